@@ -162,9 +162,9 @@ function printResults(results: readonly BenchResult[], peer: string | undefined)
 }
 
 function resolveProgram(
-  given: string | undefined,
+  input: string | undefined,
   installed: string | undefined,
 ): string | undefined {
-  if (given !== undefined) return given === "none" ? undefined : given;
+  if (input !== undefined) return input === "none" ? undefined : input;
   return installed !== undefined && existsSync(installed) ? installed : undefined;
 }

@@ -80,10 +80,10 @@ const __url = require("node:url").pathToFileURL(__filename).href;`,
 const before = existsSync(join(dist, STAMP))
   ? readFileSync(join(dist, STAMP), "utf8").split("\n")
   : [];
-const made = [];
+const created = [];
 function put(name, contents) {
   putFile(join(dist, name), contents);
-  made.push(name);
+  created.push(name);
 }
 const files = new Map(
   [...cli.outputFiles, ...library.outputFiles].map(({ path, contents }) => [
@@ -92,21 +92,21 @@ const files = new Map(
   ]),
 );
 for (const [name, contents] of files) if (name !== "index.js") put(name, contents);
-const cliBundle = made.find((name) => name.endsWith(".cjs"));
+const cliBundle = created.find((name) => name.endsWith(".cjs"));
 put(LOADER, readFileSync(join(root, "scripts", LOADER)));
-made.push(writeCodeCache(cliBundle));
+created.push(writeCodeCache(cliBundle));
 put("main.cjs", `module.exports = require("./${LOADER}").load("${cliBundle}").exports;\n`);
 put("index.js", files.get("index.js"));
 const inputs = Object.keys({ ...cli.metafile.inputs, ...library.metafile.inputs });
 putFile(join(dist, NOTICES), noticesOf(root, [...inputs, ...(await buildUi(root))]));
 putFile(
   join(dist, IGNORE),
-  ["*.map", ".*", ...before.filter((name) => !made.includes(name))].join("\n"),
+  ["*.map", ".*", ...before.filter((name) => !created.includes(name))].join("\n"),
 );
-putFile(join(dist, STAMP), made.join("\n"));
-const kept = new Set([...made, ...before, STAMP, NOTICES, ...OTHERS]);
+putFile(join(dist, STAMP), created.join("\n"));
+const retained = new Set([...created, ...before, STAMP, NOTICES, ...OTHERS]);
 for (const name of readdirSync(dist))
-  if (!kept.has(name) && !name.startsWith("."))
+  if (!retained.has(name) && !name.startsWith("."))
     rmSync(join(dist, name), { recursive: true, force: true });
 
 /** Writes the V8 code cache of a bundle, and returns its file name. */

@@ -1,12 +1,13 @@
 /**
  * Starts a cluster of servers on this machine with one command and stops it with another.
  *
- *     npm run cluster -- up 3          three servers on 127.0.0.1, .2 and .3, with the configurations of cluster-configs/three
- *     npm run cluster -- status        who runs, who leads
- *     npm run cluster -- down          stops them; their data stays in data/cluster
- *     npm run cluster -- down --wipe   and removes it
+ *     npm run cluster -- up 3          Start three servers from cluster-configs/three.
+ *     npm run cluster -- status        Show the running servers and the leader.
+ *     npm run cluster -- down          Stop the servers and keep their data.
+ *     npm run cluster -- down --wipe   Stop the servers and delete their data.
  *
- * `--net 127.0.7` uses other addresses, `--state FOLDER` another folder than data/cluster.
+ * The servers listen on 127.0.0.1, 127.0.0.2 and so on, and store their data in data/cluster.
+ * `--net 127.0.7` selects other addresses, and `--state DIR` selects another directory.
  */
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -142,9 +143,9 @@ function startServer(number: number, count: number, { net, state }: Options): Me
 }
 
 function configFile(number: number, count: number, state: string): string {
-  const folder = CONFIG_DIRECTORIES[count];
+  const directory = CONFIG_DIRECTORIES[count];
   if (count === 1) return join(ROOT, "cluster-configs", "one.json");
-  if (folder !== undefined) return join(ROOT, "cluster-configs", folder, `n${number}.json`);
+  if (directory !== undefined) return join(ROOT, "cluster-configs", directory, `n${number}.json`);
   const path = join(state, `n${number}.json`);
   writeFileSync(
     path,
@@ -226,8 +227,8 @@ async function findLeader(members: readonly Member[]): Promise<Member | undefine
 async function servers(
   by: Member,
 ): Promise<readonly { readonly address: string; readonly voter: boolean }[]> {
-  const answer = await tryGet(by, "/v1/operator/raft/configuration");
-  const list = isJsonObject(answer) ? answer["Servers"] : undefined;
+  const response = await tryGet(by, "/v1/operator/raft/configuration");
+  const list = isJsonObject(response) ? response["Servers"] : undefined;
   return isJsonArray(list)
     ? list
         .filter(isJsonObject)

@@ -21,7 +21,7 @@ const stamp = join(root, "dist", ".built");
 
 /** Lock file containing the holder's PID. Stored in dist because an install clears node_modules. */
 const lock = join(root, "dist", ".preparing");
-const LOOK_AGAIN_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 checkNode();
 if (!packagesMatch() || !buildIsFresh()) {
@@ -50,10 +50,10 @@ function takeLock() {
   const mine = `${lock}.${process.pid}`;
   writeFileSync(mine, String(process.pid));
   try {
-    for (let told = false; !linked(mine, lock); told = true) {
+    for (let reported = false; !linked(mine, lock); reported = true) {
       if (!holderLives()) rmSync(lock, { force: true });
-      else if (!told) say("another process installs or builds here: waiting for it");
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOOK_AGAIN_MS);
+      else if (!reported) say("another process installs or builds here: waiting for it");
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_INTERVAL_MS);
     }
   } finally {
     rmSync(mine, { force: true });
@@ -93,9 +93,9 @@ function checkNode() {
 /** Checks that the installed packages match the lock file. Optional packages may be absent. */
 function packagesMatch() {
   const noted = readJson(join(root, "node_modules", ".package-lock.json"));
-  const asked = readJson(join(root, "package-lock.json"));
-  if (noted === undefined || asked === undefined) return false;
-  return Object.entries(asked.packages).every(([path, wanted]) => {
+  const requested = readJson(join(root, "package-lock.json"));
+  if (noted === undefined || requested === undefined) return false;
+  return Object.entries(requested.packages).every(([path, wanted]) => {
     if (path === "") return true;
     const there = noted.packages[path];
     if (there === undefined) return wanted.optional === true;
@@ -119,9 +119,9 @@ function buildIsFresh() {
   );
 }
 
-function sourcesBelow(folder) {
-  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
-    const path = join(folder, entry.name);
+function sourcesBelow(directory) {
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(directory, entry.name);
     // Include the directory itself, because its mtime changes when a file in it is deleted.
     if (entry.isDirectory()) return [path, ...sourcesBelow(path)];
     return entry.name.endsWith(".ts") ? [path] : [];

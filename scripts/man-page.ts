@@ -2,11 +2,11 @@
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { version } from "../src/model/version.ts";
+import { KVORUM_VERSION } from "../src/model/version.ts";
 import { manPage } from "./manual/man-page.ts";
 
 const dist = join(dirname(dirname(fileURLToPath(import.meta.url))), "dist");
 const unfinished = join(dist, `.kvorum.1.${process.pid}`);
 mkdirSync(dist, { recursive: true });
-writeFileSync(unfinished, await manPage(version));
+writeFileSync(unfinished, await manPage(KVORUM_VERSION));
 renameSync(unfinished, join(dist, "kvorum.1"));

@@ -40,7 +40,7 @@ function registration(n: number): Uint8Array {
   const status = n < 20_000 ? "passing" : "critical";
   const service = { ...sampleService(id), node };
   const check = { ...sampleCheck(`c-${id}`, { serviceId: id, status }), node };
-  const given = {
+  const input = {
     id: "",
     node,
     address: "10.0.0.1",
@@ -50,7 +50,7 @@ function registration(n: number): Uint8Array {
   };
   return encodeCommand({
     type: "catalog.register",
-    body: { node: given, skipNodeUpdate: false, service, checks: [check] },
+    body: { node: input, skipNodeUpdate: false, service, checks: [check] },
   });
 }
 function command(n: number): Uint8Array {

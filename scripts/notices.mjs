@@ -12,24 +12,24 @@ under the Apache License 2.0: https://www.apache.org/licenses/LICENSE-2.0
  * to `root`.
  */
 export function noticesOf(root, inputs) {
-  const folders = new Set(
+  const directories = new Set(
     inputs.flatMap((path) => /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
   );
-  return [...folders]
+  return [...directories]
     .sort()
-    .map((folder) => {
+    .map((directory) => {
       const { name, version, license } = JSON.parse(
-        readFileSync(join(root, folder, "package.json"), "utf8"),
+        readFileSync(join(root, directory, "package.json"), "utf8"),
       );
-      return `${name} ${version} (${license})\n\n${licenceIn(join(root, folder)) ?? `Its package holds no text of the licence.`}\n`;
+      return `${name} ${version} (${license})\n\n${licenceIn(join(root, directory)) ?? `Its package holds no text of the licence.`}\n`;
     })
     .concat(KUBERNETES_NOTICE)
     .join(`\n${"-".repeat(80)}\n\n`);
 }
 
-function licenceIn(folder) {
-  const name = existsSync(folder)
-    ? readdirSync(folder).find((file) => /^(licen[cs]e|copying)/i.test(file))
+function licenceIn(directory) {
+  const name = existsSync(directory)
+    ? readdirSync(directory).find((file) => /^(licen[cs]e|copying)/i.test(file))
     : undefined;
-  return name === undefined ? undefined : readFileSync(join(folder, name), "utf8").trim();
+  return name === undefined ? undefined : readFileSync(join(directory, name), "utf8").trim();
 }

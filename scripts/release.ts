@@ -9,7 +9,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { version } from "../src/model/version.ts";
+import { KVORUM_VERSION } from "../src/model/version.ts";
 import { writeArchive } from "./release/archive.ts";
 import { debianArchitecture, writeDebianPackage } from "./release/debian.ts";
 import {
@@ -37,38 +37,39 @@ try {
     stdio: ["ignore", 2, 2],
   });
   mkdirSync(target, { recursive: true });
-  const made = [await archive()];
-  if (spawnSync("dpkg-deb", ["--version"]).error === undefined) made.push(debianPackage());
+  const created = [await archive()];
+  if (spawnSync("dpkg-deb", ["--version"]).error === undefined) created.push(debianPackage());
   else console.error("There is no dpkg-deb here: no package for Debian is made");
   writeFileSync(
     join(target, "SHA256SUMS"),
-    made.map((path) => `${sha256(path)}  ${basename(path)}\n`).join(""),
+    created.map((path) => `${sha256(path)}  ${basename(path)}\n`).join(""),
   );
-  for (const path of made) console.log(`${path}  ${(statSync(path).size / 1e6).toFixed(1)} MB`);
+  for (const path of created) console.log(`${path}  ${(statSync(path).size / 1e6).toFixed(1)} MB`);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }
 
 async function archive(): Promise<string> {
-  const name = `kvorum-${version}-${process.platform}-${process.arch}`;
-  const folder = join(work, name);
-  putProgram(folder);
-  putShare(join(folder, "share"), { zsh: "zsh/site-functions" });
-  for (const unit of UNITS) put(join(folder, "share/kvorum", unit), join(ROOT, "packaging", unit));
-  put(join(folder, "share/kvorum/kvorum.hcl"), join(ROOT, "packaging/kvorum.hcl"));
+  const name = `kvorum-${KVORUM_VERSION}-${process.platform}-${process.arch}`;
+  const directory = join(work, name);
+  putProgram(directory);
+  putShare(join(directory, "share"), { zsh: "zsh/site-functions" });
+  for (const unit of UNITS)
+    put(join(directory, "share/kvorum", unit), join(ROOT, "packaging", unit));
+  put(join(directory, "share/kvorum/kvorum.hcl"), join(ROOT, "packaging/kvorum.hcl"));
   for (const page of listFilesRecursively(join(ROOT, "docs")))
-    put(join(folder, "docs", page), join(ROOT, "docs", page));
-  normalizeMetadata(folder, time);
+    put(join(directory, "docs", page), join(ROOT, "docs", page));
+  normalizeMetadata(directory, time);
   const file = join(target, `${name}.tar.gz`);
-  await writeArchive(file, { folder, name, time, level });
+  await writeArchive(file, { directory, name, time, level });
   return file;
 }
 
 function debianPackage(): string {
-  const file = join(target, `kvorum_${version}_${debianArchitecture}.deb`);
-  const folder = join(work, "debian");
-  mkdirSync(folder);
-  writeDebianPackage(file, { version, folder, time, level });
+  const file = join(target, `kvorum_${KVORUM_VERSION}_${debianArchitecture}.deb`);
+  const directory = join(work, "debian");
+  mkdirSync(directory);
+  writeDebianPackage(file, { version: KVORUM_VERSION, directory, time, level });
   return file;
 }
 

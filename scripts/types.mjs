@@ -24,7 +24,7 @@ const compilerOptions = { ...options, isolatedDeclarations: true, declaration: t
 const DOUBLE = /^ +(\[Symbol\.\w+\]): \(.*\n(?=[\s\S]*^ +\1\()/gm;
 
 const waiting = [join(source, "index.ts")];
-const made = new Set(waiting);
+const created = new Set(waiting);
 for (const path of waiting) {
   const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(path, "utf8"), {
     fileName: path,
@@ -40,12 +40,12 @@ for (const path of waiting) {
     );
   for (const { fileName } of ts.preProcessFile(outputText).importedFiles) {
     const next = fileName.startsWith(".") ? join(dirname(path), fileName) : undefined;
-    if (next !== undefined && !made.has(next)) waiting.push(next) && made.add(next);
+    if (next !== undefined && !created.has(next)) waiting.push(next) && created.add(next);
   }
   const to = join(target, relative(source, path)).replace(/\.ts$/, ".d.ts");
   putFile(to, outputText.replace(DOUBLE, ""));
 }
 for (const name of readdirSync(target, { recursive: true })) {
-  if (name.endsWith(".d.ts") && !made.has(join(source, name).replace(/\.d\.ts$/, ".ts")))
+  if (name.endsWith(".d.ts") && !created.has(join(source, name).replace(/\.d\.ts$/, ".ts")))
     rmSync(join(target, name), { force: true });
 }

@@ -30,11 +30,11 @@ export async function buildUi(root) {
   const size = outputFiles.reduce((sum, { contents }) => sum + gzipSync(contents).length, 0);
   if (size > BUDGET)
     throw new Error(`The web UI is ${size} bytes compressed, which exceeds the limit of ${BUDGET}`);
-  const folder = join(root, "dist", "ui");
-  const made = new Set(outputFiles.map(({ path }) => basename(path)));
-  for (const { path, contents } of outputFiles) putFile(join(folder, basename(path)), contents);
-  if (existsSync(folder))
-    for (const name of readdirSync(folder))
-      if (!made.has(name)) rmSync(join(folder, name), { force: true });
+  const directory = join(root, "dist", "ui");
+  const created = new Set(outputFiles.map(({ path }) => basename(path)));
+  for (const { path, contents } of outputFiles) putFile(join(directory, basename(path)), contents);
+  if (existsSync(directory))
+    for (const name of readdirSync(directory))
+      if (!created.has(name)) rmSync(join(directory, name), { force: true });
   return Object.keys(metafile.inputs);
 }

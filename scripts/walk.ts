@@ -39,20 +39,20 @@ class Side {
     this.server = server;
   }
 
-  async ask({ method, path, body }: Step): Promise<ApiResponse> {
-    const answer = await this.server.api.request(
+  async request({ method, path, body }: Step): Promise<ApiResponse> {
+    const response = await this.server.api.request(
       method,
       path.replace("SESSION", this.session),
       body === undefined ? {} : { body: body.replace("SESSION", this.session) },
     );
-    if (path === "/v1/session/create" && answer.status === 200)
-      this.session = JSON.parse(answer.body.toString()).ID;
-    return answer;
+    if (path === "/v1/session/create" && response.status === 200)
+      this.session = JSON.parse(response.body.toString()).ID;
+    return response;
   }
 
   async begin(walk: string): Promise<void> {
-    await this.ask({ method: "PUT", path: "/v1/kv/walk-begins", body: walk });
-    const { body } = await this.ask({ method: "GET", path: "/v1/kv/walk-begins" });
+    await this.request({ method: "PUT", path: "/v1/kv/walk-begins", body: walk });
+    const { body } = await this.request({ method: "GET", path: "/v1/kv/walk-begins" });
     this.mark = JSON.parse(body.toString())[0].ModifyIndex;
   }
 
@@ -101,11 +101,11 @@ async function neighbours(ours: Side, theirs: Side): Promise<number> {
     const [a, b] = await Promise.all(
       [ours, theirs].map(async (side) => {
         // Some of these crash Consul's handlers.
-        const answer = await side.ask(step).catch(() => undefined);
+        const response = await side.request(step).catch(() => undefined);
         return (
-          answer &&
+          response &&
           maskDetails(
-            normalizeResponse(answer, {
+            normalizeResponse(response, {
               address: side.server.address,
               unordered: step.unordered === true,
             }).text,
@@ -130,9 +130,9 @@ function maskDetails(text: string): string {
 
 async function startServer(program: string): Promise<Side> {
   const address = `${await freeLoopback()}.1`;
-  const folder = join(createTempDirectory("walk"), "n");
+  const directory = join(createTempDirectory("walk"), "n");
   const config = { bootstrap: true, performance: { raft_multiplier: 1 } };
-  const server = new ServerProcess({ program, name: "n", address, folder, config });
+  const server = new ServerProcess({ program, name: "n", address, directory, config });
   server.start();
   await until("the server is in its own catalog", async () => {
     const { body } = await server.api.request("GET", "/v1/health/service/consul?passing");
@@ -154,7 +154,7 @@ async function runWalk(seed: number, ours: Side, theirs: Side): Promise<string |
     const unordered = step.unordered === true;
     const [a, b] = await Promise.all(
       [ours, theirs].map(async (side) =>
-        normalizeResponse(await side.ask(step), { address: side.server.address, unordered }),
+        normalizeResponse(await side.request(step), { address: side.server.address, unordered }),
       ),
     );
     if (a === undefined || b === undefined) continue;

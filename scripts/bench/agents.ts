@@ -38,12 +38,12 @@ async function measureLifecycle(
   const note = (name: string, unit: string, value: number): void => {
     bench.figures.add(at, name, unit, unit === "per second" ? "more" : "less", value);
   };
-  const folder = createTempDirectory("agents");
+  const directory = createTempDirectory("agents");
   const agent = new ServerProcess({
     program,
     name: NAME,
     address: `${await freeLoopback()}.1`,
-    folder,
+    directory,
     config: {
       server: false,
       retry_join: [server.address],
@@ -96,7 +96,7 @@ async function measureLifecycle(
     );
   } finally {
     await agent.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
     await server.api.request("PUT", `/v1/agent/force-leave/${NAME}?prune`);
     await remove(server);
   }
@@ -129,11 +129,12 @@ async function all(
 }
 
 async function put(agent: ServerProcess, path: string, body?: string): Promise<void> {
-  const answer = await agent.api.request("PUT", path, {
+  const response = await agent.api.request("PUT", path, {
     timeoutMs: 60_000,
     ...(body === undefined ? {} : { body }),
   });
-  if (answer.status !== 200) throw new Error(`${path}: ${answer.status} ${answer.body.toString()}`);
+  if (response.status !== 200)
+    throw new Error(`${path}: ${response.status} ${response.body.toString()}`);
 }
 
 /** Registers all services and returns the rate per second, including the catalog sync. */

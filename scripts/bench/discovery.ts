@@ -122,13 +122,13 @@ async function measureRegistrations(
           Buffer.from(registration(node, "load", 1 + (++sent % 60_000), "passing")),
         ),
       );
-    const answered = (status: number): void => {
+    const responded = (status: number): void => {
       if (status === 200) done++;
       else ended(new Error(`catalog/register, round ${round}: ${status}`));
       if (performance.now() >= stopAt) ended();
       else next();
     };
-    const connection = await RawConnection.open(server.address, 8500, answered);
+    const connection = await RawConnection.open(server.address, 8500, responded);
     open.push(connection);
     begin.push(next);
     return end;
@@ -148,9 +148,9 @@ async function watchedService(server: ServerProcess): Promise<void> {
 }
 
 async function put(server: ServerProcess, body: string): Promise<void> {
-  const answer = await server.api.request("PUT", "/v1/catalog/register", { body });
-  if (answer.status !== 200)
-    throw new Error(`catalog/register: ${answer.status} ${answer.body.toString()}`);
+  const response = await server.api.request("PUT", "/v1/catalog/register", { body });
+  if (response.status !== 200)
+    throw new Error(`catalog/register: ${response.status} ${response.body.toString()}`);
 }
 
 /** Returns the milliseconds from a check update until the last watcher is notified. */
@@ -160,8 +160,8 @@ async function flip({ leader, cluster }: RunningContestant, round: number): Prom
   const index = (await server.api.request("GET", path)).headers["x-consul-index"];
   const { lastMs } = await measureFanOut({
     watchers: WATCHERS,
-    watch: (onAnswer) =>
-      openBlockingQueries(server, WATCHERS, `${path}?index=${index}&wait=10m`, onAnswer),
+    watch: (onResponse) =>
+      openBlockingQueries(server, WATCHERS, `${path}?index=${index}&wait=10m`, onResponse),
     change: () =>
       put(server, registration(1_000, "watched", 80, round % 2 === 0 ? "critical" : "passing")),
     used: () => processorMs(cluster.servers),

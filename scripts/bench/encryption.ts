@@ -15,8 +15,8 @@ const CONFIG = { log_level: "err", limits: { http_max_conns_per_client: 1000 } }
  */
 export async function benchEncryption(bench: BenchContext): Promise<void> {
   const program = bench.contestants[0]?.program ?? PROGRAM;
-  const folder = createTempDirectory("encryption");
-  const keyFile = join(folder, "key");
+  const directory = createTempDirectory("encryption");
+  const keyFile = join(directory, "key");
   writeFileSync(keyFile, randomBytes(32).toString("base64"));
   try {
     for (let round = 0; round < bench.rounds; round++) {
@@ -45,6 +45,6 @@ export async function benchEncryption(bench: BenchContext): Promise<void> {
       }
     }
   } finally {
-    removeDirectory(folder);
+    removeDirectory(directory);
   }
 }

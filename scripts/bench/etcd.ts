@@ -28,13 +28,13 @@ export class Etcd implements AsyncDisposable {
   readonly #servers: readonly EtcdServer[];
   readonly #directory: string;
 
-  private constructor(servers: readonly EtcdServer[], folder: string) {
+  private constructor(servers: readonly EtcdServer[], directory: string) {
     this.#servers = servers;
-    this.#directory = folder;
+    this.#directory = directory;
   }
 
   static async form(program: string): Promise<Etcd> {
-    const folder = createTempDirectory("etcd");
+    const directory = createTempDirectory("etcd");
     const loopback = await freeLoopback();
     const hosts = Array.from({ length: SERVERS }, (_, at) => `${loopback}.${at + 1}`);
     const members = hosts.map((host, at) => `e${at}=http://${host}:8300`).join();
@@ -54,7 +54,7 @@ export class Etcd implements AsyncDisposable {
         "--name",
         `e${at}`,
         "--data-dir",
-        join(folder, `e${at}`),
+        join(directory, `e${at}`),
         "--initial-cluster",
         members,
         "--log-level",
@@ -66,11 +66,11 @@ export class Etcd implements AsyncDisposable {
         process: new RunningProgram({
           command: program,
           args,
-          logFile: join(folder, `e${at}.log`),
+          logFile: join(directory, `e${at}.log`),
         }),
       };
     });
-    const etcd = new Etcd(servers, folder);
+    const etcd = new Etcd(servers, directory);
     await until("etcd accepts writes", () => etcd.leader());
     return etcd;
   }
@@ -129,17 +129,17 @@ export async function etcdPut(api: Api, key: string, value: string): Promise<voi
  */
 export function etcdWatch(host: string, key: string, onChange: () => void): Promise<() => void> {
   return new Promise((resolve, reject) => {
-    const asked = request(
+    const requested = request(
       { host, port: 8500, method: "POST", path: "/v3/watch", agent: false },
-      (answer) => {
-        answer.on("error", () => {}); // Expected on cancellation.
-        answer.on("data", (line: Buffer) => {
+      (response) => {
+        response.on("error", () => {}); // Expected on cancellation.
+        response.on("data", (line: Buffer) => {
           if (line.includes('"events"')) onChange();
-          else resolve(() => asked.destroy());
+          else resolve(() => requested.destroy());
         });
       },
     );
-    asked.on("error", reject).end(JSON.stringify({ create_request: { key: base64(key) } }));
+    requested.on("error", reject).end(JSON.stringify({ create_request: { key: base64(key) } }));
   });
 }
 

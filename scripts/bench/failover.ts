@@ -32,13 +32,13 @@ async function failover({ cluster }: RunningContestant): Promise<number> {
 /** Retries a write until it is acknowledged, and returns the time of the acknowledgment. */
 export async function waitForFirstWrite(server: ServerProcess): Promise<number> {
   for (let tries = 0; tries < 10_000; tries++) {
-    const answer = await server.api
+    const response = await server.api
       .request("PUT", "/v1/kv/failover", {
         body: `${tries} ${performance.now()}`,
         timeoutMs: 15_000,
       })
       .catch(() => undefined);
-    if (answer?.status === 200) return performance.now();
+    if (response?.status === 200) return performance.now();
     await sleep(5);
   }
   throw new Error(`No write through ${server.name}`);

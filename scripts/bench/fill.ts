@@ -7,8 +7,8 @@ const WRITERS = 8;
 const POOL_BYTES = 8192;
 
 /** Returns the name of the nth benchmark key. */
-export function keyName(folder: string, n: number): string {
-  return `bench/${folder}/${String(n).padStart(8, "0")}`;
+export function keyName(directory: string, n: number): string {
+  return `bench/${directory}/${String(n).padStart(8, "0")}`;
 }
 
 /**
@@ -17,7 +17,7 @@ export function keyName(folder: string, n: number): string {
  */
 export async function fill(
   server: ServerProcess,
-  folder: string,
+  directory: string,
   {
     from = 0,
     keys,
@@ -40,15 +40,15 @@ export async function fill(
       const count = Math.min(BATCH, keys - first);
       const body = JSON.stringify(
         Array.from({ length: count }, (_, at) => ({
-          KV: { Verb: "set", Key: keyName(folder, first + at), Value: valueFor(first + at) },
+          KV: { Verb: "set", Key: keyName(directory, first + at), Value: valueFor(first + at) },
         })),
       );
-      const answer = await server.api.requestWithRetry("PUT", "/v1/txn", {
+      const response = await server.api.requestWithRetry("PUT", "/v1/txn", {
         body,
         timeoutMs: 120_000,
       });
-      if (answer.status !== 200)
-        throw new Error(`Transaction: ${answer.status} ${answer.body.toString()}`);
+      if (response.status !== 200)
+        throw new Error(`Transaction: ${response.status} ${response.body.toString()}`);
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, writer));

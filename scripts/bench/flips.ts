@@ -19,12 +19,12 @@ const PATH = "/v1/health/service/flipping";
  * watchers.
  */
 export async function benchFlips(bench: BenchContext): Promise<void> {
-  const folder = createTempDirectory("flips");
+  const directory = createTempDirectory("flips");
   const agents: ServerProcess[] = [];
   try {
     await withClusters(bench, { servers: 1 }, async (standings) => {
       for (const standing of standings)
-        agents.push(await startAgent(standing, `${folder}/${standing.at}`));
+        agents.push(await startAgent(standing, `${directory}/${standing.at}`));
       await alternate(Math.max(3, bench.rounds) + 1, standings, async (standing, round) => {
         const agent = agents[standing.at];
         if (agent === undefined) throw new Error("There is no agent");
@@ -48,13 +48,13 @@ export async function benchFlips(bench: BenchContext): Promise<void> {
     });
   } finally {
     for (const agent of agents) await agent.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   }
 }
 
 async function startAgent(
   { program, leader }: RunningContestant,
-  folder: string,
+  directory: string,
 ): Promise<ServerProcess> {
   const server = await leader();
   const config = {
@@ -67,7 +67,7 @@ async function startAgent(
     program,
     name: "flips",
     address: `${await freeLoopback()}.1`,
-    folder,
+    directory,
     config,
   });
   agent.start();
@@ -99,8 +99,8 @@ async function flip(
   const index = (await server.api.request("GET", PATH)).headers["x-consul-index"];
   return measureFanOut({
     watchers: WATCHERS,
-    watch: (onAnswer) =>
-      openBlockingQueries(agent, WATCHERS, `${PATH}?index=${index}&wait=10m`, onAnswer),
+    watch: (onResponse) =>
+      openBlockingQueries(agent, WATCHERS, `${PATH}?index=${index}&wait=10m`, onResponse),
     change: () =>
       agent.api.request("PUT", `/v1/agent/check/${round % 2 === 0 ? "fail" : "pass"}/flipping`),
     used: () => processorMs([agent, server]),

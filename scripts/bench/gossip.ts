@@ -27,7 +27,7 @@ interface GossipPool extends Contestant {
  * failure detection, recovery of a paused member, and the resource usage of an idle client.
  */
 export async function benchGossip(bench: BenchContext): Promise<void> {
-  const folder = createTempDirectory("gossip");
+  const directory = createTempDirectory("gossip");
   const clusters: Cluster[] = [];
   const standings: GossipPool[] = [];
   try {
@@ -41,7 +41,7 @@ export async function benchGossip(bench: BenchContext): Promise<void> {
       const clients = await startClients(
         contestant,
         cluster.servers[0]?.address ?? "",
-        join(folder, contestant.name),
+        join(directory, contestant.name),
       );
       standings.push({ ...contestant, clients, agents: [...cluster.servers, ...clients] });
     }
@@ -78,14 +78,14 @@ export async function benchGossip(bench: BenchContext): Promise<void> {
       await client.kill();
     }
     for (const cluster of clusters) await cluster[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   }
 }
 
 async function startClients(
   { program }: Contestant,
   server: string,
-  folder: string,
+  directory: string,
 ): Promise<readonly ServerProcess[]> {
   const net = await freeLoopback();
   const clients = Array.from({ length: CLIENTS }, (_, at) => {
@@ -94,7 +94,7 @@ async function startClients(
       program,
       name,
       address: `${net}.${at + 1}`,
-      folder: join(folder, name),
+      directory: join(directory, name),
       config: { ...CONFIG, server: false },
     });
   });

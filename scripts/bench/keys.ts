@@ -174,14 +174,14 @@ async function createStore({ at, cluster, program }: RunningContestant): Promise
       const index = (await api.request("GET", "/v1/kv/watched")).headers["x-consul-index"];
       return {
         watchers: WATCHERS,
-        watch: (onAnswer) =>
+        watch: (onResponse) =>
           onOneStream
-            ? openWatchStream(server, WATCHERS, `kv/watched?index=${index}`, onAnswer)
+            ? openWatchStream(server, WATCHERS, `kv/watched?index=${index}`, onResponse)
             : openBlockingQueries(
                 server,
                 WATCHERS,
                 `/v1/kv/watched?index=${index}&wait=10m`,
-                onAnswer,
+                onResponse,
               ),
         change: () => api.put("watched", String(performance.now())),
         used,
@@ -215,10 +215,10 @@ async function etcdStore(etcd: Etcd): Promise<Store> {
     },
     news: async (onOneStream) => ({
       watchers: WATCHERS,
-      watch: async (onAnswer) => {
-        if (onOneStream) return etcdStreamed(host, "watched", WATCHERS, onAnswer);
+      watch: async (onResponse) => {
+        if (onOneStream) return etcdStreamed(host, "watched", WATCHERS, onResponse);
         const ends = await Promise.all(
-          Array.from({ length: WATCHERS }, () => etcdWatch(host, "watched", onAnswer)),
+          Array.from({ length: WATCHERS }, () => etcdWatch(host, "watched", onResponse)),
         );
         return () => {
           for (const end of ends) end();

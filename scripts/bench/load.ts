@@ -55,7 +55,7 @@ async function run(job: LoadJob): Promise<LoadResult> {
   });
   await Promise.all(
     loops.map(async (loop) => {
-      const answered = (status: number): void => {
+      const responded = (status: number): void => {
         const now = performance.now();
         if (status === 200) latencies.push(now - loop.sentAt);
         else errors++;
@@ -63,7 +63,7 @@ async function run(job: LoadJob): Promise<LoadResult> {
         else send(loop, now);
       };
       const { host, port = 8500, useTls } = job;
-      loop.connection = await RawConnection.open(host, port, answered, () => loop.ended(), useTls);
+      loop.connection = await RawConnection.open(host, port, responded, () => loop.ended(), useTls);
     }),
   );
   const begun = performance.now();

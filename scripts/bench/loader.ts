@@ -10,9 +10,10 @@ export class Loader implements Disposable {
 
   run(job: LoadJob): Promise<LoadResult> {
     return new Promise((resolve, reject) => {
-      this.#child.once("message", (answer: LoadResult | { readonly failed: string }) => {
-        if ("failed" in answer) reject(new Error(`The load generator failed: ${answer.failed}`));
-        else resolve(answer);
+      this.#child.once("message", (response: LoadResult | { readonly failed: string }) => {
+        if ("failed" in response)
+          reject(new Error(`The load generator failed: ${response.failed}`));
+        else resolve(response);
       });
       this.#child.send(job);
     });

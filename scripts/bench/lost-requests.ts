@@ -184,8 +184,8 @@ class Load {
 /** Sends a request on a new connection and returns whether it completed. */
 function tryRequest(host: string): Promise<boolean> {
   return new Promise((resolve) => {
-    get({ host, port: PORT, agent: false, timeout: 30_000 }, (answer) =>
-      answer.resume().on("close", () => resolve(answer.complete)),
+    get({ host, port: PORT, agent: false, timeout: 30_000 }, (response) =>
+      response.resume().on("close", () => resolve(response.complete)),
     )
       .on("timeout", () => resolve(false))
       .on("error", () => resolve(false));

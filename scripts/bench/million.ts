@@ -38,13 +38,13 @@ async function million(bench: BenchContext, standing: RunningContestant): Promis
   const lag = longestLag(server, before);
   const saved = server.api.request("GET", "/v1/snapshot", { timeoutMs: 300_000 });
   const stalled = await measureMaxReadLatency(server, saved);
-  const answer = await saved;
-  if (answer.status !== 200)
-    throw new Error(`Snapshot: ${answer.status} ${answer.body.toString()}`);
+  const response = await saved;
+  if (response.status !== 200)
+    throw new Error(`Snapshot: ${response.status} ${response.body.toString()}`);
   add("snapshot saved", "s", (performance.now() - begun) / 1000);
   const lagMs = await lag;
   if (lagMs !== undefined) add("longest sampled lag of the event loop around it", "ms", lagMs);
-  add("snapshot archive", "MB", answer.body.length / 1e6);
+  add("snapshot archive", "MB", response.body.length / 1e6);
   add("longest wait for a stale read in calm", "ms", calm);
   add("longest wait for a stale read during a snapshot", "ms", stalled);
   add("memory after a snapshot", "MB", server.process.memory() / 1e6);

@@ -23,7 +23,7 @@ export class RawConnection {
   #status = 0;
   /** Remaining body bytes; -1 while awaiting the headers, -2 for a chunked body. */
   #remaining = -1;
-  #onAnswer: (status: number) => void = () => {};
+  #onResponse: (status: number) => void = () => {};
   #onEnd: (error: Error | undefined) => void = () => {};
 
   private constructor(host: string, port: number, useTls: boolean) {
@@ -55,7 +55,7 @@ export class RawConnection {
       connection.#onEnd = (error) =>
         reject(error ?? new Error(`${host}:${port} closed the connection`));
       connection.#socket.once(useTls ? "secureConnect" : "connect", () => {
-        connection.#onAnswer = onResponse;
+        connection.#onResponse = onResponse;
         connection.#onEnd = onEnd;
         resolve(connection);
       });
@@ -100,7 +100,7 @@ export class RawConnection {
 
   #done(): void {
     this.#remaining = -1;
-    this.#onAnswer(this.#status);
+    this.#onResponse(this.#status);
   }
 }
 

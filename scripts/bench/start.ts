@@ -31,14 +31,14 @@ export async function benchStart(bench: BenchContext): Promise<void> {
 async function start(
   program: string,
 ): Promise<{ readonly answerMs: number; readonly processorMs: number; readonly writeMs: number }> {
-  const folder = createTempDirectory("start");
+  const directory = createTempDirectory("start");
   const address = `${await freeLoopback()}.1`;
   const api = new Api(address);
   const begun = performance.now();
   const agent = new RunningProgram({
     command: program,
     args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`],
-    logFile: join(folder, "log"),
+    logFile: join(directory, "log"),
     env: { CHECKPOINT_DISABLE: "1" }, // Turns off Consul's update check.
   });
   try {
@@ -50,14 +50,14 @@ async function start(
   } finally {
     await agent.kill();
     api.close();
-    removeDirectory(folder);
+    removeDirectory(directory);
   }
 }
 
-async function firstOk(ask: () => Promise<{ readonly status: number }>): Promise<number> {
+async function firstOk(request: () => Promise<{ readonly status: number }>): Promise<number> {
   for (let tries = 0; tries < 10_000; tries++) {
-    const answer = await ask().catch(() => undefined);
-    if (answer?.status === 200) return performance.now();
+    const response = await request().catch(() => undefined);
+    if (response?.status === 200) return performance.now();
     await sleep(2);
   }
   throw new Error("The agent never responded");

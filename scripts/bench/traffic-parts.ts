@@ -3,10 +3,10 @@
 // published ports to that server, through the agent's proxy or the kernel respectively. \n`know
 // HOST` loads a routing table of 10,000 tasks and reports the cost.
 import { createServer } from "node:net";
-import { type TrafficPath, TrafficRouter } from "../../src/agent/network/proxy/index.ts";
+import { type PortForwardingMode, TrafficRouter } from "../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../src/lib/platform/index.ts";
 import { Scope } from "../../src/lib/util/scope.ts";
-import type { TrafficChanges, TrafficService } from "../../src/model/index.ts";
+import type { RoutingTableUpdate, ServiceRoutingInfo } from "../../src/model/index.ts";
 import { until } from "../../test/support/until.ts";
 
 const PORT = 8500;
@@ -55,8 +55,8 @@ function serve(): void {
 /** Creates a node's traffic router and a fake leader that sends it updates. */
 function node(
   address: string,
-  path: TrafficPath,
-): { tell(changes: Omit<TrafficChanges, "seen">): Promise<void>; opened(): number } {
+  path: PortForwardingMode,
+): { tell(changes: Omit<RoutingTableUpdate, "seen">): Promise<void>; opened(): number } {
   let opened = 0;
   const write = (line: string): void => {
     if (line.includes("Opened a published port")) opened += 1;
@@ -70,17 +70,17 @@ function node(
     firewall: path === "agent" ? undefined : { path, allowedCidrs: [] },
   });
   let version = 0;
-  let answer: (changes: TrafficChanges) => void = () => undefined;
-  let asked: () => void = () => undefined;
+  let response: (changes: RoutingTableUpdate) => void = () => undefined;
+  let requested: () => void = () => undefined;
   const question = (): Promise<void> =>
     new Promise((resolve) => {
-      asked = resolve;
+      requested = resolve;
     });
   let next = question();
-  const changes = (): Promise<TrafficChanges> =>
+  const changes = (): Promise<RoutingTableUpdate> =>
     new Promise((resolve) => {
-      answer = resolve;
-      asked();
+      response = resolve;
+      requested();
     });
   traffic.follow({ nodeId: "n1", changes });
   return {
@@ -90,13 +90,13 @@ function node(
       await next;
       next = question();
       version += 1;
-      answer({ seen: String(version), ...what });
+      response({ seen: String(version), ...what });
       await next;
     },
   };
 }
 
-function serviceAt(port: number, hosts: readonly string[]): TrafficService {
+function serviceAt(port: number, hosts: readonly string[]): ServiceRoutingInfo {
   const ports = [{ PublishedPort: port, TargetPort: port, Protocol: "tcp" }] as const;
   const tasks = hosts.map((at, slot) => ({
     id: `t${port}-${slot}`,

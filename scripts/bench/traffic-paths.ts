@@ -46,8 +46,8 @@ interface Host {
  * namespace, or a loopback address if namespaces are unavailable.
  */
 export async function startBenchPaths(scope: Scope): Promise<readonly BenchPath[]> {
-  const folder = createTempDirectory("traffic");
-  scope.defer(() => removeDirectory(folder));
+  const directory = createTempDirectory("traffic");
+  scope.defer(() => removeDirectory(directory));
   const missing = findMissingNetworkRequirement();
   const [server, agent, proxy, kernel, bare] =
     missing === undefined ? scope.use(new Network(HOSTS)).hosts : await loopbackHosts();
@@ -57,7 +57,12 @@ export async function startBenchPaths(scope: Scope): Promise<readonly BenchPath[
     command: string,
     args: readonly string[],
   ): RunningProgram => {
-    const program = new RunningProgram({ command, args, logFile: join(folder, address), ...place });
+    const program = new RunningProgram({
+      command,
+      args,
+      logFile: join(directory, address),
+      ...place,
+    });
     scope.defer(() => program.kill());
     return program;
   };
@@ -67,7 +72,7 @@ export async function startBenchPaths(scope: Scope): Promise<readonly BenchPath[
   part(server, "serve");
   const paths: BenchPath[] = [{ name: "directly", host: server.address }];
   if (existsSync(HAPROXY)) {
-    const file = join(folder, "haproxy.cfg");
+    const file = join(directory, "haproxy.cfg");
     writeFileSync(file, haproxyConfig(proxy.address, server));
     paths.push({
       name: "through HAProxy",

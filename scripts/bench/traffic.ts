@@ -154,13 +154,13 @@ async function measureConnectionRate(host: string, seconds: number): Promise<num
   let count = 0;
   const loop = async (): Promise<void> => {
     do {
-      let answered = (): void => undefined;
-      const answer = new Promise<void>((resolve) => {
-        answered = resolve;
+      let responded = (): void => undefined;
+      const response = new Promise<void>((resolve) => {
+        responded = resolve;
       });
-      const connection = await RawConnection.open(host, PORT, () => answered());
+      const connection = await RawConnection.open(host, PORT, () => responded());
       connection.send(request);
-      await answer;
+      await response;
       connection.close();
       count++;
     } while (performance.now() < end);

@@ -65,7 +65,7 @@ async function measureAgent(image: string): Promise<{ idle: number; busy: number
   const [slot] = network.hosts;
   if (slot === undefined) throw new Error("The test network has no host");
   const agentFlags = ["-enable-process-tasks"];
-  await using host = new Host({ ...slot, name: "h1", folder: join(directory, "1"), agentFlags });
+  await using host = new Host({ ...slot, name: "h1", directory: join(directory, "1"), agentFlags });
   const archive = join(directory, "busybox.tar");
   await Promise.all([buildBusyboxArchive(archive), host.start()]);
   await host.engine("import", archive, "busybox:1");

@@ -48,7 +48,7 @@ async function measureWakeCost({ cluster }: RunningContestant): Promise<number> 
   const path = `/v1/kv/watched?index=${headers["x-consul-index"]}&wait=10m`;
   const { cost } = await measureFanOut({
     watchers: WATCHERS,
-    watch: (onAnswer) => openBlockingQueries(server, WATCHERS, path, onAnswer),
+    watch: (onResponse) => openBlockingQueries(server, WATCHERS, path, onResponse),
     change,
     used: () => processorMs(cluster.servers),
   });

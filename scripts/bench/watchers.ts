@@ -16,7 +16,7 @@ const TIMEOUT_MS = 30_000;
 export interface WatchScenario {
   readonly watchers: number;
   /** Starts the watchers, calling the callback for each notification. Returns a cancel function. */
-  readonly watch: (onAnswer: () => void) => Promise<() => void>;
+  readonly watch: (onResponse: () => void) => Promise<() => void>;
   readonly change: () => Promise<unknown>;
   /** Returns the servers' total CPU time in milliseconds. */
   readonly used: () => number;
@@ -29,18 +29,19 @@ export async function measureFanOut({
   change,
   used,
 }: WatchScenario): Promise<{ readonly lastMs: number; readonly cost: number }> {
-  let answered = 0;
+  let responded = 0;
   let lastAt = 0;
   const end = await watch(() => {
-    answered++;
+    responded++;
     lastAt = performance.now();
   });
   await waitForIdleCpu(used);
-  if (answered > 0) throw new Error(`${answered} watchers were answered before there was a change`);
+  if (responded > 0)
+    throw new Error(`${responded} watchers were answered before there was a change`);
   const before = used();
   const begun = performance.now();
   await change();
-  await until("all watchers are notified", () => answered >= watchers, TIMEOUT_MS, 1);
+  await until("all watchers are notified", () => responded >= watchers, TIMEOUT_MS, 1);
   const cost = ((used() - before) * 1000) / watchers;
   end();
   return { lastMs: lastAt - begun, cost };
@@ -51,19 +52,19 @@ export async function openBlockingQueries(
   server: ServerProcess,
   count: number,
   path: string,
-  onAnswer: () => void,
+  onResponse: () => void,
 ): Promise<() => void> {
   const request = requestBytes("GET", path);
-  const made: RawConnection[] = [];
-  while (made.length < count) {
-    const some = Array.from({ length: Math.min(100, count - made.length) }, () =>
-      RawConnection.open(server.address, 8500, onAnswer),
+  const created: RawConnection[] = [];
+  while (created.length < count) {
+    const some = Array.from({ length: Math.min(100, count - created.length) }, () =>
+      RawConnection.open(server.address, 8500, onResponse),
     );
-    made.push(...(await Promise.all(some)));
+    created.push(...(await Promise.all(some)));
   }
-  for (const connection of made) connection.send(request);
+  for (const connection of created) connection.send(request);
   return () => {
-    for (const connection of made) connection.close();
+    for (const connection of created) connection.close();
   };
 }
 
@@ -87,20 +88,20 @@ export function openWatchStream(
   server: ServerProcess,
   count: number,
   read: string,
-  onAnswer: () => void,
+  onResponse: () => void,
 ): Promise<() => void> {
   return new Promise((resolve, reject) => {
     const query = Array<string>(count)
       .fill(`on=${encodeURIComponent(read)}`)
       .join("&");
-    const asked = request(
+    const requested = request(
       { host: server.address, port: 8500, path: `/v1/watch?${query}` },
-      (answer) => {
-        onEach(answer, "event: change", onAnswer);
-        resolve(() => asked.destroy());
+      (response) => {
+        onEach(response, "event: change", onResponse);
+        resolve(() => requested.destroy());
       },
     );
-    asked.on("error", reject).end();
+    requested.on("error", reject).end();
   });
 }
 

@@ -1,5 +1,5 @@
 import type { SettingValue } from "../../src/daemon/config/index.ts";
-import type { SettingEntry } from "../../src/daemon/config/table/entry.ts";
+import type { SettingDefinition } from "../../src/daemon/config/table/entry.ts";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 import { cell, table } from "./markdown.ts";
 
@@ -28,7 +28,7 @@ export function settingsPage(): string {
   return `${lines.join("\n")}\n`;
 }
 
-function rows(settings: readonly SettingEntry[]): readonly string[] {
+function rows(settings: readonly SettingDefinition[]): readonly string[] {
   return table(
     ["setting", "flag", "type", "default", "reload", "meaning"],
     [
@@ -38,7 +38,7 @@ function rows(settings: readonly SettingEntry[]): readonly string[] {
         setting.type,
         formatDefaults(setting),
         setting.reloads === true ? "yes" : "",
-        cell(setting.about),
+        cell(setting.description),
       ]),
     ],
   );
@@ -48,7 +48,7 @@ function formatDefaults({
   zero,
   default: byDefault = zero,
   inDev = byDefault,
-}: SettingEntry): string {
+}: SettingDefinition): string {
   const always = byDefault === undefined ? [] : [`\`${formatValue(byDefault)}\``];
   return [
     ...always,
@@ -66,6 +66,6 @@ function getSection(key: string): string {
   return key.includes(".") ? key.slice(0, key.indexOf(".")) : "";
 }
 
-function list(settings: readonly SettingEntry[]): string {
+function list(settings: readonly SettingDefinition[]): string {
   return settings.map(({ key }) => `\`${key}\``).join(", ");
 }

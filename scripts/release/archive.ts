@@ -5,7 +5,7 @@ import { createGzip } from "node:zlib";
 import { type Pack, pack } from "tar-stream";
 
 export interface ArchiveOptions {
-  readonly folder: string;
+  readonly directory: string;
   /** Name of the top-level directory in the archive. */
   readonly name: string;
   /** Modification time of all entries, in Unix seconds. */
@@ -17,11 +17,11 @@ export interface ArchiveOptions {
 /** Writes a directory to a reproducible tar.gz archive, with fixed order, owners and times. */
 export async function writeArchive(
   file: string,
-  { folder, name, time, level }: ArchiveOptions,
+  { directory, name, time, level }: ArchiveOptions,
 ): Promise<void> {
   const tar = pack();
   await Promise.all([
-    add(tar, folder, { name, time }).then(() => tar.finalize()),
+    add(tar, directory, { name, time }).then(() => tar.finalize()),
     pipeline(tar, createGzip({ level }), createWriteStream(file)),
   ]);
 }

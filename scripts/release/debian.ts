@@ -30,7 +30,7 @@ export const debianArchitecture = ARCHITECTURES[process.arch] ?? process.arch;
 export interface DebianOptions {
   readonly version: string;
   /** An empty build directory. */
-  readonly folder: string;
+  readonly directory: string;
   /** Modification time of all files, in Unix seconds. */
   readonly time: number;
   /** Gzip compression level. */
@@ -40,23 +40,23 @@ export interface DebianOptions {
 /** Builds the Debian package using only `dpkg-deb`. */
 export function writeDebianPackage(
   file: string,
-  { version, folder, time, level }: DebianOptions,
+  { version, directory, time, level }: DebianOptions,
 ): void {
-  const documents = join(folder, "usr/share/doc/kvorum");
-  putProgram(join(folder, "usr/lib/kvorum"));
-  putShare(join(folder, "usr/share"), { zsh: "zsh/vendor-completions" });
-  mkdirSync(join(folder, "usr/bin"));
-  symlinkSync("../lib/kvorum/bin/kvorum", join(folder, "usr/bin/kvorum"));
+  const documents = join(directory, "usr/share/doc/kvorum");
+  putProgram(join(directory, "usr/lib/kvorum"));
+  putShare(join(directory, "usr/share"), { zsh: "zsh/vendor-completions" });
+  mkdirSync(join(directory, "usr/bin"));
+  symlinkSync("../lib/kvorum/bin/kvorum", join(directory, "usr/bin/kvorum"));
   for (const unit of UNITS)
-    put(join(folder, "usr/lib/systemd/system", unit), join(ROOT, "packaging", unit));
+    put(join(directory, "usr/lib/systemd/system", unit), join(ROOT, "packaging", unit));
   put(
-    join(folder, "usr/share/lintian/overrides/kvorum"),
+    join(directory, "usr/share/lintian/overrides/kvorum"),
     join(ROOT, "packaging/debian/lintian-overrides"),
   );
-  const manual = join(folder, "usr/share/man/man1/kvorum.1");
+  const manual = join(directory, "usr/share/man/man1/kvorum.1");
   putText(`${manual}.gz`, gzipSync(readFileSync(manual), { level: 9 }));
   rmSync(manual);
-  put(join(folder, SETTINGS), join(ROOT, "packaging/kvorum.hcl"));
+  put(join(directory, SETTINGS), join(ROOT, "packaging/kvorum.hcl"));
   for (const name of listFilesRecursively(join(ROOT, "docs")))
     put(join(documents, name), join(ROOT, "docs", name));
   putText(join(documents, "copyright"), copyright());
@@ -66,22 +66,22 @@ export function writeDebianPackage(
     gzipSync(readFileSync(join(ROOT, "CHANGELOG.md")), { level: 9 }),
   );
 
-  const files = listFilesRecursively(folder);
-  const bytes = files.reduce((sum, path) => sum + lstatSync(join(folder, path)).size, 0);
-  putText(join(folder, "DEBIAN/control"), control(version, Math.ceil(bytes / 1024)));
-  putText(join(folder, "DEBIAN/conffiles"), `/${SETTINGS}\n`);
+  const files = listFilesRecursively(directory);
+  const bytes = files.reduce((sum, path) => sum + lstatSync(join(directory, path)).size, 0);
+  putText(join(directory, "DEBIAN/control"), control(version, Math.ceil(bytes / 1024)));
+  putText(join(directory, "DEBIAN/conffiles"), `/${SETTINGS}\n`);
   const sums = files
-    .filter((path) => path !== SETTINGS && lstatSync(join(folder, path)).isFile())
-    .map((path) => `${md5(join(folder, path))}  ${path}\n`);
-  putText(join(folder, "DEBIAN/md5sums"), sums.join(""));
+    .filter((path) => path !== SETTINGS && lstatSync(join(directory, path)).isFile())
+    .map((path) => `${md5(join(directory, path))}  ${path}\n`);
+  putText(join(directory, "DEBIAN/md5sums"), sums.join(""));
   for (const name of SCRIPTS) {
-    put(join(folder, "DEBIAN", name), join(ROOT, "packaging/debian", name));
-    chmodSync(join(folder, "DEBIAN", name), 0o755);
+    put(join(directory, "DEBIAN", name), join(ROOT, "packaging/debian", name));
+    chmodSync(join(directory, "DEBIAN", name), 0o755);
   }
-  normalizeMetadata(folder, time);
+  normalizeMetadata(directory, time);
   execFileSync(
     "dpkg-deb",
-    ["--root-owner-group", "-Zgzip", `-z${level}`, "--build", folder, file],
+    ["--root-owner-group", "-Zgzip", `-z${level}`, "--build", directory, file],
     {
       env: { ...process.env, SOURCE_DATE_EPOCH: String(time) },
     },

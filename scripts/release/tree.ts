@@ -26,7 +26,7 @@ const PROGRAM = 0o755;
  * Installs a relocatable copy of the program: the npm package, its dependencies and the running
  * Node.
  */
-export function putProgram(folder: string): void {
+export function putProgram(directory: string): void {
   const listed = execFileSync("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], {
     cwd: ROOT,
     encoding: "utf8",
@@ -34,23 +34,23 @@ export function putProgram(folder: string): void {
   const [{ files }] = JSON.parse(listed) as readonly [
     { readonly files: readonly { readonly path: string }[] },
   ];
-  for (const { path } of files) put(join(folder, path), join(ROOT, path));
-  execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), folder]);
-  for (const path of listFilesRecursively(join(folder, "node_modules")))
-    chmodSync(join(folder, "node_modules", path), FILE);
+  for (const { path } of files) put(join(directory, path), join(ROOT, path));
+  execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), directory]);
+  for (const path of listFilesRecursively(join(directory, "node_modules")))
+    chmodSync(join(directory, "node_modules", path), FILE);
   for (const name of listFilesRecursively(join(ROOT, "packaging/libexec")))
-    put(join(folder, "libexec", name), join(ROOT, "packaging/libexec", name));
-  put(join(folder, "runtime/node"), process.execPath);
-  put(join(folder, "runtime/LICENSE"), nodeLicence());
+    put(join(directory, "libexec", name), join(ROOT, "packaging/libexec", name));
+  put(join(directory, "runtime/node"), process.execPath);
+  put(join(directory, "runtime/LICENSE"), nodeLicence());
 }
 
 /** Installs the man page, shell completions and alert rules in a `share` directory. */
-export function putShare(folder: string, { zsh }: { readonly zsh: string }): void {
-  put(join(folder, "man/man1/kvorum.1"), join(ROOT, "dist/kvorum.1"));
-  put(join(folder, "kvorum/alerts.yml"), join(ROOT, "packaging/prometheus/alerts.yml"));
-  putText(join(folder, "bash-completion/completions/kvorum"), buildBashCompletion("kvorum"));
-  putText(join(folder, zsh, "_kvorum"), buildZshCompletion("kvorum"));
-  putText(join(folder, "fish/vendor_completions.d/kvorum.fish"), buildFishCompletion("kvorum"));
+export function putShare(directory: string, { zsh }: { readonly zsh: string }): void {
+  put(join(directory, "man/man1/kvorum.1"), join(ROOT, "dist/kvorum.1"));
+  put(join(directory, "kvorum/alerts.yml"), join(ROOT, "packaging/prometheus/alerts.yml"));
+  putText(join(directory, "bash-completion/completions/kvorum"), buildBashCompletion("kvorum"));
+  putText(join(directory, zsh, "_kvorum"), buildZshCompletion("kvorum"));
+  putText(join(directory, "fish/vendor_completions.d/kvorum.fish"), buildFishCompletion("kvorum"));
 }
 
 export function put(to: string, from: string): void {
@@ -78,8 +78,8 @@ export function normalizeMetadata(path: string, time: number): void {
  * the last commit.
  */
 export function releaseTime(): number {
-  const given = process.env["SOURCE_DATE_EPOCH"];
-  if (given !== undefined && /^\d+$/.test(given)) return Number(given);
+  const input = process.env["SOURCE_DATE_EPOCH"];
+  if (input !== undefined && /^\d+$/.test(input)) return Number(input);
   return Number(
     execFileSync("git", ["log", "-1", "--format=%ct"], { cwd: ROOT, encoding: "utf8" }),
   );
@@ -103,7 +103,7 @@ function nodeLicence(): string {
 }
 
 /** Returns the sorted relative paths of all files in a directory tree. */
-export function listFilesRecursively(folder: string): readonly string[] {
-  const paths = readdirSync(folder, { recursive: true, encoding: "utf8" });
-  return paths.filter((path) => lstatSync(join(folder, path)).isFile()).sort();
+export function listFilesRecursively(directory: string): readonly string[] {
+  const paths = readdirSync(directory, { recursive: true, encoding: "utf8" });
+  return paths.filter((path) => lstatSync(join(directory, path)).isFile()).sort();
 }

@@ -12,12 +12,12 @@ const UUID = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 
 /** Normalizes a response for comparison. `address` is the responding server's address. */
 export function normalizeResponse(
-  answer: ApiResponse,
+  response: ApiResponse,
   { address, unordered }: { readonly address: string; readonly unordered: boolean },
 ): NormalizedResponse {
-  const shown = answer.headers["x-consul-index"];
+  const shown = response.headers["x-consul-index"];
   const indexes = typeof shown === "string" ? [Number(shown)] : [];
-  const plain = answer.body
+  const plain = response.body
     .toString()
     .replaceAll(address, "<address>")
     .replace(UUID, "<uuid>")
@@ -25,7 +25,7 @@ export function normalizeResponse(
       indexes.push(Number(index));
       return `${before}0`;
     });
-  const head = `${answer.status} ${HEADERS.map((name) => `${name}=${String(answer.headers[name])}`).join(" ")}`;
+  const head = `${response.status} ${HEADERS.map((name) => `${name}=${String(response.headers[name])}`).join(" ")}`;
   if (!unordered) return { text: `${head}\n${plain}`, indexes };
   return { text: `${head}\n${sorted(plain)}`, indexes: indexes.sort((a, b) => a - b) };
 }

@@ -1,12 +1,12 @@
 import { rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { LAST_ADDRESS_FILE, type RuntimeConfig } from "../daemon/config/index.ts";
+import { LAST_ADVERTISE_ADDRESS_FILE, type RuntimeConfig } from "../daemon/config/index.ts";
 import type { Logger } from "../lib/platform/index.ts";
 import { getErrorMessage } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
 
 /** Writes the small state files that the agent's next run and its systemd units read. */
-export class AgentFiles {
+export class AgentStateFileWriter {
   /** Runtime directory, set by the packaged systemd unit. */
   readonly #runtimeDir: string | undefined;
   readonly #logger: Logger;
@@ -23,7 +23,7 @@ export class AgentFiles {
   async recordStart({ dataDir, bindAddr, advertiseAddr }: RuntimeConfig): Promise<void> {
     if (dataDir === "") return;
     if (bindAddr === "0.0.0.0") {
-      await this.#replace(join(dataDir, LAST_ADDRESS_FILE), (path) =>
+      await this.#replace(join(dataDir, LAST_ADVERTISE_ADDRESS_FILE), (path) =>
         writeFile(path, `${advertiseAddr}\n`, { mode: 0o600, flush: true }),
       );
     }

@@ -42,7 +42,7 @@ export function formatBanner(
 }
 
 /** Formats the example commands that are printed after a dev agent starts. */
-export function formatDevSuggestions(httpAddress: string): string {
+export function formatDevModeHints(httpAddress: string): string {
   const url = `http://${httpAddress}`;
   return `==> This dev agent keeps all data in memory and loses it on exit (Ctrl-C). Try, in another terminal:\n\n    curl -X PUT -d 'hello' ${url}/v1/kv/greeting      write a key\n    curl '${url}/v1/kv/greeting?raw'                  read it\n    curl '${url}/v1/kv/greeting?index=1&wait=30s'     block until the key changes past this index\n    bin/kvorum kv put config/limit 10                        write a key with the CLI\n    bin/kvorum kv get -recurse                               list all keys\n    bin/kvorum service create --name web --replicas 3 process node examples/hello-server.js\n                                                             run three replicas of a program\n    bin/kvorum service ps web                                list its tasks; bin/kvorum why web explains their placement\n    bin/kvorum operator raft list-peers                      list the servers\n    curl ${url}/v1/openapi.json                       get the HTTP API specification\n    npm run cluster -- up 3                                  start three servers on 127.0.0.x\n`;
 }

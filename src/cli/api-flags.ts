@@ -4,15 +4,15 @@ import {
   Client,
   type ClientOptions,
   clientOptionsOf,
+  readTlsFilesFromEnv,
   type TlsClientOptions,
-  tlsFilesFromEnv,
 } from "../api/client/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import { toFileError } from "../lib/util/file-error.ts";
 import { decodeAsciiText } from "../lib/util/text-file.ts";
 import type { Terminal } from "./command.ts";
-import type { FlagSpec, Flags } from "./flags.ts";
-import { readBytes, readText } from "./input.ts";
+import type { FlagSet, FlagSpec } from "./flags.ts";
+import { readFileBytes, readTextFile } from "./input.ts";
 
 /** Flags that configure the connection to the agent. */
 export const CLIENT_FLAGS: readonly FlagSpec[] = [
@@ -92,7 +92,7 @@ export const NAMESPACE_FLAG: FlagSpec = {
  * Creates an API client from flags and environment variables. Throws `KvorumError` if they are
  * invalid.
  */
-export async function createClientFromFlags(flags: Flags, terminal: Terminal): Promise<Client> {
+export async function createClientFromFlags(flags: FlagSet, terminal: Terminal): Promise<Client> {
   const { tokenFile, ...env } = clientOptionsOf(terminal.env);
   const file = flags.string("token-file", tokenFile ?? "");
   const address = flags.string("http-addr", env.address ?? "");
@@ -118,8 +118,8 @@ export async function createClientFromFlags(flags: Flags, terminal: Terminal): P
  * Loads TLS options from flags and environment variables. Rejects with `config` if a file cannot be
  * read.
  */
-async function loadTlsOptions(flags: Flags, terminal: Terminal): Promise<TlsClientOptions> {
-  const env = tlsFilesFromEnv(terminal.env);
+async function loadTlsOptions(flags: FlagSet, terminal: Terminal): Promise<TlsClientOptions> {
+  const env = readTlsFilesFromEnv(terminal.env);
   const caFile = flags.string("ca-file", env.caFile);
   const caPath = flags.string("ca-path", env.caPath);
   const cert = flags.string("client-cert", env.clientCert);
@@ -155,7 +155,7 @@ async function listCaFiles(directory: string): Promise<readonly string[]> {
 
 async function readPemFile(description: string, path: string): Promise<Uint8Array> {
   try {
-    return Buffer.from(decodeAsciiText(await readBytes(path), path));
+    return Buffer.from(decodeAsciiText(await readFileBytes(path), path));
   } catch (error) {
     throw new KvorumError("config", `Error loading ${description}: ${getErrorMessage(error)}`, {
       cause: error,
@@ -165,7 +165,7 @@ async function readPemFile(description: string, path: string): Promise<Uint8Arra
 
 async function readTokenFile(path: string): Promise<string> {
   try {
-    return (await readText(path)).trim();
+    return (await readTextFile(path)).trim();
   } catch (error) {
     throw new KvorumError("config", `Error loading token file: ${getErrorMessage(error)}`, {
       cause: error,

@@ -16,13 +16,13 @@ export interface ChildProcessOptions {
 }
 
 /** Result of a child process: success, or a failure with a Go-style error message. */
-export type ChildResult =
+export type ChildProcessResult =
   | { readonly kind: "done" }
   | { readonly kind: "not-started"; readonly reason: string }
   | { readonly kind: "failed"; readonly reason: string };
 
-export interface ChildHandle {
-  readonly ended: Promise<ChildResult>;
+export interface ChildProcessHandle {
+  readonly ended: Promise<ChildProcessResult>;
   /** Sends a signal to the child and to any processes that its shell started. */
   kill(signal: "SIGTERM" | "SIGKILL"): void;
 }
@@ -32,7 +32,12 @@ export interface ChildHandle {
  * process group so that its descendants can be killed with it, unless it inherits standard input: a
  * terminal stops background process groups that read from it.
  */
-export function startChild({ words, shell, env, input }: ChildProcessOptions): ChildHandle {
+export function startChildProcess({
+  words,
+  shell,
+  env,
+  input,
+}: ChildProcessOptions): ChildProcessHandle {
   const program = shell ? selectShell(env) : (words[0] ?? "");
   const args = shell ? ["-c", words.join(" ")] : words.slice(1);
   const stdin = input === "inherit" ? "inherit" : input === "none" ? "ignore" : "pipe";
@@ -51,7 +56,7 @@ export function startChild({ words, shell, env, input }: ChildProcessOptions): C
   };
 }
 
-function waitForExit(child: ChildProcess, program: string): Promise<ChildResult> {
+function waitForExit(child: ChildProcess, program: string): Promise<ChildProcessResult> {
   return new Promise((resolve) => {
     child.on("error", (error) => {
       const missing = "code" in error && error.code === "ENOENT" && !program.includes("/");

@@ -3,7 +3,7 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { FileError } from "../lib/util/file-error.ts";
 import { createClientFromFlags } from "./api-flags.ts";
 import type { Terminal } from "./command.ts";
-import type { Flags } from "./flags.ts";
+import type { FlagSet } from "./flags.ts";
 
 /**
  * Runs a task with an API client, then closes the client. On an operational error, prints the error
@@ -14,7 +14,7 @@ export async function withApiClient(
     flags,
     terminal,
     errorPrefix,
-  }: { readonly flags: Flags; readonly terminal: Terminal; readonly errorPrefix: string },
+  }: { readonly flags: FlagSet; readonly terminal: Terminal; readonly errorPrefix: string },
   task: (client: Client) => Promise<number>,
 ): Promise<number> {
   let client: Client;
@@ -44,7 +44,7 @@ export function reportCommandError(
 }
 
 /** Returns Consul's error message for too many arguments. */
-export function formatTooManyArguments(flags: Flags, expected: string): string {
+export function formatTooManyArgsError(flags: FlagSet, expected: string): string {
   return `Too many arguments (expected ${expected}, got ${flags.rest.length})`;
 }
 

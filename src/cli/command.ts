@@ -1,5 +1,5 @@
 import type { Environment } from "../api/client/index.ts";
-import { FlagError, type FlagSpec, Flags, HelpRequest, parseFlags } from "./flags.ts";
+import { FlagError, FlagSet, type FlagSpec, HelpRequest, parseFlags } from "./flags.ts";
 import { compareFlagsByName, formatFlagList, formatHelpText } from "./usage.ts";
 
 /** Signals that stop a long-running command. */
@@ -21,7 +21,7 @@ export interface Terminal {
 }
 
 /** Runs a command with its parsed flags and returns the exit code. */
-export type CommandHandler = (flags: Flags, terminal: Terminal) => Promise<number>;
+export type CommandHandler = (flags: FlagSet, terminal: Terminal) => Promise<number>;
 
 export interface Command {
   /** The text that follows `Usage: kvorum`. */
@@ -50,9 +50,9 @@ export async function runCommand(
   const api = command.api ?? [];
   const own = command.flags ?? [];
   const specs = [...api, ...own];
-  let flags: Flags;
+  let flags: FlagSet;
   try {
-    flags = new Flags(parseFlags(specs, args));
+    flags = new FlagSet(parseFlags(specs, args));
   } catch (error) {
     if (error instanceof HelpRequest) {
       terminal.write(formatCommandHelp(command));

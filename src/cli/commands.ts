@@ -11,10 +11,10 @@ import {
 } from "./docker/groups.ts";
 import {
   type CommandGroup,
+  createLeafCommand,
+  createUnimplementedCommand,
   type LeafCommand,
-  leafCommand,
   type UnimplementedCommand,
-  unimplementedCommand,
 } from "./tree.ts";
 
 export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts";
@@ -25,17 +25,17 @@ const catalog: CommandGroup = {
   usage: "catalog <subcommand> [options] [args]",
   help: "Reads the catalog, which contains everything that a datacenter's agents have registered. For example:\n\n    $ kvorum catalog datacenters\n    $ kvorum catalog nodes -service=web\n    $ kvorum catalog services -tags",
   commands: {
-    datacenters: leafCommand(
+    datacenters: createLeafCommand(
       "Lists the datacenters",
-      async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacenters,
+      async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacentersCommand,
     ),
-    nodes: leafCommand(
+    nodes: createLeafCommand(
       "Lists the nodes of a datacenter",
-      async () => (await import("./consul/catalog-nodes.ts")).catalogNodes,
+      async () => (await import("./consul/catalog-nodes.ts")).catalogNodesCommand,
     ),
-    services: leafCommand(
+    services: createLeafCommand(
       "Lists the services of a datacenter",
-      async () => (await import("./consul/catalog-services.ts")).catalogServices,
+      async () => (await import("./consul/catalog-services.ts")).catalogServicesCommand,
     ),
   },
 };
@@ -45,21 +45,21 @@ const config: CommandGroup = {
   ...configCommandGroup,
   commands: {
     ...configCommandGroup.commands,
-    delete: leafCommand(
+    delete: createLeafCommand(
       "Deletes a config entry",
-      async () => (await import("./consul/config-entries.ts")).configEntryDelete,
+      async () => (await import("./consul/config-entries.ts")).configEntryDeleteCommand,
     ),
-    list: leafCommand(
+    list: createLeafCommand(
       "Lists config entries",
-      async () => (await import("./consul/config-entries.ts")).configEntryList,
+      async () => (await import("./consul/config-entries.ts")).configEntryListCommand,
     ),
-    read: leafCommand(
+    read: createLeafCommand(
       "Reads a config entry",
-      async () => (await import("./consul/config-entries.ts")).configEntryRead,
+      async () => (await import("./consul/config-entries.ts")).configEntryReadCommand,
     ),
-    write: leafCommand(
+    write: createLeafCommand(
       "Writes a config entry",
-      async () => (await import("./consul/config-entries.ts")).configEntryWrite,
+      async () => (await import("./consul/config-entries.ts")).configEntryWriteCommand,
     ),
   },
 };
@@ -70,20 +70,26 @@ const kv: CommandGroup = {
   usage: "kv <subcommand> [options] [args]",
   help: "Reads and writes the key-value store. For example, to write a key, read it, show its metadata and delete it:\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv get config/limit\n    $ kvorum kv get -detailed config/limit\n    $ kvorum kv delete config/limit",
   commands: {
-    delete: leafCommand(
+    delete: createLeafCommand(
       "Deletes a key or all keys under a prefix",
-      async () => (await import("./consul/kv-delete.ts")).kvDelete,
+      async () => (await import("./consul/kv-delete.ts")).kvDeleteCommand,
     ),
-    export: leafCommand(
+    export: createLeafCommand(
       "Prints the keys under a prefix as JSON",
-      async () => (await import("./consul/kv-export.ts")).kvExport,
+      async () => (await import("./consul/kv-export.ts")).kvExportCommand,
     ),
-    get: leafCommand("Reads or lists keys", async () => (await import("./consul/kv-get.ts")).kvGet),
-    import: leafCommand(
+    get: createLeafCommand(
+      "Reads or lists keys",
+      async () => (await import("./consul/kv-get.ts")).kvGetCommand,
+    ),
+    import: createLeafCommand(
       "Imports keys from a JSON export",
-      async () => (await import("./consul/kv-import.ts")).kvImport,
+      async () => (await import("./consul/kv-import.ts")).kvImportCommand,
     ),
-    put: leafCommand("Writes a key", async () => (await import("./consul/kv-put.ts")).kvPut),
+    put: createLeafCommand(
+      "Writes a key",
+      async () => (await import("./consul/kv-put.ts")).kvPutCommand,
+    ),
   },
 };
 
@@ -93,23 +99,23 @@ const raft: CommandGroup = {
   usage: "operator raft <subcommand> [options]",
   help: "Shows and changes the Raft peer configuration.",
   commands: {
-    "add-peer": leafCommand(
+    "add-peer": createLeafCommand(
       "Adds a server (Kvorum only)",
       async () => (await import("./consul/raft-change.ts")).addPeerCommand,
     ),
-    "list-peers": leafCommand(
+    "list-peers": createLeafCommand(
       "Lists the servers",
       async () => (await import("./consul/raft-list-peers.ts")).listPeersCommand,
     ),
-    recover: leafCommand(
+    recover: createLeafCommand(
       "Recovers a cluster that lost its quorum (Kvorum only)",
-      async () => (await import("./consul/raft-recover.ts")).recoverCommand,
+      async () => (await import("./consul/raft-recover.ts")).raftRecoverCommand,
     ),
-    "remove-peer": leafCommand(
+    "remove-peer": createLeafCommand(
       "Removes a server",
       async () => (await import("./consul/raft-change.ts")).removePeerCommand,
     ),
-    "transfer-leader": leafCommand(
+    "transfer-leader": createLeafCommand(
       "Transfers leadership to another server (Kvorum only)",
       async () => (await import("./consul/raft-change.ts")).transferLeaderCommand,
     ),
@@ -122,15 +128,15 @@ const autopilot: CommandGroup = {
   usage: "operator autopilot <subcommand> [options]",
   help: "Shows and changes the settings of autopilot, which manages the cluster's servers automatically.",
   commands: {
-    "get-config": leafCommand(
+    "get-config": createLeafCommand(
       "Shows the settings",
       async () => (await import("./consul/autopilot.ts")).autopilotGetConfigCommand,
     ),
-    "set-config": leafCommand(
+    "set-config": createLeafCommand(
       "Changes settings",
       async () => (await import("./consul/autopilot.ts")).autopilotSetConfigCommand,
     ),
-    state: leafCommand(
+    state: createLeafCommand(
       "Shows the health of the servers",
       async () => (await import("./consul/operator-state.ts")).autopilotStateCommand,
     ),
@@ -143,7 +149,7 @@ const usage: CommandGroup = {
   usage: "operator usage <subcommand> [options]",
   help: "Shows the size of the catalog.",
   commands: {
-    instances: leafCommand(
+    instances: createLeafCommand(
       "Counts the service instances",
       async () => (await import("./consul/operator-state.ts")).usageInstancesCommand,
     ),
@@ -164,11 +170,11 @@ const services: CommandGroup = {
   usage: "services <subcommand> [options] [args]",
   help: "Registers and deregisters services with an agent. Each agent manages its own services, and the catalog lists the services\nof all agents. For example:\n\n    $ kvorum services register web.json\n    $ kvorum services deregister -id=web",
   commands: {
-    deregister: leafCommand(
+    deregister: createLeafCommand(
       "Deregisters services from an agent",
       async () => (await import("./consul/services-deregister.ts")).servicesDeregisterCommand,
     ),
-    register: leafCommand(
+    register: createLeafCommand(
       "Registers services with an agent",
       async () => (await import("./consul/services-register.ts")).servicesRegisterCommand,
     ),
@@ -181,21 +187,21 @@ const snapshot: CommandGroup = {
   usage: "snapshot <subcommand> [options] [args]",
   help: "A snapshot is a point-in-time copy of the entire store in a single file. For example:\n\n    $ kvorum snapshot save backup.snap\n    $ kvorum snapshot inspect backup.snap\n    $ kvorum snapshot restore backup.snap",
   commands: {
-    decode: leafCommand(
+    decode: createLeafCommand(
       "Prints the records of a snapshot file as JSON",
-      async () => (await import("./consul/snapshot-inspect.ts")).snapshotDecode,
+      async () => (await import("./consul/snapshot-inspect.ts")).snapshotDecodeCommand,
     ),
-    inspect: leafCommand(
+    inspect: createLeafCommand(
       "Describes a snapshot file",
-      async () => (await import("./consul/snapshot-inspect.ts")).snapshotInspect,
+      async () => (await import("./consul/snapshot-inspect.ts")).snapshotInspectCommand,
     ),
-    restore: leafCommand(
+    restore: createLeafCommand(
       "Replaces the store with a snapshot",
-      async () => (await import("./consul/snapshot.ts")).snapshotRestore,
+      async () => (await import("./consul/snapshot.ts")).snapshotRestoreCommand,
     ),
-    save: leafCommand(
+    save: createLeafCommand(
       "Writes the store to a file",
-      async () => (await import("./consul/snapshot.ts")).snapshotSave,
+      async () => (await import("./consul/snapshot.ts")).snapshotSaveCommand,
     ),
   },
 };
@@ -212,9 +218,9 @@ const tls: CommandGroup = {
       usage: "tls ca <subcommand> [options]",
       help: "Creates certificate authorities.",
       commands: {
-        create: leafCommand(
+        create: createLeafCommand(
           "Creates a certificate authority",
-          async () => (await import("./consul/tls.ts")).caCreate,
+          async () => (await import("./consul/tls.ts")).caCreateCommand,
         ),
       },
     },
@@ -224,9 +230,9 @@ const tls: CommandGroup = {
       usage: "tls cert <subcommand> [options]",
       help: "Creates certificates signed by a CA.",
       commands: {
-        create: leafCommand(
+        create: createLeafCommand(
           "Creates a certificate",
-          async () => (await import("./consul/tls.ts")).certCreate,
+          async () => (await import("./consul/tls.ts")).certCreateCommand,
         ),
       },
     },
@@ -240,92 +246,92 @@ const tls: CommandGroup = {
 export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> =
   {
     acl: aclCommandGroup,
-    agent: leafCommand(
+    agent: createLeafCommand(
       "Runs an agent",
       async () => (await import("./consul/agent.ts")).agentCommand,
     ),
     catalog,
     compose: composeCommandGroup,
     config,
-    connect: unimplementedCommand("Works with Connect"),
-    debug: leafCommand(
+    connect: createUnimplementedCommand("Works with Connect"),
+    debug: createLeafCommand(
       "Captures debugging information from an agent",
       async () => (await import("./consul/debug.ts")).debugCommand,
     ),
-    event: leafCommand(
+    event: createLeafCommand(
       "Fires an event",
       async () => (await import("./consul/event.ts")).eventCommand,
     ),
-    exec: leafCommand(
+    exec: createLeafCommand(
       "Runs a command on nodes",
       async () => (await import("./consul/exec.ts")).execCommand,
     ),
-    "force-leave": leafCommand(
+    "force-leave": createLeafCommand(
       "Removes a failed member from the cluster",
       async () => (await import("./consul/force-leave.ts")).forceLeaveCommand,
     ),
-    info: leafCommand(
+    info: createLeafCommand(
       "Shows statistics for a running agent",
       async () => (await import("./consul/info.ts")).infoCommand,
     ),
-    init: leafCommand(
+    init: createLeafCommand(
       "Initializes a secure cluster (Kvorum only)",
       async () => (await import("./docker/init.ts")).initCommand,
     ),
-    intention: unimplementedCommand("Works with Connect intentions"),
-    join: leafCommand(
+    intention: createUnimplementedCommand("Works with Connect intentions"),
+    join: createLeafCommand(
       "Joins an agent to a cluster",
       async () => (await import("./consul/join.ts")).joinCommand,
     ),
-    keygen: leafCommand(
+    keygen: createLeafCommand(
       "Generates a gossip encryption key",
       async () => (await import("./consul/keygen.ts")).keygenCommand,
     ),
-    kubeconfig: leafCommand(
+    kubeconfig: createLeafCommand(
       "Prints a configuration for kubectl and Helm (Kvorum only)",
       async () => (await import("./kubeconfig.ts")).kubeconfigCommand,
     ),
-    keyring: leafCommand(
+    keyring: createLeafCommand(
       "Manages gossip encryption keys",
       async () => (await import("./consul/keyring.ts")).keyringCommand,
     ),
     kv,
-    leave: leafCommand(
+    leave: createLeafCommand(
       "Gracefully leaves the cluster and stops the agent",
       async () => (await import("./consul/agent-control.ts")).leaveCommand,
     ),
-    lock: leafCommand(
+    lock: createLeafCommand(
       "Runs a command while holding a lock",
       async () => (await import("./consul/lock.ts")).lockCommand,
     ),
-    login: leafCommand(
+    login: createLeafCommand(
       "Logs in with an auth method",
       async () => (await import("./consul/acl/misc-commands.ts")).loginCommand,
     ),
-    logout: leafCommand(
+    logout: createLeafCommand(
       "Deletes a token created by login",
       async () => (await import("./consul/acl/misc-commands.ts")).logoutCommand,
     ),
-    maint: leafCommand(
+    maint: createLeafCommand(
       "Controls maintenance mode for a node or service",
       async () => (await import("./consul/maint.ts")).maintCommand,
     ),
-    members: leafCommand(
+    members: createLeafCommand(
       "Lists the members of a cluster",
       async () => (await import("./consul/members.ts")).membersCommand,
     ),
-    monitor: leafCommand(
+    monitor: createLeafCommand(
       "Streams the log of an agent",
       async () => (await import("./consul/monitor.ts")).monitorCommand,
     ),
     network: networkCommandGroup,
     node: nodeCommandGroup,
     operator,
-    reload: leafCommand(
+    reload: createLeafCommand(
       "Reloads the configuration of an agent",
       async () => (await import("./consul/agent-control.ts")).reloadCommand,
     ),
-    rtt: leafCommand(
+    rtt: createLeafCommand(
       "Estimates the round-trip time between two nodes",
       async () => (await import("./consul/rtt.ts")).rttCommand,
     ),
@@ -336,23 +342,23 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     stack: stackCommandGroup,
     swarm: swarmCommandGroup,
     tls,
-    top: leafCommand(
+    top: createLeafCommand(
       "Shows the resource usage of nodes, services and tasks",
       async () => (await import("./top.ts")).topCommand,
     ),
-    validate: leafCommand(
+    validate: createLeafCommand(
       "Checks configuration files",
       async () => (await import("./consul/validate.ts")).validateCommand,
     ),
-    version: leafCommand(
+    version: createLeafCommand(
       "Prints the version",
       async () => (await import("./consul/version.ts")).versionCommand,
     ),
-    watch: leafCommand(
+    watch: createLeafCommand(
       "Runs a command whenever keys, services or nodes change",
       async () => (await import("./consul/watch.ts")).watchCommand,
     ),
-    why: leafCommand(
+    why: createLeafCommand(
       "Explains task placement",
       async () => (await import("./docker/why.ts")).whyCommand,
     ),

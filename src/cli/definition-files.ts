@@ -1,8 +1,8 @@
 import {
   ConfigError,
-  type ConfigFiles,
-  diskConfigFiles,
-  loadDefinitions,
+  type ConfigFileSystem,
+  loadServiceAndCheckDefinitions,
+  localConfigFileSystem,
 } from "../daemon/config/index.ts";
 import { FileError } from "../lib/util/file-error.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../lib/util/json.ts";
@@ -19,7 +19,10 @@ export async function loadServiceDefinitions(
   terminal: Terminal,
 ): Promise<readonly JsonObject[] | number> {
   try {
-    const { services, warnings } = await loadDefinitions(paths, withStandardInput(terminal));
+    const { services, warnings } = await loadServiceAndCheckDefinitions(
+      paths,
+      withStandardInput(terminal),
+    );
     for (const warning of warnings) terminal.error(warning);
     if (services.length === 0)
       terminal.error(`Warning: no service is defined in ${paths.join(", ")}`);
@@ -33,11 +36,11 @@ export async function loadServiceDefinitions(
 }
 
 /** Reads from disk, except that the path `-` is standard input. */
-function withStandardInput(terminal: Terminal): ConfigFiles {
+function withStandardInput(terminal: Terminal): ConfigFileSystem {
   return {
-    ...diskConfigFiles,
-    kind: async (path) => (path === "-" ? "file" : diskConfigFiles.kind(path)),
-    read: (path) => (path === "-" ? terminal.input() : diskConfigFiles.read(path)),
+    ...localConfigFileSystem,
+    kind: async (path) => (path === "-" ? "file" : localConfigFileSystem.kind(path)),
+    read: (path) => (path === "-" ? terminal.input() : localConfigFileSystem.read(path)),
   };
 }
 

@@ -7,24 +7,25 @@ const CONTROL_EXCEPT_LAYOUT = /(?![\t\n]|\r\n)\p{Cc}/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
 /** Escapes every control character, so that the text stays on one line. */
-export function escapeLine(text: string): string {
+export function escapeToSingleLine(text: string): string {
   return text.replace(CONTROL, escapeCharacter);
 }
 
 /** Escapes every control character except tabs and line breaks. */
-export function escapeText(text: string): string {
+export function escapeControlCharacters(text: string): string {
   return text.replace(CONTROL_EXCEPT_LAYOUT, escapeCharacter);
 }
 
-/** Wraps a terminal so that it applies `escapeText` to text. Bytes are written unchanged. */
+/** Wraps a terminal so that it applies `escapeControlCharacters` to text. Bytes are written unchanged. */
 export function withEscapedOutput(terminal: Terminal): Terminal {
   return {
     env: terminal.env,
     input: () => terminal.input(),
     onInterrupt: (run) => terminal.onInterrupt(run),
-    write: (output) => terminal.write(typeof output === "string" ? escapeText(output) : output),
-    print: (line) => terminal.print(escapeText(line)),
-    error: (line) => terminal.error(escapeText(line)),
+    write: (output) =>
+      terminal.write(typeof output === "string" ? escapeControlCharacters(output) : output),
+    print: (line) => terminal.print(escapeControlCharacters(line)),
+    error: (line) => terminal.error(escapeControlCharacters(line)),
   };
 }
 

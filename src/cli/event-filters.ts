@@ -1,15 +1,15 @@
-import { LinearPattern } from "../lib/util/linear-pattern.ts";
-import type { Flags } from "./flags.ts";
+import { Re2Pattern } from "../lib/util/linear-pattern.ts";
+import type { FlagSet } from "./flags.ts";
 
 /**
  * Validates the `-node`, `-service` and `-tag` filters. Returns Consul's error message, or
  * `undefined` if they are valid.
  */
-export function validateEventFilters(flags: Flags): string | undefined {
+export function validateEventFilters(flags: FlagSet): string | undefined {
   for (const filter of ["node", "service", "tag"]) {
     if (filter === "tag" && flags.string("tag") !== "" && flags.string("service") === "")
       return "Cannot provide tag filter without service filter.";
-    const error = LinearPattern.validate(flags.string(filter));
+    const error = Re2Pattern.validate(flags.string(filter));
     if (error !== undefined) return `Failed to compile ${filter} filter regexp: ${error}`;
   }
   return undefined;

@@ -162,7 +162,7 @@ function invalid({ name }: FlagSpec, text: string, reason: string): FlagError {
 }
 
 /** Provides typed access to parsed flags. */
-export class Flags {
+export class FlagSet {
   readonly rest: readonly string[];
   readonly values: ReadonlyMap<string, FlagValue>;
 
@@ -206,8 +206,8 @@ export class Flags {
   }
 
   /** Returns a copy in which a flag is not set. */
-  without(name: string): Flags {
+  without(name: string): FlagSet {
     const values = new Map([...this.values].filter(([key]) => key !== name));
-    return new Flags({ values, rest: this.rest });
+    return new FlagSet({ values, rest: this.rest });
   }
 }

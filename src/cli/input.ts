@@ -6,7 +6,7 @@ import { decodeText } from "../lib/util/text-file.ts";
 import type { Terminal } from "./command.ts";
 
 /** Reads a file unchanged. Use it for opaque data such as values and secrets. */
-export async function readBytes(path: string): Promise<Buffer> {
+export async function readFileBytes(path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {
@@ -15,8 +15,8 @@ export async function readBytes(path: string): Promise<Buffer> {
 }
 
 /** Reads a text file in any common encoding. */
-export async function readText(path: string): Promise<string> {
-  return decodeText(await readBytes(path), path);
+export async function readTextFile(path: string): Promise<string> {
+  return decodeText(await readFileBytes(path), path);
 }
 
 export async function readStdinText(terminal: Terminal): Promise<string> {
@@ -29,7 +29,7 @@ export async function readStdinText(terminal: Terminal): Promise<string> {
  */
 export async function readBytesArgument(argument: string, terminal: Terminal): Promise<Buffer> {
   if (argument === "-") return terminal.input();
-  return argument.startsWith("@") ? readBytes(argument.slice(1)) : Buffer.from(argument);
+  return argument.startsWith("@") ? readFileBytes(argument.slice(1)) : Buffer.from(argument);
 }
 
 /**
@@ -37,7 +37,7 @@ export async function readBytesArgument(argument: string, terminal: Terminal): P
  */
 export async function readTextArgument(argument: string, terminal: Terminal): Promise<string> {
   if (argument === "-") return readStdinText(terminal);
-  return argument.startsWith("@") ? readText(argument.slice(1)) : argument;
+  return argument.startsWith("@") ? readTextFile(argument.slice(1)) : argument;
 }
 
 /** Like `readTextArgument`, but trims surrounding whitespace. */

@@ -12,7 +12,7 @@ export const SYSLOG_PRIORITIES: Readonly<Record<LogLevel, number>> = {
 };
 
 /** Reports whether a file descriptor is connected to the systemd journal (systemd.exec(5)). */
-export function isJournalStream(fd: number, env: Terminal["env"]): boolean {
+export function isJournaldStream(fd: number, env: Terminal["env"]): boolean {
   const stream = env["JOURNAL_STREAM"];
   if (!stream) return false;
   const { dev, ino } = fstatSync(fd, { bigint: true });
@@ -20,12 +20,12 @@ export function isJournalStream(fd: number, env: Terminal["env"]): boolean {
 }
 
 /** Prefixes every line with the priority that journald reads and strips. */
-export function addJournalPriority(text: string, level: LogLevel): string {
+export function addJournaldPriority(text: string, level: LogLevel): string {
   return text.replace(/(^|\n)(?=[^\n])/g, `$1<${SYSLOG_PRIORITIES[level]}>`);
 }
 
 /** Returns a terminal whose error lines have the priority `err` if they go to the journal. */
-export function withErrorPriority(terminal: Terminal): Terminal {
-  if (!isJournalStream(2, terminal.env)) return terminal;
-  return { ...terminal, error: (line) => terminal.error(addJournalPriority(line, "error")) };
+export function withJournaldErrorPriority(terminal: Terminal): Terminal {
+  if (!isJournaldStream(2, terminal.env)) return terminal;
+  return { ...terminal, error: (line) => terminal.error(addJournaldPriority(line, "error")) };
 }

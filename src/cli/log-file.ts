@@ -1,6 +1,6 @@
 import { type FileHandle, open } from "node:fs/promises";
 import { realClock } from "../lib/platform/index.ts";
-import { LogRotation, type RotationRules } from "./rotation.ts";
+import { type LogRotationPolicy, LogRotator } from "./rotation.ts";
 
 /**
  * Maximum size of buffered lines, about an hour of output from a quiet agent. Beyond it, the oldest
@@ -13,7 +13,7 @@ const RETRY_MS = 250;
 export interface LogFileOptions {
   /** Called for the first error in each series of failed writes. */
   readonly onError: (error: unknown) => void;
-  readonly rotation: RotationRules;
+  readonly rotation: LogRotationPolicy;
   /** Permissions of a new file. */
   readonly mode?: number;
   /** Formats the line that is written in place of dropped lines. */
@@ -27,7 +27,7 @@ export interface LogFileOptions {
 export class LogFile {
   readonly #path: string;
   readonly #options: LogFileOptions;
-  readonly #rotation: LogRotation;
+  readonly #rotation: LogRotator;
   #buffered: Buffer[] = [];
   #bufferedBytes = 0;
   #dropped = 0;
@@ -38,7 +38,7 @@ export class LogFile {
   constructor(path: string, options: LogFileOptions) {
     this.#path = path;
     this.#options = options;
-    this.#rotation = new LogRotation(path, options.rotation, () => realClock.wall());
+    this.#rotation = new LogRotator(path, options.rotation, () => realClock.wall());
   }
 
   write(text: string): void {

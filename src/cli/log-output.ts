@@ -2,9 +2,9 @@ import type { RuntimeConfig } from "../daemon/config/index.ts";
 import type { LogLevel } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
-import { addJournalPriority, isJournalStream } from "./journald.ts";
+import { addJournaldPriority, isJournaldStream } from "./journald.ts";
 import { LogFile } from "./log-file.ts";
-import { Syslog } from "./syslog.ts";
+import { SyslogWriter } from "./syslog.ts";
 
 /**
  * Writes the log to standard output and an optional file. Standard output is buffered until
@@ -14,7 +14,7 @@ export class LogOutput {
   readonly #terminal: Terminal;
   readonly #file: LogFile | undefined;
   readonly #isJournal: boolean;
-  #syslog: Syslog | undefined;
+  #syslog: SyslogWriter | undefined;
   #buffered: string[] | undefined = [];
 
   constructor(
@@ -27,7 +27,7 @@ export class LogOutput {
     }: Pick<RuntimeConfig["log"], "file" | "rotateBytes" | "rotateMs" | "rotateMaxFiles">,
   ) {
     this.#terminal = terminal;
-    this.#isJournal = isJournalStream(1, terminal.env);
+    this.#isJournal = isJournaldStream(1, terminal.env);
     const onError = (error: unknown): void =>
       terminal.error(`==> Cannot write the log file: ${getErrorMessage(error)}`);
     const rotation = { bytes: rotateBytes, ms: rotateMs, maxFiles: rotateMaxFiles };
@@ -41,7 +41,7 @@ export class LogOutput {
     this.#file?.write(text);
     this.#syslog?.write(text, level);
     const line = this.#isJournal
-      ? addJournalPriority(indentLogLine(text), level)
+      ? addJournaldPriority(indentLogLine(text), level)
       : indentLogLine(text);
     if (this.#buffered === undefined) this.#terminal.write(line);
     else this.#buffered.push(line);
@@ -59,7 +59,7 @@ export class LogOutput {
     const report = (reason: string): void =>
       this.#terminal.error(`==> Cannot write to syslog: ${reason}`);
     try {
-      this.#syslog = await Syslog.open(facility, report);
+      this.#syslog = await SyslogWriter.open(facility, report);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       report(error.message);

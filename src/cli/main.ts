@@ -6,7 +6,7 @@ import {
   type LeafCommand,
   type UnimplementedCommand,
 } from "./commands.ts";
-import { formatGroupHelp, formatOverview, suggestCommand } from "./overview.ts";
+import { formatGroupHelp, formatTopLevelHelp, suggestCommand } from "./overview.ts";
 import { redactProcessTitle } from "./process-list.ts";
 import { createProcessTerminal } from "./process-terminal.ts";
 import { installGoSignalDefaults } from "./signals.ts";
@@ -41,12 +41,12 @@ export async function runCli(argv: readonly string[], terminal: Terminal): Promi
     );
   if (/^--?(v|version)$/.test(name)) return runCli(["version"], terminal);
   if (isHelpFlag(name)) {
-    terminal.write(formatOverview());
+    terminal.write(formatTopLevelHelp());
     return 0;
   }
   const found = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
   if (found !== undefined) return dispatch(name, found, args, terminal);
-  terminal.error(suggestCommand(name, COMMANDS) ?? formatOverview());
+  terminal.error(suggestCommand(name, COMMANDS) ?? formatTopLevelHelp());
   return UNKNOWN_COMMAND;
 }
 

@@ -32,7 +32,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Returns the top-level help, with the commands grouped by purpose. */
-export function formatOverview(): string {
+export function formatTopLevelHelp(): string {
   const width = Math.max(...Object.keys(COMMANDS).map(({ length }) => length));
   const sections = Object.entries(SECTIONS).map(([title, names]) => {
     return `${title}:\n${formatCommandList(names.map((name) => [name.padEnd(width), COMMANDS[name]?.synopsis ?? ""]))}`;

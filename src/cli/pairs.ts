@@ -1,7 +1,7 @@
-import { goQuote } from "../lib/util/go-quote.ts";
+import { quoteGoString } from "../lib/util/go-quote.ts";
 import type { Terminal } from "./command.ts";
-import { failCommand, formatTooManyArguments } from "./command-helpers.ts";
-import type { FlagSpec, Flags } from "./flags.ts";
+import { failCommand, formatTooManyArgsError } from "./command-helpers.ts";
+import type { FlagSet, FlagSpec } from "./flags.ts";
 import { formatFlagList } from "./usage.ts";
 
 /**
@@ -9,12 +9,12 @@ import { formatFlagList } from "./usage.ts";
  * arguments, prints an error and returns an exit code.
  */
 export function parseNodeMetaFlag(
-  flags: Flags,
+  flags: FlagSet,
   specs: readonly FlagSpec[],
   terminal: Terminal,
 ): readonly string[] | number {
-  if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArguments(flags, "0"));
-  const meta = parsePairFlag(flags, { flag: "node-meta", specs, terminal });
+  if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
+  const meta = parseKeyValueFlag(flags, { flag: "node-meta", specs, terminal });
   return typeof meta === "number" ? meta : meta.map(([key, value]) => `${key}:${value}`);
 }
 
@@ -22,8 +22,8 @@ export function parseNodeMetaFlag(
  * Parses the name=value pairs of a repeatable flag, in order. If one is invalid, prints an error
  * with the flag list and returns an exit code.
  */
-export function parsePairFlag(
-  flags: Flags,
+export function parseKeyValueFlag(
+  flags: FlagSet,
   {
     flag,
     specs,
@@ -34,7 +34,7 @@ export function parsePairFlag(
   for (const text of flags.strings(flag)) {
     const equals = text.indexOf("=");
     if (equals === -1) {
-      const message = `invalid value ${goQuote(text)} for flag -${flag}: Missing "=" value in argument: ${text}`;
+      const message = `invalid value ${quoteGoString(text)} for flag -${flag}: Missing "=" value in argument: ${text}`;
       return failCommand(terminal, `${message}\n${formatFlagList(specs)}`);
     }
     found.push([text.slice(0, equals), text.slice(equals + 1)]);

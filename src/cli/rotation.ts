@@ -2,7 +2,7 @@ import { readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 
 /** Controls when a log file is rotated and how many old files are kept. */
-export interface RotationRules {
+export interface LogRotationPolicy {
   /** Size at which the file is rotated, or 0 for no limit. */
   readonly bytes: number;
   /** Age at which the file is rotated, or 0 for no limit. */
@@ -18,13 +18,13 @@ export interface RotationRules {
  * Rotates a log file by size or age. The active file keeps its name, so that other tools can tail
  * it.
  */
-export class LogRotation {
+export class LogRotator {
   readonly #path: string;
-  readonly #rules: RotationRules;
+  readonly #rules: LogRotationPolicy;
   readonly #now: () => number;
   #current: { readonly since: number; bytes: number } | undefined;
 
-  constructor(path: string, rules: RotationRules, now: () => number) {
+  constructor(path: string, rules: LogRotationPolicy, now: () => number) {
     this.#path = path;
     this.#rules = rules;
     this.#now = now;

@@ -1,16 +1,16 @@
-import type { Signals, StopSignal } from "../lib/platform/index.ts";
+import type { OsSignalSource, StopSignal } from "../lib/platform/index.ts";
 
 /**
  * Remembers a stop signal that arrives during startup, and replays it to each startup step that
  * subscribes later. Without this, a signal between two steps would be lost.
  */
-export class StartupSignals implements Signals {
-  readonly #source: Signals;
+export class StartupSignalBuffer implements OsSignalSource {
+  readonly #source: OsSignalSource;
   #pending: StopSignal | undefined;
   #isStarting = true;
 
   /** Calls `onStop` for the first stop signal, whenever it arrives. */
-  constructor(source: Signals, onStop: () => void) {
+  constructor(source: OsSignalSource, onStop: () => void) {
     this.#source = source;
     const subscription = source.onSignal((signal) => {
       if (signal === "SIGHUP") return;

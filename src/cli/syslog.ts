@@ -18,7 +18,7 @@ const FACILITIES = new Map([
  * Writes log lines to the local syslog daemon. Lines are dropped while the daemon is unavailable or
  * slow.
  */
-export class Syslog implements Disposable {
+export class SyslogWriter implements Disposable {
   readonly #socket: UnixDatagramSocket;
   readonly #facility: number;
   readonly #onError: (message: string) => void;
@@ -42,14 +42,14 @@ export class Syslog implements Disposable {
     facilityName: string,
     onError: (message: string) => void,
     path = "/dev/log",
-  ): Promise<Syslog> {
+  ): Promise<SyslogWriter> {
     const facility = FACILITIES.get(facilityName.toUpperCase());
     if (facility === undefined)
       throw new KvorumError(
         "config",
         `syslog_facility must be one of ${[...FACILITIES.keys()].join(", ")}`,
       );
-    return new Syslog(await openUnixDatagramSocket(path), facility, (reason) =>
+    return new SyslogWriter(await openUnixDatagramSocket(path), facility, (reason) =>
       onError(`${path}: ${reason}`),
     );
   }

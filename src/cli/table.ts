@@ -1,11 +1,11 @@
-import { escapeText } from "./escape.ts";
+import { escapeControlCharacters } from "./escape.ts";
 
 /**
  * Formats a table as Consul does, with two spaces between columns by default and no trailing
  * whitespace.
  */
 export function formatColumns(rawRows: readonly (readonly string[])[], gap = 2): string {
-  const rows = rawRows.map((row) => row.map(escapeText));
+  const rows = rawRows.map((row) => row.map(escapeControlCharacters));
   const widths: number[] = [];
   for (const row of rows)
     for (const [at, cell] of row.entries())

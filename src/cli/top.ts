@@ -2,7 +2,7 @@ import { type Client, StatusError } from "../api/client/index.ts";
 import type { NodeUsage, ServiceUsage, TaskUsage } from "../model/index.ts";
 import { failCommand, reportCommandError } from "./command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "./docker/command.ts";
-import { FlagError, type Flags } from "./flags.ts";
+import { FlagError, type FlagSet } from "./flags.ts";
 import { formatNodeTable, formatServiceTable, formatTaskTable } from "./top-tables.ts";
 
 const SORT_METRICS = { cpu: "cpuCores", memory: "memoryBytes" } as const;
@@ -32,7 +32,7 @@ export const topCommand: DockerCommand = {
     { name: "sort-by", kind: "string", help: "List the highest usage first", value: "cpu|memory" },
   ],
   minArgs: 0,
-  most: 2,
+  maxArgs: 2,
   async run({ args: [kind = "", name = ""], api, flags, terminal }: DockerCommandContext) {
     const format = parseChoice(flags, "format", ["table", "json"]);
     const sortBy = parseChoice(flags, "sort-by", ["cpu", "memory"]);
@@ -108,7 +108,7 @@ async function fetchRows<Row extends NodeUsage | ServiceUsage | TaskUsage>(
 }
 
 function parseChoice<T extends string>(
-  flags: Flags,
+  flags: FlagSet,
   name: string,
   choices: readonly T[],
 ): T | undefined {

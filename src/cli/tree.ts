@@ -27,10 +27,10 @@ export interface UnimplementedCommand {
   readonly synopsis: string;
 }
 
-export function leafCommand(synopsis: string, load: LeafCommand["load"]): LeafCommand {
+export function createLeafCommand(synopsis: string, load: LeafCommand["load"]): LeafCommand {
   return { kind: "command", synopsis, load };
 }
 
-export function unimplementedCommand(synopsis: string): UnimplementedCommand {
+export function createUnimplementedCommand(synopsis: string): UnimplementedCommand {
   return { kind: "missing", synopsis };
 }

@@ -32,7 +32,7 @@ export interface AclQueryResult {
 export interface AclLinkInput extends AclLink {
   readonly name: string;
 }
-export interface GrantsInput {
+export interface AclPermissionsInput {
   readonly policies: readonly AclLinkInput[];
   readonly serviceIdentities: readonly ServiceIdentity[];
   readonly nodeIdentities: readonly NodeIdentity[];
@@ -40,7 +40,7 @@ export interface GrantsInput {
 }
 
 /** A token to write. If both IDs are empty, a new token is created. */
-export interface AclTokenInput extends GrantsInput {
+export interface AclTokenInput extends AclPermissionsInput {
   readonly accessorId: string;
   readonly secretId: string;
   readonly description: string;
@@ -51,7 +51,7 @@ export interface AclTokenInput extends GrantsInput {
   /** Lifetime from now in nanoseconds, or 0 if unset. */
   readonly expirationTtlNs: number;
 }
-export interface AclRoleInput extends GrantsInput {
+export interface AclRoleInput extends AclPermissionsInput {
   readonly id: string;
   readonly name: string;
   readonly description: string;
@@ -73,7 +73,7 @@ export type BindingRuleInput = Omit<RowInput<AclBindingRuleRow>, "bindType"> & {
  * A request to create an ACL object, or to replace the existing object with the same ID. A token
  * request with `isNew` fails if the token already exists.
  */
-export type AclWrite =
+export type AclWriteRequest =
   | { readonly kind: "token"; readonly isNew: boolean; readonly token: AclTokenInput }
   | { readonly kind: "token-clone"; readonly accessorId: string; readonly description: string }
   | { readonly kind: "policy"; readonly policy: RowInput<AclPolicyRow> }
@@ -84,7 +84,7 @@ export type AclWrite =
   | { readonly kind: "legacy-clone"; readonly secretId: string };
 
 /** A token's resolved permissions, for agents that do not hold the ACL state. */
-export interface TokenGrants {
+export interface ResolvedTokenPermissions {
   readonly accessorId: string;
   readonly isManagement: boolean;
   /**

@@ -1,16 +1,16 @@
 import {
+  booleanSchema,
   dictionary,
+  discriminatedUnion,
   type FieldSchemas,
-  finite,
-  flag,
+  finiteNumberSchema,
   list,
   oneOf,
   optional,
-  plain,
   record,
   type Schema,
-  text,
-  variants,
+  stringSchema,
+  unknownSchema,
 } from "../lib/util/schema.ts";
 import type {
   AclAuthMethodRow,
@@ -22,11 +22,11 @@ import type {
 } from "./acl.ts";
 import type {
   AclLinkInput,
+  AclPermissionsInput,
   AclRoleInput,
   AclTokenInput,
-  AclWrite,
+  AclWriteRequest,
   BindingRuleInput,
-  GrantsInput,
   LegacyTokenInput,
 } from "./acl-calls.ts";
 import type { RowInput } from "./changes.ts";
@@ -39,50 +39,61 @@ export const aclTableSchema = oneOf<AclTable>(
   "aclBindingRules",
 );
 
-const links = list(record<AclLinkInput>({ id: text, name: text }));
-const grants: FieldSchemas<GrantsInput> = {
+const links = list(record<AclLinkInput>({ id: stringSchema, name: stringSchema }));
+const grants: FieldSchemas<AclPermissionsInput> = {
   policies: links,
-  serviceIdentities: list(record<ServiceIdentity>({ serviceName: text, datacenters: list(text) })),
-  nodeIdentities: list(record<NodeIdentity>({ nodeName: text, datacenter: text })),
+  serviceIdentities: list(
+    record<ServiceIdentity>({ serviceName: stringSchema, datacenters: list(stringSchema) }),
+  ),
+  nodeIdentities: list(record<NodeIdentity>({ nodeName: stringSchema, datacenter: stringSchema })),
   templatedPolicies: optional(
-    list(record<TemplatedPolicy>({ templateName: text, name: text, datacenters: list(text) })),
+    list(
+      record<TemplatedPolicy>({
+        templateName: stringSchema,
+        name: stringSchema,
+        datacenters: list(stringSchema),
+      }),
+    ),
   ),
 };
-const named = { id: text, name: text, description: text };
+const named = { id: stringSchema, name: stringSchema, description: stringSchema };
 const token = record<AclTokenInput>({
   ...grants,
-  accessorId: text,
-  secretId: text,
-  description: text,
+  accessorId: stringSchema,
+  secretId: stringSchema,
+  description: stringSchema,
   roles: links,
-  local: flag,
-  expiresAt: optional(finite),
-  expirationTtlNs: finite,
+  local: booleanSchema,
+  expiresAt: optional(finiteNumberSchema),
+  expirationTtlNs: finiteNumberSchema,
 });
 const method = record<RowInput<AclAuthMethodRow>>({
-  id: text,
-  type: text,
-  displayName: text,
-  description: text,
-  maxTokenTtlNs: finite,
-  tokenLocality: text,
-  config: dictionary(plain),
+  id: stringSchema,
+  type: stringSchema,
+  displayName: stringSchema,
+  description: stringSchema,
+  maxTokenTtlNs: finiteNumberSchema,
+  tokenLocality: stringSchema,
+  config: dictionary(unknownSchema),
 });
 
-type AclWriteVariant<K extends AclWrite["kind"]> = Extract<AclWrite, { readonly kind: K }>;
-export const aclWriteSchema: Schema<AclWrite> = variants<AclWrite>("kind", {
-  token: record<AclWriteVariant<"token">>({ kind: oneOf("token"), isNew: flag, token }),
+type AclWriteVariant<K extends AclWriteRequest["kind"]> = Extract<
+  AclWriteRequest,
+  { readonly kind: K }
+>;
+export const aclWriteSchema: Schema<AclWriteRequest> = discriminatedUnion<AclWriteRequest>("kind", {
+  token: record<AclWriteVariant<"token">>({ kind: oneOf("token"), isNew: booleanSchema, token }),
   "token-clone": record<AclWriteVariant<"token-clone">>({
     kind: oneOf("token-clone"),
-    accessorId: text,
-    description: text,
+    accessorId: stringSchema,
+    description: stringSchema,
   }),
   policy: record<AclWriteVariant<"policy">>({
     kind: oneOf("policy"),
     policy: record<Omit<RowInput<AclPolicyRow>, "imported">>({
       ...named,
-      rules: text,
-      datacenters: list(text),
+      rules: stringSchema,
+      datacenters: list(stringSchema),
     }),
   }),
   role: record<AclWriteVariant<"role">>({
@@ -93,21 +104,26 @@ export const aclWriteSchema: Schema<AclWrite> = variants<AclWrite>("kind", {
   rule: record<AclWriteVariant<"rule">>({
     kind: oneOf("rule"),
     rule: record<BindingRuleInput>({
-      id: text,
-      description: text,
-      authMethod: text,
-      selector: text,
-      bindType: text,
-      bindName: text,
-      bindVariable: optional(text),
+      id: stringSchema,
+      description: stringSchema,
+      authMethod: stringSchema,
+      selector: stringSchema,
+      bindType: stringSchema,
+      bindName: stringSchema,
+      bindVariable: optional(stringSchema),
     }),
   }),
   legacy: record<AclWriteVariant<"legacy">>({
     kind: oneOf("legacy"),
-    token: record<LegacyTokenInput>({ id: text, name: text, type: text, rules: text }),
+    token: record<LegacyTokenInput>({
+      id: stringSchema,
+      name: stringSchema,
+      type: stringSchema,
+      rules: stringSchema,
+    }),
   }),
   "legacy-clone": record<AclWriteVariant<"legacy-clone">>({
     kind: oneOf("legacy-clone"),
-    secretId: text,
+    secretId: stringSchema,
   }),
 });

@@ -42,7 +42,7 @@ export interface ImportedAclRow {
 }
 
 /** The permissions that a token or role grants. */
-export interface Grants {
+export interface AclPermissions {
   readonly policies: readonly AclLink[];
   readonly serviceIdentities: readonly ServiceIdentity[];
   readonly nodeIdentities: readonly NodeIdentity[];
@@ -54,7 +54,7 @@ export interface Grants {
  * An ACL token. `id` is the accessor ID, used to manage the token. Clients authenticate with
  * `secretId`.
  */
-export interface AclTokenRow extends ObjectRow, Grants, ImportedAclRow {
+export interface AclTokenRow extends ObjectRow, AclPermissions, ImportedAclRow {
   readonly secretId: string;
   readonly description: string;
   readonly roles: readonly AclLink[];
@@ -88,7 +88,7 @@ export interface AclPolicyRow extends ObjectRow, ImportedAclRow {
   readonly datacenters: readonly string[];
 }
 
-export interface AclRoleRow extends ObjectRow, Grants, ImportedAclRow {
+export interface AclRoleRow extends ObjectRow, AclPermissions, ImportedAclRow {
   readonly name: string;
   readonly description: string;
 }

@@ -8,7 +8,7 @@ export interface ByteChunkStream {
 }
 
 /** Streaming RPCs, whose bodies are too large for one frame. */
-export interface Streams {
+export interface StreamingRpcMethods {
   /** Returns the entire state as a snapshot archive. */
   "Snapshot.Save": {
     readonly request: { readonly options: ReadOptions };
@@ -35,7 +35,7 @@ export interface Streams {
  * are `KvorumError`s. `onCancel` registers a function that the caller invokes to end a wait early
  * when the client disconnects.
  */
-export interface Backend {
+export interface RpcBackend {
   /**
    * Calls an RPC method and returns a value to `await`. Errors may be thrown synchronously.
    *
@@ -48,9 +48,9 @@ export interface Backend {
     onCancel?: (cancel: () => void) => void,
   ): MaybeAsync<MethodResponse<M>>;
   saveSnapshot(
-    request: Streams["Snapshot.Save"]["request"],
-  ): Promise<Streams["Snapshot.Save"]["response"]>;
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]>;
   restoreSnapshot(
-    request: Streams["Snapshot.Restore"]["request"],
-  ): Promise<Streams["Snapshot.Restore"]["response"]>;
+    request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]>;
 }

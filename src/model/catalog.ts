@@ -81,7 +81,7 @@ export interface InstanceWithChecks extends ServiceWithNode {
 }
 
 /** A catalog registration. Only the node is required. */
-export interface Registration {
+export interface CatalogRegistration {
   readonly node: Omit<CatalogNode, "createIndex" | "modifyIndex">;
   /**
    * If true, the registration does not change the address, metadata or other fields of an existing

@@ -77,7 +77,7 @@ export function buildConfigEntry(
 }
 
 /** Returns the reason why an entry cannot be stored, or `undefined` if it can. */
-export function getConfigEntryRejection(
+export function validateConfigEntry(
   kind: string,
   name: string,
   fields: JsonObject,

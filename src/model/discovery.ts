@@ -10,7 +10,7 @@ export interface CatalogNodeDetails {
 }
 
 /** Sort key for the list of all service instances. Ties are broken by service name, node and ID. */
-export type InstanceOrder = "service" | "node" | "status";
+export type ServiceInstanceSortKey = "service" | "node" | "status";
 
 /** Filter and pagination options for listing the instances of all services. */
 export interface InstanceQuery {
@@ -19,7 +19,7 @@ export interface InstanceQuery {
   readonly nodeMeta: Readonly<Record<string, string>>;
   /** Returns only instances whose checks are all passing. */
   readonly onlyPassing: boolean;
-  readonly order: InstanceOrder;
+  readonly order: ServiceInstanceSortKey;
   readonly descending: boolean;
   /** Maximum number of results, or 0 for no limit. */
   readonly limit: number;

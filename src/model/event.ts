@@ -12,10 +12,10 @@ export function computeEventIndex(id: string): bigint {
 export const USER_EVENT_PREFIX = "consul:event:";
 
 /** LAN gossip event that notifies nodes that a client has requested their tasks' logs. */
-export const LOGS_EVENT = "kvorum:logs";
+export const TASK_LOG_REQUEST_EVENT = "kvorum:logs";
 
 /** LAN gossip event that tells a node to poll for new streams. The payload is the node's ID. */
-export const STREAMS_EVENT = "kvorum:streams";
+export const TASK_STREAM_REQUEST_EVENT = "kvorum:streams";
 
 /** Name of the user event that triggers remote execution. Matches Consul. */
 export const REMOTE_EXEC_EVENT = "_rexec";

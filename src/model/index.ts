@@ -12,9 +12,9 @@ export type * from "./coordinate.ts";
 export type * from "./discovery.ts";
 export {
   computeEventIndex,
-  LOGS_EVENT,
   REMOTE_EXEC_EVENT,
-  STREAMS_EVENT,
+  TASK_LOG_REQUEST_EVENT,
+  TASK_STREAM_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "./event.ts";
 export type * from "./gossip.ts";
@@ -39,11 +39,11 @@ export type * from "./operator.ts";
 export type * from "./options.ts";
 export * from "./overview.ts";
 export {
-  IGNORE_REMOVALS_CUTOFF,
-  type RemovalCutoffs,
-  type RemovalTombstone,
+  convertCutoffsToLeaderClock,
+  type DeregistrationCutoffs,
+  type DeregistrationTombstone,
+  IGNORE_TOMBSTONES_TIMESTAMP,
   type RemovedCatalogIds,
-  translateCutoffs,
 } from "./removals.ts";
 export * from "./resource-methods.ts";
 export * from "./resources.ts";
@@ -56,7 +56,7 @@ export {
   getServiceMetaError,
   getUuidError,
   getWeightsError,
-  isAnyAddress,
+  isWildcardAddress,
 } from "./service-rules.ts";
 export type * from "./session.ts";
 export type * from "./txn.ts";
@@ -65,13 +65,13 @@ export * from "./usage/log.ts";
 export * from "./usage/methods.ts";
 export * from "./usage/series.ts";
 export * from "./usage/types.ts";
-export { consulVersion, version } from "./version.ts";
+export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";
 export * from "./workload/apply.ts";
 export {
   applyAssignmentChanges,
   applyAssignmentDelta,
   diffAssignments,
-  getHeldDependencyIds,
+  getAssignedDependencyIds,
   getTaskDependencyIds,
 } from "./workload/assignment-changes.ts";
 export * from "./workload/autoscaling.ts";
@@ -81,18 +81,18 @@ export type * from "./workload/container.ts";
 export * from "./workload/control.ts";
 export * from "./workload/control-methods.ts";
 export {
-  type ExpansionContext,
+  buildTaskName,
   expandContainerSpec,
   expandPayload,
-  taskName,
+  type SpecTemplateContext,
 } from "./workload/expand.ts";
 export type {
-  ExplainedTask,
   RebalancePlan,
-  SwarmExplanation,
-  VolumeRelease,
+  SwarmExplainResponse,
+  TaskPlacementExplanation,
+  VolumeReleaseResponse,
 } from "./workload/explanation.ts";
-export { isSwarmId, newSwarmId } from "./workload/ids.ts";
+export { generateSwarmId, isSwarmId } from "./workload/ids.ts";
 export * from "./workload/instances.ts";
 export type * from "./workload/logs.ts";
 export * from "./workload/network-options.ts";

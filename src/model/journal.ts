@@ -97,7 +97,7 @@ export const JOURNAL_EVENT_KINDS = [
 ] as const satisfies readonly JournalPayload["kind"][];
 
 /** Reports whether an event is about a service. Service names are case-insensitive. */
-export function isEventOfService(what: JournalPayload, service: string): boolean {
+export function isEventAboutService(what: JournalPayload, service: string): boolean {
   return "service" in what && what.service.toLowerCase() === service.toLowerCase();
 }
 

@@ -18,7 +18,7 @@ export interface KvEntry {
 }
 
 /** A single KV write. `cas` with index 0 succeeds only if the key does not exist. */
-export type KvWrite =
+export type KvWriteOp =
   | {
       readonly verb: "set";
       readonly key: ByteString;
@@ -51,7 +51,7 @@ export type KvWrite =
   | { readonly verb: "delete-tree"; readonly prefix: ByteString };
 
 /** Reads and checks that are available only in transactions. */
-export type KvRead =
+export type KvReadOp =
   | { readonly verb: "get"; readonly key: ByteString }
   /** Like `get`, but a missing key yields an entry without a value and with index 0. */
   | { readonly verb: "get-or-empty"; readonly key: ByteString }

@@ -1,12 +1,12 @@
 import {
-  count,
   type FieldSchemas,
-  finite,
+  finiteNumberSchema,
+  nonNegativeIntSchema,
   oneOf,
   optional,
   record,
   type Schema,
-  text,
+  stringSchema,
 } from "../lib/util/schema.ts";
 import type { ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
 
@@ -26,19 +26,19 @@ export interface RpcMethodDefinition<
   /** Schema for decoding requests from other agents. */
   readonly request: Schema<Request>;
   /** Used only for type inference. */
-  readonly response: ResponseMarker<Response>;
+  readonly response: ResponseTypeMarker<Response>;
   readonly by: By;
   /** True if the method is read-only, so it can be retried when its outcome is unknown. */
-  readonly looks: boolean;
+  readonly isReadOnly: boolean;
   /** Response timeout, excluding the wait time of a blocking query. */
   readonly timeoutMs: number;
 }
 
 /** A phantom type that carries a method's response type. */
-export interface ResponseMarker<T> {
+export interface ResponseTypeMarker<T> {
   readonly type?: { readonly of: T };
 }
-export function returns<T>(): ResponseMarker<T> {
+export function declareResponseType<T>(): ResponseTypeMarker<T> {
   return {};
 }
 
@@ -58,15 +58,18 @@ type InferFields<M extends SchemaMap> = {
 export const RPC_TIMEOUT_MS = 30_000;
 
 export const readOptionsSchema = record<ReadOptions>({
-  datacenter: text,
-  token: text,
+  datacenter: stringSchema,
+  token: stringSchema,
   consistency: oneOf("default", "stale", "consistent"),
-  maxStaleMs: optional(finite),
-  minIndex: count,
-  maxWaitMs: finite,
-  filter: text,
+  maxStaleMs: optional(finiteNumberSchema),
+  minIndex: nonNegativeIntSchema,
+  maxWaitMs: finiteNumberSchema,
+  filter: stringSchema,
 });
-export const writeOptionsSchema = record<WriteOptions>({ datacenter: text, token: text });
+export const writeOptionsSchema = record<WriteOptions>({
+  datacenter: stringSchema,
+  token: stringSchema,
+});
 
 /**
  * Defines a method that reads replicated state. The response includes the metadata for the HTTP
@@ -74,7 +77,7 @@ export const writeOptionsSchema = record<WriteOptions>({ datacenter: text, token
  */
 export function defineReadMethod<M extends SchemaMap, V>(
   members: M,
-  _value: ResponseMarker<V>,
+  _value: ResponseTypeMarker<V>,
 ): RpcMethodDefinition<
   InferFields<M> & { readonly options: ReadOptions },
   ReadResponse<V>,
@@ -84,7 +87,7 @@ export function defineReadMethod<M extends SchemaMap, V>(
     request: createRecordSchema({ ...members, options: readOptionsSchema }),
     response: {},
     by: "state",
-    looks: true,
+    isReadOnly: true,
     timeoutMs: RPC_TIMEOUT_MS,
   };
 }
@@ -92,13 +95,13 @@ export function defineReadMethod<M extends SchemaMap, V>(
 /** Defines a write method, which the leader handles. */
 export function defineWriteMethod<M extends SchemaMap, R>(
   members: M,
-  _response: ResponseMarker<R>,
+  _response: ResponseTypeMarker<R>,
 ): RpcMethodDefinition<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
   return {
     request: createRecordSchema({ ...members, options: writeOptionsSchema }),
     response: {},
     by: "leader",
-    looks: false,
+    isReadOnly: false,
     timeoutMs: RPC_TIMEOUT_MS,
   };
 }
@@ -108,13 +111,13 @@ export function defineWriteMethod<M extends SchemaMap, R>(
  * may respond from its own state.
  */
 export function defineLeaderReadMethod<R>(
-  _response: ResponseMarker<R>,
+  _response: ResponseTypeMarker<R>,
 ): RpcMethodDefinition<{ readonly options: ReadOptions }, R, "leader"> {
   return {
     request: createRecordSchema({ options: readOptionsSchema }),
     response: {},
     by: "leader",
-    looks: true,
+    isReadOnly: true,
     timeoutMs: RPC_TIMEOUT_MS,
   };
 }
@@ -125,16 +128,16 @@ export function defineLeaderReadMethod<R>(
  */
 export function defineLeaderQueryMethod<M extends SchemaMap, R>(
   members: M,
-  response: ResponseMarker<R>,
+  response: ResponseTypeMarker<R>,
 ): RpcMethodDefinition<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
-  return { ...defineWriteMethod(members, response), looks: true };
+  return { ...defineWriteMethod(members, response), isReadOnly: true };
 }
 
 /** Defines a method that is handled by the server that receives it. */
 export function defineLocalMethod<M extends SchemaMap, R>(
   members: M,
-  _response: ResponseMarker<R>,
-  options: { readonly looks: boolean; readonly timeoutMs?: number },
+  _response: ResponseTypeMarker<R>,
+  options: { readonly isReadOnly: boolean; readonly timeoutMs?: number },
 ): RpcMethodDefinition<InferFields<M>, R, "asked"> {
   return {
     request: createRecordSchema(members),

@@ -1,21 +1,25 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
 import {
-  byteString,
-  bytes,
-  count,
+  booleanSchema,
+  byteStringSchema,
+  bytesSchema,
   dictionary,
-  finite,
-  flag,
+  finiteNumberSchema,
   list,
+  nonNegativeIntSchema,
   oneOf,
   optional,
-  plain,
   record,
   type Schema,
-  text,
-  withFields,
+  stringSchema,
+  unknownSchema,
+  validateListedFields,
 } from "../lib/util/schema.ts";
-import type { AclQueryResult, AclReplicationStatus, TokenGrants } from "./acl-calls.ts";
+import type {
+  AclQueryResult,
+  AclReplicationStatus,
+  ResolvedTokenPermissions,
+} from "./acl-calls.ts";
 import { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
 import type {
   CatalogNode,
@@ -29,17 +33,18 @@ import type { ConfigEntryInput, ConfigEntryRow } from "./config-entries.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "./coordinate.ts";
 import type {
   CatalogNodeDetails,
-  InstanceOrder,
   InstancePage,
   PreparedQueryResult,
   QueryExecution,
   QuerySource,
   ResolvedPreparedQuery,
+  ServiceInstanceSortKey,
 } from "./discovery.ts";
 import type { KeyringPoolResponse } from "./gossip.ts";
 import { JOURNAL_EVENT_KINDS, type JournalPage, type JournalPayload } from "./journal.ts";
 import type { KeyRange, KvEntry } from "./kv.ts";
 import {
+  declareResponseType,
   defineLeaderReadMethod,
   defineLocalMethod,
   defineReadMethod,
@@ -47,7 +52,6 @@ import {
   type MethodHandlerRole,
   type RpcMethodDefinition,
   readOptionsSchema,
-  returns,
   writeOptionsSchema,
 } from "./method.ts";
 import type {
@@ -59,17 +63,17 @@ import type {
   RaftServerState,
   ServerStats,
 } from "./operator.ts";
-import type { Overview } from "./overview.ts";
+import type { ClusterOverview } from "./overview.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
 import { RESOURCE_METHODS } from "./resource-methods.ts";
 import {
   autopilotInputSchema,
   coordinateSchema,
+  deregistrationCutoffsSchema,
   kvWriteSchema,
   queryInputSchema,
   querySchema,
   registrationSchema,
-  removalCutoffsSchema,
   sessionRequestSchema,
   txnOpSchema,
 } from "./schemas.ts";
@@ -78,12 +82,12 @@ import type { TxnResponse } from "./txn.ts";
 import { USAGE_METHODS } from "./usage/methods.ts";
 import type { NamespaceContents } from "./workload/apply.ts";
 import type {
-  Assignments,
   EngineRequest,
   EngineResponse,
-  NodeAccess,
+  NodeAclCredentials,
   NodeAdmissionRequest,
   NodeAdmissionResult,
+  NodeAssignments,
   NodeNetworks,
   NodeReport,
 } from "./workload/calls.ts";
@@ -91,59 +95,71 @@ import { CONTROL_METHODS } from "./workload/control-methods.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
 import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./workload/rows.ts";
 import { STREAM_METHODS } from "./workload/streams.ts";
-import type { TrafficChanges } from "./workload/traffic.ts";
+import type { RoutingTableUpdate } from "./workload/traffic.ts";
 
 /** A server that does not report its status within this time is considered unhealthy. */
 const STATUS_TIMEOUT_MS = 1_500;
 
-const pairs = dictionary(text);
-const keyRange = optional(record<KeyRange>({ after: byteString, limit: count }));
+const pairs = dictionary(stringSchema);
+const keyRange = optional(
+  record<KeyRange>({ after: byteStringSchema, limit: nonNegativeIntSchema }),
+);
 const serviceQueryFields = {
-  service: text,
-  connect: flag,
-  tags: list(text),
+  service: stringSchema,
+  connect: booleanSchema,
+  tags: list(stringSchema),
   nodeMeta: pairs,
-  near: text,
+  near: stringSchema,
 };
 const engineRequest = record<EngineRequest>({
-  method: text,
-  path: text,
-  query: text,
-  version: text,
-  body: plain,
-  node: text,
-  registryAuth: text,
-  acceptsBytes: optional(flag),
+  method: stringSchema,
+  path: stringSchema,
+  query: stringSchema,
+  version: stringSchema,
+  body: unknownSchema,
+  node: stringSchema,
+  registryAuth: stringSchema,
+  acceptsBytes: optional(booleanSchema),
 });
 const missingCapabilities = dictionary(
-  withFields({ reason: text, except: optional(list(text)) }),
+  validateListedFields({ reason: stringSchema, except: optional(list(stringSchema)) }),
 ) as Schema<MissingCapabilities>;
 const nodeReport = record<NodeReport>({
-  nodeId: text,
+  nodeId: stringSchema,
   description: optional(
-    withFields({ Hostname: text, MissingCapabilities: optional(missingCapabilities) }),
+    validateListedFields({
+      Hostname: stringSchema,
+      MissingCapabilities: optional(missingCapabilities),
+    }),
   ),
-  tunnelKey: optional(text),
-  issuer: optional(text),
-  leaving: optional(flag),
-  stopping: optional(flag),
-  removedVolumes: optional(list(text)),
+  tunnelKey: optional(stringSchema),
+  issuer: optional(stringSchema),
+  leaving: optional(booleanSchema),
+  stopping: optional(booleanSchema),
+  removedVolumes: optional(list(stringSchema)),
   // The schema accepts any string as the task state, because the handler validates it.
-  statuses: list(record({ taskId: text, status: withFields({ state: text as Schema<never> }) })),
+  statuses: list(
+    record({
+      taskId: stringSchema,
+      status: validateListedFields({ state: stringSchema as Schema<never> }),
+    }),
+  ),
 });
 const admission = record<NodeAdmissionRequest>({
-  secret: text,
-  agentName: text,
-  agentId: text,
-  address: text,
-  managerAddress: text,
+  secret: stringSchema,
+  agentName: stringSchema,
+  agentId: stringSchema,
+  address: stringSchema,
+  managerAddress: stringSchema,
   availability: oneOf("active", "pause", "drain"),
 });
 const logChunk = record<TaskLogChunk>({
-  taskId: text,
-  lines: list(record({ stream: oneOf("stdout", "stderr"), at: finite, text: bytes })),
-  isLast: flag,
-  fault: text,
+  taskId: stringSchema,
+  lines: list(
+    record({ stream: oneOf("stdout", "stderr"), at: finiteNumberSchema, text: bytesSchema }),
+  ),
+  isLast: booleanSchema,
+  fault: stringSchema,
 });
 
 /**
@@ -155,28 +171,37 @@ export const RPC_METHODS = {
   ...RESOURCE_METHODS,
   ...STREAM_METHODS,
   ...USAGE_METHODS,
-  "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, returns<boolean>()),
-  "KV.Get": defineReadMethod({ key: byteString }, returns<KvEntry | undefined>()),
+  "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, declareResponseType<boolean>()),
+  "KV.Get": defineReadMethod({ key: byteStringSchema }, declareResponseType<KvEntry | undefined>()),
   "KV.List": defineReadMethod(
-    { prefix: byteString, range: keyRange },
-    returns<readonly KvEntry[]>(),
+    { prefix: byteStringSchema, range: keyRange },
+    declareResponseType<readonly KvEntry[]>(),
   ),
   /** An empty `separator` returns full key names. */
   "KV.Keys": defineReadMethod(
-    { prefix: byteString, separator: byteString, range: keyRange },
-    returns<readonly ByteString[]>(),
+    { prefix: byteStringSchema, separator: byteStringSchema, range: keyRange },
+    declareResponseType<readonly ByteString[]>(),
   ),
 
-  "Session.Create": defineWriteMethod({ session: sessionRequestSchema }, returns<string>()),
-  "Session.Destroy": defineWriteMethod({ id: text }, returns<void>()),
+  "Session.Create": defineWriteMethod(
+    { session: sessionRequestSchema },
+    declareResponseType<string>(),
+  ),
+  "Session.Destroy": defineWriteMethod({ id: stringSchema }, declareResponseType<void>()),
   /** Resets the session's TTL. Returns `undefined` if the session does not exist. */
-  "Session.Renew": defineWriteMethod({ id: text }, returns<Session | undefined>()),
-  "Session.Get": defineReadMethod({ id: text }, returns<Session | undefined>()),
-  "Session.List": defineReadMethod({}, returns<readonly Session[]>()),
-  "Session.Node": defineReadMethod({ node: text }, returns<readonly Session[]>()),
+  "Session.Renew": defineWriteMethod(
+    { id: stringSchema },
+    declareResponseType<Session | undefined>(),
+  ),
+  "Session.Get": defineReadMethod({ id: stringSchema }, declareResponseType<Session | undefined>()),
+  "Session.List": defineReadMethod({}, declareResponseType<readonly Session[]>()),
+  "Session.Node": defineReadMethod(
+    { node: stringSchema },
+    declareResponseType<readonly Session[]>(),
+  ),
 
-  "Txn.Apply": defineWriteMethod({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
-  "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
+  "Txn.Apply": defineWriteMethod({ ops: list(txnOpSchema) }, declareResponseType<TxnResponse>()),
+  "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, declareResponseType<TxnResponse>()),
 
   /**
    * Registers a node, service or checks. During anti-entropy, the `heeds` field carries a cutoff
@@ -186,10 +211,10 @@ export const RPC_METHODS = {
   "Catalog.Register": defineWriteMethod(
     {
       registration: registrationSchema,
-      heeds: optional(removalCutoffsSchema),
-      sentAt: optional(finite),
+      heeds: optional(deregistrationCutoffsSchema),
+      sentAt: optional(finiteNumberSchema),
     },
-    returns<RemovedCatalogIds | undefined>(),
+    declareResponseType<RemovedCatalogIds | undefined>(),
   ),
   /**
    * Deregisters a service or check if `serviceId` or `checkId` is set. Otherwise deregisters the
@@ -198,86 +223,103 @@ export const RPC_METHODS = {
    * restore the entry unless a client registers it with the agent again.
    */
   "Catalog.Deregister": defineWriteMethod(
-    { node: text, serviceId: text, checkId: text, byOwner: optional(flag) },
-    returns<void>(),
+    {
+      node: stringSchema,
+      serviceId: stringSchema,
+      checkId: stringSchema,
+      byOwner: optional(booleanSchema),
+    },
+    declareResponseType<void>(),
   ),
-  "Catalog.Datacenters": defineLocalMethod({}, returns<readonly string[]>(), { looks: true }),
+  "Catalog.Datacenters": defineLocalMethod({}, declareResponseType<readonly string[]>(), {
+    isReadOnly: true,
+  }),
   "Catalog.Nodes": defineReadMethod(
-    { nodeMeta: pairs, near: text },
-    returns<readonly CatalogNode[]>(),
+    { nodeMeta: pairs, near: stringSchema },
+    declareResponseType<readonly CatalogNode[]>(),
   ),
   /** Maps each service name to the union of its instances' tags. */
   "Catalog.Services": defineReadMethod(
     { nodeMeta: pairs },
-    returns<Readonly<Record<string, readonly string[]>>>(),
+    declareResponseType<Readonly<Record<string, readonly string[]>>>(),
   ),
   "Catalog.ServiceNodes": defineReadMethod(
     serviceQueryFields,
-    returns<readonly ServiceWithNode[]>(),
+    declareResponseType<readonly ServiceWithNode[]>(),
   ),
   /** `node` is a node name or ID. */
   "Catalog.NodeServices": defineReadMethod(
-    { node: text },
-    returns<
+    { node: stringSchema },
+    declareResponseType<
       { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
     >(),
   ),
-  "Health.Node": defineReadMethod({ node: text }, returns<readonly Check[]>()),
+  "Health.Node": defineReadMethod({ node: stringSchema }, declareResponseType<readonly Check[]>()),
   "Health.Checks": defineReadMethod(
-    { service: text, nodeMeta: pairs, near: text },
-    returns<readonly Check[]>(),
+    { service: stringSchema, nodeMeta: pairs, near: stringSchema },
+    declareResponseType<readonly Check[]>(),
   ),
   /** `state` is the value from the URL path; `any` matches all states. */
   "Health.State": defineReadMethod(
-    { state: text, nodeMeta: pairs, near: text },
-    returns<readonly Check[]>(),
+    { state: stringSchema, nodeMeta: pairs, near: stringSchema },
+    declareResponseType<readonly Check[]>(),
   ),
   "Health.ServiceNodes": defineReadMethod(
     serviceQueryFields,
-    returns<readonly InstanceWithChecks[]>(),
+    declareResponseType<readonly InstanceWithChecks[]>(),
   ),
   /**
    * Lists the instances of all services with their checks. Specific to Kvorum; see `InstanceQuery`.
    */
   "Health.Instances": defineReadMethod(
     {
-      tags: list(text),
+      tags: list(stringSchema),
       nodeMeta: pairs,
-      onlyPassing: flag,
-      order: oneOf<InstanceOrder>("service", "node", "status"),
-      descending: flag,
-      limit: count,
-      after: text,
+      onlyPassing: booleanSchema,
+      order: oneOf<ServiceInstanceSortKey>("service", "node", "status"),
+      descending: booleanSchema,
+      limit: nonNegativeIntSchema,
+      after: stringSchema,
     },
-    returns<InstancePage>(),
+    declareResponseType<InstancePage>(),
   ),
 
-  "Internal.Nodes": defineReadMethod({}, returns<readonly CatalogNodeDetails[]>()),
-  "Internal.Node": defineReadMethod({ node: text }, returns<CatalogNodeDetails | undefined>()),
+  "Internal.Nodes": defineReadMethod({}, declareResponseType<readonly CatalogNodeDetails[]>()),
+  "Internal.Node": defineReadMethod(
+    { node: stringSchema },
+    declareResponseType<CatalogNodeDetails | undefined>(),
+  ),
   /** Lists all instances, ordered by service name. */
-  "Internal.Services": defineReadMethod({}, returns<readonly InstanceWithChecks[]>()),
-  "Operator.Usage": defineReadMethod({}, returns<CatalogUsage>()),
+  "Internal.Services": defineReadMethod({}, declareResponseType<readonly InstanceWithChecks[]>()),
+  "Operator.Usage": defineReadMethod({}, declareResponseType<CatalogUsage>()),
 
   /**
    * The leader queues the update and writes it later in a batch, dropping updates for unknown
    * nodes.
    */
-  "Coordinate.Update": defineWriteMethod({ update: coordinateSchema }, returns<void>()),
-  "Coordinate.ListNodes": defineReadMethod({}, returns<readonly NodeCoordinate[]>()),
-  "Coordinate.Node": defineReadMethod({ node: text }, returns<readonly NodeCoordinate[]>()),
+  "Coordinate.Update": defineWriteMethod({ update: coordinateSchema }, declareResponseType<void>()),
+  "Coordinate.ListNodes": defineReadMethod({}, declareResponseType<readonly NodeCoordinate[]>()),
+  "Coordinate.Node": defineReadMethod(
+    { node: stringSchema },
+    declareResponseType<readonly NodeCoordinate[]>(),
+  ),
   /**
    * Returns the coordinates of the servers in the WAN pool, as known to the server that receives
    * the request.
    */
-  "Coordinate.Datacenters": defineLocalMethod({}, returns<readonly DatacenterCoordinates[]>(), {
-    looks: true,
-  }),
+  "Coordinate.Datacenters": defineLocalMethod(
+    {},
+    declareResponseType<readonly DatacenterCoordinates[]>(),
+    {
+      isReadOnly: true,
+    },
+  ),
 
   /** Broadcasts a user event in the target datacenter's LAN pool. */
   "Event.Fire": defineLocalMethod(
-    { name: text, payload: bytes, options: writeOptionsSchema },
-    returns<void>(),
-    { looks: false },
+    { name: stringSchema, payload: bytesSchema, options: writeOptionsSchema },
+    declareResponseType<void>(),
+    { isReadOnly: false },
   ),
   /**
    * Runs a keyring operation on every member of the WAN pool and of all LAN pools. If `localOnly`
@@ -287,38 +329,38 @@ export const RPC_METHODS = {
   "Operator.Keyring": defineLocalMethod(
     {
       operation: oneOf("list", "install", "use", "remove"),
-      key: bytes,
-      relayFactor: count,
-      localOnly: flag,
+      key: bytesSchema,
+      relayFactor: nonNegativeIntSchema,
+      localOnly: booleanSchema,
       options: writeOptionsSchema,
     },
-    returns<readonly KeyringPoolResponse[]>(),
-    { looks: false },
+    declareResponseType<readonly KeyringPoolResponse[]>(),
+    { isReadOnly: false },
   ),
 
   /** Returns the ID of the new query. */
-  "Query.Create": defineWriteMethod({ query: queryInputSchema }, returns<string>()),
-  "Query.Update": defineWriteMethod({ query: queryInputSchema }, returns<void>()),
-  "Query.Delete": defineWriteMethod({ id: text }, returns<void>()),
+  "Query.Create": defineWriteMethod({ query: queryInputSchema }, declareResponseType<string>()),
+  "Query.Update": defineWriteMethod({ query: queryInputSchema }, declareResponseType<void>()),
+  "Query.Delete": defineWriteMethod({ id: stringSchema }, declareResponseType<void>()),
   /** Rejects with `not-found` if the query does not exist. */
-  "Query.Get": defineReadMethod({ id: text }, returns<PreparedQuery>()),
-  "Query.List": defineReadMethod({}, returns<readonly PreparedQuery[]>()),
+  "Query.Get": defineReadMethod({ id: stringSchema }, declareResponseType<PreparedQuery>()),
+  "Query.List": defineReadMethod({}, declareResponseType<readonly PreparedQuery[]>()),
   /**
    * Resolves a prepared query by ID or name. If `connect` is set, Connect-capable instances are
    * selected even if the query does not request them. The caller sets `explain` if it will return
    * the query definition to the client. Rejects with `not-found` if the query does not exist.
    */
   "Query.Resolve": defineReadMethod(
-    { idOrName: text, connect: flag, explain: optional(flag) },
-    returns<ResolvedPreparedQuery>(),
+    { idOrName: stringSchema, connect: booleanSchema, explain: optional(booleanSchema) },
+    declareResponseType<ResolvedPreparedQuery>(),
   ),
   /**
    * Finds the instances that match a prepared query sent by another datacenter. The sender has
    * already rendered the query's template.
    */
   "Query.Instances": defineReadMethod(
-    { query: querySchema, connect: flag },
-    returns<PreparedQueryResult>(),
+    { query: querySchema, connect: booleanSchema },
+    declareResponseType<PreparedQueryResult>(),
   ),
   /**
    * Executes a query locally and fails over to other datacenters if there are no instances. A
@@ -327,117 +369,151 @@ export const RPC_METHODS = {
    */
   "Query.Execute": defineLocalMethod(
     {
-      idOrName: text,
-      connect: flag,
-      limit: count,
-      source: record<QuerySource>({ near: text, ip: text, agent: text, datacenter: text }),
+      idOrName: stringSchema,
+      connect: booleanSchema,
+      limit: nonNegativeIntSchema,
+      source: record<QuerySource>({
+        near: stringSchema,
+        ip: stringSchema,
+        agent: stringSchema,
+        datacenter: stringSchema,
+      }),
       options: readOptionsSchema,
     },
-    returns<QueryExecution>(),
-    { looks: true },
+    declareResponseType<QueryExecution>(),
+    { isReadOnly: true },
   ),
 
   /** Returns the entry with this name, or all entries of the kind if `name` is absent. */
   "ConfigEntry.Read": defineReadMethod(
-    { kind: text, name: optional(text) },
-    returns<readonly ConfigEntryRow[]>(),
+    { kind: stringSchema, name: optional(stringSchema) },
+    declareResponseType<readonly ConfigEntryRow[]>(),
   ),
   /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
   "ConfigEntry.Apply": defineWriteMethod(
     {
-      entry: record<ConfigEntryInput>({ kind: text, name: text, fields: text }),
-      cas: optional(count),
+      entry: record<ConfigEntryInput>({
+        kind: stringSchema,
+        name: stringSchema,
+        fields: stringSchema,
+      }),
+      cas: optional(nonNegativeIntSchema),
     },
-    returns<boolean>(),
+    declareResponseType<boolean>(),
   ),
   /** Returns false if `cas` is set and does not match the entry's index. */
   "ConfigEntry.Delete": defineWriteMethod(
-    { kind: text, name: text, cas: optional(count) },
-    returns<boolean>(),
+    { kind: stringSchema, name: stringSchema, cas: optional(nonNegativeIntSchema) },
+    declareResponseType<boolean>(),
   ),
 
   "Acl.Read": defineReadMethod(
-    { table: aclTableSchema, by: oneOf("all", "id", "name", "policy", "role", "method"), of: text },
-    returns<AclQueryResult>(),
+    {
+      table: aclTableSchema,
+      by: oneOf("all", "id", "name", "policy", "role", "method"),
+      of: stringSchema,
+    },
+    declareResponseType<AclQueryResult>(),
   ),
   /** Returns the caller's token. */
-  "Acl.Self": defineReadMethod({}, returns<AclQueryResult>()),
+  "Acl.Self": defineReadMethod({}, declareResponseType<AclQueryResult>()),
   /** Returns the written row. */
-  "Acl.Write": defineWriteMethod({ input: aclWriteSchema }, returns<AclQueryResult>()),
+  "Acl.Write": defineWriteMethod({ input: aclWriteSchema }, declareResponseType<AclQueryResult>()),
   /** Deletes a row by ID. Succeeds even if the row does not exist. */
-  "Acl.Delete": defineWriteMethod({ table: aclTableSchema, id: text }, returns<void>()),
+  "Acl.Delete": defineWriteMethod(
+    { table: aclTableSchema, id: stringSchema },
+    declareResponseType<void>(),
+  ),
   /** Returns the status of ACL replication from the primary datacenter. */
-  "Acl.Replication": defineWriteMethod({}, returns<AclReplicationStatus>()),
+  "Acl.Replication": defineWriteMethod({}, declareResponseType<AclReplicationStatus>()),
   /** Creates the initial management token. Succeeds only once. */
-  "Acl.Bootstrap": defineWriteMethod({ secretId: optional(text) }, returns<AclQueryResult>()),
+  "Acl.Bootstrap": defineWriteMethod(
+    { secretId: optional(stringSchema) },
+    declareResponseType<AclQueryResult>(),
+  ),
   /** Issues a new token to a caller that an auth method has authenticated. */
   "Acl.Introduce": defineWriteMethod(
-    { node: text, bearerToken: text },
-    returns<{ readonly secretId: string }>(),
+    { node: stringSchema, bearerToken: stringSchema },
+    declareResponseType<{ readonly secretId: string }>(),
   ),
   "Acl.Login": defineWriteMethod(
-    { authMethod: text, bearerToken: text, meta: pairs },
-    returns<AclQueryResult>(),
+    { authMethod: stringSchema, bearerToken: stringSchema, meta: pairs },
+    declareResponseType<AclQueryResult>(),
   ),
   /** Deletes the caller's token, if it was created by a login or issued to a joining node. */
-  "Acl.Logout": defineWriteMethod({}, returns<void>()),
+  "Acl.Logout": defineWriteMethod({}, declareResponseType<void>()),
   /**
    * Returns the permissions of the caller's token in the given datacenter. Rejects with
    * `permission-denied` if the token does not exist.
    */
-  "Acl.Resolve": defineReadMethod({ datacenter: text }, returns<TokenGrants>()),
+  "Acl.Resolve": defineReadMethod(
+    { datacenter: stringSchema },
+    declareResponseType<ResolvedTokenPermissions>(),
+  ),
 
   ...CONTROL_METHODS,
-  "Workload.List": defineReadMethod({ namespace: text }, returns<NamespaceContents>()),
+  "Workload.List": defineReadMethod(
+    { namespace: stringSchema },
+    declareResponseType<NamespaceContents>(),
+  ),
 
   /**
    * Handles a cluster-level Docker Engine API request. Agents use this method for reads, and for
    * writes when the agent or the server is too old to support `CONTROL_METHODS`. If the API request
    * fails, the error is returned in the response.
    */
-  "Swarm.Request": defineWriteMethod({ request: engineRequest }, returns<EngineResponse>()),
+  "Swarm.Request": defineWriteMethod(
+    { request: engineRequest },
+    declareResponseType<EngineResponse>(),
+  ),
   /**
    * Reports the status of a node and its tasks. `known` is false if the node is not, or is no
    * longer, part of this cluster.
    */
-  "Swarm.Report": defineWriteMethod({ report: nodeReport }, returns<{ readonly known: boolean }>()),
+  "Swarm.Report": defineWriteMethod(
+    { report: nodeReport },
+    declareResponseType<{ readonly known: boolean }>(),
+  ),
   /**
    * Admits a node that presents a join token secret. Rejects with `permission-denied` if the secret
    * is invalid.
    */
-  "Swarm.Admit": defineWriteMethod({ admission }, returns<NodeAdmissionResult>()),
+  "Swarm.Admit": defineWriteMethod({ admission }, declareResponseType<NodeAdmissionResult>()),
   /**
    * Returns the version of the join token for the node's role. The node must renew its ACL token
    * when this version changes.
    */
-  "Swarm.JoinVersion": defineReadMethod({ nodeId: text }, returns<string>()),
+  "Swarm.JoinVersion": defineReadMethod({ nodeId: stringSchema }, declareResponseType<string>()),
   /** Returns the CA certificates that agents trust, with the signing CA first. */
-  "Swarm.Authorities": defineReadMethod({}, returns<readonly string[]>()),
+  "Swarm.Authorities": defineReadMethod({}, declareResponseType<readonly string[]>()),
   /**
    * Returns whether cluster administration is restricted. Older servers reject this method with
    * `not-found`.
    */
-  "Swarm.Restricted": defineReadMethod({}, returns<boolean>()),
+  "Swarm.Restricted": defineReadMethod({}, declareResponseType<boolean>()),
   /**
    * Issues a new ACL token for a node's agent. The caller's token remains valid until it is revoked
    * with `Acl.Logout`.
    */
-  "Swarm.RenewToken": defineWriteMethod({ nodeId: text }, returns<NodeAccess>()),
+  "Swarm.RenewToken": defineWriteMethod(
+    { nodeId: stringSchema },
+    declareResponseType<NodeAclCredentials>(),
+  ),
   /**
    * Sends task logs to a log streaming session. The call blocks when necessary to apply
    * backpressure. `isWanted` is false once the client has disconnected.
    */
   "Swarm.TellLogs": defineWriteMethod(
-    { nodeId: text, session: text, pieces: list(logChunk) },
-    returns<{ readonly isWanted: boolean }>(),
+    { nodeId: stringSchema, session: stringSchema, pieces: list(logChunk) },
+    declareResponseType<{ readonly isWanted: boolean }>(),
   ),
   /**
    * Returns the logs that nodes have sent to a session. If there are no logs yet, waits up to
    * `waitMs`. The caller sets `begin` to create the session.
    */
   "Swarm.TakeLogs": defineWriteMethod(
-    { session: text, begin: flag, waitMs: finite },
-    returns<readonly TaskLogChunk[]>(),
+    { session: stringSchema, begin: booleanSchema, waitMs: finiteNumberSchema },
+    declareResponseType<readonly TaskLogChunk[]>(),
   ),
   /**
    * Long-polls for task locations. Returns when the locations differ from the version in `seen`
@@ -449,24 +525,24 @@ export const RPC_METHODS = {
    */
   "Swarm.Traffic": defineWriteMethod(
     {
-      nodeId: text,
-      seen: text,
-      busy: list(text),
+      nodeId: stringSchema,
+      seen: stringSchema,
+      busy: list(stringSchema),
       closed: optional(pairs),
-      partial: optional(flag),
-      extended: optional(flag),
-      nodesDigest: optional(text),
-      waitMs: finite,
+      partial: optional(booleanSchema),
+      extended: optional(booleanSchema),
+      nodesDigest: optional(stringSchema),
+      waitMs: finiteNumberSchema,
     },
-    returns<TrafficChanges>(),
+    declareResponseType<RoutingTableUpdate>(),
   ),
   /**
    * Drains all traffic from a task on this node. Returns false if some node may still send traffic
    * to it after `waitMs`.
    */
   "Swarm.Retire": defineWriteMethod(
-    { nodeId: text, taskId: text, waitMs: finite },
-    returns<boolean>(),
+    { nodeId: stringSchema, taskId: stringSchema, waitMs: finiteNumberSchema },
+    declareResponseType<boolean>(),
   ),
   /**
    * Returns the tasks assigned to a node. The node sets `changesOnly` if it already has the
@@ -474,51 +550,77 @@ export const RPC_METHODS = {
    * secrets, configs and networks that it has.
    */
   "Swarm.Assignments": defineReadMethod(
-    { nodeId: text, changesOnly: optional(flag), held: optional(list(text)) },
-    returns<Assignments>(),
+    {
+      nodeId: stringSchema,
+      changesOnly: optional(booleanSchema),
+      held: optional(list(stringSchema)),
+    },
+    declareResponseType<NodeAssignments>(),
   ),
   /** Returns the networks of a node's tasks, with all endpoints that are reachable on them. */
-  "Swarm.Networks": defineReadMethod({ nodeId: text }, returns<NodeNetworks>()),
+  "Swarm.Networks": defineReadMethod({ nodeId: stringSchema }, declareResponseType<NodeNetworks>()),
   /**
    * Allocates an address on a network for a standalone container. `address` optionally requests a
    * specific one. Rejects with `bad-request` and the reason on failure.
    */
   "Swarm.Attach": defineWriteMethod(
-    { nodeId: text, networkId: text, address: text, isNode: optional(flag) },
-    returns<{ readonly address: string }>(),
+    {
+      nodeId: stringSchema,
+      networkId: stringSchema,
+      address: stringSchema,
+      isNode: optional(booleanSchema),
+    },
+    declareResponseType<{ readonly address: string }>(),
   ),
   /** Sets the names under which an attached container can be discovered. */
   "Swarm.NameAttached": defineWriteMethod(
-    { nodeId: text, networkId: text, address: text, names: list(text) },
-    returns<void>(),
+    {
+      nodeId: stringSchema,
+      networkId: stringSchema,
+      address: stringSchema,
+      names: list(stringSchema),
+    },
+    declareResponseType<void>(),
   ),
   /** Releases the address of an attached container. */
   "Swarm.Detach": defineWriteMethod(
-    { nodeId: text, networkId: text, address: text },
-    returns<void>(),
+    { nodeId: stringSchema, networkId: stringSchema, address: stringSchema },
+    declareResponseType<void>(),
   ),
   "Swarm.Services": defineReadMethod(
-    { indexOnly: optional(flag) },
-    returns<readonly ServiceRow[]>(),
+    { indexOnly: optional(booleanSchema) },
+    declareResponseType<readonly ServiceRow[]>(),
   ),
-  "Swarm.Tasks": defineReadMethod({ indexOnly: optional(flag) }, returns<readonly TaskRow[]>()),
-  "Swarm.Nodes": defineReadMethod({ indexOnly: optional(flag) }, returns<readonly NodeRow[]>()),
+  "Swarm.Tasks": defineReadMethod(
+    { indexOnly: optional(booleanSchema) },
+    declareResponseType<readonly TaskRow[]>(),
+  ),
+  "Swarm.Nodes": defineReadMethod(
+    { indexOnly: optional(booleanSchema) },
+    declareResponseType<readonly NodeRow[]>(),
+  ),
 
   /**
    * Returns the `ip:port` of the leader's RPC listener, or an empty string if no leader is known.
    */
-  "Status.Leader": defineLocalMethod({ datacenter: text }, returns<string>(), { looks: true }),
-  /** Returns the log version that all servers support. Older servers reject with `not-found`. */
-  "Status.LogVersion": defineWriteMethod({}, returns<number>()),
-  "Status.Peers": defineLocalMethod({ datacenter: text }, returns<readonly string[]>(), {
-    looks: true,
+  "Status.Leader": defineLocalMethod({ datacenter: stringSchema }, declareResponseType<string>(), {
+    isReadOnly: true,
   }),
+  /** Returns the log version that all servers support. Older servers reject with `not-found`. */
+  "Status.LogVersion": defineWriteMethod({}, declareResponseType<number>()),
+  "Status.Peers": defineLocalMethod(
+    { datacenter: stringSchema },
+    declareResponseType<readonly string[]>(),
+    {
+      isReadOnly: true,
+    },
+  ),
   /**
    * Returns the server's identity and status. Called by autopilot, and before a server is added to
    * a cluster.
    */
-  "Status.Server": defineLocalMethod({}, returns<ServerStats>(), {
-    looks: true,
+  "Status.Server": defineLocalMethod({}, declareResponseType<ServerStats>(), {
+    isReadOnly: true,
     timeoutMs: STATUS_TIMEOUT_MS,
   }),
   /**
@@ -526,10 +628,14 @@ export const RPC_METHODS = {
    * with the specified `servers`. Returns an empty string if the server accepts, or the reason if
    * it declines.
    */
-  "Status.Pledge": defineLocalMethod({ founder: text, servers: list(text) }, returns<string>(), {
-    looks: false,
-    timeoutMs: STATUS_TIMEOUT_MS,
-  }),
+  "Status.Pledge": defineLocalMethod(
+    { founder: stringSchema, servers: list(stringSchema) },
+    declareResponseType<string>(),
+    {
+      isReadOnly: false,
+      timeoutMs: STATUS_TIMEOUT_MS,
+    },
+  ),
 
   /**
    * Reads this server's journal; see `JournalRequest`. If there are no new events, blocks until the
@@ -537,19 +643,19 @@ export const RPC_METHODS = {
    */
   "Journal.Read": defineLocalMethod(
     {
-      journal: text,
-      after: count,
-      limit: count,
+      journal: stringSchema,
+      after: nonNegativeIntSchema,
+      limit: nonNegativeIntSchema,
       kinds: list(oneOf<JournalPayload["kind"]>(...JOURNAL_EVENT_KINDS)),
-      key: optional(byteString),
-      values: flag,
-      service: optional(text),
-      workloads: optional(flag),
-      waitMs: finite,
+      key: optional(byteStringSchema),
+      values: booleanSchema,
+      service: optional(stringSchema),
+      workloads: optional(booleanSchema),
+      waitMs: finiteNumberSchema,
       options: writeOptionsSchema,
     },
-    returns<JournalPage>(),
-    { looks: true },
+    declareResponseType<JournalPage>(),
+    { isReadOnly: true },
   ),
 
   /**
@@ -558,50 +664,58 @@ export const RPC_METHODS = {
    * returned.
    */
   "Internal.Overview": defineLocalMethod(
-    { service: text, workloads: flag, options: writeOptionsSchema },
-    returns<Overview>(),
-    { looks: true },
+    { service: stringSchema, workloads: booleanSchema, options: writeOptionsSchema },
+    declareResponseType<ClusterOverview>(),
+    { isReadOnly: true },
   ),
 
   /** Queries each server for its Raft progress. */
   "Operator.RaftServers": defineLocalMethod(
     { options: writeOptionsSchema },
-    returns<readonly RaftServerState[]>(),
-    { looks: true },
+    declareResponseType<readonly RaftServerState[]>(),
+    { isReadOnly: true },
   ),
   /**
    * Traces the next log entry through replication. Returns `undefined` if nothing is written within
    * `waitMs`.
    */
   "Operator.RaftTrace": defineLocalMethod(
-    { waitMs: finite, options: writeOptionsSchema },
-    returns<EntryTrace | undefined>(),
-    { looks: true },
+    { waitMs: finiteNumberSchema, options: writeOptionsSchema },
+    declareResponseType<EntryTrace | undefined>(),
+    { isReadOnly: true },
   ),
-  "Operator.RaftConfiguration": defineLeaderReadMethod(returns<RaftConfigurationInfo>()),
+  "Operator.RaftConfiguration": defineLeaderReadMethod(
+    declareResponseType<RaftConfigurationInfo>(),
+  ),
   /**
    * Removes the server with the specified `address`, or with the specified `id` if `address` is
    * empty. If both are empty, `byAddress` selects lookup by address. Rejects with `unknown-server`
    * if no server matches.
    */
   "Operator.RaftRemovePeer": defineWriteMethod(
-    { id: text, address: text, byAddress: optional(flag) },
-    returns<void>(),
+    { id: stringSchema, address: stringSchema, byAddress: optional(booleanSchema) },
+    declareResponseType<void>(),
   ),
   /**
    * Fetches the identity of the server at `address` and adds it. It becomes a voter once it has
    * caught up and is stable.
    */
-  "Operator.RaftAddPeer": defineWriteMethod({ address: text }, returns<{ readonly id: string }>()),
+  "Operator.RaftAddPeer": defineWriteMethod(
+    { address: stringSchema },
+    declareResponseType<{ readonly id: string }>(),
+  ),
   /** If `id` is empty, transfers leadership to the most up-to-date server. */
-  "Operator.RaftTransferLeader": defineWriteMethod({ id: text }, returns<void>()),
-  "Operator.AutopilotGetConfig": defineLeaderReadMethod(returns<AutopilotConfig>()),
+  "Operator.RaftTransferLeader": defineWriteMethod(
+    { id: stringSchema },
+    declareResponseType<void>(),
+  ),
+  "Operator.AutopilotGetConfig": defineLeaderReadMethod(declareResponseType<AutopilotConfig>()),
   /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
   "Operator.AutopilotSetConfig": defineWriteMethod(
-    { config: autopilotInputSchema, cas: optional(count) },
-    returns<boolean>(),
+    { config: autopilotInputSchema, cas: optional(nonNegativeIntSchema) },
+    declareResponseType<boolean>(),
   ),
-  "Operator.AutopilotHealth": defineLeaderReadMethod(returns<OperatorHealth>()),
+  "Operator.AutopilotHealth": defineLeaderReadMethod(declareResponseType<OperatorHealth>()),
 } as const;
 
 type Table = typeof RPC_METHODS;

@@ -1,12 +1,12 @@
 /** The consistency mode of a read, as defined by Consul. */
-export type Consistency = "default" | "stale" | "consistent";
+export type ConsistencyMode = "default" | "stale" | "consistent";
 
 /** Options common to all reads. */
 export interface ReadOptions {
   /** Empty for the local datacenter. */
   readonly datacenter: string;
   readonly token: string;
-  readonly consistency: Consistency;
+  readonly consistency: ConsistencyMode;
   /**
    * A server forwards a `stale` read to the leader if the server's data is older than this limit.
    * `undefined` means no limit.

@@ -2,14 +2,14 @@
  * The cluster overview. These types are also the JSON of `GET /v1/internal/ui/overview`. Times are
  * Unix milliseconds, and an empty string means that a field does not apply.
  */
-export interface Overview {
+export interface ClusterOverview {
   /** The time on the server that built the overview. */
   readonly Now: number;
   readonly Quorum: OverviewQuorum;
   /** True if the cluster uses the orchestrator and the token may read its objects. */
   readonly Orchestrated: boolean;
   /** Ordered by severity, then from newest to oldest. */
-  readonly Problems: readonly Problem[];
+  readonly Problems: readonly ClusterProblem[];
   readonly Rollouts: readonly Rollout[];
   /** Ordered by name. */
   readonly Nodes: readonly OverviewNode[];
@@ -65,7 +65,7 @@ export type ProblemCode =
   | "workload-invalid";
 
 /** A health problem in the cluster. A service has at most one problem with each problem code. */
-export interface Problem {
+export interface ClusterProblem {
   readonly Code: ProblemCode;
   /** A warning needs attention, but the service or cluster still works. */
   readonly Severity: "critical" | "warning";

@@ -4,10 +4,10 @@
  * it was deregistered after that cutoff.
  *
  * The cutoff is 0 for an entry that the agent has already synced, so any deregistration blocks the
- * write. The cutoff is `IGNORE_REMOVALS_CUTOFF` for a newly registered entry, so the write is never
+ * write. The cutoff is `IGNORE_TOMBSTONES_TIMESTAMP` for a newly registered entry, so the write is never
  * blocked.
  */
-export interface RemovalCutoffs extends Times {
+export interface DeregistrationCutoffs extends Times {
   /**
    * The times at which the entries were registered with the agent. A tombstone that was restored
    * from a snapshot is ignored if it is older than the entry's registration.
@@ -23,7 +23,7 @@ interface Times {
 }
 
 /** A cutoff in the far future, which makes the write ignore all deregistration tombstones. */
-export const IGNORE_REMOVALS_CUTOFF = Number.MAX_SAFE_INTEGER;
+export const IGNORE_TOMBSTONES_TIMESTAMP = Number.MAX_SAFE_INTEGER;
 
 /**
  * Converts cutoff timestamps from the agent's clock to the leader's clock. Deregistration times
@@ -31,14 +31,14 @@ export const IGNORE_REMOVALS_CUTOFF = Number.MAX_SAFE_INTEGER;
  * `sentAt` is the agent's time when it sent the request, and older agents omit it. `now` is the
  * leader's current time.
  */
-export function translateCutoffs(
-  cutoffs: RemovalCutoffs,
+export function convertCutoffsToLeaderClock(
+  cutoffs: DeregistrationCutoffs,
   sentAt: number | undefined,
   now: number,
-): RemovalCutoffs {
+): DeregistrationCutoffs {
   if (sentAt === undefined) return cutoffs;
   const translate = (time: number): number =>
-    time === 0 || time === IGNORE_REMOVALS_CUTOFF
+    time === 0 || time === IGNORE_TOMBSTONES_TIMESTAMP
       ? time
       : Math.max(1, Math.round(time - sentAt + now));
   const translateAll = ({ service, checks }: Times): Times => ({
@@ -63,7 +63,7 @@ export interface RemovedCatalogIds {
  * A tombstone for a service or check that was permanently removed from the catalog, possibly
  * without its agent's knowledge. Only one of `serviceId` and `checkId` is set.
  */
-export interface RemovalTombstone {
+export interface DeregistrationTombstone {
   readonly node: string;
   readonly serviceId: string;
   readonly checkId: string;

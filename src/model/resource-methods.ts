@@ -1,6 +1,14 @@
-import { count, flag, oneOf, optional, plain, record, text } from "../lib/util/schema.ts";
-import { type AnyObject, type ApiFailure, KIND_NAMES, type Kind } from "./kubernetes/index.ts";
-import { defineReadMethod, defineWriteMethod, returns } from "./method.ts";
+import {
+  booleanSchema,
+  nonNegativeIntSchema,
+  oneOf,
+  optional,
+  record,
+  stringSchema,
+  unknownSchema,
+} from "../lib/util/schema.ts";
+import { type AnyKubeObject, type ApiFailure, KIND_NAMES, type Kind } from "./kubernetes/index.ts";
+import { declareResponseType, defineReadMethod, defineWriteMethod } from "./method.ts";
 import type { ResourceChange, ResourceRow } from "./resources.ts";
 
 /** Selects objects of one kind. An empty namespace or name selects all. */
@@ -23,15 +31,19 @@ export interface ResourceDeleteOptions {
 
 /** The result of a write. `index` is the object's new `resourceVersion`. */
 export type ResourceWriteResult =
-  | { readonly kind: "stored" | "deleted"; readonly object: AnyObject; readonly index: number }
+  | { readonly kind: "stored" | "deleted"; readonly object: AnyKubeObject; readonly index: number }
   | { readonly kind: "failed"; readonly failure: ApiFailure };
 
-const target = record<ResourceTarget>({ kind: oneOf(...KIND_NAMES), namespace: text, name: text });
+const target = record<ResourceTarget>({
+  kind: oneOf(...KIND_NAMES),
+  namespace: stringSchema,
+  name: stringSchema,
+});
 const deleteOptions = record<ResourceDeleteOptions>({
   propagationPolicy: optional(oneOf("Orphan", "Background", "Foreground")),
-  gracePeriodSeconds: optional(count),
-  uid: optional(text),
-  resourceVersion: optional(text),
+  gracePeriodSeconds: optional(nonNegativeIntSchema),
+  uid: optional(stringSchema),
+  resourceVersion: optional(stringSchema),
 });
 
 /** The RPC methods behind the Kubernetes API. Older servers reject them with `not-found`. */
@@ -41,19 +53,22 @@ export const RESOURCE_METHODS = {
    * default, clients authenticate with their ACL tokens, so the returned bearer token is empty. Set
    * `rotate` to generate a new bearer token.
    */
-  "Kubernetes.Enable": defineWriteMethod({ rotate: flag }, returns<{ readonly token: string }>()),
+  "Kubernetes.Enable": defineWriteMethod(
+    { rotate: booleanSchema },
+    declareResponseType<{ readonly token: string }>(),
+  ),
   /**
    * Reports whether the caller's token has the requested access to the target. To have `host`
    * access, the token must also have `write` access. Fails if the token does not exist.
    */
   "Kubernetes.Allowed": defineReadMethod(
     { target, access: oneOf("read", "write", "host") },
-    returns<boolean>(),
+    declareResponseType<boolean>(),
   ),
   /** Returns the selected objects, and the index from which to watch for changes to them. */
   "Kubernetes.List": defineReadMethod(
     { target },
-    returns<{ readonly rows: readonly ResourceRow[]; readonly index: number }>(),
+    declareResponseType<{ readonly rows: readonly ResourceRow[]; readonly index: number }>(),
   ),
   /**
    * Returns the changes after `options.minIndex`, and the index for the next call. `changes` is
@@ -61,7 +76,10 @@ export const RESOURCE_METHODS = {
    */
   "Kubernetes.Changes": defineReadMethod(
     { target },
-    returns<{ readonly changes: readonly ResourceChange[] | undefined; readonly index: number }>(),
+    declareResponseType<{
+      readonly changes: readonly ResourceChange[] | undefined;
+      readonly index: number;
+    }>(),
   ),
   /**
    * Validates and stores an object. `seen` is the expected `modifyIndex` of the row, or 0 to create
@@ -69,13 +87,19 @@ export const RESOURCE_METHODS = {
    * except the status are written.
    */
   "Kubernetes.Write": defineWriteMethod(
-    { target, object: plain, seen: count, status: flag, dryRun: flag },
-    returns<ResourceWriteResult>(),
+    {
+      target,
+      object: unknownSchema,
+      seen: nonNegativeIntSchema,
+      status: booleanSchema,
+      dryRun: booleanSchema,
+    },
+    declareResponseType<ResourceWriteResult>(),
   ),
   /** Deletes an object, or marks it as terminating. `evict` honors a pod's disruption budget. */
   "Kubernetes.Delete": defineWriteMethod(
-    { target, deletion: deleteOptions, evict: flag, dryRun: flag },
-    returns<ResourceWriteResult>(),
+    { target, deletion: deleteOptions, evict: booleanSchema, dryRun: booleanSchema },
+    declareResponseType<ResourceWriteResult>(),
   ),
 } as const;
 

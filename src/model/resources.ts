@@ -1,12 +1,12 @@
-import { prefixEnd, type TreeView } from "../lib/util/cow-tree.ts";
+import { getPrefixRangeEnd, type TreeView } from "../lib/util/cow-tree.ts";
 import type { DeleteChange, ObjectRow, PutChange } from "./changes.ts";
-import type { AnyObject, Kind, KubeObject, ObjectOf } from "./kubernetes/index.ts";
+import type { AnyKubeObject, Kind, KubeObject, KubeObjectOfKind } from "./kubernetes/index.ts";
 
 /**
  * A stored Kubernetes object. The ID is `KIND/NAMESPACE/NAME`, so the table is ordered by kind and
  * namespace. `modifyIndex` is the object's `resourceVersion`.
  */
-export interface ResourceRow<T extends KubeObject = AnyObject> extends ObjectRow {
+export interface ResourceRow<T extends KubeObject = AnyKubeObject> extends ObjectRow {
   readonly object: T;
 }
 
@@ -36,11 +36,11 @@ export function getResource<K extends Kind>(
   kind: K,
   namespace: string | undefined,
   name: string,
-): ResourceRow<ObjectOf<K>> | undefined {
+): ResourceRow<KubeObjectOfKind<K>> | undefined {
   const row: ResourceRow<KubeObject> | undefined = resources.get(
     buildResourceId(kind, namespace, name),
   );
-  return row as ResourceRow<ObjectOf<K>> | undefined;
+  return row as ResourceRow<KubeObjectOfKind<K>> | undefined;
 }
 
 /** Returns the objects of a kind, in one namespace or in all, ordered by ID. */
@@ -48,18 +48,21 @@ export function listResources<K extends Kind>(
   resources: TreeView<ResourceRow>,
   kind: K,
   namespace?: string,
-): readonly ResourceRow<ObjectOf<K>>[] {
+): readonly ResourceRow<KubeObjectOfKind<K>>[] {
   const prefix = buildResourcePrefix(kind, namespace);
-  const entries = resources.entries(prefix, prefixEnd(prefix));
+  const entries = resources.entries(prefix, getPrefixRangeEnd(prefix));
   const rows: readonly ResourceRow<KubeObject>[] = Array.from(entries, ([, row]) => row);
-  return rows as readonly ResourceRow<ObjectOf<K>>[];
+  return rows as readonly ResourceRow<KubeObjectOfKind<K>>[];
 }
 
 /**
  * Returns the table change that stores an object. `seen` is the expected `modifyIndex` of the row,
  * or 0 for a new object.
  */
-export function putResource(object: AnyObject, seen: number): PutChange<"resources", ResourceRow> {
+export function buildResourcePutChange(
+  object: AnyKubeObject,
+  seen: number,
+): PutChange<"resources", ResourceRow> {
   return { table: "resources", seen, put: { id: getResourceId(object), object } };
 }
 
@@ -67,6 +70,9 @@ export function putResource(object: AnyObject, seen: number): PutChange<"resourc
  * Returns a table change that deletes a row. The deletion applies only if the row has not been
  * modified since the caller read it.
  */
-export function deleteResource({ id, modifyIndex }: ResourceRow): DeleteChange<"resources"> {
+export function buildResourceDeleteChange({
+  id,
+  modifyIndex,
+}: ResourceRow): DeleteChange<"resources"> {
   return { table: "resources", seen: modifyIndex, delete: id };
 }

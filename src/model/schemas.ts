@@ -1,28 +1,28 @@
 import {
-  byteString,
-  bytes,
-  count,
+  booleanSchema,
+  byteStringSchema,
+  bytesSchema,
   dictionary,
+  discriminatedUnion,
   type FieldSchemas,
-  finite,
-  flag,
-  integer,
+  finiteNumberSchema,
+  integerSchema,
   list,
+  nonNegativeIntSchema,
+  numberSchema,
   oneOf,
   optional,
-  plain,
-  real,
   record,
   type Schema,
-  text,
-  uint64,
-  variants,
+  stringSchema,
+  uint64Schema,
+  unknownSchema,
 } from "../lib/util/schema.ts";
-import type { CatalogNode, Check, Registration, ServiceInstance } from "./catalog.ts";
+import type { CatalogNode, CatalogRegistration, Check, ServiceInstance } from "./catalog.ts";
 import type { NodeCoordinate } from "./coordinate.ts";
-import type { KvRead, KvWrite } from "./kv.ts";
+import type { KvReadOp, KvWriteOp } from "./kv.ts";
 import type { AutopilotConfig, PreparedQuery } from "./operator.ts";
-import type { RemovalCutoffs, RemovalTombstone } from "./removals.ts";
+import type { DeregistrationCutoffs, DeregistrationTombstone } from "./removals.ts";
 import type { Session, SessionRequest } from "./session.ts";
 import type { TxnOp } from "./txn.ts";
 
@@ -30,16 +30,16 @@ import type { TxnOp } from "./txn.ts";
 // snapshots.
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
-const indexes = { createIndex: integer, modifyIndex: integer };
+const indexes = { createIndex: integerSchema, modifyIndex: integerSchema };
 
-const texts = optional(list(text));
-const pairs = optional(dictionary(text));
+const texts = optional(list(stringSchema));
+const pairs = optional(dictionary(stringSchema));
 
 const node: FieldSchemas<Unindexed<CatalogNode>> = {
-  id: text,
-  node: text,
-  address: text,
-  datacenter: text,
+  id: stringSchema,
+  node: stringSchema,
+  address: stringSchema,
+  datacenter: stringSchema,
   taggedAddresses: pairs,
   meta: pairs,
 };
@@ -47,152 +47,164 @@ export const nodeSchema = record<CatalogNode>({ ...node, ...indexes });
 const nodeInputSchema = record<Unindexed<CatalogNode>>(node);
 
 const service: FieldSchemas<Unindexed<ServiceInstance>> = {
-  node: text,
-  id: text,
-  kind: text,
-  service: text,
+  node: stringSchema,
+  id: stringSchema,
+  kind: stringSchema,
+  service: stringSchema,
   tags: texts,
-  address: text,
-  taggedAddresses: optional(dictionary(record({ address: text, port: integer }))),
+  address: stringSchema,
+  taggedAddresses: optional(dictionary(record({ address: stringSchema, port: integerSchema }))),
   meta: pairs,
-  port: integer,
-  ports: optional(list(record({ name: text, port: integer, isDefault: flag }))),
-  socketPath: optional(text),
-  weights: record({ passing: integer, warning: integer }),
-  enableTagOverride: flag,
-  proxy: plain,
-  connect: plain,
+  port: integerSchema,
+  ports: optional(
+    list(record({ name: stringSchema, port: integerSchema, isDefault: booleanSchema })),
+  ),
+  socketPath: optional(stringSchema),
+  weights: record({ passing: integerSchema, warning: integerSchema }),
+  enableTagOverride: booleanSchema,
+  proxy: unknownSchema,
+  connect: unknownSchema,
 };
 export const serviceSchema = record<ServiceInstance>({ ...service, ...indexes });
 const serviceInputSchema = record<Unindexed<ServiceInstance>>(service);
 
 const check: FieldSchemas<Unindexed<Check>> = {
-  node: text,
-  checkId: text,
-  name: text,
-  status: text,
-  notes: text,
-  output: text,
-  serviceId: text,
-  serviceName: text,
-  serviceTags: list(text),
-  type: text,
-  definition: plain,
+  node: stringSchema,
+  checkId: stringSchema,
+  name: stringSchema,
+  status: stringSchema,
+  notes: stringSchema,
+  output: stringSchema,
+  serviceId: stringSchema,
+  serviceName: stringSchema,
+  serviceTags: list(stringSchema),
+  type: stringSchema,
+  definition: unknownSchema,
 };
 export const checkSchema = record<Check>({ ...check, ...indexes });
 const checkInputSchema = record<Unindexed<Check>>(check);
 
-export const registrationSchema = record<Registration>({
+export const registrationSchema = record<CatalogRegistration>({
   node: nodeInputSchema,
-  skipNodeUpdate: flag,
+  skipNodeUpdate: booleanSchema,
   service: optional(serviceInputSchema),
   checks: list(checkInputSchema),
 });
 
-const times = { service: count, checks: list(count) };
-export const removalCutoffsSchema = record<RemovalCutoffs>({
+const times = { service: nonNegativeIntSchema, checks: list(nonNegativeIntSchema) };
+export const deregistrationCutoffsSchema = record<DeregistrationCutoffs>({
   ...times,
   registered: optional(record(times)),
 });
-export const removalSchema = record<RemovalTombstone>({
-  node: text,
-  serviceId: text,
-  checkId: text,
-  at: integer,
-  index: integer,
-  restored: optional(flag),
+export const deregistrationTombstoneSchema = record<DeregistrationTombstone>({
+  node: stringSchema,
+  serviceId: stringSchema,
+  checkId: stringSchema,
+  at: integerSchema,
+  index: integerSchema,
+  restored: optional(booleanSchema),
 });
 
 const session: FieldSchemas<Omit<SessionRequest, "behavior">> = {
-  id: text,
-  name: text,
-  node: text,
-  lockDelayNs: finite, // Up to 2^63. Values above 2^53 lose nanosecond precision.
-  ttl: text,
-  checks: optional(list(text)),
-  nodeChecks: list(text),
-  serviceChecks: optional(list(record({ id: text, namespace: text }))),
+  id: stringSchema,
+  name: stringSchema,
+  node: stringSchema,
+  lockDelayNs: finiteNumberSchema, // Up to 2^63. Values above 2^53 lose nanosecond precision.
+  ttl: stringSchema,
+  checks: optional(list(stringSchema)),
+  nodeChecks: list(stringSchema),
+  serviceChecks: optional(list(record({ id: stringSchema, namespace: stringSchema }))),
 };
 const behavior = oneOf("release", "delete");
-export const sessionRequestSchema = record<SessionRequest>({ ...session, behavior: text });
+export const sessionRequestSchema = record<SessionRequest>({ ...session, behavior: stringSchema });
 export const sessionSchema = record<Session>({ ...session, behavior, ...indexes });
 export const sessionInputSchema = record<Unindexed<Session>>({ ...session, behavior });
 
 const query: FieldSchemas<Unindexed<PreparedQuery>> = {
-  id: text,
-  name: text,
-  session: text,
-  token: text,
-  template: record({ type: text, regexp: text, removeEmptyTags: flag }),
+  id: stringSchema,
+  name: stringSchema,
+  session: stringSchema,
+  token: stringSchema,
+  template: record({ type: stringSchema, regexp: stringSchema, removeEmptyTags: booleanSchema }),
   service: record({
-    service: text,
-    failover: record({ nearestN: integer, datacenters: texts }),
-    onlyPassing: flag,
+    service: stringSchema,
+    failover: record({ nearestN: integerSchema, datacenters: texts }),
+    onlyPassing: booleanSchema,
     ignoreCheckIds: texts,
-    near: text,
+    near: stringSchema,
     tags: texts,
     nodeMeta: pairs,
     serviceMeta: pairs,
-    connect: flag,
+    connect: booleanSchema,
   }),
-  dns: record({ ttl: text }),
+  dns: record({ ttl: stringSchema }),
 };
 export const querySchema = record<PreparedQuery>({ ...query, ...indexes });
 export const queryInputSchema = record<Unindexed<PreparedQuery>>(query);
 
 const autopilot: FieldSchemas<Unindexed<AutopilotConfig>> = {
-  cleanupDeadServers: flag,
-  lastContactThresholdMs: finite,
-  maxTrailingLogs: finite,
-  minQuorum: finite,
-  serverStabilizationTimeMs: finite,
-  redundancyZoneTag: text,
-  disableUpgradeMigration: flag,
-  upgradeVersionTag: text,
+  cleanupDeadServers: booleanSchema,
+  lastContactThresholdMs: finiteNumberSchema,
+  maxTrailingLogs: finiteNumberSchema,
+  minQuorum: finiteNumberSchema,
+  serverStabilizationTimeMs: finiteNumberSchema,
+  redundancyZoneTag: stringSchema,
+  disableUpgradeMigration: booleanSchema,
+  upgradeVersionTag: stringSchema,
 };
 export const autopilotSchema = record<AutopilotConfig>({ ...autopilot, ...indexes });
 export const autopilotInputSchema = record<Unindexed<AutopilotConfig>>(autopilot);
 
 export const coordinateSchema = record<NodeCoordinate>({
-  node: text,
-  segment: text,
-  coord: record({ vec: list(real), error: real, adjustment: real, height: real }),
+  node: stringSchema,
+  segment: stringSchema,
+  coord: record({
+    vec: list(numberSchema),
+    error: numberSchema,
+    adjustment: numberSchema,
+    height: numberSchema,
+  }),
 });
 
 type Verb<T extends { readonly verb: string }, V extends T["verb"]> = Extract<
   T,
   { readonly verb: V }
 >;
-const key = byteString;
-const value = { key, value: bytes, flags: uint64 };
-const writes: { readonly [V in KvWrite["verb"]]: Schema<Verb<KvWrite, V>> } = {
+const key = byteStringSchema;
+const value = { key, value: bytesSchema, flags: uint64Schema };
+const writes: { readonly [V in KvWriteOp["verb"]]: Schema<Verb<KvWriteOp, V>> } = {
   set: record({ verb: oneOf("set"), ...value }),
-  cas: record({ verb: oneOf("cas"), ...value, index: integer }),
-  lock: record({ verb: oneOf("lock"), ...value, session: text }),
-  unlock: record({ verb: oneOf("unlock"), ...value, session: text }),
+  cas: record({ verb: oneOf("cas"), ...value, index: integerSchema }),
+  lock: record({ verb: oneOf("lock"), ...value, session: stringSchema }),
+  unlock: record({ verb: oneOf("unlock"), ...value, session: stringSchema }),
   delete: record({ verb: oneOf("delete"), key }),
-  "delete-cas": record({ verb: oneOf("delete-cas"), key, index: integer }),
+  "delete-cas": record({ verb: oneOf("delete-cas"), key, index: integerSchema }),
   "delete-tree": record({ verb: oneOf("delete-tree"), prefix: key }),
 };
-const reads: { readonly [V in KvRead["verb"]]: Schema<Verb<KvRead, V>> } = {
+const reads: { readonly [V in KvReadOp["verb"]]: Schema<Verb<KvReadOp, V>> } = {
   get: record({ verb: oneOf("get"), key }),
   "get-or-empty": record({ verb: oneOf("get-or-empty"), key }),
   "get-tree": record({ verb: oneOf("get-tree"), prefix: key }),
-  "check-index": record({ verb: oneOf("check-index"), key, index: integer }),
-  "check-session": record({ verb: oneOf("check-session"), key, session: text }),
+  "check-index": record({ verb: oneOf("check-index"), key, index: integerSchema }),
+  "check-session": record({ verb: oneOf("check-session"), key, session: stringSchema }),
   "check-not-exists": record({ verb: oneOf("check-not-exists"), key }),
 };
-export const kvWriteSchema = variants<KvWrite>("verb", writes);
+export const kvWriteSchema = discriminatedUnion<KvWriteOp>("verb", writes);
 
 const verb = oneOf("get", "set", "cas", "delete", "delete-cas");
 const ops: { readonly [K in TxnOp["kind"]]: Schema<Extract<TxnOp, { readonly kind: K }>> } = {
   kv: record({
     kind: oneOf("kv"),
-    op: variants<KvWrite | KvRead>("verb", { ...writes, ...reads }),
+    op: discriminatedUnion<KvWriteOp | KvReadOp>("verb", { ...writes, ...reads }),
   }),
-  node: record({ kind: oneOf("node"), verb, node: nodeInputSchema, index: integer }),
-  service: record({ kind: oneOf("service"), verb, service: serviceInputSchema, index: integer }),
-  check: record({ kind: oneOf("check"), verb, check: checkInputSchema, index: integer }),
-  refused: record({ kind: oneOf("refused"), what: text }),
+  node: record({ kind: oneOf("node"), verb, node: nodeInputSchema, index: integerSchema }),
+  service: record({
+    kind: oneOf("service"),
+    verb,
+    service: serviceInputSchema,
+    index: integerSchema,
+  }),
+  check: record({ kind: oneOf("check"), verb, check: checkInputSchema, index: integerSchema }),
+  refused: record({ kind: oneOf("refused"), what: stringSchema }),
 };
-export const txnOpSchema = variants<TxnOp>("kind", ops);
+export const txnOpSchema = discriminatedUnion<TxnOp>("kind", ops);

@@ -1,4 +1,4 @@
-import { goQuote } from "../lib/util/go-quote.ts";
+import { quoteGoString } from "../lib/util/go-quote.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../lib/util/json.ts";
 import type { ServiceDefinition } from "./agent.ts";
 import type { CatalogNode, ServiceInstance } from "./catalog.ts";
@@ -73,7 +73,7 @@ function getConnectProxyErrors(
       DestinationName: name = "",
       Datacenter: datacenter = "",
     } = upstream;
-    const target = `[type=${goQuote(String(type) || defaultType)}, name=${goQuote(String(name))}, namespace=${goQuote(String(namespace))}, datacenter=${goQuote(String(datacenter))}]`;
+    const target = `[type=${quoteGoString(String(type) || defaultType)}, name=${quoteGoString(String(name))}, namespace=${quoteGoString(String(namespace))}, datacenter=${quoteGoString(String(datacenter))}]`;
     if (targets.has(target)) {
       errors.push(`upstreams cannot contain duplicates of ${target}`);
       continue;
@@ -81,7 +81,7 @@ function getConnectProxyErrors(
     targets.add(target);
     if (binds.has(bind))
       errors.push(
-        `upstreams cannot contain duplicates by local bind address and port; ${goQuote(bind)} is specified twice`,
+        `upstreams cannot contain duplicates by local bind address and port; ${quoteGoString(bind)} is specified twice`,
       );
     binds.add(bind);
   }
@@ -91,7 +91,7 @@ function getConnectProxyErrors(
 function getUpstreamError(upstream: JsonObject): string | undefined {
   const type = getString(upstream, "DestinationType");
   if (!["", "service", "prepared_query"].includes(type))
-    return `unknown upstream destination type: ${goQuote(type)}`;
+    return `unknown upstream destination type: ${quoteGoString(type)}`;
   if (getString(upstream, "DestinationName") === "")
     return "upstream destination name cannot be empty";
   return upstream["LocalBindPort"] === 0 ? "upstream local bind port cannot be zero" : undefined;
@@ -168,11 +168,11 @@ export function getServiceInstanceError({
   address,
 }: Pick<ServiceInstance, "id" | "service" | "address">): string | undefined {
   if (id !== "" && service === "") return "Must provide service name with ID";
-  return isAnyAddress(address) ? "Invalid service address" : undefined;
+  return isWildcardAddress(address) ? "Invalid service address" : undefined;
 }
 
 /** Reports whether an address is a wildcard, which clients cannot connect to. */
-export function isAnyAddress(address: string): boolean {
+export function isWildcardAddress(address: string): boolean {
   return address === "0.0.0.0" || address === "::" || address === "[::]";
 }
 

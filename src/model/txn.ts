@@ -1,5 +1,5 @@
 import type { CatalogNode, Check, ServiceInstance } from "./catalog.ts";
-import type { KvEntry, KvRead, KvWrite } from "./kv.ts";
+import type { KvEntry, KvReadOp, KvWriteOp } from "./kv.ts";
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 /** The verbs of node, service and check operations in a transaction. */
@@ -7,7 +7,7 @@ export type CatalogVerb = "get" | "set" | "cas" | "delete" | "delete-cas";
 
 /** One operation in a transaction. */
 export type TxnOp =
-  | { readonly kind: "kv"; readonly op: KvWrite | KvRead }
+  | { readonly kind: "kv"; readonly op: KvWriteOp | KvReadOp }
   | {
       readonly kind: "node";
       readonly verb: CatalogVerb;

@@ -3,16 +3,16 @@ import { KvorumError } from "../lib/util/errors.ts";
 import type { SerialQueue } from "../lib/util/serial-queue.ts";
 import {
   type ClusterRow,
+  generateSwarmId,
   type NodeAdmissionRequest,
   type NodeAdmissionResult,
   type NodeRole,
   type NodeRow,
-  newSwarmId,
   type SwarmChange,
 } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../server/state/index.ts";
-import { MAX_ADMISSION_BATCH, MAX_WAITING_ADMISSIONS } from "./limits.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
+import { MAX_ADMISSION_BATCH, MAX_QUEUED_JOIN_REQUESTS } from "./limits.ts";
 import { getNodeStatusCode } from "./plan/index.ts";
 
 type NewRow = Omit<NodeRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
@@ -52,7 +52,7 @@ export class NodeAdmissionQueue {
    * `too-many-requests`.
    */
   take(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
-    if (this.#waiting.length >= MAX_WAITING_ADMISSIONS)
+    if (this.#waiting.length >= MAX_QUEUED_JOIN_REQUESTS)
       return Promise.reject(
         new KvorumError("too-many-requests", "Too many concurrent join requests; try again later"),
       );
@@ -137,7 +137,7 @@ export function admitNode(
  */
 function decide(
   context: OrchestratorContext,
-  { view, known }: { readonly view: SwarmView; readonly known: readonly NodeRow[] },
+  { view, known }: { readonly view: SwarmStateView; readonly known: readonly NodeRow[] },
   admission: NodeAdmissionRequest,
 ): Decision {
   const { cluster } = view;
@@ -179,7 +179,7 @@ function decide(
 
 function buildAdmissionResult(
   { datacenter }: OrchestratorContext,
-  { cluster }: SwarmView,
+  { cluster }: SwarmStateView,
   { node, managers }: { readonly node: NewRow; readonly managers: NodeAdmissionResult["managers"] },
 ): NodeAdmissionResult {
   return {
@@ -235,7 +235,7 @@ function requireVoter(context: OrchestratorContext, { agentId }: NodeAdmissionRe
 }
 
 function groupNodesByAgent(
-  view: SwarmView,
+  view: SwarmStateView,
   agentIds: ReadonlySet<string>,
 ): ReadonlyMap<string, readonly NodeRow[]> {
   const found = new Map<string, NodeRow[]>();
@@ -272,7 +272,7 @@ function newNode(
   role: NodeRole,
 ): NewRow {
   return {
-    id: newSwarmId(platform.random),
+    id: generateSwarmId(platform.random),
     spec: { Labels: {}, Role: role, Availability: availability },
     agentName,
     agentId,
@@ -301,7 +301,7 @@ function buildNodeDeletion(id: string): SwarmChange {
 
 /** Lifts the ban on removed agents that have rejoined with a token. */
 function unbanAgents(
-  { cluster }: SwarmView,
+  { cluster }: SwarmStateView,
   joined: readonly PendingAdmission[],
 ): readonly SwarmChange[] {
   const ids = new Set(joined.map(({ admission }) => admission.agentId));
@@ -323,7 +323,7 @@ async function write(context: OrchestratorContext, changes: readonly SwarmChange
   if (conflicts.length > 0) throw new KvorumError("unavailable", "The cluster changed meanwhile");
 }
 
-function listManagers(view: SwarmView): NodeAdmissionResult["managers"] {
+function listManagers(view: SwarmStateView): NodeAdmissionResult["managers"] {
   const managers: { nodeId: string; address: string }[] = [];
   for (const [, { id, spec, managerAddress = "" }] of view.nodes.entries())
     if (spec.Role === "manager" && managerAddress !== "")

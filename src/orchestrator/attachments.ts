@@ -2,7 +2,7 @@ import { deepEqual } from "../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../lib/util/errors.ts";
 import type { AttachedContainer, NetworkRow } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { Controllers } from "./controllers.ts";
+import type { ControllerManager } from "./controllers.ts";
 import { MAX_REPORT_ATTEMPTS } from "./limits.ts";
 import { omitStoreMetadata } from "./plan/index.ts";
 
@@ -16,9 +16,9 @@ interface Request {
 /** Allocates addresses for standalone containers on attachable networks. */
 export class NetworkAttachmentManager {
   readonly #context: OrchestratorContext;
-  readonly #controllers: Controllers;
+  readonly #controllers: ControllerManager;
 
-  constructor(context: OrchestratorContext, controllers: Controllers) {
+  constructor(context: OrchestratorContext, controllers: ControllerManager) {
     this.#context = context;
     this.#controllers = controllers;
   }

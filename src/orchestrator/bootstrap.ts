@@ -1,5 +1,5 @@
 import { createCa } from "../lib/pki/index.ts";
-import { type ClusterRow, newSwarmId } from "../model/index.ts";
+import { type ClusterRow, generateSwarmId } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { createDefaultNetworks, DEFAULT_SWARM_SPEC } from "./control/index.ts";
 
@@ -29,9 +29,12 @@ export async function bootstrapSwarm(
   if (context.view().cluster !== undefined) return;
   const { clock, random } = context.platform;
   const cluster = {
-    id: newSwarmId(random),
+    id: generateSwarmId(random),
     spec: DEFAULT_SWARM_SPEC,
-    joinSecrets: options.joinSecrets ?? { worker: newSwarmId(random), manager: newSwarmId(random) },
+    joinSecrets: options.joinSecrets ?? {
+      worker: generateSwarmId(random),
+      manager: generateSwarmId(random),
+    },
     authority: options.authority ?? (await createCa("swarm-ca", clock.wall())),
     defaultAddressPools: options.defaultAddressPools ?? [DEFAULT_ADDRESS_POOL],
     subnetSize: options.subnetSize ?? 24,

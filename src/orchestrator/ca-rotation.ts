@@ -1,18 +1,18 @@
 import { getCertificateDigest } from "../lib/pki/index.ts";
-import { pause } from "../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../server/state/index.ts";
-import { PLAN_RETRY_MS } from "./limits.ts";
-import { Waker } from "./waker.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
+import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { InterruptibleSleeper } from "./waker.ts";
 
 /**
  * Completes a CA rotation once every node presents a certificate from the new CA. Runs until the
  * leadership term ends.
  */
 export function watchCaRotation(context: OrchestratorContext, term: Scope): void {
-  const wake = new Waker(context.platform.clock);
+  const wake = new InterruptibleSleeper(context.platform.clock);
   term.spawn("CA rotation", async (signal) => {
     signal.addEventListener("abort", wake.call);
     while (!signal.aborted) {
@@ -32,7 +32,7 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
           context.logger.warn("Failed to complete the CA rotation; retrying", {
             error: getErrorMessage(error),
           });
-          await pause(context.platform.clock, PLAN_RETRY_MS, signal);
+          await sleepUnlessAborted(context.platform.clock, PLANNER_RETRY_DELAY_MS, signal);
         }
       }
     }
@@ -44,7 +44,7 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
  * until it returns or is removed, because completing the rotation would make its certificate
  * untrusted.
  */
-function isRotationComplete({ cluster, nodes }: SwarmView): boolean {
+function isRotationComplete({ cluster, nodes }: SwarmStateView): boolean {
   if (cluster?.rotation === undefined) return false;
   const currentIssuer = getCertificateDigest(cluster.authority.certificate);
   return [...nodes.entries()].every(

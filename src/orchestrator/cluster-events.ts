@@ -2,7 +2,7 @@ import { diffTrees } from "../lib/util/cow-diff.ts";
 import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import type { ClusterEvent, NodeRow, ServiceRow, SwarmTable } from "../model/index.ts";
-import { type StateStore, type SwarmView, WatchSet } from "../server/state/index.ts";
+import { type StateStore, type SwarmStateView, WatchSet } from "../server/state/index.ts";
 
 const TABLES = ["services", "nodes", "secrets", "configs", "networks"] as const;
 type Attributes = Readonly<Record<string, string>>;
@@ -27,7 +27,7 @@ export function watchClusterEvents(
 export function watchSwarmTables(
   store: StateStore,
   tables: readonly SwarmTable[],
-  changed: (now: SwarmView) => void,
+  changed: (now: SwarmStateView) => void,
 ): Disposable {
   let armed: Disposable;
   const arm = (): void => {
@@ -44,7 +44,10 @@ export function watchSwarmTables(
 }
 
 /** Returns the differences between two views as events for `GET /events`. */
-export function diffClusterEvents(before: SwarmView, after: SwarmView): readonly ClusterEvent[] {
+export function diffClusterEvents(
+  before: SwarmStateView,
+  after: SwarmStateView,
+): readonly ClusterEvent[] {
   const getName = ({ spec }: { readonly spec: { readonly Name: string } }): string => spec.Name;
   return [
     ...changes("secret", before.secrets, after.secrets, getName),

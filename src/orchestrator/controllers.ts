@@ -1,20 +1,25 @@
-import { parseAddress, pause } from "../lib/platform/index.ts";
+import { parseAddress, sleepUnlessAborted } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import { MAX_PLAN_CHANGES, PLAN_RETRY_MS } from "./limits.ts";
+import { MAX_PLAN_CHANGES, PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
-import { NodeWatch } from "./node-watch.ts";
-import { type AgentView, type NetworkAllocator, NodePlanner, Planner } from "./plan/index.ts";
+import { NodeChangeTracker } from "./node-watch.ts";
+import {
+  type AgentGossipState,
+  type NetworkAllocator,
+  NodePlanner,
+  Planner,
+} from "./plan/index.ts";
 import { TaskIdGenerator } from "./task-ids.ts";
 import { TimeSlicer } from "./time-slicer.ts";
-import { Waker } from "./waker.ts";
+import { InterruptibleSleeper } from "./waker.ts";
 
 /**
  * Reconciles nodes, services and tasks with their desired state while this server is the leader.
  */
-export class Controllers {
+export class ControllerManager {
   readonly #context: OrchestratorContext;
   readonly #ids: TaskIdGenerator;
   /** Set once the planner has loaded the full state. */
@@ -28,11 +33,11 @@ export class Controllers {
   /** Starts reconciling from the stored state. Stops when the scope closes. */
   start(term: Scope): void {
     const { platform, logger } = this.#context;
-    const wake = new Waker(platform.clock);
+    const wake = new InterruptibleSleeper(platform.clock);
     term.defer(() => (this.#planner = undefined));
     term.spawn("orchestrator", async (signal) => {
       signal.addEventListener("abort", wake.call);
-      using nodes = new NodeWatch(this.#context, wake.call);
+      using nodes = new NodeChangeTracker(this.#context, wake.call);
       const nodePlanner = new NodePlanner();
       const silentAgents = (): ReadonlySet<string> =>
         new Set([...this.#context.unresponsiveServers(), ...nodePlanner.absentAgents]);
@@ -48,7 +53,7 @@ export class Controllers {
         } catch (error) {
           if (signal.aborted || !(error instanceof KvorumError)) throw error;
           logger.warn("Failed to write the plan; retrying", { error: getErrorMessage(error) });
-          await pause(platform.clock, PLAN_RETRY_MS, signal);
+          await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
           wake.call();
         }
         await wake.sleep(
@@ -72,7 +77,7 @@ export class Controllers {
   async #reconcile(
     planner: Planner,
     nodePlanner: NodePlanner,
-    nodes: NodeWatch,
+    nodes: NodeChangeTracker,
     signal: AbortSignal,
   ): Promise<void> {
     const { clock } = this.#context.platform;
@@ -83,7 +88,8 @@ export class Controllers {
       await slices.drive(untilAborted(planner.applyView(view), signal));
       if (signal.aborted) return;
       this.#planner = planner;
-      const findAgent = (id: string): AgentView | undefined => toAgentView(nodes.members.get(id));
+      const findAgent = (id: string): AgentGossipState | undefined =>
+        toAgentView(nodes.members.get(id));
       const changes: SwarmChange[] = [
         ...nodePlanner.plan(nodes.poll(view), { view, now: clock.now(), findAgent }),
         ...planner.networks(),
@@ -122,7 +128,7 @@ function* untilAborted(work: Generator<void, void>, signal: AbortSignal): Genera
   while (!signal.aborted && work.next().done !== true) yield;
 }
 
-function toAgentView(member: Member | undefined): AgentView | undefined {
+function toAgentView(member: Member | undefined): AgentGossipState | undefined {
   return member === undefined
     ? undefined
     : { id: member.id, address: parseAddress(member.address).host, status: member.status };

@@ -3,5 +3,9 @@ export { type ClusterOptions, DEFAULT_ADDRESS_POOL } from "./bootstrap.ts";
 export { diffClusterEvents, watchClusterEvents, watchSwarmTables } from "./cluster-events.ts";
 export * from "./control/index.ts";
 export { getNextRunTime } from "./next-run.ts";
-export { createOrchestrator, type EngineAdapterFactory, type NodePorts } from "./orchestrator.ts";
+export {
+  createOrchestrator,
+  type EngineAdapterFactory,
+  type PublishedPortStatusSource,
+} from "./orchestrator.ts";
 export { TimeSlicer } from "./time-slicer.ts";

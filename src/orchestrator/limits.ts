@@ -1,20 +1,20 @@
 /** Maximum planning time per event-loop tick. Requests and heartbeats are blocked meanwhile. */
-export const PLAN_SLICE_MS = 5;
+export const PLANNER_TIME_SLICE_MS = 5;
 /** Number of planning steps between clock checks. */
-export const PLAN_CLOCK_CHECK_STEPS = 16;
+export const PLANNER_STEPS_PER_DEADLINE_CHECK = 16;
 /**
  * Maximum changes per log entry: enough to amortize a write, but few enough to apply in one tick.
  */
 export const MAX_PLAN_CHANGES = 500;
 /**
  * Number of tasks per batch that get fully random IDs, which are easy to tell apart. The IDs of the
- * remaining tasks share a prefix of `SHARED_ID_PREFIX_LENGTH` characters and still have 113 random
+ * remaining tasks share a prefix of `TASK_ID_BATCH_PREFIX_LENGTH` characters and still have 113 random
  * bits.
  */
-export const FULLY_RANDOM_TASK_IDS = 20;
-export const SHARED_ID_PREFIX_LENGTH = 3;
+export const MAX_RANDOM_TASK_IDS_PER_BATCH = 20;
+export const TASK_ID_BATCH_PREFIX_LENGTH = 3;
 /** Delay before retrying a failed plan write. */
-export const PLAN_RETRY_MS = 500;
+export const PLANNER_RETRY_DELAY_MS = 500;
 /**
  * Minimum interval between node rescans caused by membership changes. The first change is handled
  * immediately.
@@ -33,22 +33,22 @@ export const MEMBER_RESCAN_MAX_INTERVAL_MS = 500;
  */
 export const MAX_REPORT_ATTEMPTS = 8;
 /** Maximum statuses per log entry, at a few hundred bytes each. A single report may exceed this. */
-export const MAX_REPORTED_STATUSES = 1_000;
+export const MAX_TASK_STATUSES_PER_ENTRY = 1_000;
 /**
  * Maximum queued reports. Each node sends one at a time, so this is the node count plus headroom.
  */
-export const MAX_WAITING_REPORTS = 16_384;
+export const MAX_QUEUED_NODE_REPORTS = 16_384;
 /**
  * Maximum number of queued join requests, and maximum number of admissions per log entry. If the
  * queue is full, joining agents must retry.
  */
-export const MAX_WAITING_ADMISSIONS = 16_384;
+export const MAX_QUEUED_JOIN_REQUESTS = 16_384;
 export const MAX_ADMISSION_BATCH = 200;
 /**
  * Maximum queued Engine API requests. Each needs at most one write, so a full queue drains within
  * seconds.
  */
-export const MAX_WAITING_REQUESTS = 5_000;
+export const MAX_QUEUED_API_REQUESTS = 5_000;
 /** Idle timeout of a task log session. Readers poll about once per second. */
 export const LOG_SESSION_IDLE_TIMEOUT_MS = 20_000;
 /** Maximum number of concurrent task log readers. */
@@ -59,20 +59,20 @@ export const MAX_LOG_SESSIONS = 100;
  */
 export const MAX_LOG_BUFFER_BYTES = 1024 * 1024;
 /** Time that a new leader allows nodes for their first poll for routing changes. */
-export const TRAFFIC_FIRST_POLL_MS = 1_000;
+export const ROUTING_FIRST_POLL_GRACE_MS = 1_000;
 /**
  * If a node has not polled for routing changes for this long, the leader assumes that it routes no
  * traffic. The timeout is long because a node updates its kernel state between polls, which can
  * take seconds on a busy host. A failed node delays task shutdowns only once, by at most this time.
  */
-export const TRAFFIC_POLLER_IDLE_MS = 10_000;
+export const ROUTING_WATCHER_IDLE_TIMEOUT_MS = 10_000;
 /**
  * Maximum time that a stopping task waits for nodes to acknowledge the routing change. Healthy
  * nodes respond within milliseconds.
  */
-export const TRAFFIC_ACK_TIMEOUT_MS = 2_000;
+export const ROUTING_ACK_TIMEOUT_MS = 2_000;
 /**
  * Number of routing changes retained, at a few hundred bytes each. A node that is further behind
  * gets a full snapshot.
  */
-export const MAX_TRAFFIC_HISTORY = 20_000;
+export const MAX_RETAINED_ROUTING_CHANGES = 20_000;

@@ -18,7 +18,7 @@ interface Session {
 }
 
 /** Relays task logs from nodes to the clients that requested them. Nothing is persisted. */
-export class LogExchange {
+export class TaskLogBroker {
   readonly #clock: Clock;
   readonly #sessions = new Map<string, Session>();
 

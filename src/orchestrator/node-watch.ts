@@ -2,7 +2,7 @@ import { diffTrees } from "../lib/util/cow-diff.ts";
 import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import type { NodeRow } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../server/state/index.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
 import {
   MEMBER_RESCAN_MAX_INTERVAL_MS,
   MEMBER_RESCAN_MIN_INTERVAL_MS,
@@ -13,7 +13,7 @@ import {
  * Tracks which nodes need replanning because their row or agent changed. Members are listed at most
  * once per `MEMBER_RESCAN_MIN_INTERVAL_MS`, and less often in large clusters.
  */
-export class NodeWatch implements Disposable {
+export class NodeChangeTracker implements Disposable {
   readonly #context: OrchestratorContext;
   readonly #changed: () => void;
   readonly #subscription: Disposable;
@@ -41,7 +41,7 @@ export class NodeWatch implements Disposable {
   }
 
   /** Returns the nodes that may have changed since the last poll. */
-  poll({ nodes }: SwarmView): readonly NodeRow[] {
+  poll({ nodes }: SwarmStateView): readonly NodeRow[] {
     const before = this.#lastNodes;
     this.#lastNodes = nodes;
     if (before !== undefined && !(this.#membersChanged && this.#pauseMs <= 0)) {

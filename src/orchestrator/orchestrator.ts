@@ -8,10 +8,10 @@ import { Autoscaler } from "./autoscale/autoscaler.ts";
 import { bootstrapSwarm, type ClusterOptions } from "./bootstrap.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
 import { handleControlRequest } from "./control/index.ts";
-import { Controllers } from "./controllers.ts";
+import { ControllerManager } from "./controllers.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
-import { MAX_WAITING_REQUESTS } from "./limits.ts";
-import { LogExchange } from "./log-exchange.ts";
+import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
+import { TaskLogBroker } from "./log-exchange.ts";
 import type { WorkloadSummaryCache } from "./overview/cache.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
@@ -21,7 +21,7 @@ import { RoutingTablePublisher } from "./traffic-directory.ts";
 import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
 /** Reports the status of published ports on nodes. */
-export interface NodePorts {
+export interface PublishedPortStatusSource {
   /**
    * Returns why a port such as `8080/tcp` is not open on a node, or an empty string if no error is
    * known.
@@ -35,7 +35,7 @@ export interface NodePorts {
  */
 export type EngineAdapterFactory = (leader: {
   readonly context: OrchestratorContext;
-  readonly ports: NodePorts;
+  readonly ports: PublishedPortStatusSource;
   readonly autoscaler?: Pick<Autoscaler, "explain">;
   readonly control: OrchestratorService["control"];
 }) => OrchestratorService["request"];
@@ -54,13 +54,13 @@ export function createOrchestrator(
   createEngineAdapter: EngineAdapterFactory = () => rejectEngineRequest,
 ): OrchestratorService {
   // Serialize write requests, so that no other request writes between validation and commit.
-  const requests = new SerialQueue(MAX_WAITING_REQUESTS);
+  const requests = new SerialQueue(MAX_QUEUED_API_REQUESTS);
   const admissions = new NodeAdmissionQueue(context, requests);
-  const controllers = new Controllers(context);
+  const controllers = new ControllerManager(context);
   const autoscaler = new Autoscaler(context);
   const attachments = new NetworkAttachmentManager(context, controllers);
   const reports = new StatusReportBatcher(context);
-  const logs = new LogExchange(context.platform.clock);
+  const logs = new TaskLogBroker(context.platform.clock);
   const relay = new StreamRelay(context.platform);
   const traffic = new RoutingTablePublisher(context);
   let summaries: WorkloadSummaryCache | undefined;

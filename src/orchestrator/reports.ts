@@ -10,8 +10,12 @@ import {
   type TaskStatus,
 } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../server/state/index.ts";
-import { MAX_REPORT_ATTEMPTS, MAX_REPORTED_STATUSES, MAX_WAITING_REPORTS } from "./limits.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
+import {
+  MAX_QUEUED_NODE_REPORTS,
+  MAX_REPORT_ATTEMPTS,
+  MAX_TASK_STATUSES_PER_ENTRY,
+} from "./limits.ts";
 import {
   buildNodeStatus,
   getNodeStatusCode,
@@ -49,7 +53,7 @@ export class StatusReportBatcher {
    * `too-many-requests`.
    */
   take(report: NodeReport): Promise<Outcome> {
-    if (this.#waiting.length >= MAX_WAITING_REPORTS)
+    if (this.#waiting.length >= MAX_QUEUED_NODE_REPORTS)
       return Promise.reject(
         new KvorumError("too-many-requests", "Too many concurrent status reports; try again later"),
       );
@@ -76,7 +80,7 @@ export class StatusReportBatcher {
     let statuses = 0;
     const end = this.#waiting.findIndex(({ report }, at) => {
       statuses += report.statuses.length;
-      return at > 0 && statuses > MAX_REPORTED_STATUSES;
+      return at > 0 && statuses > MAX_TASK_STATUSES_PER_ENTRY;
     });
     return this.#waiting.splice(0, end === -1 ? this.#waiting.length : end);
   }
@@ -119,7 +123,7 @@ export class StatusReportBatcher {
 
   /** Writes the node descriptions in a batch, and returns the reports that hit a write conflict. */
   async #writeDescriptions(
-    view: SwarmView,
+    view: SwarmStateView,
     batch: readonly PendingReport[],
   ): Promise<readonly PendingReport[]> {
     const described = batch.flatMap((waiting) => {
@@ -209,7 +213,7 @@ function getStatusAfterReport(
  * on another node.
  */
 function toTaskReport(
-  view: SwarmView,
+  view: SwarmStateView,
   nodeId: string,
   taskId: string,
   status: TaskStatus,

@@ -1,21 +1,21 @@
-import { pause } from "../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import { PLAN_RETRY_MS } from "./limits.ts";
-import { NodeWatch } from "./node-watch.ts";
-import { Waker } from "./waker.ts";
+import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { NodeChangeTracker } from "./node-watch.ts";
+import { InterruptibleSleeper } from "./waker.ts";
 
 /**
  * Updates each node's observed role whenever members or node rows change. Runs until the leadership
  * term ends.
  */
 export function syncNodeRoles(context: OrchestratorContext, term: Scope): void {
-  const wake = new Waker(context.platform.clock);
+  const wake = new InterruptibleSleeper(context.platform.clock);
   term.spawn("node roles", async (signal) => {
     signal.addEventListener("abort", wake.call);
-    using nodes = new NodeWatch(context, wake.call);
+    using nodes = new NodeChangeTracker(context, wake.call);
     while (!signal.aborted) {
       using _store = context.onceChanged(wake.call);
       const view = context.view();
@@ -23,7 +23,7 @@ export function syncNodeRoles(context: OrchestratorContext, term: Scope): void {
       if (changes.length === 0) await wake.sleep(Number.POSITIVE_INFINITY);
       else if (!(await tryWrite(context, changes))) {
         nodes.reset();
-        await pause(context.platform.clock, PLAN_RETRY_MS, signal);
+        await sleepUnlessAborted(context.platform.clock, PLANNER_RETRY_DELAY_MS, signal);
       }
     }
   });

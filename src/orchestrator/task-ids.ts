@@ -1,17 +1,17 @@
-import type { Random } from "../lib/platform/index.ts";
-import { newSwarmId } from "../model/index.ts";
-import { FULLY_RANDOM_TASK_IDS, SHARED_ID_PREFIX_LENGTH } from "./limits.ts";
+import type { RandomSource } from "../lib/platform/index.ts";
+import { generateSwarmId } from "../model/index.ts";
+import { MAX_RANDOM_TASK_IDS_PER_BATCH, TASK_ID_BATCH_PREFIX_LENGTH } from "./limits.ts";
 
 /**
  * Generates task IDs. IDs in a large batch share a prefix to keep them adjacent in the store, so a
  * write copies only a few tree nodes instead of one per task.
  */
 export class TaskIdGenerator {
-  readonly #random: Pick<Random, "int">;
+  readonly #random: Pick<RandomSource, "int">;
   #count = 0;
   #prefix = "";
 
-  constructor(random: Pick<Random, "int">) {
+  constructor(random: Pick<RandomSource, "int">) {
     this.#random = random;
   }
 
@@ -21,9 +21,9 @@ export class TaskIdGenerator {
   }
 
   next(): string {
-    const id = newSwarmId(this.#random, this.#prefix);
-    if (++this.#count === FULLY_RANDOM_TASK_IDS)
-      this.#prefix = id.slice(0, SHARED_ID_PREFIX_LENGTH);
+    const id = generateSwarmId(this.#random, this.#prefix);
+    if (++this.#count === MAX_RANDOM_TASK_IDS_PER_BATCH)
+      this.#prefix = id.slice(0, TASK_ID_BATCH_PREFIX_LENGTH);
     return id;
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock } from "../lib/platform/index.ts";
-import { PLAN_CLOCK_CHECK_STEPS, PLAN_SLICE_MS } from "./limits.ts";
+import { PLANNER_STEPS_PER_DEADLINE_CHECK, PLANNER_TIME_SLICE_MS } from "./limits.ts";
 
 /** Splits long-running work into time slices, yielding to the event loop between them. */
 export class TimeSlicer {
@@ -26,8 +26,8 @@ export class TimeSlicer {
   next(): Promise<void> | undefined {
     this.#steps += 1;
     if (
-      this.#steps % PLAN_CLOCK_CHECK_STEPS !== 0 ||
-      this.#clock.now() - this.#since < PLAN_SLICE_MS
+      this.#steps % PLANNER_STEPS_PER_DEADLINE_CHECK !== 0 ||
+      this.#clock.now() - this.#since < PLANNER_TIME_SLICE_MS
     )
       return undefined;
     return new Promise((resolve) =>

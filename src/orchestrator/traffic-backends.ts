@@ -1,22 +1,22 @@
 import { isIPv4 } from "node:net";
 import { BadRequestError } from "../lib/util/errors.ts";
 import {
+  buildTaskName,
   type EndpointPort,
   expandContainerSpec,
   getDriverCapability,
   getInstanceName,
   getTaskLabels,
-  isOnLostEngine,
+  isTaskEngineUnreachable,
   isTaskReady,
   listContainers,
   type NodeRow,
   type PortConfig,
   type ServiceEndpointSpec,
+  type TaskRoutingInfo,
   type TaskRow,
-  type TrafficTask,
-  taskName,
 } from "../model/index.ts";
-import type { SwarmView } from "../server/state/index.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
 import { shouldTaskRun } from "./plan/index.ts";
 
 /** Reports whether a task's state allows it to be a backend of its service. */
@@ -28,12 +28,12 @@ export function isRoutable(task: TaskRow | undefined): boolean {
  * Returns the routing table entry for a task as a backend of its service, or `undefined` if the
  * task must not receive traffic.
  */
-export function toServiceBackend(view: SwarmView, task: TaskRow): TrafficTask | undefined {
+export function toServiceBackend(view: SwarmStateView, task: TaskRow): TaskRoutingInfo | undefined {
   const node = isRoutable(task) ? findReachableNode(view, task) : undefined;
   return (
     node && {
       id: task.id,
-      name: taskName(task),
+      name: buildTaskName(task),
       hostname: expandHostname(task, node),
       nodeId: node.id,
       host: node.status.address,
@@ -48,10 +48,10 @@ export function toServiceBackend(view: SwarmView, task: TaskRow): TrafficTask | 
  * `networkId` is the network of the endpoint's virtual IP.
  */
 export function toEndpointBackend(
-  view: SwarmView,
+  view: SwarmStateView,
   task: TaskRow,
   { spec, networkId }: { readonly spec: ServiceEndpointSpec; readonly networkId: string },
-): TrafficTask | undefined {
+): TaskRoutingInfo | undefined {
   const node = isSelected(spec, task) ? findReachableNode(view, task) : undefined;
   if (node === undefined) return undefined;
   const isProcess = getDriverCapability(task) === "processes";
@@ -113,9 +113,9 @@ function findProcessPort(
   return found?.PublishedPort;
 }
 
-function findReachableNode(view: SwarmView, task: TaskRow): NodeRow | undefined {
+function findReachableNode(view: SwarmStateView, task: TaskRow): NodeRow | undefined {
   const node = view.nodes.get(task.nodeId);
-  return node?.status.state === "down" || isOnLostEngine(task, node) ? undefined : node;
+  return node?.status.state === "down" || isTaskEngineUnreachable(task, node) ? undefined : node;
 }
 
 /** Expands the task's hostname template as its node would. */

@@ -1,10 +1,18 @@
-import { pause } from "../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { newSwarmId, type TrafficChanges, type TrafficRequest } from "../model/index.ts";
+import {
+  generateSwarmId,
+  type RoutingTableUpdate,
+  type RoutingUpdateRequest,
+} from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import { TRAFFIC_ACK_TIMEOUT_MS, TRAFFIC_FIRST_POLL_MS, TRAFFIC_POLLER_IDLE_MS } from "./limits.ts";
+import {
+  ROUTING_ACK_TIMEOUT_MS,
+  ROUTING_FIRST_POLL_GRACE_MS,
+  ROUTING_WATCHER_IDLE_TIMEOUT_MS,
+} from "./limits.ts";
 import { NodeAddressList } from "./node-addresses.ts";
-import { TrafficTable } from "./traffic-table.ts";
+import { VersionedRoutingTable } from "./traffic-table.ts";
 
 /** The routing state of a node that load-balances traffic. */
 interface Subscriber {
@@ -23,7 +31,7 @@ interface Subscriber {
  */
 export class RoutingTablePublisher {
   readonly #context: OrchestratorContext;
-  readonly #table = new TrafficTable();
+  readonly #table = new VersionedRoutingTable();
   readonly #addresses = new NodeAddressList();
   /** The digest that the node address list had when the long-polling nodes were last notified. */
   #announcedDigest = "";
@@ -49,7 +57,7 @@ export class RoutingTablePublisher {
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
-    this.#epochId = newSwarmId(context.platform.random);
+    this.#epochId = generateSwarmId(context.platform.random);
   }
 
   /**
@@ -58,7 +66,7 @@ export class RoutingTablePublisher {
    */
   open(): void {
     this.#closed = false;
-    this.#knownAt = this.#context.platform.clock.now() + TRAFFIC_FIRST_POLL_MS;
+    this.#knownAt = this.#context.platform.clock.now() + ROUTING_FIRST_POLL_GRACE_MS;
   }
 
   /**
@@ -91,7 +99,7 @@ export class RoutingTablePublisher {
     extended = false,
     nodesDigest,
     waitMs,
-  }: TrafficRequest): Promise<TrafficChanges> {
+  }: RoutingUpdateRequest): Promise<RoutingTableUpdate> {
     const [name, version] = seen.split("/");
     const known = name === this.#epochId ? Number(version) : 0;
     const subscriber = this.#subscribers.get(nodeId) ?? {
@@ -119,7 +127,7 @@ export class RoutingTablePublisher {
     });
     subscriber.waiting -= 1;
     if (subscriber.waiting === 0) {
-      subscriber.gone = this.#context.platform.clock.after(TRAFFIC_POLLER_IDLE_MS, () => {
+      subscriber.gone = this.#context.platform.clock.after(ROUTING_WATCHER_IDLE_TIMEOUT_MS, () => {
         if (this.#subscribers.get(nodeId) === subscriber) this.#subscribers.delete(nodeId);
         wake(this.#tasks);
       });
@@ -156,11 +164,11 @@ export class RoutingTablePublisher {
       );
     const { clock } = this.#context.platform;
     if (clock.now() < this.#knownAt)
-      await pause(clock, Math.min(waitMs, this.#knownAt - clock.now()));
+      await sleepUnlessAborted(clock, Math.min(waitMs, this.#knownAt - clock.now()));
     const isAcknowledged = await this.#waitUntil(
       () => all(({ version: known }) => known >= version),
       {
-        waitMs: Math.min(waitMs, TRAFFIC_ACK_TIMEOUT_MS),
+        waitMs: Math.min(waitMs, ROUTING_ACK_TIMEOUT_MS),
         waiters: this.#tasks,
       },
     );

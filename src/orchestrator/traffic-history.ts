@@ -1,4 +1,4 @@
-import { MAX_TRAFFIC_HISTORY } from "./limits.ts";
+import { MAX_RETAINED_ROUTING_CHANGES } from "./limits.ts";
 
 interface Change {
   readonly version: number;
@@ -8,7 +8,7 @@ interface Change {
 }
 
 /** A bounded log of which services and tasks changed in each version of the traffic table. */
-export class TrafficHistory {
+export class RoutingChangeLog {
   readonly #changes: Change[] = [];
   #version = 1;
   /** The newest version whose changes have been discarded from the history. */
@@ -28,8 +28,11 @@ export class TrafficHistory {
     if ((this.#changes.at(-1)?.version ?? 0) <= this.#version) return false;
     this.#version += 1;
     // Trim half at a time to amortize the cost.
-    if (this.#changes.length > MAX_TRAFFIC_HISTORY) {
-      const trimmed = this.#changes.splice(0, this.#changes.length - MAX_TRAFFIC_HISTORY / 2);
+    if (this.#changes.length > MAX_RETAINED_ROUTING_CHANGES) {
+      const trimmed = this.#changes.splice(
+        0,
+        this.#changes.length - MAX_RETAINED_ROUTING_CHANGES / 2,
+      );
       this.#trimmedVersion = trimmed.at(-1)?.version ?? this.#trimmedVersion;
     }
     return true;

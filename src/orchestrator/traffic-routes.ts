@@ -2,16 +2,16 @@ import { diffTrees } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import {
+  type IngressCertificate,
+  type IngressProxyConfig,
+  type IngressRoute,
   type RouteRule,
   type RouteSpec,
   type SecretSpec,
   type ServiceRow,
-  type TrafficCertificate,
-  type TrafficIngress,
-  type TrafficRoute,
   toRouteSpec,
 } from "../model/index.ts";
-import type { SwarmView } from "../server/state/index.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
 
 interface RouteSource {
   readonly createIndex: number;
@@ -22,11 +22,11 @@ interface RouteSource {
 export class IngressResolver {
   /** Routes from labels, by service ID. */
   readonly #labeled = new Map<string, RouteSource>();
-  #ingress: TrafficIngress = { routes: [], certificates: [] };
+  #ingress: IngressProxyConfig = { routes: [], certificates: [] };
   #backendIds: ReadonlySet<string> = new Set();
 
   /** The current configuration. Its identity changes only if its content does. */
-  get ingress(): TrafficIngress {
+  get ingress(): IngressProxyConfig {
     return this.#ingress;
   }
 
@@ -35,7 +35,7 @@ export class IngressResolver {
     return this.#backendIds;
   }
 
-  applyView(before: SwarmView | undefined, view: SwarmView): void {
+  applyView(before: SwarmStateView | undefined, view: SwarmStateView): void {
     const oldServices = before?.services ?? new CowTree<ServiceRow>().freeze();
     const services = [...diffTrees(oldServices, view.services)];
     for (const { key, after } of services) {
@@ -52,7 +52,7 @@ export class IngressResolver {
     if (!isUnchanged) this.#resolve(view);
   }
 
-  #resolve(view: SwarmView): void {
+  #resolve(view: SwarmStateView): void {
     // Sort by age. The first of several identical rules wins, so a new route cannot take over an
     // existing route's traffic.
     const specs = [...[...view.routes.entries()].map(([, row]) => row), ...this.#labeled.values()]
@@ -68,15 +68,18 @@ export class IngressResolver {
   }
 }
 
-function resolveRule(view: SwarmView, { Host, Path, Match, Backend }: RouteRule): TrafficRoute {
+function resolveRule(
+  view: SwarmStateView,
+  { Host, Path, Match, Backend }: RouteRule,
+): IngressRoute {
   const backend = resolveBackend(view, Backend);
   return { host: Host.toLowerCase(), path: Path, match: Match, ...(backend && { backend }) };
 }
 
 function resolveBackend(
-  view: SwarmView,
+  view: SwarmStateView,
   { Kind, Name, Port }: RouteRule["Backend"],
-): TrafficRoute["backend"] {
+): IngressRoute["backend"] {
   const id = view.idOf(Kind === "endpoint" ? "endpoints" : "services", Name);
   if (id === undefined) return undefined;
   if (typeof Port === "number") return { id, port: Port };
@@ -88,7 +91,10 @@ function resolveBackend(
   return named && { id, port: named.Port };
 }
 
-function listCertificates(view: SwarmView, { Tls = [] }: RouteSpec): readonly TrafficCertificate[] {
+function listCertificates(
+  view: SwarmStateView,
+  { Tls = [] }: RouteSpec,
+): readonly IngressCertificate[] {
   return Tls.flatMap(({ Hosts, Secret }) => {
     const secret = view.secrets.get(view.idOf("secrets", Secret) ?? "");
     const pair = secret && readKeyPair(secret.spec);
@@ -104,7 +110,7 @@ function listCertificates(view: SwarmView, { Tls = [] }: RouteSpec): readonly Tr
 function readKeyPair({
   Data = "",
   Entries,
-}: SecretSpec): Pick<TrafficCertificate, "certificate" | "key"> | undefined {
+}: SecretSpec): Pick<IngressCertificate, "certificate" | "key"> | undefined {
   const certificate = extractPemBlocks(Entries?.["tls.crt"] ?? Data, "CERTIFICATE");
   const key = extractPemBlocks(Entries?.["tls.key"] ?? Data, "PRIVATE KEY");
   return certificate === "" || key === "" ? undefined : { certificate, key };

@@ -4,17 +4,17 @@ import { deepEqual } from "../lib/util/deep-equal.ts";
 import {
   ENDPOINT_NETWORK,
   type EndpointRow,
+  type RoutingTableUpdate,
   type ServiceEndpointSpec,
+  type ServiceRoutingInfo,
   type ServiceRow,
+  type TaskRoutingInfo,
   type TaskRow,
-  type TrafficChanges,
-  type TrafficService,
-  type TrafficTask,
 } from "../model/index.ts";
-import type { SwarmView } from "../server/state/index.ts";
-import { hasEnded } from "./plan/index.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
+import { isTaskTerminal } from "./plan/index.ts";
 import { isRoutable, toEndpointBackend, toServiceBackend } from "./traffic-backends.ts";
-import { TrafficHistory } from "./traffic-history.ts";
+import { RoutingChangeLog } from "./traffic-history.ts";
 import { IngressResolver } from "./traffic-routes.ts";
 
 /** Prefix of the service labels that control port publishing. */
@@ -25,22 +25,22 @@ const PUBLISH_LABELS = "kvorum.publish.";
  */
 const INGRESS_ID = "/ingress";
 
-type Head = Omit<TrafficService, "tasks">;
-type Changes = Omit<TrafficChanges, "seen">;
+type Head = Omit<ServiceRoutingInfo, "tasks">;
+type Changes = Omit<RoutingTableUpdate, "seen">;
 
 /** A service or an endpoint. */
 interface Entry {
   head: Head;
-  readonly tasks: Map<string, TrafficTask>;
+  readonly tasks: Map<string, TaskRoutingInfo>;
   /**
-   * The cached `TrafficService` built from `head` and `tasks`. It is cleared when either field
+   * The cached `ServiceRoutingInfo` built from `head` and `tasks`. It is cleared when either field
    * changes.
    */
-  service: TrafficService | undefined;
+  service: ServiceRoutingInfo | undefined;
 }
 
-/** The response formats that a node supports. See `TrafficRequest`. */
-export interface TrafficFormat {
+/** The response formats that a node supports. See `RoutingUpdateRequest`. */
+export interface RoutingResponseFormat {
   readonly partial: boolean;
   readonly extended: boolean;
 }
@@ -49,12 +49,12 @@ export interface TrafficFormat {
  * The versioned routing table of services, endpoints and routes, from which nodes fetch only what
  * changed. It is updated incrementally by diffing views of the store.
  */
-export class TrafficTable {
+export class VersionedRoutingTable {
   readonly #entries = new Map<string, Entry>();
   /** Endpoint specs by namespace and ID. */
   readonly #endpoints = new Map<string | undefined, Map<string, ServiceEndpointSpec>>();
   readonly #routes = new IngressResolver();
-  readonly #history = new TrafficHistory();
+  readonly #history = new RoutingChangeLog();
   /**
    * Maps each draining task to the table version that removed it. These tasks get no traffic,
    * whatever their stored state.
@@ -62,7 +62,7 @@ export class TrafficTable {
   readonly #leaving = new Map<string, number>();
   /** Responses cached by version, since most nodes request the same one. */
   readonly #responses = new Map<string, Changes>();
-  #view: SwarmView | undefined;
+  #view: SwarmStateView | undefined;
   /** ID of the network that endpoints use, or empty if it does not exist. */
   #networkId = "";
 
@@ -71,7 +71,7 @@ export class TrafficTable {
   }
 
   /** Applies the changes since the previous view. */
-  applyView(view: SwarmView): void {
+  applyView(view: SwarmStateView): void {
     const before = this.#view;
     if (before?.index === view.index) return;
     this.#view = view;
@@ -88,7 +88,7 @@ export class TrafficTable {
     this.#commit();
   }
 
-  #applyRouteChanges(before: SwarmView | undefined, view: SwarmView): void {
+  #applyRouteChanges(before: SwarmStateView | undefined, view: SwarmStateView): void {
     const { ingress, backendIds } = this.#routes;
     this.#routes.applyView(before, view);
     if (this.#routes.ingress === ingress) return;
@@ -97,7 +97,7 @@ export class TrafficTable {
       if (view.services.get(id) !== undefined) this.#readService(view, id);
   }
 
-  #applyEndpointChanges(before: SwarmView | undefined, view: SwarmView): void {
+  #applyEndpointChanges(before: SwarmStateView | undefined, view: SwarmStateView): void {
     const changed = new Map<string, EndpointRow>();
     const oldEndpoints = before?.endpoints ?? new CowTree<EndpointRow>().freeze();
     for (const { key, before: old, after } of diffTrees(oldEndpoints, view.endpoints)) {
@@ -116,7 +116,7 @@ export class TrafficTable {
     for (const row of changed.values()) this.#addEndpoint(view, row, candidates);
   }
 
-  #addEndpoint(view: SwarmView, row: EndpointRow, candidates: readonly TaskRow[]): void {
+  #addEndpoint(view: SwarmStateView, row: EndpointRow, candidates: readonly TaskRow[]): void {
     const { id, spec } = row;
     const networkId = this.#networkId;
     const siblings = this.#endpoints.get(spec.Namespace) ?? new Map<string, ServiceEndpointSpec>();
@@ -136,9 +136,9 @@ export class TrafficTable {
     this.#history.add(id, undefined);
   }
 
-  #applyTaskChanges(before: SwarmView, view: SwarmView): void {
+  #applyTaskChanges(before: SwarmStateView, view: SwarmStateView): void {
     for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
-      if (after === undefined || hasEnded(after)) this.#leaving.delete(key);
+      if (after === undefined || isTaskTerminal(after)) this.#leaving.delete(key);
       if (after === undefined && old !== undefined) this.#removeTask(old);
       else if (after === undefined) continue;
       else if (isRoutable(old) || isRoutable(after) || this.#endpoints.size > 0)
@@ -159,7 +159,7 @@ export class TrafficTable {
   /** Removes a task that is about to stop, and returns the first version without it. */
   retire(taskId: string): number {
     const task = this.#view?.tasks.get(taskId);
-    if (task === undefined || hasEnded(task)) return 0;
+    if (task === undefined || isTaskTerminal(task)) return 0;
     const known = this.#leaving.get(taskId);
     if (known !== undefined) return known;
     this.#removeTask(task);
@@ -173,7 +173,7 @@ export class TrafficTable {
   }
 
   /** Returns the changes since a version, or everything for 0. */
-  since(version: number, { partial, extended }: TrafficFormat): Changes {
+  since(version: number, { partial, extended }: RoutingResponseFormat): Changes {
     const key = `${version} ${partial} ${extended}`;
     let response = this.#responses.get(key);
     if (response === undefined) {
@@ -194,16 +194,16 @@ export class TrafficTable {
         removed: [],
         ingress,
       };
-    const services: TrafficService[] = [];
+    const services: ServiceRoutingInfo[] = [];
     const removed: string[] = [];
-    const changed: NonNullable<TrafficChanges["changed"]>[number][] = [];
+    const changed: NonNullable<RoutingTableUpdate["changed"]>[number][] = [];
     for (const [id, tasks] of changes) {
       if (id === INGRESS_ID) continue;
       const entry = this.#entries.get(id);
       if (entry === undefined) removed.push(id);
       else if (tasks === "all" || !partial) services.push(toTrafficService(entry));
       else {
-        const [present, gone]: [TrafficTask[], string[]] = [[], []];
+        const [present, gone]: [TaskRoutingInfo[], string[]] = [[], []];
         for (const taskId of tasks) {
           const task = entry.tasks.get(taskId);
           if (task === undefined) gone.push(taskId);
@@ -236,7 +236,7 @@ export class TrafficTable {
     return { ...changes, services, ...(changed && { changed: changed.filter(isService) }) };
   }
 
-  #readService(view: SwarmView, id: string): void {
+  #readService(view: SwarmStateView, id: string): void {
     const head = toServiceHead(view.services.get(id), this.#routes.backendIds.has(id));
     const entry = this.#entries.get(id);
     if (deepEqual(entry?.head, head)) return;
@@ -253,7 +253,7 @@ export class TrafficTable {
   }
 
   /** Updates a task in its service and in the endpoints of its namespace. */
-  #readTask(view: SwarmView, task: TaskRow): void {
+  #readTask(view: SwarmStateView, task: TaskRow): void {
     if (this.#leaving.has(task.id)) return;
     if (this.#entries.has(task.serviceId))
       this.#setTask(task.serviceId, task.id, toServiceBackend(view, task));
@@ -268,7 +268,7 @@ export class TrafficTable {
   }
 
   /** Sets a task's backend in an entry, or removes it if `undefined`. */
-  #setTask(entryId: string, taskId: string, task: TrafficTask | undefined): void {
+  #setTask(entryId: string, taskId: string, task: TaskRoutingInfo | undefined): void {
     const entry = this.#entries.get(entryId);
     if (entry === undefined || deepEqual(entry.tasks.get(taskId), task)) return;
     if (task === undefined) entry.tasks.delete(taskId);
@@ -282,11 +282,11 @@ export class TrafficTable {
   }
 }
 
-function createEntry(head: Head, tasks: readonly TrafficTask[]): Entry {
+function createEntry(head: Head, tasks: readonly TaskRoutingInfo[]): Entry {
   return { head, tasks: new Map(tasks.map((task) => [task.id, task])), service: undefined };
 }
 
-function toTrafficService(entry: Entry): TrafficService {
+function toTrafficService(entry: Entry): ServiceRoutingInfo {
   entry.service ??= { ...entry.head, tasks: [...entry.tasks.values()] };
   return entry.service;
 }

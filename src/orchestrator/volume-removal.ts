@@ -1,11 +1,11 @@
-import { pause } from "../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeReport, SwarmChange, VolumeRow } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../server/state/index.ts";
-import { PLAN_RETRY_MS } from "./limits.ts";
-import { Waker } from "./waker.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
+import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { InterruptibleSleeper } from "./waker.ts";
 
 /** Deletes the rows of the volumes whose data a node has removed. */
 export async function deleteRemovedVolumes(
@@ -27,7 +27,7 @@ export async function deleteRemovedVolumes(
  */
 export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope): void {
   const { clock } = context.platform;
-  const wake = new Waker(clock);
+  const wake = new InterruptibleSleeper(clock);
   term.spawn("volume removal", async (signal) => {
     signal.addEventListener("abort", wake.call);
     while (!signal.aborted) {
@@ -41,13 +41,13 @@ export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope)
         context.logger.warn("Failed to delete volumes; retrying", {
           error: getErrorMessage(error),
         });
-        await pause(clock, PLAN_RETRY_MS, signal);
+        await sleepUnlessAborted(clock, PLANNER_RETRY_DELAY_MS, signal);
       }
     }
   });
 }
 
-function listOrphanedVolumes({ volumes, nodes }: SwarmView): readonly VolumeRow[] {
+function listOrphanedVolumes({ volumes, nodes }: SwarmStateView): readonly VolumeRow[] {
   return [...volumes.entries()]
     .map(([, volume]) => volume)
     .filter(

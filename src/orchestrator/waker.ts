@@ -1,7 +1,7 @@
 import type { Clock } from "../lib/platform/index.ts";
 
 /** An interruptible sleep for a control loop. */
-export class Waker {
+export class InterruptibleSleeper {
   readonly #clock: Clock;
   #called = false;
   #resume: (() => void) | undefined;

@@ -35,7 +35,7 @@ export interface AuthMethodService {
 }
 
 /** A stub for servers started without auth methods. */
-export const NO_AUTH_METHODS: AuthMethodService = {
+export const NOOP_AUTH_METHOD_SERVICE: AuthMethodService = {
   check: throwUnavailable,
   checkSelector: throwUnavailable,
   variables: () => ({}),

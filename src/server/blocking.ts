@@ -1,23 +1,23 @@
-import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
-import type { Clock, Gauge, Random } from "../lib/platform/index.ts";
+import type { Deadline, DeadlineScheduler } from "../cluster/rpc/index.ts";
+import type { Clock, Gauge, RandomSource } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { Later } from "../lib/util/later.ts";
+import { SyncFuture } from "../lib/util/later.ts";
 import type { ReadOptions } from "../model/index.ts";
-import { createCancelledError, type OnCancel } from "./cancel.ts";
+import { type CancelCallbackRegistrar, createCancelledError } from "./cancel.ts";
 import {
   MAX_BLOCKING_QUERIES,
   WAIT_JITTER_DIVISOR,
-  WAKE_SLICE_MS,
-  WAKES_PER_CLOCK_CHECK,
+  WAKEUPS_PER_DEADLINE_CHECK,
+  WATCH_NOTIFY_TIME_SLICE_MS,
 } from "./limits.ts";
-import type { LockHandover, LockWait } from "./lock-handover.ts";
-import { type Indexed, WatchSet } from "./state/index.ts";
+import type { FairLockNotifier, LockWaiter } from "./lock-handover.ts";
+import { type IndexedResult, WatchSet } from "./state/index.ts";
 
-export interface BlockingOptions {
-  readonly deadlines: Deadlines;
-  readonly locks: LockHandover;
+export interface BlockingQueryManagerOptions {
+  readonly deadlines: DeadlineScheduler;
+  readonly locks: FairLockNotifier;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly waiting: Gauge;
   /**
    * Increases when the state is restored from a snapshot. Every waiting query then returns,
@@ -39,15 +39,15 @@ export interface BlockingQuery<T> {
   readonly waitMs: number;
   /** Undefined if the response may be arbitrarily stale. */
   readonly requirement: BlockingQueryRequirement | undefined;
-  readonly read: (watch?: WatchSet) => Indexed<T>;
-  readonly onCancel: OnCancel;
+  readonly read: (watch?: WatchSet) => IndexedResult<T>;
+  readonly onCancel: CancelCallbackRegistrar;
 }
 
 /** One blocking query. Keep it small, because ten thousand may wait concurrently. */
 class Waiter<T> {
-  readonly read: (watch?: WatchSet) => Indexed<T>;
+  readonly read: (watch?: WatchSet) => IndexedResult<T>;
   readonly minIndex: number;
-  readonly result: Later<Indexed<T>>;
+  readonly result: SyncFuture<IndexedResult<T>>;
   readonly requirement: BlockingQueryRequirement | undefined;
   readonly generation: number;
   /**
@@ -55,7 +55,7 @@ class Waiter<T> {
    * deleted.
    */
   readonly startIndex: number;
-  readonly lock: LockWait | undefined;
+  readonly lock: LockWaiter | undefined;
   armed: Disposable | undefined;
   deadline: Deadline | undefined;
 
@@ -76,14 +76,14 @@ class Waiter<T> {
  * its deadline, cancellation or loss of leadership. Waiting queries do not retain their results, so
  * they read the state again at the deadline.
  */
-export class BlockingQueries {
-  readonly #options: BlockingOptions;
+export class BlockingQueryManager {
+  readonly #options: BlockingQueryManagerOptions;
   readonly #waiters = new Set<Waiter<unknown>>();
   /** Waiters whose watch has fired, to be re-evaluated in a later event-loop tick. */
   #woken: Waiter<unknown>[] = [];
   #closed = false;
 
-  constructor(options: BlockingOptions) {
+  constructor(options: BlockingQueryManagerOptions) {
     this.#options = options;
   }
 
@@ -103,7 +103,10 @@ export class BlockingQueries {
   }
 
   /** Returns the result synchronously, or `undefined` if the query must wait. */
-  now<T>(minIndex: number, read: (watch?: WatchSet) => Indexed<T>): Indexed<T> | undefined {
+  now<T>(
+    minIndex: number,
+    read: (watch?: WatchSet) => IndexedResult<T>,
+  ): IndexedResult<T> | undefined {
     if (minIndex === 0) return read();
     const result = read();
     return isNewer(result, minIndex) ? result : undefined;
@@ -114,14 +117,14 @@ export class BlockingQueries {
    * during shutdown. The result fails with `not-leader` if the required leadership or leader
    * contact is lost.
    */
-  wait<T>(query: BlockingQuery<T>): Later<Indexed<T>> {
+  wait<T>(query: BlockingQuery<T>): SyncFuture<IndexedResult<T>> {
     if (this.#closed) throw new KvorumError("unavailable", "Server is closing");
     if (this.#waiters.size >= MAX_BLOCKING_QUERIES)
       throw new KvorumError(
         "too-many-requests",
         `Too many blocking queries: ${MAX_BLOCKING_QUERIES} are waiting`,
       );
-    const result = new Later<Indexed<T>>();
+    const result = new SyncFuture<IndexedResult<T>>();
     const watch = new WatchSet();
     const first = query.read(watch);
     if (isNewer(first, query.minIndex)) {
@@ -189,7 +192,8 @@ export class BlockingQueries {
     while (at < woken.length) {
       const waiter = woken[at++] as Waiter<unknown>;
       if (this.#waiters.has(waiter)) this.#reevaluate(waiter);
-      if (at % WAKES_PER_CLOCK_CHECK !== 0 || clock.now() - began < WAKE_SLICE_MS) continue;
+      if (at % WAKEUPS_PER_DEADLINE_CHECK !== 0 || clock.now() - began < WATCH_NOTIFY_TIME_SLICE_MS)
+        continue;
       clock.soon(() => this.#processWoken(at));
       return;
     }
@@ -216,7 +220,7 @@ export class BlockingQueries {
    * Completes a waiter with the result or error in `known`. If `known` is undefined, runs the
    * waiter's read again to get the result.
    */
-  #settle<T>(waiter: Waiter<T>, known: Indexed<T> | KvorumError | undefined): void {
+  #settle<T>(waiter: Waiter<T>, known: IndexedResult<T> | KvorumError | undefined): void {
     if (!this.#waiters.delete(waiter as unknown as Waiter<unknown>)) return;
     this.#options.waiting.set(this.#waiters.size);
     waiter.armed?.[Symbol.dispose]();
@@ -232,7 +236,7 @@ export class BlockingQueries {
  * Runs a read and returns its result or its error. A repeated read can fail, for example if its
  * subject was deleted.
  */
-function tryRead<T>(read: () => Indexed<T>): Indexed<T> | KvorumError {
+function tryRead<T>(read: () => IndexedResult<T>): IndexedResult<T> | KvorumError {
   try {
     return read();
   } catch (error) {
@@ -245,6 +249,6 @@ function tryRead<T>(read: () => Indexed<T>): Indexed<T> | KvorumError {
  * Returns true if the result is newer than the client's index. Index 1 means that the client has
  * seen no data, so any reported index above 1 counts as newer.
  */
-function isNewer(found: Indexed<unknown>, minIndex: number): boolean {
+function isNewer(found: IndexedResult<unknown>, minIndex: number): boolean {
   return found.index > minIndex || (minIndex === 1 && (found.shown ?? found.index) > 1);
 }

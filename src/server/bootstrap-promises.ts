@@ -1,13 +1,13 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import type { MethodRequest } from "../model/index.ts";
-import { BOOTSTRAP_PROMISE_TTL_MS } from "./limits.ts";
+import { BOOTSTRAP_VOTE_TTL_MS } from "./limits.ts";
 
 /**
  * Tracks which bootstrap coordinator this server has promised to follow. Each server makes only one
  * promise at a time, so servers that disagree about the membership cannot bootstrap two clusters.
  */
-export class BootstrapPromises {
+export class BootstrapVoteTracker {
   readonly #raft: RaftNode;
   readonly #clock: Clock;
   #promise:
@@ -35,7 +35,7 @@ export class BootstrapPromises {
       (this.#promise.founder !== founder || this.#promise.servers !== wanted)
     )
       return `it has promised itself to server "${this.#promise.founder}"`;
-    this.#promise = { founder, servers: wanted, untilMs: now + BOOTSTRAP_PROMISE_TTL_MS };
+    this.#promise = { founder, servers: wanted, untilMs: now + BOOTSTRAP_VOTE_TTL_MS };
     return "";
   }
 }

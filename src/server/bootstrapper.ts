@@ -3,7 +3,7 @@ import { getErrorMessage } from "../lib/util/errors.ts";
 import { Scope } from "../lib/util/scope.ts";
 import type { ServerContext } from "./context.ts";
 import type { Member } from "./interfaces.ts";
-import { BOOTSTRAP_POLL_MS, BOOTSTRAP_PROMISE_TTL_MS } from "./limits.ts";
+import { BOOTSTRAP_POLL_MS, BOOTSTRAP_VOTE_TTL_MS } from "./limits.ts";
 
 /**
  * Implements `bootstrap_expect`. Bootstraps a cluster once the gossip pool has the expected number
@@ -61,7 +61,7 @@ export class ClusterBootstrapper implements AsyncDisposable {
     const startedAt = platform.clock.now();
     if (!(await this.#allLogsEmpty(servers)) || !(await this.#collectPromises(servers))) return;
     if (
-      platform.clock.now() - startedAt > BOOTSTRAP_PROMISE_TTL_MS / 2 ||
+      platform.clock.now() - startedAt > BOOTSTRAP_VOTE_TTL_MS / 2 ||
       this.#scope.closed ||
       this.#isBootstrapped()
     )

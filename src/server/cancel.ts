@@ -1,7 +1,7 @@
 import { CancelledError, type KvorumError } from "../lib/util/errors.ts";
 
 /** Registers a callback that aborts a backend's wait. */
-export type OnCancel = ((cancel: () => void) => void) | undefined;
+export type CancelCallbackRegistrar = ((cancel: () => void) => void) | undefined;
 
 /** Propagates the cancellation of one call to the operation that it is currently waiting for. */
 export class CallCancellation {

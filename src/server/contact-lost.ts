@@ -5,7 +5,7 @@ import { LEADER_CONTACT_TIMEOUT_MS } from "./limits.ts";
 /**
  * Calls `onLost` whenever this server goes without a known leader for `LEADER_CONTACT_TIMEOUT_MS`.
  */
-export function onContactLost(
+export function watchLeaderContactLoss(
   raft: Pick<RaftNode, "onLeadership">,
   clock: Pick<Clock, "after">,
   onLost: () => void,

@@ -1,16 +1,16 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
-import type { Rpc } from "../cluster/rpc/index.ts";
+import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
-import type { BootstrapPromises } from "./bootstrap-promises.ts";
+import type { BootstrapVoteTracker } from "./bootstrap-promises.ts";
 import type { Journal } from "./event-log/index.ts";
 import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
 import type { LeadershipTracker } from "./leadership.ts";
 import type { LockAttemptCoalescer } from "./lock-attempts.ts";
-import type { LockDelays } from "./lock-delays.ts";
-import type { LockHandover } from "./lock-handover.ts";
+import type { LockDelayTracker } from "./lock-delays.ts";
+import type { FairLockNotifier } from "./lock-handover.ts";
 import type { LogVersionTracker } from "./log-versions.ts";
 import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
@@ -18,8 +18,8 @@ import {
   type CommandBodies,
   type CommandResults,
   type CommandType,
-  dependsOnVersion,
   encodeCommand,
+  isVersionDependentCommand,
   type StateStore,
 } from "./state/index.ts";
 import type { UsageStore } from "./usage/store.ts";
@@ -31,14 +31,14 @@ export interface ServerContext {
   readonly logger: Logger;
   readonly metrics: ServerMetrics;
   readonly raft: RaftNode;
-  readonly rpc: Rpc;
+  readonly rpc: RpcTransport;
   readonly state: StateStore;
   readonly leadership: LeadershipTracker;
   readonly lockAttempts: LockAttemptCoalescer;
-  readonly lockHandover: LockHandover;
-  readonly lockDelays: LockDelays;
+  readonly lockHandover: FairLockNotifier;
+  readonly lockDelays: LockDelayTracker;
   readonly members: ClusterMemberList;
-  readonly promises: BootstrapPromises;
+  readonly promises: BootstrapVoteTracker;
   readonly pools: GossipPoolService;
   readonly access: AclEnforcer;
   readonly logins: AuthMethodService;
@@ -58,7 +58,7 @@ export async function propose<T extends CommandType>(
   body: CommandBodies[T],
 ): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
-  if (negotiation !== undefined && dependsOnVersion(type)) await negotiation;
+  if (negotiation !== undefined && isVersionDependentCommand(type)) await negotiation;
   // The cast is safe because `CommandResults` describes what the state machine returns for each
   // command.
   return (await context.raft.propose(
@@ -74,7 +74,7 @@ type WriteOutcome<T> =
  * Returns the value of a successful write, or throws the store's error if the write was rejected.
  * The error code defaults to `internal`, because Consul responds with status 500.
  */
-export function unwrapOutcome<T>(outcome: WriteOutcome<T>): T {
+export function unwrapWriteOutcome<T>(outcome: WriteOutcome<T>): T {
   if (outcome.kind === "refused")
     throw new KvorumError(outcome.code ?? "internal", outcome.message);
   return outcome.value;

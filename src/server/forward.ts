@@ -1,5 +1,5 @@
-import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
-import type { Clock, Counter, Random } from "../lib/platform/index.ts";
+import type { Deadline, DeadlineScheduler } from "../cluster/rpc/index.ts";
+import type { Clock, Counter, RandomSource } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError, NoLeaderError } from "../lib/util/errors.ts";
 import type { NodeId } from "../lib/util/ids.ts";
 import { CallCancellation, createCancelledError } from "./cancel.ts";
@@ -39,18 +39,18 @@ export interface ForwardedCall<T> {
  */
 export class LeaderForwarder {
   readonly #leadership: LeadershipTracker;
-  readonly #deadlines: Deadlines;
+  readonly #deadlines: DeadlineScheduler;
   readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #random: RandomSource;
   readonly #holdMs: number;
   readonly #forwarded: Counter;
   #closed = false;
 
   constructor(options: {
     readonly leadership: LeadershipTracker;
-    readonly deadlines: Deadlines;
+    readonly deadlines: DeadlineScheduler;
     readonly clock: Clock;
-    readonly random: Random;
+    readonly random: RandomSource;
     readonly holdMs: number;
     readonly forwarded: Counter;
   }) {

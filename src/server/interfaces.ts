@@ -1,22 +1,22 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
-import type { Rpc } from "../cluster/rpc/index.ts";
+import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { Platform } from "../lib/platform/index.ts";
 import type { NodeId } from "../lib/util/ids.ts";
 import type {
   AutopilotConfig,
-  Backend,
   ConfigEntryInput,
   DatacenterCoordinates,
   JournalPayload,
   KeyringPoolResponse,
   MethodName,
   MethodRequest,
+  RpcBackend,
 } from "../model/index.ts";
 import type { ServerAclSettings } from "./access/tokens.ts";
 import type { AuthMethodService, AutoConfigAuthRules } from "./auth-method-service.ts";
 import type { Member } from "./member.ts";
 import type { OrchestratorFactory } from "./orchestrator-service.ts";
-import type { StateHub } from "./state-hub.ts";
+import type { StateEventPublisher } from "./state-hub.ts";
 
 export type { Member } from "./member.ts";
 
@@ -56,7 +56,7 @@ export interface DatacenterRouter {
    * Returns a datacenter's backend. Throws `unknown-datacenter` with Consul's message if none of
    * its servers is known.
    */
-  of(datacenter: string): Backend;
+  of(datacenter: string): RpcBackend;
 }
 
 /** Gossip operations used by server endpoints. Implemented by the `node` module. */
@@ -123,8 +123,8 @@ export interface ServerOptions {
   readonly settings: ServerSettings;
   readonly platform: Platform;
   readonly raft: RaftNode;
-  readonly rpc: Rpc;
-  readonly hub: StateHub;
+  readonly rpc: RpcTransport;
+  readonly hub: StateEventPublisher;
   /**
    * Server addresses to dial while no leader is known, in addition to those in the Raft
    * configuration.

@@ -1,4 +1,4 @@
-import { unreachable } from "../lib/util/assert.ts";
+import { assertNever } from "../lib/util/assert.ts";
 import {
   findRolloutFailure,
   type JournalPage,
@@ -166,6 +166,6 @@ export function canReadJournalEvent(
     case "restore":
       return authorizer.allowsGlobal("operator", "read");
     default:
-      return unreachable(what);
+      return assertNever(what);
   }
 }

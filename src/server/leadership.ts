@@ -1,8 +1,8 @@
-import type { LeadershipView, RaftNode } from "../cluster/raft/index.ts";
+import type { LeadershipStatus, RaftNode } from "../cluster/raft/index.ts";
 
 /** Caches Raft's view of the leader, which every call needs. */
 export class LeadershipTracker implements Disposable {
-  #view: LeadershipView;
+  #view: LeadershipStatus;
   readonly #waiters = new Set<() => void>();
   readonly #subscriptions: readonly Disposable[];
 
@@ -27,7 +27,7 @@ export class LeadershipTracker implements Disposable {
     return this.#view.role === "leader";
   }
 
-  get view(): LeadershipView {
+  get view(): LeadershipStatus {
     return this.#view;
   }
 

@@ -14,8 +14,8 @@ export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
  * Time slice for responding to woken blocking queries, and the number of queries handled between
  * clock checks.
  */
-export const WAKE_SLICE_MS = 5;
-export const WAKES_PER_CLOCK_CHECK = 16;
+export const WATCH_NOTIFY_TIME_SLICE_MS = 5;
+export const WAKEUPS_PER_DEADLINE_CHECK = 16;
 /**
  * When a lock is released, only its longest waiter is notified at first. That client has
  * `LOCK_HANDOVER_GRACE_MS` to acquire the lock, and as long again to release it, before the other
@@ -55,8 +55,8 @@ export const MAX_PENDING_COORDINATES = 640 * 64;
  * Attempts to destroy an expired session, and the initial retry delay, which doubles each time.
  * These match Consul.
  */
-export const MAX_INVALIDATE_ATTEMPTS = 6;
-export const INVALIDATE_RETRY_MS = 10_000;
+export const MAX_SESSION_INVALIDATE_ATTEMPTS = 6;
+export const SESSION_INVALIDATE_RETRY_MS = 10_000;
 /**
  * How long deletions stay visible to prefix watchers, and the garbage collection interval. These
  * match Consul's tombstone TTL and granularity.
@@ -68,9 +68,9 @@ export const TOMBSTONE_GRANULARITY_MS = 30_000;
  * been reaped from the gossip pool, so the records are no longer needed (see
  * `DEAD_SERVER_TIMEOUT_MS`).
  */
-export const REMOVAL_TTL_MS = 72 * 3_600_000;
+export const CATALOG_TOMBSTONE_TTL_MS = 72 * 3_600_000;
 /** How often the leader checks for expired removal records. */
-export const REMOVAL_GC_INTERVAL_MS = 3_600_000;
+export const CATALOG_TOMBSTONE_GC_INTERVAL_MS = 3_600_000;
 /**
  * How often the leader deletes expired tokens and tokens of removed nodes. An expired token is
  * rejected even before it is deleted.
@@ -85,7 +85,7 @@ export const ACL_REPLICATION_RETRY_MS = 5_000;
 /** How often the leader fully reconciles members with the catalog. Matches Consul. */
 export const MEMBER_RECONCILE_INTERVAL_MS = 60_000;
 /** The pause between back-to-back reconciliations, as a multiple of the previous run's duration. */
-export const RECONCILE_PAUSE_FACTOR = 4;
+export const RECONCILE_THROTTLE_MULTIPLIER = 4;
 /**
  * Number of members that are reconciled concurrently. The batch is large enough to share a Raft
  * round trip, and small enough not to block the event loop for long.
@@ -114,15 +114,15 @@ export const SERVER_FAILURE_TIMEOUT_MS = 10_000;
  * Gossip takes about as long to declare a member dead in a small pool, and three times as long in a
  * pool of thousands.
  */
-export const SUSPECT_RESCHEDULE_DELAY_MS = 5_000;
-export const SUSPECT_RESCHEDULE_CONFIRMATIONS = 2;
+export const SUSPECT_NODE_FAILOVER_DELAY_MS = 5_000;
+export const MIN_FAILURE_CONFIRMATIONS = 2;
 /** How often the leader polls gossip suspicions while any exist. */
-export const SUSPICION_POLL_MS = 500;
+export const SUSPICION_POLL_INTERVAL_MS = 500;
 /**
  * A server that has not responded to the leader for this long gets the lowest priority for new
  * tasks. The timeout spans several heartbeats, and a false positive is harmless.
  */
-export const UNRESPONSIVE_SERVER_MS = 2_000;
+export const SERVER_UNRESPONSIVE_THRESHOLD_MS = 2_000;
 /**
  * Autopilot removes a failed server after this long (Serf's `reconnect_timeout`), or sooner if a
  * new server replaces it.
@@ -137,7 +137,7 @@ export const GOSSIP_DEAD_SERVER_TIMEOUT_MS = 10_000;
 /**
  * How long a bootstrap promise is valid. The coordinator must bootstrap within half of this time.
  */
-export const BOOTSTRAP_PROMISE_TTL_MS = 10_000;
+export const BOOTSTRAP_VOTE_TTL_MS = 10_000;
 /** How often a server with `bootstrap_expect` checks whether enough servers have joined. */
 export const BOOTSTRAP_POLL_MS = 1_000;
 /**
@@ -186,7 +186,7 @@ export const VERSION_POLL_MS = 500;
  * How long a new leader delays version-dependent writes while it waits for all servers to report
  * their versions.
  */
-export const VERSION_NEGOTIATION_MS = 3_000;
+export const VERSION_NEGOTIATION_TIMEOUT_MS = 3_000;
 
 /**
  * Maximum number of problems, and of rollouts, in an overview. If there are more problems, the

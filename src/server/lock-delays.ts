@@ -13,7 +13,7 @@ interface Delay extends HeapItem {
  * invalidated. Every server keeps this in memory as it applies commits, so a new leader already
  * knows the delays.
  */
-export class LockDelays {
+export class LockDelayTracker {
   readonly #clock: Clock;
   readonly #byKey = new Map<ByteString, Delay>();
   readonly #heap = new Heap<Delay>((a, b) => a.until < b.until);

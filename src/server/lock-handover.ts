@@ -1,10 +1,10 @@
-import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
+import type { Deadline, DeadlineScheduler } from "../cluster/rpc/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import type { KvEntry } from "../model/index.ts";
 import { LOCK_HANDOVER_GRACE_MS, MAX_LOCK_NOTIFY_DELAY_MS } from "./limits.ts";
 
 /** A blocking query on a key that was locked when the wait began. */
-export interface LockWait {
+export interface LockWaiter {
   /** The key's KV entry at the time when the wait began. */
   readonly held: KvEntry;
   /** When the waiter's notification was first deferred, or 0 if it has not been deferred. */
@@ -28,18 +28,18 @@ interface ReleasedLock {
  * longest-waiting client is notified first and may acquire the lock before the previous holder can.
  * The other waiters are notified shortly afterward, or at the next release.
  */
-export class LockHandover {
+export class FairLockNotifier {
   readonly #clock: Clock;
-  readonly #deadlines: Deadlines;
+  readonly #deadlines: DeadlineScheduler;
   readonly #released = new WeakMap<KvEntry, ReleasedLock>();
 
-  constructor(options: { readonly clock: Clock; readonly deadlines: Deadlines }) {
+  constructor(options: { readonly clock: Clock; readonly deadlines: DeadlineScheduler }) {
     this.#clock = options.clock;
     this.#deadlines = options.deadlines;
   }
 
   /** Starts tracking a wait. Returns `undefined` if the value is not a locked key. */
-  begin(value: unknown): LockWait | undefined {
+  begin(value: unknown): LockWaiter | undefined {
     return isLocked(value) ? { held: value, since: 0, deadline: undefined } : undefined;
   }
 
@@ -47,7 +47,7 @@ export class LockHandover {
    * Returns true if the waiter's notification is deferred, in which case `notify` is called at the
    * deadline. Call this for waiters in arrival order.
    */
-  deferNotification(wait: LockWait, value: unknown, notify: () => void): boolean {
+  deferNotification(wait: LockWaiter, value: unknown, notify: () => void): boolean {
     const now = this.#clock.now();
     if (
       !this.#isHandOver(wait, value) ||
@@ -67,7 +67,7 @@ export class LockHandover {
     return true;
   }
 
-  end(wait: LockWait): void {
+  end(wait: LockWaiter): void {
     if (wait.deadline !== undefined) this.#deadlines.cancel(wait.deadline);
   }
 
@@ -101,7 +101,7 @@ export class LockHandover {
    * Returns true if the lock was released or changed hands. Other changes, such as a new value from
    * the same holder, are never deferred.
    */
-  #isHandOver({ held }: LockWait, value: unknown): value is KvEntry {
+  #isHandOver({ held }: LockWaiter, value: unknown): value is KvEntry {
     return isLock(value) && (value.session === "" || value.lockIndex !== held.lockIndex);
   }
 }

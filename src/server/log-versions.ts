@@ -1,7 +1,7 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { ServerStats } from "../model/index.ts";
-import { FIRST_RECORDED_VERSION, LOG_VERSION, type StateStore } from "./state/index.ts";
+import { FIRST_EXPLICIT_LOG_VERSION, LOG_VERSION, type StateStore } from "./state/index.ts";
 
 /**
  * Tracks the log format version that the leader may write. The version is replicated and never
@@ -42,7 +42,7 @@ export class LogVersionTracker implements Disposable {
     // entry upgrades each server's data format, so it must precede any data in the new format.
     return Math.max(
       this.#state.clusterVersion,
-      Math.min(this.#reported, FIRST_RECORDED_VERSION - 1),
+      Math.min(this.#reported, FIRST_EXPLICIT_LOG_VERSION - 1),
     );
   }
 

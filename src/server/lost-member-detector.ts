@@ -2,9 +2,9 @@ import type { Clock } from "../lib/platform/index.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
 import type { Member, MemberSource } from "./interfaces.ts";
 import {
-  SUSPECT_RESCHEDULE_CONFIRMATIONS,
-  SUSPECT_RESCHEDULE_DELAY_MS,
-  SUSPICION_POLL_MS,
+  MIN_FAILURE_CONFIRMATIONS,
+  SUSPECT_NODE_FAILOVER_DELAY_MS,
+  SUSPICION_POLL_INTERVAL_MS,
 } from "./limits.ts";
 
 const asFailed = memoizeByObject((member: Member): Member => ({ ...member, status: "failed" }));
@@ -15,7 +15,7 @@ const asFailed = memoizeByObject((member: Member): Member => ({ ...member, statu
  * sessions. Rescheduling too early does less harm: when the node returns, it simply keeps or stops
  * its tasks.
  */
-export class LostMemberDetector {
+export class EarlyFailureDetector {
   readonly #pool: MemberSource | undefined;
   readonly #clock: Pick<Clock, "after">;
   #lastNames = "";
@@ -54,7 +54,7 @@ export class LostMemberDetector {
       if ((this.#pool?.suspicions?.().length ?? 0) > 0 || lost.length > 0) schedulePoll();
     };
     const schedulePoll = (): void => {
-      timer ??= this.#clock.after(SUSPICION_POLL_MS, poll);
+      timer ??= this.#clock.after(SUSPICION_POLL_INTERVAL_MS, poll);
     };
     const subscriptions = [this.#pool?.onChange(listener), this.#pool?.onSuspicion?.(schedulePoll)];
     schedulePoll();
@@ -69,7 +69,7 @@ export class LostMemberDetector {
   #lostNames(): readonly string[] {
     const suspicions = this.#pool?.suspicions?.() ?? [];
     const names = suspicions.flatMap(({ name, forMs, accusers }) =>
-      forMs >= SUSPECT_RESCHEDULE_DELAY_MS && accusers >= SUSPECT_RESCHEDULE_CONFIRMATIONS
+      forMs >= SUSPECT_NODE_FAILOVER_DELAY_MS && accusers >= MIN_FAILURE_CONFIRMATIONS
         ? [name]
         : [],
     );

@@ -1,7 +1,7 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
 import type { LanPoolMember, Member, MemberSource } from "./interfaces.ts";
-import type { RaftMembers } from "./raft-members.ts";
+import type { RaftMemberList } from "./raft-members.ts";
 
 /** Converts a pool agent to a non-voting member. Only servers can vote. */
 const toNonVoter = memoizeByObject((agent: LanPoolMember): Member => ({ ...agent, voter: false }));
@@ -21,14 +21,14 @@ interface PoolMembers {
  */
 export class ClusterMemberList {
   readonly #raft: RaftNode;
-  readonly #raftMembers: RaftMembers;
+  readonly #raftMembers: RaftMemberList;
   readonly #pool: MemberSource | undefined;
   /** Caches the converted member list. The pool returns the same array until a member changes. */
   #cached: PoolMembers | undefined;
 
   constructor(options: {
     readonly raft: RaftNode;
-    readonly inRaft: RaftMembers;
+    readonly inRaft: RaftMemberList;
     readonly pool: MemberSource | undefined;
   }) {
     this.#raft = options.raft;

@@ -1,4 +1,4 @@
-import { distanceSeconds } from "../lib/util/network-coordinate.ts";
+import { estimateRttSeconds } from "../lib/util/network-coordinate.ts";
 import type { StateStore } from "./state/index.ts";
 
 /** The default network segment. */
@@ -26,7 +26,7 @@ export function sortByNetworkDistance<T>(
     if (!distances.has(node))
       distances.set(
         node,
-        coordinate === undefined ? Number.POSITIVE_INFINITY : distanceSeconds(from, coordinate),
+        coordinate === undefined ? Number.POSITIVE_INFINITY : estimateRttSeconds(from, coordinate),
       );
   }
   const getDistance = (item: T): number =>

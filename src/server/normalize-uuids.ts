@@ -1,8 +1,8 @@
 import { normalizeUuid } from "../lib/util/uuid.ts";
 import type {
-  AclWrite,
-  KvRead,
-  KvWrite,
+  AclWriteRequest,
+  KvReadOp,
+  KvWriteOp,
   MethodName,
   MethodRequest,
   TxnOp,
@@ -56,7 +56,7 @@ function withSession<T extends { readonly session: string }>(value: T): T {
 }
 
 function withOps<T extends { readonly ops: readonly TxnOp[] }>(request: T): T {
-  const normalize = (op: KvRead | KvWrite): KvRead | KvWrite =>
+  const normalize = (op: KvReadOp | KvWriteOp): KvReadOp | KvWriteOp =>
     "session" in op ? withSession(op) : op;
   return {
     ...request,
@@ -64,7 +64,7 @@ function withOps<T extends { readonly ops: readonly TxnOp[] }>(request: T): T {
   };
 }
 
-function normalizeAclWrite(input: AclWrite): AclWrite {
+function normalizeAclWrite(input: AclWriteRequest): AclWriteRequest {
   if (input.kind === "policy") return { ...input, policy: withId(input.policy) };
   if (input.kind === "role") return { ...input, role: withId(input.role) };
   return input.kind === "rule" ? { ...input, rule: withId(input.rule) } : input;

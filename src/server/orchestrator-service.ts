@@ -1,34 +1,34 @@
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type {
+  ClusterProblem,
   ControlMethod,
   ControlRequest,
+  ControlResponseValue,
   ControlResult,
-  ControlValue,
   EngineRequest,
   EngineResponse,
   NodeAdmissionRequest,
   NodeAdmissionResult,
   NodeReport,
   OverviewNode,
-  Problem,
+  PendingTaskStream,
   ReceivedFrames,
   Rollout,
-  SendOutcome,
+  RoutingTableUpdate,
+  RoutingUpdateRequest,
   StreamFrame,
-  StreamOffer,
   StreamRequest,
+  StreamSendResult,
   SwarmChange,
   SwarmTable,
   SwarmWriteResult,
   TaskLogChunk,
   TaskReport,
   TaskUsageSource,
-  TrafficChanges,
-  TrafficRequest,
 } from "../model/index.ts";
 import type { Member } from "./member.ts";
-import type { SwarmView } from "./state/index.ts";
+import type { SwarmStateView } from "./state/index.ts";
 
 /**
  * The orchestrator's interface to the server, which calls it only on the leader. Provided by the
@@ -46,7 +46,7 @@ export interface OrchestratorService {
     method: M,
     request: ControlRequest<M>,
     checkHost?: () => void,
-  ): Promise<ControlResult<ControlValue<M>>>;
+  ): Promise<ControlResult<ControlResponseValue<M>>>;
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
   /**
    * Summarizes the services and nodes, or resolves with `undefined` if there is no swarm. Unlike
@@ -95,7 +95,7 @@ export interface OrchestratorService {
    * Returns changes to task endpoints once they differ from the node's version, or when the wait
    * times out.
    */
-  traffic(request: TrafficRequest): Promise<TrafficChanges>;
+  traffic(request: RoutingUpdateRequest): Promise<RoutingTableUpdate>;
   /**
    * Drains traffic from a task. Resolves with `true` when no node routes to it, or `false` after
    * `waitMs`.
@@ -105,7 +105,7 @@ export interface OrchestratorService {
 
 /** The orchestrator's part of the cluster overview, before any limit or filter is applied. */
 export interface WorkloadSummary {
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ClusterProblem[];
   readonly rollouts: readonly Rollout[];
   readonly nodes: readonly OverviewNode[];
   readonly services: number;
@@ -119,8 +119,8 @@ export interface StreamService {
     request: StreamRequest,
     hooks: { readonly checkHost: () => void; readonly wakeNode: (nodeId: string) => void },
   ): Promise<string>;
-  accept(nodeId: string): Promise<readonly StreamOffer[]>;
-  send(key: string, frames: readonly StreamFrame[]): Promise<SendOutcome>;
+  accept(nodeId: string): Promise<readonly PendingTaskStream[]>;
+  send(key: string, frames: readonly StreamFrame[]): Promise<StreamSendResult>;
   receive(key: string): Promise<ReceivedFrames>;
   keepAlive(key: string): Promise<boolean>;
   close(key: string): void;
@@ -135,7 +135,7 @@ export interface OrchestratorContext {
   readonly agentId: string;
   readonly usage: TaskUsageSource;
   /** Returns the current state of all swarm objects. */
-  view(): SwarmView;
+  view(): SwarmStateView;
   /**
    * Calls `changed` once, in the event-loop tick after a commit changes one of the specified
    * tables. By default, it watches every table except `resources`.

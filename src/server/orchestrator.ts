@@ -1,10 +1,10 @@
 import { SWARM_TABLES, type SwarmChange, type TaskReport } from "../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "./context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "./context.ts";
 import type { MemberSource } from "./interfaces.ts";
-import { UNRESPONSIVE_SERVER_MS } from "./limits.ts";
-import { LostMemberDetector } from "./lost-member-detector.ts";
+import { SERVER_UNRESPONSIVE_THRESHOLD_MS } from "./limits.ts";
+import { EarlyFailureDetector } from "./lost-member-detector.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
-import { type SwarmView, WatchSet } from "./state/index.ts";
+import { type SwarmStateView, WatchSet } from "./state/index.ts";
 
 const WORKLOAD_TABLES = SWARM_TABLES.filter((table) => table !== "resources");
 
@@ -14,7 +14,7 @@ export function createOrchestratorContext(
   pool: MemberSource | undefined,
 ): OrchestratorContext {
   const { platform, raft, logVersions, state, settings, leadership, members } = context;
-  const lost = new LostMemberDetector(pool, platform.clock);
+  const lost = new EarlyFailureDetector(pool, platform.clock);
   return {
     platform,
     logger: context.logger.named("orchestrator"),
@@ -28,14 +28,14 @@ export function createOrchestratorContext(
       return watch.wait(changed);
     },
     write: async (changes, { whole }) =>
-      unwrapOutcome(
+      unwrapWriteOutcome(
         await propose(context, "swarm.write", { changes, whole, at: platform.clock.wall() }),
       ),
     report: async (reports) => {
       const at = platform.clock.wall();
       if (logVersions.common > 0)
-        return unwrapOutcome(await propose(context, "swarm.report", { reports, at }));
-      return unwrapOutcome(
+        return unwrapWriteOutcome(await propose(context, "swarm.report", { reports, at }));
+      return unwrapWriteOutcome(
         await propose(context, "swarm.write", {
           changes: reportsToChanges(state.swarm.view(), reports),
           whole: false,
@@ -50,7 +50,7 @@ export function createOrchestratorContext(
         raft
           .status()
           .peers.flatMap(({ id, lastContactMs = Number.POSITIVE_INFINITY }) =>
-            lastContactMs > UNRESPONSIVE_SERVER_MS ? [id] : [],
+            lastContactMs > SERVER_UNRESPONSIVE_THRESHOLD_MS ? [id] : [],
           ),
       ),
     removeServer: async (agentId) => {
@@ -67,7 +67,7 @@ export function createOrchestratorContext(
  * deleted task is not recreated.
  */
 function reportsToChanges(
-  { tasks }: SwarmView,
+  { tasks }: SwarmStateView,
   reports: readonly TaskReport[],
 ): readonly SwarmChange[] {
   return reports.map(({ taskId, seen, status }) => {

@@ -1,10 +1,10 @@
 import type {
   Check,
+  ClusterOverview,
+  ClusterProblem,
   MethodRequest,
-  Overview,
   OverviewNode,
   OverviewQuorum,
-  Problem,
 } from "../model/index.ts";
 import { TASK_CHECK_NAME } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
@@ -33,11 +33,11 @@ type CanRead = (resource: "node" | "service", name: string) => boolean;
  * Builds the overview from this server's own state, so that it also works without a leader.
  * Includes only what the token may read.
  */
-export async function readOverview(
+export async function readClusterOverview(
   context: ServerContext,
   { service, workloads, options }: MethodRequest<"Internal.Overview">,
   orchestrator: OrchestratorService | undefined,
-): Promise<Overview> {
+): Promise<ClusterOverview> {
   const { access, platform } = context;
   const authorizer = access.settings.enabled ? access.tokens.authorizer(options.token) : undefined;
   const canRead: CanRead = (resource, name) => authorizer?.allows(resource, name, "read") ?? true;
@@ -102,7 +102,10 @@ function getQuorum({ raft, members }: ServerContext, canRead: CanRead): Overview
   };
 }
 
-function listQuorumProblems(quorum: OverviewQuorum, nodes: readonly OverviewNode[]): Problem[] {
+function listQuorumProblems(
+  quorum: OverviewQuorum,
+  nodes: readonly OverviewNode[],
+): ClusterProblem[] {
   const isReported = (name: string): boolean =>
     nodes.some((node) => node.Name === name && isDown(node));
   const unhealthy = quorum.Servers.filter(({ Name, Healthy }) => !Healthy && !isReported(Name));
@@ -112,7 +115,7 @@ function listQuorumProblems(quorum: OverviewQuorum, nodes: readonly OverviewNode
   ];
 }
 
-function buildNodeProblem(Code: Problem["Code"], Node: string): Problem {
+function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterProblem {
   return { Code, Severity: "critical", Service: "", Node, Message: "", Count: 1 };
 }
 
@@ -161,7 +164,7 @@ function groupFailingChecks(
   checks: readonly Check[],
   nodes: readonly OverviewNode[],
   { omitsTasks }: { readonly omitsTasks: boolean },
-): readonly Problem[] {
+): readonly ClusterProblem[] {
   const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
   const groups = new Map<string, { readonly first: Check; count: number }>();
   for (const check of checks) {
@@ -186,13 +189,13 @@ function groupFailingChecks(
  * Orders problems by severity. Within a severity, cluster problems precede service problems, and
  * newer problems precede older ones.
  */
-function compareProblems(a: Problem, b: Problem): number {
-  const getRank = ({ Severity, Service }: Problem): number =>
+function compareProblems(a: ClusterProblem, b: ClusterProblem): number {
+  const getRank = ({ Severity, Service }: ClusterProblem): number =>
     (Severity === "critical" ? 0 : 2) + (Service === "" ? 0 : 1);
   return getRank(a) - getRank(b) || (b.At ?? 0) - (a.At ?? 0);
 }
 
-function shortenMessage(problem: Problem): Problem {
+function shortenMessage(problem: ClusterProblem): ClusterProblem {
   return { ...problem, Message: problem.Message.slice(0, MAX_OVERVIEW_MESSAGE_LENGTH) };
 }
 

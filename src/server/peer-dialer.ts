@@ -1,4 +1,4 @@
-import { msUntilNextPeriod, RecurringTask } from "../lib/platform/index.ts";
+import { getDelayUntilNextPeriodMs, RecurringTask } from "../lib/platform/index.ts";
 import { runInBackground } from "../lib/util/background.ts";
 import { getErrorMessage } from "../lib/util/errors.ts";
 import type { ServerContext } from "./context.ts";
@@ -19,7 +19,7 @@ export class PeerDialer implements Disposable {
     this.#loop = new RecurringTask({
       clock: context.platform.clock,
       run: () => this.#dialPeers(),
-      pauseMs: () => msUntilNextPeriod(context.platform.clock.now(), PEER_DIAL_INTERVAL_MS),
+      pauseMs: () => getDelayUntilNextPeriodMs(context.platform.clock.now(), PEER_DIAL_INTERVAL_MS),
       failed: (error) =>
         context.logger.warn("Failed to contact the other servers", {
           error: getErrorMessage(error),

@@ -1,6 +1,6 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
-import { consulVersion } from "../model/index.ts";
+import { CONSUL_VERSION } from "../model/index.ts";
 import type { Member } from "./interfaces.ts";
 import type { LeadershipTracker } from "./leadership.ts";
 import type { StateStore } from "./state/index.ts";
@@ -9,7 +9,7 @@ import type { StateStore } from "./state/index.ts";
  * Derives members from the Raft configuration. The leader determines their status from the last
  * contact. Followers use the status that the leader recorded in the catalog.
  */
-export class RaftMembers {
+export class RaftMemberList {
   readonly #raft: RaftNode;
   readonly #state: StateStore;
   readonly #leadership: LeadershipTracker;
@@ -58,7 +58,7 @@ export class RaftMembers {
         status: condition,
         voter,
         failedForMs,
-        version: consulVersion,
+        version: CONSUL_VERSION,
         expect: 0,
         bootstrap: false,
       };

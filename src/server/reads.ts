@@ -1,9 +1,9 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
-import type { Rpc } from "../cluster/rpc/index.ts";
+import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { Later } from "../lib/util/later.ts";
-import { STABLE_SHAPE } from "../lib/util/stable-shape.ts";
+import { SyncFuture } from "../lib/util/later.ts";
+import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import { FilterCache } from "../model/filter/index.ts";
 import type {
   MethodRequest,
@@ -14,27 +14,27 @@ import type {
 } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthorizationContext } from "./access/gate.ts";
-import type { BlockingQueries, BlockingQueryRequirement } from "./blocking.ts";
-import { CallCancellation, type OnCancel } from "./cancel.ts";
+import type { BlockingQueryManager, BlockingQueryRequirement } from "./blocking.ts";
+import { CallCancellation, type CancelCallbackRegistrar } from "./cancel.ts";
 import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "./endpoints/reads.ts";
-import { compileSelection, supportsSelection } from "./endpoints/select.ts";
+import { compileFilterAndPagination, supportsFilterOrPagination } from "./endpoints/select.ts";
 import type { LeaderForwarder } from "./forward.ts";
 import type { LeadershipTracker } from "./leadership.ts";
 import { MAX_QUERY_WAIT_MS } from "./limits.ts";
 import type { ServerMetrics } from "./metrics.ts";
 import { CatalogReadCache } from "./shared-reads.ts";
-import type { Indexed, StateStore, WatchSet } from "./state/index.ts";
+import type { IndexedResult, StateStore, WatchSet } from "./state/index.ts";
 
 const LEADER_CONTACT = { lastContactMs: 0, knownLeader: true } as const;
 
 export interface ReadRouterOptions {
   readonly state: StateStore;
   readonly raft: RaftNode;
-  readonly rpc: Rpc;
+  readonly rpc: RpcTransport;
   readonly clock: Clock;
   readonly leadership: LeadershipTracker;
   readonly forwarder: LeaderForwarder;
-  readonly blocking: BlockingQueries;
+  readonly blocking: BlockingQueryManager;
   readonly metrics: ServerMetrics;
   readonly access: AclEnforcer;
 }
@@ -62,7 +62,7 @@ export class ReadRouter {
   handleRead<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
-    onCancel: OnCancel,
+    onCancel: CancelCallbackRegistrar,
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
     this.#deps.metrics.query.add(1);
@@ -80,8 +80,8 @@ export class ReadRouter {
   tryFastRead<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
-    onCancel: OnCancel,
-  ): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
+    onCancel: CancelCallbackRegistrar,
+  ): MethodResponse<M> | SyncFuture<MethodResponse<M>> | undefined {
     const call = this.#prepareRead(method, request, onCancel, false);
     const { consistency, minIndex } = call.options;
     if (
@@ -96,7 +96,7 @@ export class ReadRouter {
     // The cast is safe because the value comes from this method's own handler.
     return (result === undefined ? this.#waitLocally(call, toResponse) : toResponse(result)) as
       | MethodResponse<M>
-      | Later<MethodResponse<M>>;
+      | SyncFuture<MethodResponse<M>>;
   }
 
   /** Confirms that this server is still the leader. Rejects with `not-leader` or `no-leader`. */
@@ -122,7 +122,7 @@ export class ReadRouter {
   #prepareRead<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
-    onCancel: OnCancel,
+    onCancel: CancelCallbackRegistrar,
     forwarded: boolean,
   ): RoutedRead<M> {
     const requested: ReadOptions = (request as { readonly options: ReadOptions }).options;
@@ -150,7 +150,7 @@ export class ReadRouter {
     const found = (
       watch?: WatchSet,
       requester?: AuthorizationContext,
-    ): Indexed<ReadMethodValue<M>> =>
+    ): IndexedResult<ReadMethodValue<M>> =>
       READ_HANDLERS[method](this.#deps.state, request, watch, requester);
     const read = this.#withAclAndSelection(method, request, options, found);
     if (options.filter === "" || !this.#deps.access.settings.enabled) return read;
@@ -167,12 +167,15 @@ export class ReadRouter {
     method: M,
     request: MethodRequest<M>,
     options: ReadOptions,
-    found: (watch?: WatchSet, requester?: AuthorizationContext) => Indexed<ReadMethodValue<M>>,
-  ): (watch?: WatchSet) => Indexed<ReadMethodValue<M>> {
+    found: (
+      watch?: WatchSet,
+      requester?: AuthorizationContext,
+    ) => IndexedResult<ReadMethodValue<M>>,
+  ): (watch?: WatchSet) => IndexedResult<ReadMethodValue<M>> {
     const { access } = this.#deps;
     const select = (read: typeof found): typeof found =>
-      supportsSelection(method)
-        ? withSelection(read, () => compileSelection(method, request, this.#filters))
+      supportsFilterOrPagination(method)
+        ? withSelection(read, () => compileFilterAndPagination(method, request, this.#filters))
         : read;
     if (method !== "Health.Instances")
       return access.guard(
@@ -221,7 +224,7 @@ export class ReadRouter {
       runLocally: () => this.#readAsLeader(call, remainingOptions(), cancel.onCancel),
       runOnLeader: async (leader, onCancel) => {
         const options = remainingOptions();
-        const request = { ...STABLE_SHAPE, ...call.request, options };
+        const request = { ...V8_SPREAD_WORKAROUND, ...call.request, options };
         const waitMs = options.minIndex === 0 ? 0 : options.maxWaitMs;
         return (await rpc.call(leader, call.method, request as MethodRequest<M>, {
           waitMs,
@@ -254,7 +257,7 @@ export class ReadRouter {
   async #readAsLeader<M extends ReadMethodName>(
     call: RoutedRead<M>,
     options: ReadOptions,
-    onCancel: OnCancel,
+    onCancel: CancelCallbackRegistrar,
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
     const consistent = options.consistency === "consistent";
     await this.confirmLeadership(consistent);
@@ -279,7 +282,7 @@ export class ReadRouter {
    * Builds the leader's response to a read. Consecutive identical responses share one object, so
    * the response is serialized only once when a change wakes many blocking queries.
    */
-  readonly #toLeaderResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
+  readonly #toLeaderResponse = <T>(result: IndexedResult<T>): ReadResponse<T> => {
     const index = getReportedIndex(result);
     if (result.filteredByAcls === true)
       return { value: result.value, meta: { index, ...LEADER_CONTACT, filteredByAcls: true } };
@@ -291,7 +294,7 @@ export class ReadRouter {
     return read;
   };
 
-  readonly #toStaleResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
+  readonly #toStaleResponse = <T>(result: IndexedResult<T>): ReadResponse<T> => {
     const { lastContactMs, knownLeader } = this.contact();
     const shownMs = lastContactMs === Number.MAX_SAFE_INTEGER ? 0 : lastContactMs;
     const meta = { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader };
@@ -307,15 +310,15 @@ export class ReadRouter {
    */
   #waitLocally<M extends ReadMethodName>(
     call: RoutedRead<M>,
-    toResponse: (result: Indexed<ReadMethodValue<M>>) => ReadResponse<ReadMethodValue<M>>,
-  ): Later<ReadResponse<ReadMethodValue<M>>> {
+    toResponse: (result: IndexedResult<ReadMethodValue<M>>) => ReadResponse<ReadMethodValue<M>>,
+  ): SyncFuture<ReadResponse<ReadMethodValue<M>>> {
     const { clock } = this.#deps;
     const stale = call.options.consistency === "stale";
     const startedAt = clock.now();
-    const later = new Later<ReadResponse<ReadMethodValue<M>>>();
+    const later = new SyncFuture<ReadResponse<ReadMethodValue<M>>>();
     const reroute = (): void => {
       this.#route({
-        ...STABLE_SHAPE,
+        ...V8_SPREAD_WORKAROUND,
         ...call,
         options: this.#withRemainingWait(call.options, clock.now() - startedAt),
       }).then(
@@ -339,9 +342,9 @@ export class ReadRouter {
   #wait<M extends ReadMethodName>(
     call: RoutedRead<M>,
     options: ReadOptions,
-    onCancel: OnCancel,
+    onCancel: CancelCallbackRegistrar,
     requirement: BlockingQueryRequirement | undefined,
-  ): Later<Indexed<ReadMethodValue<M>>> {
+  ): SyncFuture<IndexedResult<ReadMethodValue<M>>> {
     const { blocking } = this.#deps;
     return blocking.wait({
       minIndex: options.minIndex,
@@ -366,7 +369,7 @@ function getWaitBasis({
 }
 
 /** Returns the index to report to the client. */
-function getReportedIndex({ index, shown }: Indexed<unknown>): number {
+function getReportedIndex({ index, shown }: IndexedResult<unknown>): number {
   return shown ?? index;
 }
 
@@ -375,16 +378,16 @@ function getReportedIndex({ index, shown }: Indexed<unknown>): number {
  * validates the filter.
  */
 function withSelection<T>(
-  read: (watch?: WatchSet) => Indexed<T>,
+  read: (watch?: WatchSet) => IndexedResult<T>,
   compile: () => ((value: T) => T) | undefined,
-): (watch?: WatchSet) => Indexed<T> {
+): (watch?: WatchSet) => IndexedResult<T> {
   let compiled: { readonly select: ((value: T) => T) | undefined } | undefined;
   return (watch) => {
     compiled ??= { select: compile() };
     const found = read(watch);
     return compiled.select === undefined
       ? found
-      : { ...STABLE_SHAPE, ...found, value: compiled.select(found.value) };
+      : { ...V8_SPREAD_WORKAROUND, ...found, value: compiled.select(found.value) };
   };
 }
 
@@ -392,7 +395,7 @@ interface RoutedRead<M extends ReadMethodName> {
   readonly method: M;
   readonly request: MethodRequest<M>;
   readonly options: ReadOptions;
-  readonly read: (watch?: WatchSet) => Indexed<ReadMethodValue<M>>;
-  readonly onCancel: OnCancel;
+  readonly read: (watch?: WatchSet) => IndexedResult<ReadMethodValue<M>>;
+  readonly onCancel: CancelCallbackRegistrar;
   readonly forwarded: boolean;
 }

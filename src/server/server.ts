@@ -1,24 +1,24 @@
 import { KvorumError } from "../lib/util/errors.ts";
-import type { Later } from "../lib/util/later.ts";
+import type { SyncFuture } from "../lib/util/later.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
-  type Backend,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
   RPC_METHODS,
-  type Streams,
+  type RpcBackend,
+  type StreamingRpcMethods,
 } from "../model/index.ts";
 import { AclEnforcer } from "./access/access.ts";
-import { NO_ACCESS_CONTROL } from "./access/tokens.ts";
-import { NO_AUTH_METHODS } from "./auth-method-service.ts";
-import { BlockingQueries } from "./blocking.ts";
-import { BootstrapPromises } from "./bootstrap-promises.ts";
+import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
+import { NOOP_AUTH_METHOD_SERVICE } from "./auth-method-service.ts";
+import { BlockingQueryManager } from "./blocking.ts";
+import { BootstrapVoteTracker } from "./bootstrap-promises.ts";
 import { ClusterBootstrapper } from "./bootstrapper.ts";
-import { CallCancellation, type OnCancel } from "./cancel.ts";
-import { onContactLost } from "./contact-lost.ts";
+import { CallCancellation, type CancelCallbackRegistrar } from "./cancel.ts";
+import { watchLeaderContactLoss } from "./contact-lost.ts";
 import type { ServerContext } from "./context.ts";
-import { createNoopPools } from "./endpoints/pools.ts";
+import { createNoopGossipPoolService } from "./endpoints/pools.ts";
 import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { isReadMethod } from "./endpoints/reads.ts";
 import { SnapshotEndpoint } from "./endpoints/snapshot.ts";
@@ -39,13 +39,13 @@ import { startLeaderTasks } from "./leader/start.ts";
 import { LeadershipTracker } from "./leadership.ts";
 import { createLocalStateReader, type LocalStateReader } from "./local-reads.ts";
 import { LockAttemptCoalescer } from "./lock-attempts.ts";
-import { LockHandover } from "./lock-handover.ts";
+import { FairLockNotifier } from "./lock-handover.ts";
 import { LogVersionTracker } from "./log-versions.ts";
 import { ClusterMemberList } from "./members.ts";
 import { createServerMetrics } from "./metrics.ts";
 import { normalizeUuids } from "./normalize-uuids.ts";
 import { PeerDialer } from "./peer-dialer.ts";
-import { RaftMembers } from "./raft-members.ts";
+import { RaftMemberList } from "./raft-members.ts";
 import { ReadRouter } from "./reads.ts";
 import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
 import { UsageStore } from "./usage/store.ts";
@@ -54,7 +54,7 @@ import { registerUsageMetrics } from "./usage-metrics.ts";
 /** A server, which handles each RPC method locally or forwards it to the leader. */
 export interface Server extends AsyncDisposable {
   /** The backend for in-process callers. Forwards calls as needed. */
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   /** Synchronous, possibly stale reads of this server's state. */
   readonly local: LocalStateReader;
   /** Returns this server's view of the members. */
@@ -83,7 +83,7 @@ export function createServer(options: ServerOptions): Server {
     holdMs: settings.rpcHoldTimeoutMs,
     forwarded: context.metrics.crossForward,
   });
-  const blocking = new BlockingQueries({
+  const blocking = new BlockingQueryManager({
     deadlines: rpc.deadlines,
     locks: context.lockHandover,
     clock: platform.clock,
@@ -100,7 +100,7 @@ export function createServer(options: ServerOptions): Server {
       if (!context.leadership.isLeader) blocking.failWaiters("leadership");
     }),
   );
-  scope.use(onContactLost(raft, platform.clock, () => blocking.failWaiters("contact")));
+  scope.use(watchLeaderContactLoss(raft, platform.clock, () => blocking.failWaiters("contact")));
   scope.use(recordJournalEvents(context, options));
   const leaderDeps = startLeaderTasks(context, options, scope);
   scope.use(registerHealthMetrics(context, leaderDeps.orchestrator));
@@ -151,7 +151,7 @@ function createContext({
 }: ServerOptions): ServerContext {
   const leadership = new LeadershipTracker(raft);
   const { clock } = platform;
-  const inRaft = new RaftMembers({
+  const inRaft = new RaftMemberList({
     raft,
     state: hub.state,
     leadership,
@@ -169,17 +169,17 @@ function createContext({
     state: hub.state,
     leadership,
     lockAttempts: new LockAttemptCoalescer(),
-    lockHandover: new LockHandover({ clock, deadlines: rpc.deadlines }),
+    lockHandover: new FairLockNotifier({ clock, deadlines: rpc.deadlines }),
     lockDelays: hub.lockDelays,
     members: memberList,
-    promises: new BootstrapPromises(raft, clock),
-    pools: pools ?? createNoopPools(settings.datacenter),
+    promises: new BootstrapVoteTracker(raft, clock),
+    pools: pools ?? createNoopGossipPoolService(settings.datacenter),
     access: new AclEnforcer({
       state: hub.state,
-      settings: settings.access ?? NO_ACCESS_CONTROL,
+      settings: settings.access ?? ACL_DISABLED_SETTINGS,
       wall: () => clock.wall(),
     }),
-    logins: logins ?? NO_AUTH_METHODS,
+    logins: logins ?? NOOP_AUTH_METHOD_SERVICE,
     journal: createServerJournal({ settings, platform }),
     logVersions: new LogVersionTracker(raft, hub.state),
     usage: new UsageStore({
@@ -235,7 +235,7 @@ class Dispatcher {
    * Returns a backend. Set `forwarded` for calls from other servers of this cluster, which must not
    * be forwarded again.
    */
-  backend(forwarded: boolean): Backend {
+  backend(forwarded: boolean): RpcBackend {
     return {
       call: (method, raw, onCancel) => {
         const rejection = this.#admit?.(method);
@@ -254,7 +254,7 @@ class Dispatcher {
   async #call<M extends MethodName>(
     method: M,
     request: MethodRequest<M>,
-    onCancel: OnCancel,
+    onCancel: CancelCallbackRegistrar,
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
     const remote = this.#getRemoteBackend(getRequestDatacenter(request));
@@ -290,8 +290,8 @@ class Dispatcher {
   #tryFastRead<M extends MethodName>(
     method: M,
     request: MethodRequest<M>,
-    onCancel: OnCancel,
-  ): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
+    onCancel: CancelCallbackRegistrar,
+  ): MethodResponse<M> | SyncFuture<MethodResponse<M>> | undefined {
     if (
       !isReadMethod(method) ||
       this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined
@@ -300,7 +300,7 @@ class Dispatcher {
     // The casts are safe because each handler returns its own method's response type.
     return this.#reads.tryFastRead(method, request as MethodRequest<typeof method>, onCancel) as
       | MethodResponse<M>
-      | Later<MethodResponse<M>>
+      | SyncFuture<MethodResponse<M>>
       | undefined;
   }
 
@@ -308,7 +308,7 @@ class Dispatcher {
    * Returns the backend of a remote datacenter, or `undefined` for the local one. Throws
    * `unknown-datacenter`.
    */
-  #getRemoteBackend(datacenter: string): Backend | undefined {
+  #getRemoteBackend(datacenter: string): RpcBackend | undefined {
     if (datacenter === "" || datacenter === this.#leaderDeps.context.settings.datacenter)
       return undefined;
     if (this.#datacenters === undefined)
@@ -329,11 +329,11 @@ class Dispatcher {
   async #callLeader<M extends LeaderMethodName>(
     method: M,
     request: MethodRequest<M>,
-    onCancel: OnCancel,
+    onCancel: CancelCallbackRegistrar,
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
-    const { looks } = RPC_METHODS[method];
+    const { isReadOnly: looks } = RPC_METHODS[method];
     if (forwarded) return this.#runAsLeader(method, request);
     if (
       looks &&
@@ -376,9 +376,9 @@ class Dispatcher {
   }
 
   async #saveSnapshot(
-    request: Streams["Snapshot.Save"]["request"],
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
     forwarded: boolean,
-  ): Promise<Streams["Snapshot.Save"]["response"]> {
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
     if (remote !== undefined) return remote.saveSnapshot(request);
@@ -393,9 +393,9 @@ class Dispatcher {
   }
 
   async #restoreSnapshot(
-    request: Streams["Snapshot.Restore"]["request"],
+    request: StreamingRpcMethods["Snapshot.Restore"]["request"],
     forwarded: boolean,
-  ): Promise<Streams["Snapshot.Restore"]["response"]> {
+  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
     if (remote !== undefined) return remote.restoreSnapshot(request);

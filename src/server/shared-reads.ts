@@ -1,7 +1,7 @@
-import { STABLE_SHAPE } from "../lib/util/stable-shape.ts";
+import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import type { MethodName, ReadOptions } from "../model/index.ts";
 import { MAX_READ_CACHE_ENTRIES, MAX_READ_CACHE_ROWS } from "./limits.ts";
-import { type Indexed, type StateStore, WatchSet } from "./state/index.ts";
+import { type IndexedResult, type StateStore, WatchSet } from "./state/index.ts";
 
 /**
  * The catalog reads whose results are cached. Many clients repeat or block on identical reads, and
@@ -29,7 +29,7 @@ interface ReadCall {
 }
 
 interface CacheEntry {
-  readonly found: Indexed<unknown>;
+  readonly found: IndexedResult<unknown>;
   readonly watch: WatchSet;
   /** The row count, which is charged against the cache's size limit. */
   readonly rows: number;
@@ -55,19 +55,19 @@ export class CatalogReadCache {
    */
   share<T>(
     { method, request, options }: ReadCall,
-    read: (watch?: WatchSet) => Indexed<T>,
-  ): (watch?: WatchSet) => Indexed<T> {
+    read: (watch?: WatchSet) => IndexedResult<T>,
+  ): (watch?: WatchSet) => IndexedResult<T> {
     if (!CACHEABLE_METHODS.has(method)) return read;
-    const key = `${method} ${JSON.stringify({ ...STABLE_SHAPE, ...request, options: { filter: options.filter } })}`;
+    const key = `${method} ${JSON.stringify({ ...V8_SPREAD_WORKAROUND, ...request, options: { filter: options.filter } })}`;
     return (watch) => {
       const entry = this.#getOrLoad(key, read);
       watch?.join(entry.watch);
       // The cast is safe because the cache key includes the method.
-      return entry.found as Indexed<T>;
+      return entry.found as IndexedResult<T>;
     };
   }
 
-  #getOrLoad(key: string, read: (watch: WatchSet) => Indexed<unknown>): CacheEntry {
+  #getOrLoad(key: string, read: (watch: WatchSet) => IndexedResult<unknown>): CacheEntry {
     const asOf = `${this.#state.generation}.${this.#state.catalogIndex}`;
     if (asOf !== this.#asOf) {
       this.#entries.clear();

@@ -1,18 +1,18 @@
 import type { Platform } from "../lib/platform/index.ts";
-import { LockDelays } from "./lock-delays.ts";
+import { LockDelayTracker } from "./lock-delays.ts";
 import { type StateEvent, StateStore } from "./state/index.ts";
 
 /**
  * Owns the state store and publishes its events. Must be created before Raft, which replays its log
  * into the store at startup.
  */
-export class StateHub {
+export class StateEventPublisher {
   readonly state: StateStore;
-  readonly lockDelays: LockDelays;
+  readonly lockDelays: LockDelayTracker;
   readonly #listeners = new Set<(events: readonly StateEvent[]) => void>();
 
   constructor(platform: Pick<Platform, "clock">) {
-    this.lockDelays = new LockDelays(platform.clock);
+    this.lockDelays = new LockDelayTracker(platform.clock);
     this.state = new StateStore({
       onEvents: (events) => this.#emit(events),
       pause: () => new Promise((resolve) => platform.clock.soon(resolve)),

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { buildApiUrl, DATACENTER, knownDatacenters, parseRoute } from "./router.ts";
+import { buildApiUrl, knownDatacenters, LOCAL_DATACENTER, parseRoute } from "./router.ts";
 import { t } from "./text.ts";
 
 const TOKEN = "token";
@@ -77,9 +77,9 @@ const FORWARDED_PATHS =
  */
 function addDatacenter(path: string): string {
   const { datacenter: name } = parseRoute(location);
-  if (name === DATACENTER) return path;
+  if (name === LOCAL_DATACENTER) return path;
   if (!FORWARDED_PATHS.test(path))
-    throw new ResponseError(501, t("localDatacenterOnly", { local: DATACENTER, name }));
+    throw new ResponseError(501, t("localDatacenterOnly", { local: LOCAL_DATACENTER, name }));
   return `${path}${path.includes("?") ? "&" : "?"}dc=${encodeURIComponent(name)}`;
 }
 

@@ -42,7 +42,7 @@ export function StatusBadge({
 }
 
 /** Search field for filtering a list. Its value is stored in the URL. */
-export function FilterInput({ about }: { readonly about: string }) {
+export function FilterInput({ placeholder: about }: { readonly placeholder: string }) {
   const [filter, setFilter] = useQueryParam("filter");
   const field = useRef<HTMLInputElement>(null);
   useEffect(() => {

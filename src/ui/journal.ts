@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { fetchJson, ResponseError, sendRequest } from "./api.ts";
-import { markConnected, markDisconnected, pause, waitUntilVisible } from "./live.ts";
+import { markConnected, markDisconnected, sleepUnlessAborted, waitUntilVisible } from "./live.ts";
 
 /** An event in the agent's journal. The fields present depend on its kind. */
 export interface JournalEvent {
@@ -50,7 +50,7 @@ export interface JournalEvent {
   readonly ValueBefore?: string;
 }
 
-export interface Journal {
+export interface JournalStreamState {
   /** Ordered from newest to oldest. */
   readonly events: readonly JournalEvent[];
   readonly state: "loading" | "live" | "lost" | "refused";
@@ -70,8 +70,8 @@ function dropSuperseded(events: readonly JournalEvent[]): readonly JournalEvent[
 }
 
 /** Streams the journal while the tab is visible, resuming after the last event received. */
-export function useJournal(query: string): Journal {
-  const [journal, setJournal] = useState<Journal>({ events: [], state: "loading" });
+export function useJournal(query: string): JournalStreamState {
+  const [journal, setJournal] = useState<JournalStreamState>({ events: [], state: "loading" });
   useEffect(() => {
     const stop = new AbortController();
     setJournal({ events: [], state: "loading" });
@@ -112,7 +112,7 @@ async function follow(
   query: string,
   signal: AbortSignal,
   onEvents: (events: readonly JournalEvent[]) => void,
-  onFailure: (failure: Omit<Journal, "events">) => void,
+  onFailure: (failure: Omit<JournalStreamState, "events">) => void,
 ): Promise<void> {
   let last = "";
   while (!signal.aborted) {
@@ -137,7 +137,7 @@ async function follow(
     } finally {
       document.removeEventListener("visibilitychange", onHidden);
     }
-    await pause(RETRY_MS, signal);
+    await sleepUnlessAborted(RETRY_MS, signal);
   }
 }
 

@@ -113,12 +113,15 @@ async function follow(
       // block.
       index = Number(waited.index) < Number(index) ? "" : waited.index;
       if (!signal.aborted) onData(responses);
-      await pause(intervalMs ?? (index === "" && paths.length === 1 ? RETRY_MS : PAUSE_MS), signal);
+      await sleepUnlessAborted(
+        intervalMs ?? (index === "" && paths.length === 1 ? RETRY_MS : PAUSE_MS),
+        signal,
+      );
     } catch (error) {
       if (signal.aborted) return;
       index = "";
       onError(error);
-      await pause(Math.max(RETRY_MS, intervalMs ?? 0), signal);
+      await sleepUnlessAborted(Math.max(RETRY_MS, intervalMs ?? 0), signal);
     }
   }
 }
@@ -145,7 +148,7 @@ export function waitUntilVisible(signal: AbortSignal): Promise<void> {
   });
 }
 
-export function pause(ms: number, signal: AbortSignal): Promise<void> {
+export function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const finish = (): void => {
       clearTimeout(timer);

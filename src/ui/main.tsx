@@ -2,14 +2,14 @@ import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { getToken, loadDatacenters } from "./api.ts";
 import { getConnectionStatus, resetConnectionStatus } from "./live.ts";
-import { ACL_SECTIONS, AccessList } from "./pages/access.tsx";
-import { AccessItemPage } from "./pages/access-item.tsx";
+import { ACL_SECTIONS, AclResourceList } from "./pages/access.tsx";
+import { AclResourceEditorPage } from "./pages/access-item.tsx";
 import { ClusterPage } from "./pages/cluster.tsx";
 import { ComposePage } from "./pages/compose.tsx";
 import { EventsPage } from "./pages/events.tsx";
 import { InstancePage } from "./pages/instance.tsx";
-import { KeyPage } from "./pages/key.tsx";
-import { KeysPage } from "./pages/keys.tsx";
+import { KvEditorPage } from "./pages/key.tsx";
+import { KvBrowserPage } from "./pages/keys.tsx";
 import { NodePage, NodesPage } from "./pages/nodes.tsx";
 import { IntentionsPage, NotFoundPage } from "./pages/not-found.tsx";
 import { NetworksPage, SecretsOrConfigsPage, StacksPage } from "./pages/objects.tsx";
@@ -19,7 +19,7 @@ import { ServicePage } from "./pages/service/page.tsx";
 import { ServicesPage } from "./pages/services.tsx";
 import { applyTheme, SettingsPage } from "./pages/settings.tsx";
 import { DeploymentsPage, TasksPage } from "./pages/tasks.tsx";
-import { buildHref, HAS_ACCESS_CONTROL, handleLinkClick, navigate, useRoute } from "./router.ts";
+import { ACLS_ENABLED, buildHref, handleLinkClick, navigate, useRoute } from "./router.ts";
 import { formatElapsed, getLanguage, type MessageKey, t } from "./text.ts";
 
 /** Menu entries: path, label, shortcut key after `g`, and other paths that highlight the entry. */
@@ -72,7 +72,7 @@ function App() {
         </nav>
       </header>
       <main key={`${path} ${getLanguage()}`} id="content" tabIndex={-1}>
-        {HAS_ACCESS_CONTROL && getToken() === "" && area !== "setting" ? (
+        {ACLS_ENABLED && getToken() === "" && area !== "setting" ? (
           <p class="notice">
             {t("notLoggedIn")} <a href={buildHref("setting")}>{t("logIn")}</a>
           </p>
@@ -97,9 +97,9 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
     case "kv": {
       const key = segments.slice(1).join("/");
       return key.endsWith("/edit") ? (
-        <KeyPage name={key.slice(0, -"/edit".length)} />
+        <KvEditorPage name={key.slice(0, -"/edit".length)} />
       ) : (
-        <KeysPage path={key} />
+        <KvBrowserPage path={key} />
       );
     }
     case "tasks":
@@ -124,9 +124,9 @@ function Page({ parts: segments }: { readonly parts: readonly string[] }) {
       const of = ACL_SECTIONS.find((each) => each === (name || "tokens"));
       if (of === undefined) return <NotFoundPage />;
       return item === "" ? (
-        <AccessList key={of} area={of} />
+        <AclResourceList key={of} area={of} />
       ) : (
-        <AccessItemPage area={of} id={item} />
+        <AclResourceEditorPage area={of} id={item} />
       );
     }
     case "setting":

@@ -10,10 +10,10 @@ const readMeta = (name: string): string =>
  */
 const BASE = new URL(document.baseURI);
 const UI = new URL(readMeta("ui"), BASE).pathname;
-export const DATACENTER = readMeta("datacenter");
-export const VERSION = readMeta("version");
+export const LOCAL_DATACENTER = readMeta("datacenter");
+export const AGENT_VERSION = readMeta("version");
 /** Whether ACLs are enabled on the agent. */
-export const HAS_ACCESS_CONTROL = readMeta("access") === "on";
+export const ACLS_ENABLED = readMeta("access") === "on";
 
 /** The current route: the datacenter, the decoded path segments after it, and the query. */
 export interface Route {
@@ -28,7 +28,7 @@ export interface Route {
 }
 
 /** The datacenters that a URL can name. */
-export const knownDatacenters = new Set([DATACENTER]);
+export const knownDatacenters = new Set([LOCAL_DATACENTER]);
 /** The settings belong to the browser, so their URL needs no datacenter. */
 const SETTINGS_PATH = /^(?:[^/]+\/)?settings?\/?$/;
 
@@ -47,7 +47,7 @@ export function parseRoute(
   const path = url.pathname.slice(ui.length);
   const [first = "", ...rest] = path.split("/").map(decodeSegment);
   const named = [...knownDatacenters].find((name) => name.toLowerCase() === first.toLowerCase());
-  const route = { datacenter: named ?? DATACENTER, query: new URLSearchParams(url.search) };
+  const route = { datacenter: named ?? LOCAL_DATACENTER, query: new URLSearchParams(url.search) };
   if (SETTINGS_PATH.test(path)) return { ...route, segments: ["setting"] };
   if (named !== undefined || path === "") return { ...route, segments: rest };
   return { ...route, segments: ["not-found"], unknownDatacenter: first };

@@ -25,7 +25,7 @@ interface ListProps<Row> {
   readonly path: string;
   readonly title: string;
   readonly label?: string;
-  readonly about: string;
+  readonly filterPlaceholder: string;
   readonly keyOf: (row: Row) => string;
   readonly row: (row: Row) => ComponentChildren;
   /** Content shown when the list is empty. */
@@ -39,7 +39,7 @@ export function VirtualListPage<Row>({
   path,
   title,
   label = title,
-  about,
+  filterPlaceholder: about,
   keyOf,
   row,
   empty,
@@ -62,7 +62,7 @@ export function VirtualListPage<Row>({
     <>
       <PageTitle count={live.value?.Found}>{title}</PageTitle>
       <div class="line">
-        <FilterInput about={about} />
+        <FilterInput placeholder={about} />
         {states === undefined || live.value === undefined ? null : (
           <States counts={live.value.Counts} states={states} />
         )}
@@ -78,7 +78,7 @@ export function VirtualListPage<Row>({
               label={label}
               keyOf={keyOf}
               row={row}
-              onLook={setOffset}
+              onScrollTo={setOffset}
             />
           )
         }
@@ -122,10 +122,10 @@ interface RowsProps<Row> extends Pick<ListProps<Row>, "keyOf" | "row"> {
   /** Index of the first loaded row. */
   readonly from: number;
   readonly label: string;
-  readonly onLook: (offset: number) => void;
+  readonly onScrollTo: (offset: number) => void;
 }
 
-function Rows<Row>({ page, from, label, keyOf, row, onLook }: RowsProps<Row>) {
+function Rows<Row>({ page, from, label, keyOf, row, onScrollTo: onLook }: RowsProps<Row>) {
   const list = useRef<HTMLUListElement>(null);
   useEffect(() => {
     const updateOffset = (): void => {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { COMMAND_NUMBERS } from "../../src/server/state/command-codec.ts";
-import { COMMANDS } from "../../src/server/state/commands.ts";
+import { COMMAND_TYPES_BY_NUMBER } from "../../src/server/state/command-codec.ts";
+import { STATE_MACHINE_COMMANDS } from "../../src/server/state/commands.ts";
 import { readProjectFile } from "./files.ts";
 
 const LEDGER = "test/architecture/command-numbers.txt";
 
 describe("Raft log command numbers", () => {
-  const inCode = [...COMMAND_NUMBERS].map(([number, name]) => `${number} ${name}`);
+  const inCode = [...COMMAND_TYPES_BY_NUMBER].map(([number, name]) => `${number} ${name}`);
   const recorded = readProjectFile(LEDGER)
     .split("\n")
     .filter((line) => /^\d/.test(line));
@@ -28,12 +28,12 @@ describe("Raft log command numbers", () => {
 
   it("are unique and do not collide with the flag bit for ignorable commands", () => {
     assert.equal(
-      COMMAND_NUMBERS.size,
-      Object.keys(COMMANDS).length + 2,
+      COMMAND_TYPES_BY_NUMBER.size,
+      Object.keys(STATE_MACHINE_COMMANDS).length + 2,
       "the store applies two commands itself",
     );
     assert(
-      [...COMMAND_NUMBERS.keys()].every(
+      [...COMMAND_TYPES_BY_NUMBER.keys()].every(
         (number) => number >= 1 && (number & 0x7f) !== 0 && number <= 0xff,
       ),
     );

@@ -17,9 +17,9 @@ describe("the manual", () => {
 
   it("describes every setting that has an effect", () => {
     assert.deepEqual(
-      ALL_SETTINGS.filter(({ effect, about }) => effect === undefined && about === "").map(
-        ({ key }) => key,
-      ),
+      ALL_SETTINGS.filter(
+        ({ effect, description: about }) => effect === undefined && about === "",
+      ).map(({ key }) => key),
       [],
     );
   });

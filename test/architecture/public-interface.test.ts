@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ROUTES } from "../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../src/api/consul/routes/index.ts";
 import { READ_ROUTES, WRITE_ROUTES } from "../../src/api/docker/swarm/routes.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { ROOT_CONFIG_SCHEMA as SETTINGS } from "../../src/daemon/config/schema/root.ts";
@@ -16,7 +16,7 @@ import {
 const RELEASED = readProjectFile("test/architecture/released-interface.txt").split("\n");
 
 const CURRENT: Readonly<Record<string, () => readonly string[] | Promise<readonly string[]>>> = {
-  route: () => listRoutes(ROUTES),
+  route: () => listRoutes(HTTP_API_ROUTES),
   "engine-route": () => listEngineRoutes({ ...READ_ROUTES, ...WRITE_ROUTES }),
   setting: () => listSettings(SETTINGS),
   command: () => listCommands(COMMANDS),

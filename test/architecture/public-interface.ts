@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type * as TypeScript from "typescript";
 import type { Route } from "../../src/api/consul/route.ts";
 import type { COMMANDS } from "../../src/cli/commands.ts";
-import type { KeySchema, SettingKind } from "../../src/daemon/config/schema/kinds.ts";
+import type { ConfigObjectSchema, SettingKind } from "../../src/daemon/config/schema/kinds.ts";
 import { ROOT } from "./files.ts";
 
 const ts = createRequire(join(ROOT, "package.json"))("typescript") as typeof TypeScript;
@@ -28,7 +28,10 @@ export function listEngineRoutes(handlers: object): readonly string[] {
   return Object.keys(handlers).map((route) => `engine-route ${route}`);
 }
 
-export function listSettings({ kinds, aliases }: KeySchema, prefix = ""): readonly string[] {
+export function listSettings(
+  { kinds, aliases }: ConfigObjectSchema,
+  prefix = "",
+): readonly string[] {
   const listNested = (kind: SettingKind, path: string): readonly string[] => {
     if ("of" in kind) return listNested(kind.of, path);
     // A sidecar has the same schema as a service, so descending into it would recurse forever.

@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 // The route table is imported directly from its file, because the module's index.ts does not export
 // it.
-import type { Parameter, Route } from "../../src/api/consul/route.ts";
-import { ROUTES } from "../../src/api/consul/routes/index.ts";
+import type { Route, RouteParameter } from "../../src/api/consul/route.ts";
+import { HTTP_API_ROUTES } from "../../src/api/consul/routes/index.ts";
 import { assertGeneratedSection } from "./golden.ts";
 
 describe("the HTTP API routes", () => {
   it("match the generated reference in docs/http-api.md", () => {
-    assertGeneratedSection("docs/http-api.md", renderPage(ROUTES));
+    assertGeneratedSection("docs/http-api.md", renderPage(HTTP_API_ROUTES));
   });
 
   it("all have a documented purpose, responses and parameters", () => {
-    const undocumented = ROUTES.filter(
+    const undocumented = HTTP_API_ROUTES.filter(
       ({ description, responses, parameters }) =>
         description === "" ||
         Object.keys(responses).length === 0 ||
@@ -70,7 +70,7 @@ function renderRoute({
   ];
 }
 
-function parameterRow(parameter: Parameter): string {
+function parameterRow(parameter: RouteParameter): string {
   const where = parameter.in === "query" ? "" : ` (${parameter.in})`;
   return `| \`${parameter.name}\`${where} | ${parameter.kind} | ${parameter.description} |`;
 }

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
-import { COMMAND_NUMBERS, getCommandLogVersion } from "../../src/server/state/command-codec.ts";
+import {
+  COMMAND_TYPES_BY_NUMBER,
+  getCommandLogVersion,
+} from "../../src/server/state/command-codec.ts";
 import { FIELD_VERSIONS } from "../../src/server/state/field-versions.ts";
 import { LOG_VERSION } from "../../src/server/state/log-version.ts";
 import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "../../src/server/state/objects/tables.ts";
@@ -28,7 +31,7 @@ function declaredVersion(path: string): number {
   const ofFields = Object.entries(FIELD_VERSIONS).flatMap(([parent, [since]]) =>
     covers(parent, path) ? [since] : [],
   );
-  const command = [...COMMAND_NUMBERS.values()].find((type) => type === getRoot(path));
+  const command = [...COMMAND_TYPES_BY_NUMBER.values()].find((type) => type === getRoot(path));
   const table = OBJECT_TABLE_NAMES.find((name) => name === getRoot(path));
   return Math.max(
     ...ofFields,
@@ -79,10 +82,10 @@ describe("versions of stored commands and fields", () => {
   });
 
   it("does not send older servers a command field that they would drop", () => {
-    const commands: readonly string[] = [...COMMAND_NUMBERS.values()];
-    const kept = Object.entries(FIELD_VERSIONS).filter(
+    const commands: readonly string[] = [...COMMAND_TYPES_BY_NUMBER.values()];
+    const retained = Object.entries(FIELD_VERSIONS).filter(
       ([path, [, policy]]) => policy === "keep" && commands.includes(getRoot(path)),
     );
-    assert.deepEqual(kept, []);
+    assert.deepEqual(retained, []);
   });
 });

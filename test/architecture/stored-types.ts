@@ -1,13 +1,13 @@
 import type { CommandBodies } from "../../src/server/state/commands.ts";
 import type { ObjectRows } from "../../src/server/state/objects/table.ts";
 import type { Table } from "../../src/server/state/tables/table.ts";
-import type { Tables } from "../../src/server/state/tables/tables.ts";
+import type { StateTables } from "../../src/server/state/tables/tables.ts";
 
 type BatchCommand = "swarm.write" | "acl.write" | "config.write" | "swarm.report";
 type CatalogRows = {
-  [Name in keyof Tables as Tables[Name] extends { readonly by: object }
+  [Name in keyof StateTables as StateTables[Name] extends { readonly by: object }
     ? `catalog.${Name}`
-    : never]: Tables[Name] extends Pick<Table<infer Row>, "put"> ? Row : never;
+    : never]: StateTables[Name] extends Pick<Table<infer Row>, "put"> ? Row : never;
 };
 
 /**

@@ -41,7 +41,7 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
           ...host,
           engineCommand,
           name: `h${at + 1}`,
-          folder: join(directory, `${at + 1}`),
+          directory: join(directory, `${at + 1}`),
         }),
     );
     const image = join(directory, "busybox.tar");

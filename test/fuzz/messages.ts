@@ -5,9 +5,13 @@ import { decodeQuestion } from "../../src/api/dns/question.ts";
 import { decodeDatagram, StreamReader } from "../../src/cluster/gossip/wire/envelope.ts";
 import { WireError } from "../../src/cluster/gossip/wire/error.ts";
 import { decodeMessage, encodeMessage } from "../../src/cluster/gossip/wire/memberlist.ts";
-import { decodeSerf, decodeTags, encodeSerf } from "../../src/cluster/gossip/wire/serf.ts";
+import {
+  decodeSerfMessage,
+  decodeTags,
+  encodeSerfMessage,
+} from "../../src/cluster/gossip/wire/serf.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
-import { asIndex, asTerm } from "../../src/lib/util/ids.ts";
+import { asLogIndex, asTerm } from "../../src/lib/util/ids.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../src/lib/util/msgpack.ts";
 import { inspectArchive, writeArchive } from "../../src/server/snapshot-archive/index.ts";
 import { inspectSnapshot } from "../../src/server/state/index.ts";
@@ -35,10 +39,10 @@ const gossip: FuzzTarget = {
         "the message changed in an encode/decode round trip",
       );
       if (message.kind !== "user") continue;
-      const inner = tryParse(() => decodeSerf(message.payload), WireError);
+      const inner = tryParse(() => decodeSerfMessage(message.payload), WireError);
       if (inner !== undefined)
         assertSame(
-          decodeSerf(encodeSerf(inner)),
+          decodeSerfMessage(encodeSerfMessage(inner)),
           inner,
           "the message changed in an encode/decode round trip",
         );
@@ -164,10 +168,10 @@ function buildSnapshot(): Buffer {
 
 async function buildTar(content: Buffer): Promise<Buffer> {
   const meta = {
-    index: asIndex(42),
+    index: asLogIndex(42),
     term: asTerm(3),
     configuration: { servers: [] },
-    configurationIndex: asIndex(7),
+    configurationIndex: asLogIndex(7),
   };
   const parts: Uint8Array[] = [];
   for await (const part of writeArchive({

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { decodeBody } from "../../src/api/consul/body.ts";
-import { normalizeRequestLine, parsePlainRequest } from "../../src/api/consul/plain-request.ts";
-import { Query } from "../../src/api/consul/query.ts";
+import { normalizeRequestLine, parseFastPathRequest } from "../../src/api/consul/plain-request.ts";
+import { QueryParams } from "../../src/api/consul/query.ts";
 import { resolveRequestTarget } from "../../src/api/consul/resolve.ts";
-import { ROUTES } from "../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../src/api/consul/table.ts";
 import { parseJsonBody } from "../../src/api/docker/body.ts";
 import { decodeGoJson } from "../../src/api/docker/swarm/shapes/go-schema.ts";
-import { serviceSpec } from "../../src/api/docker/swarm/shapes/service.ts";
-import { parseEngineTarget } from "../../src/api/docker/target.ts";
+import { serviceSpecGoSchema } from "../../src/api/docker/swarm/shapes/service.ts";
+import { parseEngineRequestTarget } from "../../src/api/docker/target.ts";
 import {
+  DockerFrameReader,
   encodeDockerFrame,
-  FrameReader,
   stripFrameHeaders,
 } from "../../src/lib/docker-client/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
@@ -24,7 +24,7 @@ import {
 import { assertSame, tryParse } from "./assertions.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 
-const table = new RouteTable(ROUTES);
+const table = new RouteTable(HTTP_API_ROUTES);
 
 /** Fuzzes HTTP request targets and the fast-path parser for complete requests. */
 const targets: FuzzTarget = {
@@ -35,14 +35,14 @@ const targets: FuzzTarget = {
     "GET /v1/health/service/web?passing;tag=a&filter=x+%3D%3D+1 HTTP/1.2\r\nHost: a\r\n\r\n",
   ],
   check(input) {
-    const plain = parsePlainRequest(input, undefined);
+    const plain = parseFastPathRequest(input, undefined);
     if (plain !== undefined) {
       const { bodyBytes, block } = plain.headers;
       assert.equal(plain.body.length, bodyBytes);
       assert.ok(input.length > block.length + bodyBytes);
       assert.match(plain.target, /^\/v1\/[!-~]*$/);
       assertSame(
-        parsePlainRequest(normalizeRequestLine(input), plain.headers)?.target,
+        parseFastPathRequest(normalizeRequestLine(input), plain.headers)?.target,
         plain.target,
         "node:http would see a different request target",
       );
@@ -51,7 +51,7 @@ const targets: FuzzTarget = {
       plain?.target ?? input.toString("latin1").split(" ")[1] ?? "",
       table,
     );
-    if (resolved.kind === "endpoint") Query.parse(resolved.rawQuery);
+    if (resolved.kind === "endpoint") QueryParams.parse(resolved.rawQuery);
   },
 };
 
@@ -105,12 +105,12 @@ const engine: FuzzTarget = {
     "/v1.41/services/create?a=b",
   ],
   check(input) {
-    parseEngineTarget(input.toString("latin1"));
+    parseEngineRequestTarget(input.toString("latin1"));
     const body = tryParse(() => parseJsonBody(input), KvorumError);
     if (body === undefined) return;
-    const read = tryParse(() => decodeGoJson(serviceSpec, body), Error);
+    const read = tryParse(() => decodeGoJson(serviceSpecGoSchema, body), Error);
     if (read === undefined) return;
-    const again = decodeGoJson(serviceSpec, JSON.parse(JSON.stringify(read.value)));
+    const again = decodeGoJson(serviceSpecGoSchema, JSON.parse(JSON.stringify(read.value)));
     assertSame(
       JSON.parse(JSON.stringify(again.value)),
       JSON.parse(JSON.stringify(read.value)),
@@ -132,7 +132,7 @@ const frames: FuzzTarget = {
   check(input) {
     stripFrameHeaders(input);
     const read = (...chunks: readonly Buffer[]): unknown => {
-      const reader = new FrameReader();
+      const reader = new DockerFrameReader();
       return tryParse(() => chunks.flatMap((chunk) => reader.take(chunk)), KvorumError);
     };
     assertSame(

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { ExpansionBudget } from "../../src/api/compose/budget.ts";
-import { ComposeError, Diagnostics } from "../../src/api/compose/diagnostics.ts";
-import { createScope } from "../../src/api/compose/project/environment.ts";
+import { ComposeError, DiagnosticCollector } from "../../src/api/compose/diagnostics.ts";
+import { createVariableScope } from "../../src/api/compose/project/environment.ts";
 import { mergeMappings } from "../../src/api/compose/project/merge.ts";
 import { composeFileSchema } from "../../src/api/compose/schema/file.ts";
 import { parseEnvFile } from "../../src/api/compose/syntax/env-file.ts";
-import { interpolateTree } from "../../src/api/compose/syntax/interpolate.ts";
+import { interpolateYamlDocument } from "../../src/api/compose/syntax/interpolate.ts";
 import { parseYaml } from "../../src/api/compose/syntax/yaml.ts";
 import { parseHcl } from "../../src/lib/hcl/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../src/lib/util/json.ts";
-import { JsonSyntaxError, parseWholeJson } from "../../src/lib/util/json-parse.ts";
-import { parseRules } from "../../src/model/acl/index.ts";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../src/lib/util/json-parse.ts";
+import { parseAclRules } from "../../src/model/acl/index.ts";
 import {
   compileFilter,
   FilterError,
@@ -36,7 +36,7 @@ const json: FuzzTarget = {
   ],
   check(input) {
     const text = input.toString("utf8");
-    const own = tryParse(() => ({ value: parseWholeJson(text) }), JsonSyntaxError);
+    const own = tryParse(() => ({ value: parseSingleJsonValue(text) }), JsonSyntaxError);
     const theirs = tryParse(() => ({ value: JSON.parse(text) as unknown }), SyntaxError);
     if (own === undefined) {
       assert.ok(
@@ -52,7 +52,7 @@ const json: FuzzTarget = {
       "the value differs from that of JSON.parse",
     );
     assertSame(
-      writeJson(parseWholeJson(writeJson(own.value))),
+      writeJson(parseSingleJsonValue(writeJson(own.value))),
       writeJson(own.value),
       "the value changed in a write/parse round trip",
     );
@@ -121,7 +121,7 @@ const rules: FuzzTarget = {
     'key_prefix "a/" { policy = "write" } node "n" { policy = "read" } operator = "read"',
     '{"service_prefix": {"": {"policy": "write", "intentions": "read"}}, "acl": "write"}',
   ],
-  check: (input) => void tryParse(() => parseRules(input.toString("utf8")), KvorumError),
+  check: (input) => void tryParse(() => parseAclRules(input.toString("utf8")), KvorumError),
 };
 
 const filters: FuzzTarget = {
@@ -159,8 +159,8 @@ const compose: FuzzTarget = {
   name: "compose",
   samples: [COMPOSE, '{"services": {"a": {"image": "x", "command": "sh -c \\"a b\\""}}}'],
   check(input) {
-    const diagnostics = new Diagnostics();
-    const scope = createScope({ TAG: "2" }, diagnostics);
+    const diagnostics = new DiagnosticCollector();
+    const scope = createVariableScope({ TAG: "2" }, diagnostics);
     const context = {
       dialect: "compose",
       diagnostics,
@@ -170,7 +170,7 @@ const compose: FuzzTarget = {
     } as const;
     tryParse(() => {
       for (const tree of parseYaml("file", input.toString("utf8"), diagnostics)) {
-        const document = composeFileSchema(interpolateTree(tree, scope), context);
+        const document = composeFileSchema(interpolateYamlDocument(tree, scope), context);
         mergeMappings(document, document, "compose");
       }
     }, ComposeError);
@@ -181,7 +181,7 @@ const envFile: FuzzTarget = {
   name: "env-file",
   samples: [`# note\nexport A="x\\n\${B:-\${C}}" # note\nB='$y\nz'\nC: $A\nD\n`],
   check(input) {
-    const scope = createScope({}, new Diagnostics());
+    const scope = createVariableScope({}, new DiagnosticCollector());
     tryParse(() => parseEnvFile("file", input.toString("utf8"), scope), ComposeError);
   },
 };

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { describe, it } from "node:test";
-import { runIdentityRenewal } from "../../src/daemon/lifecycle/identity.ts";
+import { runNodeCertificateRenewal } from "../../src/daemon/lifecycle/identity.ts";
 import type { AgentIdentity } from "../../src/daemon/roles/agent-security.ts";
 import { getCertificateGracePeriodMs } from "../../src/daemon/roles/certificate-expiry.ts";
 import { createCertificateSigner } from "../../src/daemon/roles/certificate-signer.ts";
 import { createCa, createCsr, isCertificateExpired } from "../../src/lib/pki/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
-import type { SwarmView } from "../../src/server/state/index.ts";
+import type { SwarmStateView } from "../../src/server/state/index.ts";
 import { SimProcess } from "./engine/process.ts";
 import { SimRandom } from "./engine/random.ts";
 import { Scheduler } from "./engine/scheduler.ts";
@@ -51,7 +51,7 @@ class CertificateWorld {
       clock: worker,
       logger: simLog(scheduler, worker).logger,
     };
-    runIdentityRenewal(options, new AbortController().signal).catch((error: unknown) =>
+    runNodeCertificateRenewal(options, new AbortController().signal).catch((error: unknown) =>
       scheduler.fail("renewal", String(error)),
     );
     return world;
@@ -79,7 +79,7 @@ class CertificateWorld {
     };
     const nodes = new Map([["n", { agentId: "a", spec: { Role: "worker" } }]]);
     const sign = createCertificateSigner({
-      view: () => ({ cluster, nodes }) as unknown as SwarmView,
+      view: () => ({ cluster, nodes }) as unknown as SwarmStateView,
       clock: this.worker,
       datacenter: "dc1",
       domain: "consul",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftLog, RaftMessage, RaftStorage } from "../../src/cluster/raft/index.ts";
-import { asIndex } from "../../src/lib/util/ids.ts";
+import { asLogIndex } from "../../src/lib/util/ids.ts";
 import { type FaultProfile, NO_FAULTS } from "./fault-profile.ts";
 import { firstFailure } from "./first-failure.ts";
 import type { Tamper } from "./platform/raft-transport.ts";
@@ -87,7 +87,7 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
     plant: {
       tamper: forge((message) =>
         message.kind === "vote-request"
-          ? { ...message, lastIndex: asIndex(1e6), lastTerm: message.term }
+          ? { ...message, lastIndex: asLogIndex(1e6), lastTerm: message.term }
           : message,
       ),
     },
@@ -100,7 +100,7 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
     plant: {
       tamper: forge((message) =>
         message.kind === "append"
-          ? { ...message, commit: asIndex(message.prevIndex + message.entries.length) }
+          ? { ...message, commit: asLogIndex(message.prevIndex + message.entries.length) }
           : message,
       ),
     },

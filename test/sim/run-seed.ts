@@ -48,13 +48,13 @@ export async function runSeed({
 }: SeedRun): Promise<SeedResult> {
   switch (world) {
     case "raft": {
-      const made = new RaftWorld({ seed, servers, onLine });
-      return runWorld(made, made.clients.history, stormMs);
+      const created = new RaftWorld({ seed, servers, onLine });
+      return runWorld(created, created.clients.history, stormMs);
     }
     case "server": {
       const { ServerWorld } = await import("./server/server-world.ts");
-      const made = new ServerWorld({ seed, servers, onLine });
-      return runWorld(made, made.client.history, stormMs);
+      const created = new ServerWorld({ seed, servers, onLine });
+      return runWorld(created, created.client.history, stormMs);
     }
   }
 }

@@ -15,7 +15,7 @@ export interface ClusterOptions {
   /** Address and network namespace of each server. Defaults to loopback addresses. */
   readonly places?: readonly { readonly address: string; readonly namespace: string | undefined }[];
   /** Parent of the servers' directories. Defaults to a temporary directory. */
-  readonly folder?: string;
+  readonly directory?: string;
   /** Directory overrides for individual servers. They are removed on disposal. */
   readonly disks?: readonly (string | undefined)[];
 }
@@ -39,12 +39,12 @@ export class Cluster implements AsyncDisposable {
   /** Creates the servers without starting them. */
   static async plan(options: ClusterOptions): Promise<Cluster> {
     const program = options.program ?? PROGRAM;
-    const folder = options.folder ?? createTempDirectory("cluster");
-    mkdirSync(folder, { recursive: true });
+    const directory = options.directory ?? createTempDirectory("cluster");
+    mkdirSync(directory, { recursive: true });
     const loopback = options.places === undefined ? await freeLoopback() : "";
     const prefix = options.prefix ?? "s";
     const servers = Array.from({ length: options.servers }, (_, at) => {
-      const own = options.disks?.[at] ?? join(folder, `${prefix}${at + 1}`);
+      const own = options.disks?.[at] ?? join(directory, `${prefix}${at + 1}`);
       mkdirSync(own, { recursive: true });
       const place = options.places?.[at] ?? {
         address: `${loopback}.${at + 1}`,
@@ -58,13 +58,13 @@ export class Cluster implements AsyncDisposable {
       return new ServerProcess({
         program,
         name: `${prefix}${at + 1}`,
-        folder: own,
+        directory: own,
         config,
         ...place,
       });
     });
     const owned = [
-      ...(options.folder === undefined ? [folder] : []),
+      ...(options.directory === undefined ? [directory] : []),
       ...(options.disks ?? []).filter((disk) => disk !== undefined),
     ];
     return new Cluster(servers, program, owned);
@@ -167,7 +167,7 @@ export class Cluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const server of this.servers) if (server.running) server.thaw();
     await Promise.all(this.servers.map((server) => server.kill()));
-    for (const folder of this.#ownedDirectories) removeDirectory(folder);
+    for (const directory of this.#ownedDirectories) removeDirectory(directory);
   }
 }
 

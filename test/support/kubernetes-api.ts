@@ -4,11 +4,11 @@ import { Agent, request } from "node:https";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { KubernetesApiServer } from "../../src/api/kubernetes/index.ts";
-import type { RunningNode } from "../../src/daemon/roles/index.ts";
+import type { RunningServer } from "../../src/daemon/roles/index.ts";
 import { createCa, issueCertificate } from "../../src/lib/pki/index.ts";
 import { createRealPlatform } from "../../src/lib/platform/index.ts";
 import { Scope } from "../../src/lib/util/scope.ts";
-import { getPath } from "../../src/model/kubernetes/schema/index.ts";
+import { getNestedField } from "../../src/model/kubernetes/schema/index.ts";
 
 const ADMIN_TOKEN = "admin-token";
 export const CORE = "/api/v1/namespaces/default";
@@ -55,7 +55,7 @@ export class TestApi implements AsyncDisposable {
     return api;
   }
 
-  static async start(node: RunningNode): Promise<TestApi> {
+  static async start(node: RunningServer): Promise<TestApi> {
     const api = new TestApi();
     const { clock, random, log } = createRealPlatform(api.#scope, {
       log: { level: "error", write: (line) => process.stderr.write(line) },
@@ -87,7 +87,7 @@ export class TestApi implements AsyncDisposable {
       status: response.statusCode ?? 0,
       warnings: response.headers.warning ?? "",
       body: parsed,
-      at: (field) => getPath(parsed, field),
+      at: (field) => getNestedField(parsed, field),
     };
   }
 

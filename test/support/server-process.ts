@@ -10,7 +10,7 @@ export interface ServerOptions {
   readonly name: string;
   readonly address: string;
   /** Directory for the server's configuration, log and data. */
-  readonly folder: string;
+  readonly directory: string;
   /** Overrides for the default test configuration. */
   readonly config?: Readonly<Record<string, unknown>>;
   readonly flags?: readonly string[];
@@ -22,7 +22,7 @@ export interface ServerOptions {
 /** A server that runs as a child process and can be restarted with the same data. */
 export class ServerProcess {
   readonly name: string;
-  readonly folder: string;
+  readonly directory: string;
   /** The executable for the next start. */
   executable: string;
   #address: string;
@@ -34,10 +34,10 @@ export class ServerProcess {
     this.#options = options;
     this.name = options.name;
     this.executable = options.program;
-    this.folder = options.folder;
+    this.directory = options.directory;
     this.#address = options.address;
     this.#api = new Api(options.address);
-    mkdirSync(this.dataFolder, { recursive: true });
+    mkdirSync(this.dataDirectory, { recursive: true });
   }
 
   get address(): string {
@@ -53,8 +53,8 @@ export class ServerProcess {
     return this.#api;
   }
 
-  get dataFolder(): string {
-    return join(this.#options.folder, "data");
+  get dataDirectory(): string {
+    return join(this.#options.directory, "data");
   }
 
   get process(): RunningProgram {
@@ -75,24 +75,24 @@ export class ServerProcess {
 
   /** Starts the server with its existing data. `flags` apply to this start only. */
   start(flags: readonly string[] = []): void {
-    mkdirSync(this.dataFolder, { recursive: true });
+    mkdirSync(this.dataDirectory, { recursive: true });
     const config = {
       node_name: this.name,
       server: true,
-      data_dir: this.dataFolder,
+      data_dir: this.dataDirectory,
       bind_addr: this.#address,
       client_addr: this.#address,
       disable_update_check: true,
       log_level: "info",
       ...this.#options.config,
     };
-    const file = join(this.#options.folder, "config.json");
+    const file = join(this.#options.directory, "config.json");
     writeFileSync(file, JSON.stringify(config, undefined, 2));
-    printLogOnFailure(this.folder, this.name, () => this.logTail());
+    printLogOnFailure(this.directory, this.name, () => this.logTail());
     this.#program = new RunningProgram({
       command: this.executable,
       args: ["agent", `-config-file=${file}`, ...(this.#options.flags ?? []), ...flags],
-      logFile: join(this.#options.folder, "log"),
+      logFile: join(this.#options.directory, "log"),
       namespace: this.#options.namespace,
       ...(this.#options.env === undefined ? {} : { env: this.#options.env }),
     });
@@ -115,7 +115,7 @@ export class ServerProcess {
 
   async kill(): Promise<void> {
     await this.#program?.kill();
-    captureLogTail(this.folder);
+    captureLogTail(this.directory);
     this.#api.close();
   }
 
@@ -135,7 +135,7 @@ export class ServerProcess {
   }
 
   logTail(lines = 25): string {
-    const file = join(this.#options.folder, "log");
+    const file = join(this.#options.directory, "log");
     return existsSync(file)
       ? readFileSync(file, "utf8").split("\n").slice(-lines).join("\n")
       : "(no log)";

@@ -105,7 +105,7 @@ async function bootHosts(scope: Scope): Promise<ClusterHosts> {
   const engineCommand = [engineProgram(), "--userland-proxy=false"];
   const hosts = network.hosts.map((host, at) => {
     const name = at === 0 ? "control" : `node${at}`;
-    const options = { name, folder: join(directory, name), hasEngine: at > 0, agentFlags: [] };
+    const options = { name, directory: join(directory, name), hasEngine: at > 0, agentFlags: [] };
     return scope.use(new Host({ ...host, ...options, engineCommand }));
   });
   await Promise.all(hosts.map((host) => host.boot()));

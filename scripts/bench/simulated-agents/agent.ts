@@ -3,9 +3,9 @@ import type {
   TaskRegistrar,
   TaskRuntimeInfo,
 } from "../../../src/agent/tasks/interfaces.ts";
-import { Reporter } from "../../../src/agent/tasks/reporter.ts";
+import { TaskStatusReporter } from "../../../src/agent/tasks/reporter.ts";
 import { TaskManager } from "../../../src/agent/tasks/tasks.ts";
-import { Rpc } from "../../../src/cluster/rpc/index.ts";
+import { RpcTransport } from "../../../src/cluster/rpc/index.ts";
 import { AssignmentWatcher } from "../../../src/daemon/lifecycle/assignment-watcher.ts";
 import { sendNodeReport } from "../../../src/daemon/lifecycle/node-calls.ts";
 import { RemoteBackend } from "../../../src/daemon/roles/remote-backend.ts";
@@ -58,7 +58,7 @@ export class SimulatedAgent {
   /** Connects to a server, joins the swarm and starts running assigned tasks. */
   async start({ name, id, host, zone, servers, secret, platform }: AgentOptions): Promise<void> {
     const rpc = this.#scope.use(
-      await Rpc.start({
+      await RpcTransport.start({
         platform,
         id: asNodeId(id),
         name,
@@ -100,10 +100,10 @@ export class SimulatedAgent {
     });
     const port = {
       assignments: (minIndex: number, signal: AbortSignal) => work.read(minIndex, signal),
-      report: (told: Parameters<typeof sendNodeReport>[1]) => sendNodeReport(backend, told),
+      report: (reported: Parameters<typeof sendNodeReport>[1]) => sendNodeReport(backend, reported),
     };
     const common = { clock: platform.clock, logger: platform.log.logger, port };
-    const reporter = new Reporter({ ...common, nodeId, signal: this.#scope.signal });
+    const reporter = new TaskStatusReporter({ ...common, nodeId, signal: this.#scope.signal });
     reporter.description(describe(name, zone));
     const driver = this.#driver();
     new TaskManager(this.#scope, {

@@ -1,7 +1,7 @@
 // Child process that hosts the simulated agents of the scheduling benchmark. Handles commands from
 // its parent one at a time.
 
-import { clientTags } from "../../../src/cluster/gossip/consul/tags.ts";
+import { buildClientTags } from "../../../src/cluster/gossip/consul/tags.ts";
 import { LAN_TIMING } from "../../../src/cluster/gossip/core/timing.ts";
 import { Keyring } from "../../../src/cluster/gossip/keyring.ts";
 import { encodeNodeMeta } from "../../../src/cluster/gossip/meta.ts";
@@ -83,7 +83,7 @@ async function join({
         name,
         host,
         port,
-        meta: encodeNodeMeta(clientTags({ datacenter: "dc1", id })),
+        meta: encodeNodeMeta(buildClientTags({ datacenter: "dc1", id })),
       });
       const agent = new SimulatedAgent();
       const known = servers.map((server) => ({
@@ -119,7 +119,7 @@ async function handleCommand(command: CrowdCommand): Promise<void> {
 }
 
 process.on("message", (command: CrowdCommand) => {
-  const answer = (failed?: string): void => {
+  const response = (failed?: string): void => {
     const { user, system } = process.cpuUsage();
     const running = [...agents.values()].reduce((sum, agent) => sum + agent.running, 0);
     process.send?.({
@@ -129,8 +129,8 @@ process.on("message", (command: CrowdCommand) => {
     } satisfies CrowdResponse);
   };
   handleCommand(command).then(
-    () => answer(),
-    (error: unknown) => answer(error instanceof Error ? error.stack : String(error)),
+    () => response(),
+    (error: unknown) => response(error instanceof Error ? error.stack : String(error)),
   );
 });
 process.on("disconnect", () => process.exit(0));

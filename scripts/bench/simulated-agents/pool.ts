@@ -2,21 +2,24 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { BroadcastQueue } from "../../../src/cluster/gossip/core/broadcasts.ts";
 import type {
-  Address,
   DatagramMessage,
+  GossipAddress,
   IndirectPing,
-  Ping,
-  PushPull,
+  PingMessage,
+  PushPullMessage,
   PushPullNode,
   StreamMessage,
 } from "../../../src/cluster/gossip/core/index.ts";
-import { expectedConfirmations, LAN_TIMING } from "../../../src/cluster/gossip/core/timing.ts";
+import {
+  computeExpectedConfirmations,
+  LAN_TIMING,
+} from "../../../src/cluster/gossip/core/timing.ts";
 import { formatGossipAddress, toGossipAddress } from "../../../src/cluster/gossip/ip.ts";
 import type { GossipTransportDeps } from "../../../src/cluster/gossip/streams.ts";
-import { Transport } from "../../../src/cluster/gossip/transport.ts";
+import { GossipTransport } from "../../../src/cluster/gossip/transport.ts";
 import { encodeStream } from "../../../src/cluster/gossip/wire/envelope.ts";
 import { encodeMessage } from "../../../src/cluster/gossip/wire/memberlist.ts";
-import { encodeSerf } from "../../../src/cluster/gossip/wire/serf.ts";
+import { encodeSerfMessage } from "../../../src/cluster/gossip/wire/serf.ts";
 import { parseAddress } from "../../../src/lib/platform/index.ts";
 import { retryRequest } from "./retry.ts";
 
@@ -34,16 +37,16 @@ const JOIN_TIMEOUT_MS = 60_000;
 
 interface CrowdMember {
   readonly name: string;
-  readonly address: Address;
+  readonly address: GossipAddress;
   readonly meta: Uint8Array;
-  readonly transport: Transport;
+  readonly transport: GossipTransport;
   incarnation: number;
   alive: boolean;
 }
 
 interface PoolServer {
   readonly name: string;
-  readonly address: Address;
+  readonly address: GossipAddress;
   /** Broadcasts still to be sent to this server. */
   readonly news: BroadcastQueue;
   /**
@@ -104,7 +107,7 @@ export class CrowdPool {
     readonly meta: Uint8Array;
   }): Promise<void> {
     let member: CrowdMember | undefined;
-    const transport = await Transport.open(`${host}:${port}`, this.#deps, {
+    const transport = await GossipTransport.open(`${host}:${port}`, this.#deps, {
       onDatagram: (from, messages) => {
         if (member !== undefined)
           for (const message of messages) this.#handleMessage(member, from, message);
@@ -134,7 +137,7 @@ export class CrowdPool {
    * Sends a member's state to a server. The server's response is discarded, because the simulated
    * members already know each other.
    */
-  async #introduce(server: Address, state: PushPull): Promise<void> {
+  async #introduce(server: GossipAddress, state: PushPullMessage): Promise<void> {
     const { compress, keyring } = this.#deps;
     const socket = connect({
       ...parseAddress(formatGossipAddress(server)),
@@ -157,7 +160,7 @@ export class CrowdPool {
     setInterval(run, ms);
   }
 
-  #handleMessage(member: CrowdMember, from: Address, message: DatagramMessage): void {
+  #handleMessage(member: CrowdMember, from: GossipAddress, message: DatagramMessage): void {
     switch (message.kind) {
       case "ping":
         if (message.node === "" || message.node === member.name)
@@ -196,7 +199,7 @@ export class CrowdPool {
   }
 
   /** Queues a new message for gossip to the servers. */
-  #forward(message: DatagramMessage, from?: Address): void {
+  #forward(message: DatagramMessage, from?: GossipAddress): void {
     const bytes = encodeMessage(message);
     const key = bytes.toString("latin1");
     if (this.#known.has(key)) return;
@@ -204,7 +207,7 @@ export class CrowdPool {
     if (message.kind === "suspect") {
       const accused = `${message.node} ${message.incarnation}`;
       const accusations = this.#accusations.get(accused) ?? 0;
-      if (accusations > expectedConfirmations(LAN_TIMING, this.#members.length)) return;
+      if (accusations > computeExpectedConfirmations(LAN_TIMING, this.#members.length)) return;
       this.#accusations.set(accused, accusations + 1);
     }
     const source = from === undefined ? "" : formatGossipAddress(from);
@@ -215,33 +218,37 @@ export class CrowdPool {
   /** Handles a server's indirect ping request. */
   #probeFor(
     member: CrowdMember,
-    requester: Address,
+    requester: GossipAddress,
     { seqNo, target, port, node, nack }: IndirectPing,
   ): void {
-    const answer = (kind: "ack" | "nack"): void =>
+    const response = (kind: "ack" | "nack"): void =>
       member.transport.send(
         requester,
         [encodeMessage(kind === "ack" ? { kind, seqNo, payload: undefined } : { kind, seqNo })],
         true,
       );
     const other = this.#byName.get(node);
-    if (other?.alive === true) return answer("ack");
+    if (other?.alive === true) return response("ack");
     if (other !== undefined || target === undefined)
-      return void (nack && setTimeout(() => answer("nack"), LAN_TIMING.probeTimeoutMs));
-    const timer = setTimeout(() => nack && answer("nack"), LAN_TIMING.probeTimeoutMs);
+      return void (nack && setTimeout(() => response("nack"), LAN_TIMING.probeTimeoutMs));
+    const timer = setTimeout(() => nack && response("nack"), LAN_TIMING.probeTimeoutMs);
     this.#ping(member, { name: node, address: { ip: target, port } }, () => {
       clearTimeout(timer);
-      answer("ack");
+      response("ack");
     });
   }
 
-  #ping(member: CrowdMember, to: Pick<PoolServer, "name" | "address">, answered: () => void): void {
+  #ping(
+    member: CrowdMember,
+    to: Pick<PoolServer, "name" | "address">,
+    responded: () => void,
+  ): void {
     this.#seqNo = (this.#seqNo % 0xffff_ffff) + 1;
     const seqNo = this.#seqNo;
-    this.#probes.set(seqNo, answered);
+    this.#probes.set(seqNo, responded);
     setTimeout(() => this.#probes.delete(seqNo), LAN_TIMING.probeIntervalMs);
     const { ip, port } = member.address;
-    const ping: Ping = {
+    const ping: PingMessage = {
       kind: "ping",
       seqNo,
       node: to.name,
@@ -277,15 +284,15 @@ export class CrowdPool {
       if (member?.alive !== true) continue;
       const chosen = Math.floor(Math.random() * all);
       const server = this.#servers[chosen - this.#members.length];
-      let answered = this.#members[chosen]?.alive === true;
-      if (answered) continue;
+      let responded = this.#members[chosen]?.alive === true;
+      if (responded) continue;
       if (server !== undefined)
         this.#ping(member, server, () => {
-          answered = true;
+          responded = true;
         });
       const { name: node = "", incarnation = 1 } = this.#members[chosen] ?? server ?? {};
       setTimeout(() => {
-        if (!answered) this.#forward({ kind: "suspect", incarnation, node, from: member.name });
+        if (!responded) this.#forward({ kind: "suspect", incarnation, node, from: member.name });
       }, LAN_TIMING.probeIntervalMs);
     }
   }
@@ -306,7 +313,7 @@ export class CrowdPool {
   }
 }
 
-function buildPushPull(members: readonly CrowdMember[], join: boolean): PushPull {
+function buildPushPull(members: readonly CrowdMember[], join: boolean): PushPullMessage {
   const nodes = members.map(
     (member): PushPullNode => ({
       ...toNodeFields(member),
@@ -324,7 +331,7 @@ function buildPushPull(members: readonly CrowdMember[], join: boolean): PushPull
     events: [],
     queryLTime: 1n,
   } as const;
-  return { kind: "push-pull", join, nodes, userState: encodeSerf(state) };
+  return { kind: "push-pull", join, nodes, userState: encodeSerfMessage(state) };
 }
 
 function toNodeFields({

@@ -56,7 +56,7 @@ export class SwarmRun implements AsyncDisposable {
     this.#cluster = cluster;
     this.#directory = directory;
     process.once("exit", () => {
-      for (const { dataFolder } of cluster.servers) removeDirectory(dataFolder);
+      for (const { dataDirectory: dataFolder } of cluster.servers) removeDirectory(dataFolder);
     });
     const output = openSync(join(directory, "agents.log"), "a");
     const execArgv = [
@@ -89,7 +89,7 @@ export class SwarmRun implements AsyncDisposable {
       engine: "none",
       limits,
     };
-    const run = new SwarmRun(await Cluster.form({ servers, folder: directory, config }), directory);
+    const run = new SwarmRun(await Cluster.form({ servers, directory, config }), directory);
     await until("the swarm is initialized", () => run.get("swarm"));
     // The servers are also swarm nodes. Drain them so that no tasks are scheduled on them.
     await until("all servers are drained", async () => {
@@ -206,9 +206,9 @@ export class SwarmRun implements AsyncDisposable {
 
   command(command: CrowdCommand): Promise<CrowdResponse> {
     return new Promise((resolve, reject) => {
-      this.#crowd.once("message", (answer: CrowdResponse) => {
-        if (answer.failed === undefined) resolve(answer);
-        else reject(new Error(`The agents failed: ${answer.failed}`));
+      this.#crowd.once("message", (response: CrowdResponse) => {
+        if (response.failed === undefined) resolve(response);
+        else reject(new Error(`The agents failed: ${response.failed}`));
       });
       this.#crowd.send(command);
     });
@@ -247,8 +247,8 @@ export class SwarmRun implements AsyncDisposable {
    * Sends a request to the leader and parses the JSON response. Rejects on a non-success status.
    */
   async request(method: string, path: string, body?: unknown): Promise<unknown> {
-    const answer = await this.bytes(method, path, body);
-    return answer.length === 0 ? true : JSON.parse(answer.toString());
+    const response = await this.bytes(method, path, body);
+    return response.length === 0 ? true : JSON.parse(response.toString());
   }
 
   /** Sends a request to the leader and returns the raw response body. */
@@ -260,15 +260,15 @@ export class SwarmRun implements AsyncDisposable {
       headers: { connection: "close" },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     };
-    const answer = await this.#leader.api
+    const response = await this.#leader.api
       .request(method, `/v1/engine/${path}`, options)
       .catch((error: unknown) => {
         this.#leader = undefined;
         throw error;
       });
-    if (answer.status >= 300)
-      throw new Error(`${method} ${path}: ${answer.status} ${answer.body.toString()}`);
-    return answer.body;
+    if (response.status >= 300)
+      throw new Error(`${method} ${path}: ${response.status} ${response.body.toString()}`);
+    return response.body;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -24,10 +24,10 @@ import {
   toApiDefinition,
 } from "../../model/index.ts";
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
-import { CheckRuns } from "./check-runs.ts";
+import { RunningChecks } from "./check-runs.ts";
 import type { CheckResult } from "./checks/types.ts";
 import { computeServiceContentHash } from "./content-hash.ts";
-import type { DefinitionFailure } from "./definition-errors.ts";
+import type { InvalidDefinitionInfo } from "./definition-errors.ts";
 import {
   CHECK_SLOT_TIMEOUT_MS,
   FULL_SYNC_INTERVAL_MS,
@@ -35,12 +35,12 @@ import {
   SCRIPT_CHECK_CONCURRENCY,
 } from "./limits.ts";
 import { LocalState } from "./local-state.ts";
-import { Maintenance, type MaintenanceRequest } from "./maintenance.ts";
-import type { ConfiguredDefinitions, LocalAgentOptions } from "./options.ts";
-import { Reaper } from "./reaper.ts";
-import { Registrar } from "./registrar.ts";
-import { RegistrationFiles } from "./registration-files.ts";
-import { TtlReports } from "./ttl-reports.ts";
+import { MaintenanceManager, type MaintenanceRequest } from "./maintenance.ts";
+import type { LocalAgentOptions, ServiceAndCheckDefinitions } from "./options.ts";
+import { CriticalServiceReaper } from "./reaper.ts";
+import { ServiceRegistrar } from "./registrar.ts";
+import { RegistrationFileStore } from "./registration-files.ts";
+import { TtlCheckStateStore } from "./ttl-reports.ts";
 
 const FILTER_ERROR_PREFIX = "Failed to create boolean expression evaluator: ";
 
@@ -48,9 +48,9 @@ const FILTER_ERROR_PREFIX = "Failed to create boolean expression evaluator: ";
 export class LocalAgent implements AsyncDisposable {
   readonly #scope: Scope;
   readonly #local: LocalState;
-  readonly #registrar: Registrar;
-  readonly #maintenance: Maintenance;
-  readonly #runs: CheckRuns;
+  readonly #registrar: ServiceRegistrar;
+  readonly #maintenance: MaintenanceManager;
+  readonly #runs: RunningChecks;
   readonly #sync: AntiEntropy;
   readonly #logger: Logger;
   readonly #filters = new FilterCache();
@@ -67,7 +67,7 @@ export class LocalAgent implements AsyncDisposable {
       }),
     );
     const registrationFiles = this.#scope.use(
-      new RegistrationFiles({ directory: options.directory, files: platform.files, logger }),
+      new RegistrationFileStore({ directory: options.directory, files: platform.files, logger }),
     );
     const dependencies = {
       clock: platform.clock,
@@ -95,19 +95,21 @@ export class LocalAgent implements AsyncDisposable {
       dockerHost: options.dockerHost ?? "",
     };
     this.#runs = this.#scope.use(
-      new CheckRuns(dependencies, {
+      new RunningChecks(dependencies, {
         outputMaxBytes: settings.checkOutputMaxBytes,
         deregisterMinMs: settings.deregisterMinMs,
       }),
     );
-    this.#maintenance = new Maintenance({
+    this.#maintenance = new MaintenanceManager({
       nodeName: node.node,
       local,
       registrationFiles,
       wall: () => platform.clock.wall(),
     });
-    const reports = this.#scope.use(new TtlReports({ clock: platform.clock, registrationFiles }));
-    this.#registrar = new Registrar({
+    const reports = this.#scope.use(
+      new TtlCheckStateStore({ clock: platform.clock, registrationFiles }),
+    );
+    this.#registrar = new ServiceRegistrar({
       reports,
       nodeName: node.node,
       maintenance: this.#maintenance,
@@ -138,7 +140,7 @@ export class LocalAgent implements AsyncDisposable {
     );
     const deregister = (id: string): Promise<void> => this.#registrar.deregisterService(id);
     this.#scope.use(
-      new Reaper({
+      new CriticalServiceReaper({
         clock: platform.clock,
         logger,
         local,
@@ -175,8 +177,8 @@ export class LocalAgent implements AsyncDisposable {
   async configure({
     services,
     checks,
-  }: ConfiguredDefinitions): Promise<readonly DefinitionFailure[]> {
-    const errors: DefinitionFailure[] = [];
+  }: ServiceAndCheckDefinitions): Promise<readonly InvalidDefinitionInfo[]> {
+    const errors: InvalidDefinitionInfo[] = [];
     const decoded = {
       services: decodeAll<ServiceDefinition>(
         services,
@@ -391,7 +393,7 @@ function withZeroIndexes<T extends object>(
 function decodeAll<T>(
   inputs: readonly JsonValue[],
   decode: (value: JsonValue) => T,
-  errors: DefinitionFailure[],
+  errors: InvalidDefinitionInfo[],
 ): readonly T[] {
   return inputs.flatMap((each) => {
     try {

@@ -1,27 +1,31 @@
-import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
+import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
-import type { Backend, LocalCheck, ReadOptions, RemovedCatalogIds } from "../../model/index.ts";
+import type { LocalCheck, ReadOptions, RemovedCatalogIds, RpcBackend } from "../../model/index.ts";
 import { isSameCatalogNode, type LocalNodeInfo, markCatalogDifferences } from "./catalog-diff.ts";
 import {
   CATALOG_SYNC_CONCURRENCY,
+  FULL_SYNC_RETRY_DELAY_MS,
   FULL_SYNC_SCALE_THRESHOLD_NODES,
   NO_SERVER_RETRY_DELAY_MS,
-  RETRY_FULL_SYNC_MS,
   SERVER_JOIN_RESYNC_DELAY_MS,
   SERVER_JOIN_SYNC_JITTER_MS,
   SYNC_JITTER_PER_MEMBER_MS,
 } from "./limits.ts";
 import type { CheckEntry, LocalState, ServiceEntry } from "./local-state.ts";
-import { buildRemovalCutoffs, mayHaveBeenApplied, NOTHING_REMOVED } from "./removal-cutoffs.ts";
+import {
+  buildDeregistrationCutoffs,
+  EMPTY_REMOVED_CATALOG_IDS,
+  isWriteOutcomeUnknown,
+} from "./removal-cutoffs.ts";
 
 export interface AntiEntropyOptions {
   readonly node: LocalNodeInfo;
   readonly local: LocalState;
-  readonly backend: Pick<Backend, "call">;
-  readonly platform: { readonly clock: Clock; readonly random: Random };
+  readonly backend: Pick<RpcBackend, "call">;
+  readonly platform: { readonly clock: Clock; readonly random: RandomSource };
   readonly logger: Logger;
   /** Returns the size of the LAN pool. Larger pools run full syncs less often. */
   readonly members: () => number;
@@ -180,7 +184,7 @@ export class AntiEntropy implements Disposable {
     if (this.#state !== "partial") this.#state = "retry";
     const isUnavailable =
       error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
-    const base = isUnavailable ? NO_SERVER_RETRY_DELAY_MS : RETRY_FULL_SYNC_MS;
+    const base = isUnavailable ? NO_SERVER_RETRY_DELAY_MS : FULL_SYNC_RETRY_DELAY_MS;
     this.#scheduleFullSync(base + random.int(base * this.#scale()));
   }
 
@@ -381,18 +385,18 @@ export class AntiEntropy implements Disposable {
     const startedAt = platform.clock.wall();
     const request = {
       registration,
-      heeds: buildRemovalCutoffs(service, checks),
+      heeds: buildDeregistrationCutoffs(service, checks),
       sentAt: startedAt,
       options: { datacenter: "", token },
     };
     const removed = await asPromise(() => backend.call("Catalog.Register", request)).catch(
       (error: unknown) => {
-        if (mayHaveBeenApplied(error)) local.markMaybeWritten(service, checks, startedAt);
+        if (isWriteOutcomeUnknown(error)) local.markMaybeWritten(service, checks, startedAt);
         throw error;
       },
     );
     if (node === this.#node) this.#nodeInSync = true;
-    return removed ?? NOTHING_REMOVED;
+    return removed ?? EMPTY_REMOVED_CATALOG_IDS;
   }
 
   async #removeService(id: string, token: string): Promise<void> {

@@ -1,8 +1,8 @@
-import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
+import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { asPromise } from "../../lib/util/later.ts";
-import type { Backend, MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
+import type { MethodRequest, MethodResponse, ReadOptions, RpcBackend } from "../../model/index.ts";
 import {
   CACHE_FETCH_WAIT_MS,
   CACHE_MIN_BLOCKING_TIME_MS,
@@ -33,9 +33,9 @@ const REFRESHED_METHODS: ReadonlySet<CachedMethod> = new Set<CachedMethod>([
 
 export interface CacheEntryOptions {
   /** The RPC backend. It must not add a default token, because the cache does that itself. */
-  readonly backend: Pick<Backend, "call">;
+  readonly backend: Pick<RpcBackend, "call">;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly logger: Logger;
   /** Absent when ACLs are disabled. */
   readonly acl?: CacheAcl | undefined;

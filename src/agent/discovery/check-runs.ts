@@ -3,7 +3,7 @@ import { startCheck } from "./checks/index.ts";
 import { getCheckKind } from "./checks/kind.ts";
 import { TtlCheck } from "./checks/ttl.ts";
 import type { CheckDependencies, CheckJob, CheckRunner } from "./checks/types.ts";
-import { CHECK_OUTPUT_MAX_BYTES, DEREGISTER_MIN_MS } from "./limits.ts";
+import { CHECK_OUTPUT_MAX_BYTES, DEREGISTER_CRITICAL_AFTER_MIN_MS } from "./limits.ts";
 
 interface Run {
   readonly definition: CheckDefinition;
@@ -11,7 +11,7 @@ interface Run {
 }
 
 /** The running checks, indexed by ID. */
-export class CheckRuns implements Disposable {
+export class RunningChecks implements Disposable {
   readonly #dependencies: CheckDependencies;
   readonly #outputMaxBytes: number;
   readonly #deregisterMinMs: number;
@@ -25,7 +25,8 @@ export class CheckRuns implements Disposable {
     this.#dependencies = dependencies;
     this.#outputMaxBytes =
       limits.outputMaxBytes > 0 ? limits.outputMaxBytes : CHECK_OUTPUT_MAX_BYTES;
-    this.#deregisterMinMs = limits.deregisterMinMs > 0 ? limits.deregisterMinMs : DEREGISTER_MIN_MS;
+    this.#deregisterMinMs =
+      limits.deregisterMinMs > 0 ? limits.deregisterMinMs : DEREGISTER_CRITICAL_AFTER_MIN_MS;
   }
 
   /** Starts or restarts a check. `remainingMs` is the time left on a TTL check. */

@@ -1,7 +1,7 @@
-import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
+import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Coordinate } from "../../lib/util/network-coordinate.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 
 export interface CoordinateReporterOptions {
   readonly nodeName: string;
@@ -13,8 +13,8 @@ export interface CoordinateReporterOptions {
   readonly intervalMinMs: number;
   /** Target number of updates per second across the whole pool (`sync_coordinate_rate_target`). */
   readonly ratePerSecond: number;
-  readonly backend: Pick<Backend, "call">;
-  readonly platform: { readonly clock: Clock; readonly random: Random };
+  readonly backend: Pick<RpcBackend, "call">;
+  readonly platform: { readonly clock: Clock; readonly random: RandomSource };
   readonly logger: Logger;
 }
 

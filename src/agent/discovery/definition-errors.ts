@@ -17,7 +17,7 @@ export class ScriptsDisabledError extends KvorumError {
 }
 
 /** An error in a configured service or check definition. The message matches Consul's. */
-export interface DefinitionFailure {
+export interface InvalidDefinitionInfo {
   readonly message: string;
   /**
    * Whether the error aborts agent startup. As in Consul, an unusable address or an invalid status
@@ -28,7 +28,7 @@ export interface DefinitionFailure {
 }
 
 /** Converts a service registration error to a definition error. */
-export function toServiceDefinitionFailure(name: string, error: unknown): DefinitionFailure {
+export function toServiceDefinitionFailure(name: string, error: unknown): InvalidDefinitionInfo {
   if (error instanceof InvalidCheckError)
     return {
       message: `Failed to validate checks for service "${name}": ${error.reason}`,
@@ -41,7 +41,7 @@ export function toServiceDefinitionFailure(name: string, error: unknown): Defini
 }
 
 /** Converts a check registration error to a definition error. */
-export function toCheckDefinitionFailure(name: string, error: unknown): DefinitionFailure {
+export function toCheckDefinitionFailure(name: string, error: unknown): InvalidDefinitionInfo {
   if (error instanceof InvalidCheckError)
     return {
       message: `Failed to register check '${name}': Check is not valid: ${error.reason}`,

@@ -1,4 +1,4 @@
-import type { Gossip } from "../../cluster/gossip/index.ts";
+import type { GossipService } from "../../cluster/gossip/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { USER_EVENT_MAX_BYTES } from "./limits.ts";
 
@@ -7,7 +7,7 @@ import { USER_EVENT_MAX_BYTES } from "./limits.ts";
  * pool rejects it.
  */
 export function broadcastUserEvent(
-  pool: Pick<Gossip, "fireEvent">,
+  pool: Pick<GossipService, "fireEvent">,
   name: string,
   payload: Uint8Array,
 ): void {

@@ -1,14 +1,14 @@
 import {
   decodeUserEvent,
   encodeUserEvent,
-  type PoolEvent,
+  type GossipUserEvent,
+  matchesUserEventFilters,
   type UserEventBody,
-  userEventMatches,
 } from "../../cluster/gossip/index.ts";
-import type { Logger, Random } from "../../lib/platform/index.ts";
+import type { Logger, RandomSource } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { LinearPattern } from "../../lib/util/linear-pattern.ts";
-import { type Backend, REMOTE_EXEC_EVENT } from "../../model/index.ts";
+import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
+import { REMOTE_EXEC_EVENT, type RpcBackend } from "../../model/index.ts";
 import { USER_EVENT_BUFFER_SIZE } from "./limits.ts";
 
 /** The fields of a local service that event filters match against. */
@@ -22,13 +22,13 @@ export interface UserEvent extends UserEventBody {
   readonly ltime: bigint;
 }
 
-export interface UserEventsOptions {
+export interface UserEventManagerOptions {
   readonly nodeName: string;
   /** Returns the agent's current services. */
   readonly services: () => readonly AgentService[];
   /** Sends events to a server in the target datacenter, which broadcasts them in its pool. */
-  readonly backend: Pick<Backend, "call">;
-  readonly random: Random;
+  readonly backend: Pick<RpcBackend, "call">;
+  readonly random: RandomSource;
   /** Handles `exec` requests. Absent if remote exec is disabled. */
   readonly remoteExec?: (event: Pick<UserEventBody, "id" | "payload">) => void;
   readonly logger: Logger;
@@ -47,12 +47,12 @@ const VERSION = 1;
  * Fires user events, buffers the most recent ones addressed to this agent, and notifies waiters of
  * new ones.
  */
-export class UserEvents {
-  readonly #options: UserEventsOptions;
+export class UserEventManager {
+  readonly #options: UserEventManagerOptions;
   readonly #recent: UserEvent[] = [];
   readonly #waiting = new Set<() => void>();
 
-  constructor(options: UserEventsOptions) {
+  constructor(options: UserEventManagerOptions) {
     this.#options = options;
   }
 
@@ -74,12 +74,12 @@ export class UserEvents {
   /**
    * Handles a gossip event. Ignores it unless it is a user event whose filters match this agent.
    */
-  receive(event: Pick<PoolEvent, "name" | "payload" | "ltime">): void {
+  receive(event: Pick<GossipUserEvent, "name" | "payload" | "ltime">): void {
     const body = decodeUserEvent(event);
     if (body === undefined) return;
     const { nodeName, services, logger, remoteExec } = this.#options;
     if (
-      !userEventMatches(body, {
+      !matchesUserEventFilters(body, {
         node: nodeName,
         services: body.serviceFilter === "" ? [] : services(),
       })
@@ -124,13 +124,13 @@ function validateFilters({
     service: serviceFilter,
     tag: tagFilter,
   })) {
-    const error = filter === "" ? undefined : LinearPattern.validate(filter);
+    const error = filter === "" ? undefined : Re2Pattern.validate(filter);
     if (error !== undefined) throw new KvorumError("internal", `Invalid ${what} filter: ${error}`);
   }
 }
 
 /** Formats 16 random bytes as a UUID. As in Consul, the version bits are not set. */
-function generateUuid(random: Random): string {
+function generateUuid(random: RandomSource): string {
   const hex = Buffer.from(random.bytes(16)).toString("hex");
   return [
     hex.slice(0, 8),

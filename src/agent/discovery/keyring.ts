@@ -1,5 +1,5 @@
-import type { Gossip, KeyQueryResult } from "../../cluster/gossip/index.ts";
-import { unreachable } from "../../lib/util/assert.ts";
+import type { GossipService, KeyQueryResult } from "../../cluster/gossip/index.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { KeyringOperation, KeyringPoolResponse } from "../../model/index.ts";
 
@@ -19,7 +19,7 @@ export interface KeyringQuery {
  * Consul's messages.
  */
 export async function queryKeyring(
-  pool: Pick<Gossip, "keys" | "members" | "encrypted">,
+  pool: Pick<GossipService, "keys" | "members" | "encrypted">,
   query: KeyringQuery,
 ): Promise<KeyringPoolResponse> {
   const { wan, datacenter, operation, key } = query;
@@ -64,7 +64,7 @@ export async function queryKeyring(
 }
 
 function run(
-  { keys, encrypted }: Pick<Gossip, "keys" | "encrypted">,
+  { keys, encrypted }: Pick<GossipService, "keys" | "encrypted">,
   { operation, key, relayFactor }: KeyringQuery,
 ): Promise<KeyQueryResult> {
   const options = { relayFactor };
@@ -82,7 +82,7 @@ function run(
     case "remove":
       return keys.remove(sent, options);
     default:
-      return unreachable(operation);
+      return assertNever(operation);
   }
 }
 

@@ -6,7 +6,7 @@ export const USER_EVENT_BUFFER_SIZE = 256;
  */
 export const USER_EVENT_MAX_BYTES = 512;
 /** Number of status changes, with their output, retained per check. */
-export const CHECK_TRANSITIONS_MAX = 10;
+export const CHECK_HISTORY_MAX_ENTRIES = 10;
 /** Default limit on a check's output. Matches Consul's `check_output_max_size`. */
 export const CHECK_OUTPUT_MAX_BYTES = 4096;
 /** Minimum check interval. Matches Consul. */
@@ -38,7 +38,7 @@ export const FULL_SYNC_INTERVAL_MS = 60_000;
 /** Cluster size above which the full sync interval grows. Each doubling adds one base interval. */
 export const FULL_SYNC_SCALE_THRESHOLD_NODES = 128;
 /** Retry delay after a failed full sync. Matches Consul. */
-export const RETRY_FULL_SYNC_MS = 15_000;
+export const FULL_SYNC_RETRY_DELAY_MS = 15_000;
 /**
  * Retry delay after a full sync that failed because no server was available. Gossip usually
  * announces a new server sooner.
@@ -63,16 +63,16 @@ export const SERVER_JOIN_RESYNC_DELAY_MS = 1_000;
  * Lower bound on `deregister_critical_service_after`. Matches Consul's
  * `check_deregister_interval_min`.
  */
-export const DEREGISTER_MIN_MS = 60_000;
+export const DEREGISTER_CRITICAL_AFTER_MIN_MS = 60_000;
 /**
  * Interval between scans for critical services to deregister. Matches Consul's
  * `check_reap_interval`.
  */
 export const REAP_INTERVAL_MS = 30_000;
 /** Retry delay after a failed query of a remote alias check. */
-export const ALIAS_RETRY_MS = 5_000;
+export const ALIAS_CHECK_RETRY_DELAY_MS = 5_000;
 /** A TTL check's state file is rewritten once it is older than the TTL divided by this number. */
-export const STATE_FILE_TTL_DIVISOR = 2;
+export const CHECK_STATE_SAVES_PER_TTL = 2;
 /**
  * Number of registration files read or written concurrently at startup and shutdown. Processing
  * thousands sequentially takes seconds.
@@ -100,7 +100,7 @@ export const CACHE_REAUTHORIZE_WAIT_MS = 1_000;
 /** A cache entry is evicted after being unused for this long. Matches Consul. */
 export const CACHE_TTL_MS = 72 * 3_600_000;
 /** Interval between scans for expired cache entries. */
-export const CACHE_SWEEP_MS = 10 * 60_000;
+export const CACHE_SWEEP_INTERVAL_MS = 10 * 60_000;
 /** Wait time of the cache's blocking queries. Matches Consul. */
 export const CACHE_FETCH_WAIT_MS = 600_000;
 /** Wait time for clients that do not specify one. */
@@ -123,10 +123,10 @@ export const REMOTE_EXEC_CONCURRENCY = 32;
 /** Exit code reported if the command could not be started. Matches Consul. */
 export const REMOTE_EXEC_START_FAILED_CODE = 255;
 /** Remote exec output is flushed when a chunk is full or after the idle time. Both match Consul. */
-export const REMOTE_OUTPUT_CHUNK_BYTES = 4 * 1024;
-export const REMOTE_OUTPUT_IDLE_MS = 500;
+export const REMOTE_EXEC_CHUNK_BYTES = 4 * 1024;
+export const REMOTE_EXEC_FLUSH_DELAY_MS = 500;
 /** Amount of buffered output at which backpressure is applied to the command. */
-export const REMOTE_OUTPUT_PENDING_BYTES = 64 * 1024;
+export const REMOTE_EXEC_MAX_BUFFER_BYTES = 64 * 1024;
 /** Bounds on the heartbeat interval that the client requests. Each heartbeat is a KV write. */
 export const REMOTE_EXEC_WAIT_MIN_MS = 100;
 export const REMOTE_EXEC_WAIT_MAX_MS = 60_000;

@@ -1,13 +1,13 @@
-import type { Clock, MonotonicMs, Random } from "../../lib/platform/index.ts";
+import type { Clock, MonotonicMs, RandomSource } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   type CheckTransition,
-  IGNORE_REMOVALS_CUTOFF,
+  IGNORE_TOMBSTONES_TIMESTAMP,
   type LocalCheck,
   type LocalService,
 } from "../../model/index.ts";
 import { IdMultimap } from "./id-groups.ts";
-import { CHECK_TRANSITIONS_MAX } from "./limits.ts";
+import { CHECK_HISTORY_MAX_ENTRIES } from "./limits.ts";
 
 /** A local service or check with its catalog sync state. */
 interface Entry<T> {
@@ -17,11 +17,11 @@ interface Entry<T> {
   /** Whether the catalog's copy matches the local one. */
   readonly inSync: boolean;
   /**
-   * The cutoff time for catalog deregistrations (see `RemovalCutoffs`). If the entry was
+   * The cutoff time for catalog deregistrations (see `DeregistrationCutoffs`). If the entry was
    * deregistered from the catalog after this time, the agent deletes its local copy instead of
    * registering it again.
    *
-   * The value is `IGNORE_REMOVALS_CUTOFF` for a new entry, and 0 for a synced entry. It is a real
+   * The value is `IGNORE_TOMBSTONES_TIMESTAMP` for a new entry, and 0 for a synced entry. It is a real
    * timestamp only if the entry was restored from disk or if a catalog write got no response.
    */
   readonly heeds: number;
@@ -41,7 +41,7 @@ export interface CheckEntry extends Entry<LocalCheck> {
 
 export interface LocalStateOptions {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   /**
    * Output-only changes are synced after 0.5 to 1.5 times this interval, or immediately if it is 0.
    */
@@ -122,7 +122,7 @@ export class LocalState {
       value: service,
       token,
       inSync: false,
-      heeds: heeds ?? IGNORE_REMOVALS_CUTOFF,
+      heeds: heeds ?? IGNORE_TOMBSTONES_TIMESTAMP,
       registeredAt,
     });
     this.#removedServices.delete(service.id);
@@ -141,7 +141,7 @@ export class LocalState {
         ...old,
         value,
         inSync: false,
-        heeds: heeds ?? IGNORE_REMOVALS_CUTOFF,
+        heeds: heeds ?? IGNORE_TOMBSTONES_TIMESTAMP,
         registeredAt,
       });
       this.#markCheck(check.checkId);
@@ -155,7 +155,7 @@ export class LocalState {
       value,
       token,
       inSync: false,
-      heeds: heeds ?? IGNORE_REMOVALS_CUTOFF,
+      heeds: heeds ?? IGNORE_TOMBSTONES_TIMESTAMP,
       registeredAt,
       criticalSince,
       transitions,
@@ -223,7 +223,7 @@ export class LocalState {
     }
     const newTransitions =
       value.status === status ? [] : [{ at: clock.wall(), from: value.status, to: status, output }];
-    const transitions = [...old.transitions, ...newTransitions].slice(-CHECK_TRANSITIONS_MAX);
+    const transitions = [...old.transitions, ...newTransitions].slice(-CHECK_HISTORY_MAX_ENTRIES);
     this.#checks.set(id, {
       ...old,
       value: { ...value, status, output },
@@ -277,13 +277,13 @@ export class LocalState {
     at: number,
   ): void {
     if (
-      service?.heeds === IGNORE_REMOVALS_CUTOFF &&
+      service?.heeds === IGNORE_TOMBSTONES_TIMESTAMP &&
       this.#services.get(service.value.id) === service
     )
       this.#services.set(service.value.id, { ...service, heeds: at });
     for (const check of checks) {
       const { checkId } = check.value;
-      if (check.heeds === IGNORE_REMOVALS_CUTOFF && this.#checks.get(checkId) === check)
+      if (check.heeds === IGNORE_TOMBSTONES_TIMESTAMP && this.#checks.get(checkId) === check)
         this.#checks.set(checkId, { ...check, heeds: at });
     }
   }

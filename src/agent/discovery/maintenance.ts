@@ -1,8 +1,8 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import type { LocalCheck, LocalService } from "../../model/index.ts";
 import type { LocalState } from "./local-state.ts";
-import type { RegistrationFiles } from "./registration-files.ts";
+import type { RegistrationFileStore } from "./registration-files.ts";
 
 const NODE_MAINTENANCE_ID = "_node_maintenance";
 const SERVICE_MAINTENANCE = "_service_maintenance:";
@@ -50,10 +50,10 @@ export interface MaintenanceRequest {
   readonly token: string;
 }
 
-export interface MaintenanceDeps {
+export interface MaintenanceManagerDeps {
   readonly nodeName: string;
   readonly local: LocalState;
-  readonly registrationFiles: RegistrationFiles;
+  readonly registrationFiles: RegistrationFileStore;
   /** Returns the Unix time in milliseconds. */
   readonly wall: () => number;
 }
@@ -62,10 +62,10 @@ export interface MaintenanceDeps {
  * Enables and disables maintenance mode for the node or its services. The mode persists across
  * restarts.
  */
-export class Maintenance {
-  readonly #deps: MaintenanceDeps;
+export class MaintenanceManager {
+  readonly #deps: MaintenanceManagerDeps;
 
-  constructor(deps: MaintenanceDeps) {
+  constructor(deps: MaintenanceManagerDeps) {
     this.#deps = deps;
   }
 
@@ -73,7 +73,7 @@ export class Maintenance {
   async service(id: string, request: MaintenanceRequest): Promise<void> {
     const service = this.#deps.local.service(id);
     if (service === undefined)
-      throw new KvorumError("not-found", `No service registered with ID ${goQuote(id)}`);
+      throw new KvorumError("not-found", `No service registered with ID ${quoteGoString(id)}`);
     await this.#change(serviceMaintenanceId(id), service, request);
   }
 

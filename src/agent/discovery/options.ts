@@ -1,14 +1,14 @@
 import type {
-  Files,
+  FileSystem,
   GrpcClient,
   Logger,
+  OutboundHttpClient,
   Platform,
-  Processes,
+  ProcessRunner,
   TlsIdentity,
-  WebClient,
 } from "../../lib/platform/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import type { LocalNodeInfo } from "./catalog-diff.ts";
 
 /** The local agent's settings. Durations are in milliseconds, and 0 selects the default. */
@@ -30,7 +30,7 @@ export interface LocalAgentSettings {
 }
 
 /** Raw service and check definitions from the configuration, with configuration-style keys. */
-export interface ConfiguredDefinitions {
+export interface ServiceAndCheckDefinitions {
   readonly services: readonly JsonValue[];
   readonly checks: readonly JsonValue[];
 }
@@ -38,12 +38,12 @@ export interface ConfiguredDefinitions {
 export interface LocalAgentOptions {
   readonly node: LocalNodeInfo;
   readonly settings: LocalAgentSettings;
-  readonly definitions: ConfiguredDefinitions;
+  readonly definitions: ServiceAndCheckDefinitions;
   /** TLS identity for checks (`enable_agent_tls_for_checks`). */
   readonly identity?: TlsIdentity | undefined;
   /** The data directory, or empty to disable persistence. */
   readonly directory: string;
-  readonly backend: Pick<Backend, "call">;
+  readonly backend: Pick<RpcBackend, "call">;
   /**
    * Returns `acl.tokens.default`, for services and checks registered without a token. If it is
    * empty, the backend uses the agent token.
@@ -55,9 +55,9 @@ export interface LocalAgentOptions {
    */
   readonly configFileToken?: () => string;
   readonly platform: Pick<Platform, "clock" | "random" | "network"> & {
-    readonly files: Files;
-    readonly web?: WebClient;
-    readonly processes?: Processes;
+    readonly files: FileSystem;
+    readonly web?: OutboundHttpClient;
+    readonly processes?: ProcessRunner;
     readonly grpc?: GrpcClient;
   };
   readonly logger: Logger;

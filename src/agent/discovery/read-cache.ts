@@ -4,7 +4,7 @@ import {
   CACHE_DEFAULT_WAIT_MS,
   CACHE_ENTRIES_MAX,
   CACHE_MAX_BYTES,
-  CACHE_SWEEP_MS,
+  CACHE_SWEEP_INTERVAL_MS,
   CACHE_TTL_MS,
 } from "./limits.ts";
 
@@ -111,7 +111,7 @@ export class ReadCache implements Disposable {
     this.#entries.delete(key);
     this.#entries.set(key, entry as unknown as CacheEntry);
     entry.usedAt = this.#options.clock.now();
-    this.#sweep ??= this.#options.clock.after(CACHE_SWEEP_MS, () => this.#evictExpired());
+    this.#sweep ??= this.#options.clock.after(CACHE_SWEEP_INTERVAL_MS, () => this.#evictExpired());
     return entry;
   }
 
@@ -146,7 +146,7 @@ export class ReadCache implements Disposable {
     this.#sweep =
       this.#entries.size === 0
         ? undefined
-        : this.#options.clock.after(CACHE_SWEEP_MS, () => this.#evictExpired());
+        : this.#options.clock.after(CACHE_SWEEP_INTERVAL_MS, () => this.#evictExpired());
   }
 }
 

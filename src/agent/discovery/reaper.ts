@@ -1,15 +1,15 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { CheckRuns } from "./check-runs.ts";
+import type { RunningChecks } from "./check-runs.ts";
 import { REAP_INTERVAL_MS } from "./limits.ts";
 import type { LocalState } from "./local-state.ts";
 
-export interface ReaperOptions {
+export interface CriticalServiceReaperOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly local: LocalState;
-  readonly runs: CheckRuns;
+  readonly runs: RunningChecks;
   readonly deregister: (serviceId: string) => Promise<void>;
   /** Interval between scans, or 0 for the default. */
   readonly intervalMs: number;
@@ -19,11 +19,11 @@ export interface ReaperOptions {
  * Deregisters services whose check has been critical for longer than
  * `deregister_critical_service_after`.
  */
-export class Reaper implements Disposable {
-  readonly #options: ReaperOptions;
+export class CriticalServiceReaper implements Disposable {
+  readonly #options: CriticalServiceReaperOptions;
   #timer: Disposable | undefined;
 
-  constructor(options: ReaperOptions) {
+  constructor(options: CriticalServiceReaperOptions) {
     this.#options = options;
     this.#scheduleNext();
   }

@@ -1,28 +1,28 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import type {
   CheckDefinition,
   LocalCheck,
   LocalService,
   ServiceDefinition,
 } from "../../model/index.ts";
-import type { CheckRuns } from "./check-runs.ts";
+import type { RunningChecks } from "./check-runs.ts";
 import { getCheckType, isCheckStatus, isScriptCheck } from "./checks/kind.ts";
 import type { CheckResult } from "./checks/types.ts";
 import {
-  type DefinitionFailure,
+  type InvalidDefinitionInfo,
   ScriptsDisabledError,
   toCheckDefinitionFailure,
   toServiceDefinitionFailure,
 } from "./definition-errors.ts";
 import type { LocalState } from "./local-state.ts";
-import { isMaintenanceCheck, type Maintenance } from "./maintenance.ts";
-import type { RegistrationFiles } from "./registration-files.ts";
+import { isMaintenanceCheck, type MaintenanceManager } from "./maintenance.ts";
+import type { RegistrationFileStore } from "./registration-files.ts";
 import { resolveCheckIds, toLocalService } from "./service-defaults.ts";
 import { assertValidCheck, validateService, validateSidecar } from "./service-validation.ts";
-import { buildSidecarDefinition, getSidecarServiceId, type SidecarPorts } from "./sidecar.ts";
-import type { RestoredTtlReport, TtlReports } from "./ttl-reports.ts";
+import { buildSidecarDefinition, getSidecarServiceId, type SidecarPortRange } from "./sidecar.ts";
+import type { RestoredTtlCheckState, TtlCheckStateStore } from "./ttl-reports.ts";
 
 /**
  * The origin of a registration. A registration from a configuration file is not persisted, and it
@@ -30,15 +30,15 @@ import type { RestoredTtlReport, TtlReports } from "./ttl-reports.ts";
  */
 export type RegistrationSource = "config" | "remote";
 
-export interface RegistrarOptions {
+export interface ServiceRegistrarOptions {
   readonly nodeName: string;
   readonly local: LocalState;
-  readonly runs: CheckRuns;
-  readonly registrationFiles: RegistrationFiles;
-  readonly reports: TtlReports;
-  readonly maintenance: Maintenance;
+  readonly runs: RunningChecks;
+  readonly registrationFiles: RegistrationFileStore;
+  readonly reports: TtlCheckStateStore;
+  readonly maintenance: MaintenanceManager;
   readonly wall: () => number;
-  readonly sidecarPorts: SidecarPorts;
+  readonly sidecarPorts: SidecarPortRange;
   /** Whether script checks are allowed, by source. */
   readonly programs: Readonly<Record<RegistrationSource, boolean>>;
 }
@@ -63,12 +63,12 @@ interface ServiceRegistration extends Registration {
 }
 
 /** Registers and deregisters this agent's services and checks. */
-export class Registrar {
-  readonly #options: RegistrarOptions;
+export class ServiceRegistrar {
+  readonly #options: ServiceRegistrarOptions;
   readonly #services = new Map<string, ServiceRegistration>();
   readonly #checks = new Map<string, Omit<Registration, "sidecar">>();
 
-  constructor(options: RegistrarOptions) {
+  constructor(options: ServiceRegistrarOptions) {
     this.#options = options;
   }
 
@@ -129,7 +129,10 @@ export class Registrar {
     this.#assertScriptsAllowed(requested, source);
     const service = this.#options.local.service(requested.serviceId);
     if (requested.serviceId !== "" && service === undefined)
-      throw new KvorumError("internal", `ServiceID ${goQuote(requested.serviceId)} does not exist`);
+      throw new KvorumError(
+        "internal",
+        `ServiceID ${quoteGoString(requested.serviceId)} does not exist`,
+      );
     const id = requested.id || requested.name;
     this.#addCheck({ ...requested, id }, { source, service, old: this.#options.local.check(id) });
     await this.#persistCheck(id);
@@ -147,7 +150,10 @@ export class Registrar {
   async report(id: string, status: CheckResult["status"], text: string): Promise<void> {
     const check = this.#options.runs.ttl(id);
     if (check === undefined)
-      throw new KvorumError("internal", `CheckID ${goQuote(id)} does not have associated TTL`);
+      throw new KvorumError(
+        "internal",
+        `CheckID ${quoteGoString(id)} does not have associated TTL`,
+      );
     const output = check.report(status, text);
     await this.#options.reports.record(id, { status, output, ttlMs: check.ttlMs });
   }
@@ -202,7 +208,7 @@ export class Registrar {
    * The status stays valid for the rest of its TTL. As in Consul, the status of a service check is
    * not restored.
    */
-  #resume(report: RestoredTtlReport): void {
+  #resume(report: RestoredTtlCheckState): void {
     const definition = this.#options.runs.definition(report.checkId);
     if (definition === undefined || definition.ttlMs === 0 || definition.serviceId !== "") return;
     if (this.#checks.get(report.checkId)?.source !== "config") return;
@@ -221,8 +227,8 @@ export class Registrar {
   async configure(
     services: readonly ServiceDefinition[],
     checks: readonly CheckDefinition[],
-  ): Promise<readonly DefinitionFailure[]> {
-    const errors: DefinitionFailure[] = [];
+  ): Promise<readonly InvalidDefinitionInfo[]> {
+    const errors: InvalidDefinitionInfo[] = [];
     const before = {
       services: this.#getConfiguredIds(this.#services),
       checks: this.#getConfiguredIds(this.#checks),
@@ -385,7 +391,10 @@ export class Registrar {
       readonly source: RegistrationSource;
       readonly service: LocalService | undefined;
       readonly old: LocalCheck | undefined;
-      readonly restored?: { readonly at: number; readonly report: RestoredTtlReport | undefined };
+      readonly restored?: {
+        readonly at: number;
+        readonly report: RestoredTtlCheckState | undefined;
+      };
     },
   ): void {
     const { local, runs, nodeName, wall } = this.#options;

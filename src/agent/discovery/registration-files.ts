@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Files, Logger } from "../../lib/platform/index.ts";
+import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
@@ -45,7 +45,7 @@ export type PersistedCheck =
     };
 
 /** The last update of a TTL check. */
-export interface PersistedTtlReport {
+export interface PersistedTtlCheckState {
   readonly checkId: string;
   readonly status: string;
   readonly output: string;
@@ -57,9 +57,9 @@ export interface PersistedTtlReport {
  * Persists runtime registrations in the data directory: `services/` (each with its checks),
  * `checks/` and `checks/state/`. Does nothing without a data directory.
  */
-export class RegistrationFiles {
+export class RegistrationFileStore {
   readonly #dataDir: string;
-  readonly #files: Files;
+  readonly #files: FileSystem;
   readonly #logger: Logger;
   /** The latest operation on each file, used to serialize operations. */
   readonly #writing = new Map<string, Promise<void>>();
@@ -71,7 +71,7 @@ export class RegistrationFiles {
 
   constructor(options: {
     readonly directory: string;
-    readonly files: Files;
+    readonly files: FileSystem;
     readonly logger: Logger;
   }) {
     this.#dataDir = options.directory;
@@ -117,7 +117,7 @@ export class RegistrationFiles {
     await this.#delete("checks/state", id);
   }
 
-  saveReport(report: PersistedTtlReport): Promise<void> {
+  saveReport(report: PersistedTtlCheckState): Promise<void> {
     const { checkId, status, output, expires } = report;
     return this.#save("checks/state", checkId, {
       CheckID: checkId,
@@ -158,7 +158,7 @@ export class RegistrationFiles {
     });
   }
 
-  reports(): Promise<readonly PersistedTtlReport[]> {
+  reports(): Promise<readonly PersistedTtlCheckState[]> {
     return this.#load("checks/state", ({ CheckID, Status, Output, Expires }) => ({
       checkId: asString(CheckID),
       status: asString(Status),

@@ -1,11 +1,11 @@
 import { posix } from "node:path";
-import type { Clock, Logger, Processes } from "../../lib/platform/index.ts";
+import type { Clock, Logger, ProcessRunner } from "../../lib/platform/index.ts";
 import { byteStringToUtf8, utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
-import { parseWholeJson } from "../../lib/util/json-parse.ts";
+import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { Backend, Consistency } from "../../model/index.ts";
+import type { ConsistencyMode, RpcBackend } from "../../model/index.ts";
 import {
   REMOTE_EXEC_CONCURRENCY,
   REMOTE_EXEC_START_FAILED_CODE,
@@ -16,13 +16,13 @@ import { RemoteExecOutputBuffer } from "./remote-output.ts";
 
 export interface RemoteExecOptions {
   readonly nodeName: string;
-  readonly backend: Pick<Backend, "call">;
+  readonly backend: Pick<RpcBackend, "call">;
   readonly clock: Clock;
   /**
    * Runs the commands. If the platform cannot run processes, this is `undefined` and every job
    * reports `REMOTE_EXEC_START_FAILED_CODE`.
    */
-  readonly processes: Processes | undefined;
+  readonly processes: ProcessRunner | undefined;
   readonly logger: Logger;
 }
 
@@ -104,7 +104,7 @@ export class RemoteExec implements AsyncDisposable {
    */
   async #readJob(location: JobLocation): Promise<Job | undefined> {
     const key = utf8ToByteString(posix.join(location.prefix, location.session, "job"));
-    for (const consistency of ["stale", "default"] satisfies Consistency[]) {
+    for (const consistency of ["stale", "default"] satisfies ConsistencyMode[]) {
       const options = {
         datacenter: "",
         token: "",
@@ -205,7 +205,7 @@ function parseJob(text: string): Job | undefined {
 
 function tryParseObject(text: string): JsonObject | undefined {
   try {
-    const value = parseWholeJson(text);
+    const value = parseSingleJsonValue(text);
     return isJsonObject(value) ? value : undefined;
   } catch {
     return undefined; // the caller logs the error

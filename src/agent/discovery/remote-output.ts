@@ -1,8 +1,8 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import {
-  REMOTE_OUTPUT_CHUNK_BYTES,
-  REMOTE_OUTPUT_IDLE_MS,
-  REMOTE_OUTPUT_PENDING_BYTES,
+  REMOTE_EXEC_CHUNK_BYTES,
+  REMOTE_EXEC_FLUSH_DELAY_MS,
+  REMOTE_EXEC_MAX_BUFFER_BYTES,
 } from "./limits.ts";
 
 /**
@@ -32,12 +32,12 @@ export class RemoteExecOutputBuffer {
   add(chunk: Buffer): Promise<void> | undefined {
     this.#pending = Buffer.concat([this.#pending, chunk]);
     this.#idle?.[Symbol.dispose]();
-    this.#idle = this.#clock.after(REMOTE_OUTPUT_IDLE_MS, () => {
+    this.#idle = this.#clock.after(REMOTE_EXEC_FLUSH_DELAY_MS, () => {
       this.#flushDue = true;
       this.#wake?.();
     });
-    if (this.#pending.length >= REMOTE_OUTPUT_CHUNK_BYTES) this.#wake?.();
-    if (this.#pending.length < REMOTE_OUTPUT_PENDING_BYTES) return undefined;
+    if (this.#pending.length >= REMOTE_EXEC_CHUNK_BYTES) this.#wake?.();
+    if (this.#pending.length < REMOTE_EXEC_MAX_BUFFER_BYTES) return undefined;
     return new Promise((resolve) => {
       this.#onDrain = resolve;
     });
@@ -54,10 +54,10 @@ export class RemoteExecOutputBuffer {
   /** Returns the next chunk, an empty buffer as a heartbeat, or `undefined` at the end. */
   async next(): Promise<Buffer | undefined> {
     if (!this.#ready && !(await this.#wait())) return Buffer.alloc(0);
-    const nextChunk = this.#pending.subarray(0, REMOTE_OUTPUT_CHUNK_BYTES);
+    const nextChunk = this.#pending.subarray(0, REMOTE_EXEC_CHUNK_BYTES);
     this.#pending = this.#pending.subarray(nextChunk.length);
     if (this.#pending.length === 0) this.#flushDue = false;
-    if (this.#pending.length < REMOTE_OUTPUT_PENDING_BYTES) {
+    if (this.#pending.length < REMOTE_EXEC_MAX_BUFFER_BYTES) {
       this.#onDrain?.();
       this.#onDrain = undefined;
     }
@@ -67,7 +67,7 @@ export class RemoteExecOutputBuffer {
   get #ready(): boolean {
     return (
       this.#ended ||
-      this.#pending.length >= REMOTE_OUTPUT_CHUNK_BYTES ||
+      this.#pending.length >= REMOTE_EXEC_CHUNK_BYTES ||
       (this.#flushDue && this.#pending.length > 0)
     );
   }

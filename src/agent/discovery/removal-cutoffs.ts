@@ -1,7 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
-  IGNORE_REMOVALS_CUTOFF,
-  type RemovalCutoffs,
+  type DeregistrationCutoffs,
+  IGNORE_TOMBSTONES_TIMESTAMP,
   type RemovedCatalogIds,
 } from "../../model/index.ts";
 
@@ -14,28 +14,28 @@ interface CutoffEntry {
  * An empty list of removed services and checks. It is the default when a registration response does
  * not include such a list.
  */
-export const NOTHING_REMOVED: RemovedCatalogIds = { services: [], checks: [] };
+export const EMPTY_REMOVED_CATALOG_IDS: RemovedCatalogIds = { services: [], checks: [] };
 
 /**
  * Returns the cutoff time of the service and of each check in a registration. Catalog
  * deregistrations before an entry's cutoff are ignored. Returns `undefined` if all entries ignore
  * every deregistration.
  */
-export function buildRemovalCutoffs(
+export function buildDeregistrationCutoffs(
   service: CutoffEntry | undefined,
   checks: readonly CutoffEntry[],
-): RemovalCutoffs | undefined {
+): DeregistrationCutoffs | undefined {
   const registered = {
     service: service?.registeredAt ?? 0,
     checks: checks.map(({ registeredAt }) => registeredAt),
   };
   const heeds = {
-    service: service?.heeds ?? IGNORE_REMOVALS_CUTOFF,
+    service: service?.heeds ?? IGNORE_TOMBSTONES_TIMESTAMP,
     checks: checks.map((check) => check.heeds),
     registered,
   };
-  return heeds.service === IGNORE_REMOVALS_CUTOFF &&
-    heeds.checks.every((cutoff) => cutoff === IGNORE_REMOVALS_CUTOFF)
+  return heeds.service === IGNORE_TOMBSTONES_TIMESTAMP &&
+    heeds.checks.every((cutoff) => cutoff === IGNORE_TOMBSTONES_TIMESTAMP)
     ? undefined
     : heeds;
 }
@@ -44,7 +44,7 @@ export function buildRemovalCutoffs(
  * Reports whether a failed catalog write may still have been applied, as after a timeout or a loss
  * of leadership.
  */
-export function mayHaveBeenApplied(error: unknown): boolean {
+export function isWriteOutcomeUnknown(error: unknown): boolean {
   return (
     error instanceof KvorumError && (error.code === "leadership-lost" || error.code === "timeout")
   );

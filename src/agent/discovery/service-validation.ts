@@ -5,7 +5,7 @@ import {
   getMeshServiceErrors,
   getServiceMetaError,
   getWeightsError,
-  isAnyAddress,
+  isWildcardAddress,
   type ServiceDefinition,
 } from "../../model/index.ts";
 import { isCheckStatus, validateCheckDefinition } from "./checks/kind.ts";
@@ -19,7 +19,7 @@ const INVALID_STATUS_MESSAGE = "Status for checks must 'passing', 'warning', 'cr
  */
 export function validateService(service: ServiceDefinition): void {
   if (service.name === "") throw new BadRequestError("Missing service name");
-  if (isAnyAddress(service.address)) throw new BadRequestError("Invalid service address");
+  if (isWildcardAddress(service.address)) throw new BadRequestError("Invalid service address");
   throwIfInvalid("Invalid Weights: ", getWeightsError(service.weights));
   throwIfInvalid("Invalid Service Meta: ", getServiceMetaError(service.meta, service.kind));
   throwIfInvalid("", formatErrorList(getMeshServiceErrors(service)));

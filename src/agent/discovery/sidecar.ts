@@ -5,7 +5,7 @@ import type { CheckDefinition, LocalService, ServiceDefinition } from "../../mod
  * Inclusive port range for sidecars that do not specify a port (`sidecar_min_port`,
  * `sidecar_max_port`).
  */
-export interface SidecarPorts {
+export interface SidecarPortRange {
   readonly min: number;
   readonly max: number;
 }
@@ -21,7 +21,7 @@ export function getSidecarServiceId(serviceId: string): string {
 export function buildSidecarDefinition(
   parent: ServiceDefinition,
   services: readonly LocalService[],
-  ports: SidecarPorts,
+  ports: SidecarPortRange,
 ): ServiceDefinition | undefined {
   const sidecar = parent.connect?.sidecar;
   if (sidecar === undefined) return undefined;
@@ -128,7 +128,7 @@ export const EMPTY_CHECK_DEFINITION: CheckDefinition = {
 function allocatePort(
   id: string,
   services: readonly LocalService[],
-  { min, max }: SidecarPorts,
+  { min, max }: SidecarPortRange,
 ): number {
   const within = services.filter(({ port }) => port >= min && port <= max);
   const own = within.find((service) => service.id === id);

@@ -1,7 +1,7 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
-import { REGISTRATION_FILE_CONCURRENCY, STATE_FILE_TTL_DIVISOR } from "./limits.ts";
-import type { RegistrationFiles } from "./registration-files.ts";
+import { CHECK_STATE_SAVES_PER_TTL, REGISTRATION_FILE_CONCURRENCY } from "./limits.ts";
+import type { RegistrationFileStore } from "./registration-files.ts";
 
 /** An update of a TTL check. */
 interface Report {
@@ -10,7 +10,7 @@ interface Report {
 }
 
 /** An unexpired TTL check update, restored from disk after an agent restart. */
-export interface RestoredTtlReport extends Report {
+export interface RestoredTtlCheckState extends Report {
   readonly checkId: string;
   readonly remainingMs: number;
 }
@@ -26,15 +26,15 @@ interface LastReport extends Report {
  * across an agent restart. If a check's status does not change, its file is rewritten only
  * occasionally and at shutdown.
  */
-export class TtlReports implements AsyncDisposable {
+export class TtlCheckStateStore implements AsyncDisposable {
   readonly #clock: Clock;
-  readonly #registrationFiles: RegistrationFiles;
+  readonly #registrationFiles: RegistrationFileStore;
   readonly #last = new Map<string, LastReport>();
 
   constructor({
     clock,
     registrationFiles,
-  }: { readonly clock: Clock; readonly registrationFiles: RegistrationFiles }) {
+  }: { readonly clock: Clock; readonly registrationFiles: RegistrationFileStore }) {
     this.#clock = clock;
     this.#registrationFiles = registrationFiles;
   }
@@ -45,7 +45,7 @@ export class TtlReports implements AsyncDisposable {
   ): Promise<void> {
     const at = this.#clock.now();
     const last = this.#last.get(checkId);
-    const unwrittenMs = ttlMs / STATE_FILE_TTL_DIVISOR;
+    const unwrittenMs = ttlMs / CHECK_STATE_SAVES_PER_TTL;
     const shouldWrite = last?.status !== status || at - last.writtenAt >= unwrittenMs;
     this.#last.set(checkId, {
       status,
@@ -70,7 +70,7 @@ export class TtlReports implements AsyncDisposable {
   }
 
   /** Loads the persisted updates that have not expired. */
-  async load(): Promise<readonly RestoredTtlReport[]> {
+  async load(): Promise<readonly RestoredTtlCheckState[]> {
     const now = this.#clock.wall();
     const stored = await this.#registrationFiles.reports();
     return stored

@@ -2,13 +2,13 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type ContainerSpec,
   getContainerName,
-  isSupervised,
   listContainers,
+  needsContainerSupervisor,
   type TaskLogOptions,
   type TaskRow,
   type TaskStatus,
 } from "../../model/index.ts";
-import type { RunId } from "./interfaces.ts";
+import type { ContainerAttemptId } from "./interfaces.ts";
 
 /**
  * Returns the spec of the named container, or of the main container if no name is specified. Throws
@@ -28,11 +28,11 @@ export function findContainerSpec({ spec }: TaskRow, name: string | undefined): 
  * `undefined` if the task is not supervised. Throws `not-found` if the container or the previous
  * run does not exist.
  */
-export function selectRun(
+export function selectContainerAttempt(
   task: TaskRow,
   { containers }: TaskStatus,
   { container, previous = false }: Pick<TaskLogOptions, "container" | "previous">,
-): RunId | undefined {
+): ContainerAttemptId | undefined {
   const name = getContainerName(findContainerSpec(task, container));
   const { state, restarts = 0, lastExit } = containers?.find((one) => one.name === name) ?? {};
   // While a container is waiting to restart, the run that just ended counts as both the latest run
@@ -40,5 +40,5 @@ export function selectRun(
   const isAwaitingRestart = state === "waiting" && lastExit !== undefined;
   const number = previous && !isAwaitingRestart ? restarts - 1 : restarts;
   if (number < 0) throw new KvorumError("not-found", `Container ${name} has no previous run`);
-  return isSupervised(task.spec) ? { name, number } : undefined;
+  return needsContainerSupervisor(task.spec) ? { name, number } : undefined;
 }

@@ -1,5 +1,5 @@
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/index.ts";
@@ -21,7 +21,7 @@ import {
   isTerminalTaskState,
 } from "./steps.ts";
 
-export interface ControllerOptions {
+export interface TaskControllerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly driver: TaskLifecycle;
@@ -41,7 +41,7 @@ const INTERRUPTED = new DOMException("The step is no longer wanted", "AbortError
 
 /** Drives one task through its lifecycle, one step at a time and independently of other tasks. */
 export class TaskController {
-  readonly #options: ControllerOptions;
+  readonly #options: TaskControllerOptions;
   #work: TaskAssignment;
   #status: TaskStatus;
   /** Aborts the current step. Reused across steps until it is aborted. */
@@ -59,7 +59,7 @@ export class TaskController {
   #retryMs = RETRY_MIN_MS;
   #progress: TaskProgress | undefined;
 
-  constructor(work: TaskAssignment, options: ControllerOptions) {
+  constructor(work: TaskAssignment, options: TaskControllerOptions) {
     this.#options = options;
     this.#work = work;
     this.#status = work.task.status;
@@ -119,7 +119,7 @@ export class TaskController {
           await new Promise<void>((resolve) => (this.#changed = resolve));
           break;
         default:
-          unreachable(step);
+          assertNever(step);
       }
     }
   }
@@ -292,7 +292,7 @@ export class TaskController {
       state: this.#status.state,
       error: getErrorMessage(error),
     });
-    await pause(this.#options.clock, this.#retryMs, signal);
+    await sleepUnlessAborted(this.#options.clock, this.#retryMs, signal);
     this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
   }
 

@@ -1,4 +1,9 @@
-import { type Clock, type Logger, type Machine, pause } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type HostInfoProvider,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -13,12 +18,12 @@ import type {
 import { TASK_FEATURE_LEVEL } from "../../model/index.ts";
 import { getObjectField } from "./docker/container-state.ts";
 import type { EngineInfo, EngineMonitor } from "./docker/monitor.ts";
-import { DESCRIPTION_INTERVAL_MS, RETRY_MAX_MS } from "./limits.ts";
+import { NODE_DESCRIPTION_REFRESH_MS, RETRY_MAX_MS } from "./limits.ts";
 
-export interface DescriptionOptions {
+export interface NodeDescriberOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly machine: Machine;
+  readonly machine: HostInfoProvider;
   readonly monitor: EngineMonitor | undefined;
   /** Whether this node runs process tasks. */
   readonly processes: boolean;
@@ -35,12 +40,12 @@ export interface DescriptionOptions {
 
 /** Describes this node at startup, periodically, and when its engine fails or recovers. */
 export class NodeDescriber {
-  readonly #options: DescriptionOptions;
+  readonly #options: NodeDescriberOptions;
   #last: NodeDescription | undefined;
   #resolveFirst: () => void = () => undefined;
   readonly #first = new Promise<void>((resolve) => (this.#resolveFirst = resolve));
 
-  constructor(scope: Scope, options: DescriptionOptions) {
+  constructor(scope: Scope, options: NodeDescriberOptions) {
     this.#options = options;
     let wake = new AbortController();
     options.monitor?.onChange(() => wake.abort());
@@ -50,7 +55,11 @@ export class NodeDescriber {
       while (!signal.aborted) {
         wake = new AbortController();
         const read = await this.#read();
-        await pause(options.clock, read ? DESCRIPTION_INTERVAL_MS : RETRY_MAX_MS, wake.signal);
+        await sleepUnlessAborted(
+          options.clock,
+          read ? NODE_DESCRIPTION_REFRESH_MS : RETRY_MAX_MS,
+          wake.signal,
+        );
       }
       // Release the tasks that are waiting for the description, so that they do not delay the
       // agent's shutdown.

@@ -1,19 +1,19 @@
 import {
   type ContainerSpec,
-  type ExpansionContext,
   expandContainerSpec,
   getInstanceName,
   type NodeDescription,
+  type SpecTemplateContext,
 } from "../../model/index.ts";
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment } from "./interfaces.ts";
-import { MAX_EXPANDED_LENGTH, MAX_HOSTNAME_LENGTH } from "./limits.ts";
-import { resolveSource } from "./task-data.ts";
+import { MAX_ENV_EXPANSION_LENGTH, MAX_HOSTNAME_LENGTH } from "./limits.ts";
+import { resolveValueSource } from "./task-data.ts";
 
 /** A container's spec after expansion, and the context of its templates. */
 export interface ExpandedSpec {
   readonly spec: ContainerSpec;
-  readonly context: ExpansionContext;
+  readonly context: SpecTemplateContext;
 }
 
 /** Returns the unexpanded container spec of a task assignment. */
@@ -68,7 +68,7 @@ export function expandTaskSpec(
     Expansion === "variables" ? expandVariables(text, variables) : text;
   const resolved = new Map<string, string>();
   for (const source of EnvSources) {
-    const values = work.run === undefined ? [] : resolveSource(work, source, work.run.fields);
+    const values = work.run === undefined ? [] : resolveValueSource(work, source, work.run.fields);
     for (const [key, base64] of values) {
       const text = Buffer.from(base64, "base64").toString("utf8");
       const value = source.Value === undefined ? text : expand(text);
@@ -96,8 +96,8 @@ function expandVariables(text: string, variables: ReadonlyMap<string, string>): 
   return text.replace(/\$\$|\$\(([^()]*)\)/g, (match, name: string | undefined) => {
     const value = name === undefined ? "$" : (variables.get(name) ?? match);
     length += value.length - match.length;
-    if (length > Math.max(MAX_EXPANDED_LENGTH, text.length))
-      throw new TaskError(`expanding ${match} exceeds ${MAX_EXPANDED_LENGTH} characters`);
+    if (length > Math.max(MAX_ENV_EXPANSION_LENGTH, text.length))
+      throw new TaskError(`expanding ${match} exceeds ${MAX_ENV_EXPANSION_LENGTH} characters`);
     return value;
   });
 }

@@ -1,22 +1,22 @@
 import { posix } from "node:path";
-import type { DirectoryContent, PrivateFiles } from "../../lib/platform/index.ts";
+import type { DirectoryContent, PrivateFileWriter } from "../../lib/platform/index.ts";
 import { listContainers, type Mount, type TaskSpec, type TaskVolume } from "../../model/index.ts";
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment } from "./interfaces.ts";
-import type { TaskFiles } from "./payloads.ts";
-import { resolveSource, type TaskFields } from "./task-data.ts";
+import type { TaskFileStore } from "./payloads.ts";
+import { resolveValueSource, type TaskFields } from "./task-data.ts";
 
 const GROUP_READABLE = 0o440;
 const WORLD_READABLE = 0o444;
 
 /** Writes the `Files` volumes of tasks next to their secrets, on a tmpfs if possible. */
-export class FileVolumes {
-  readonly #taskFiles: TaskFiles;
-  readonly #files: PrivateFiles;
+export class FileVolumeWriter {
+  readonly #taskFiles: TaskFileStore;
+  readonly #files: PrivateFileWriter;
   /** The latest write, by task ID. */
   readonly #writes = new Map<string, Promise<void>>();
 
-  constructor(taskFiles: TaskFiles, files: PrivateFiles) {
+  constructor(taskFiles: TaskFileStore, files: PrivateFileWriter) {
     this.#taskFiles = taskFiles;
     this.#files = files;
   }
@@ -66,7 +66,7 @@ export class FileVolumes {
     const groupMode = canSetGroup ? GROUP_READABLE : WORLD_READABLE;
     const addedMode = spec.VolumeGroup === undefined ? 0 : groupMode;
     const files = (volume.Files ?? []).flatMap((source) =>
-      resolveSource(work, source, fields).map(([key, base64]) => ({
+      resolveValueSource(work, source, fields).map(([key, base64]) => ({
         path: normalizeFilePath(posix.join(source.Path, key)),
         base64,
         mode: (source.Mode & 0o777) | addedMode,

@@ -1,2 +1,12 @@
-export type { RunnerClient, TaskInstance, TaskRegistrar, TaskRuntimeInfo } from "./interfaces.ts";
-export { type Runner, type RunnerOptions, startRunner, type TaskOutput } from "./start.ts";
+export type {
+  TaskDispatcherClient,
+  TaskInstance,
+  TaskRegistrar,
+  TaskRuntimeInfo,
+} from "./interfaces.ts";
+export {
+  startTaskRunner,
+  type TaskOutput,
+  type TaskRunner,
+  type TaskRunnerOptions,
+} from "./start.ts";

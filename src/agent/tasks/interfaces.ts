@@ -1,11 +1,11 @@
 import type { JsonObject } from "../../lib/util/json.ts";
 import type {
-  Assignments,
   ContainerSpec,
   ContainerStatus,
   LogLine,
   MissingCapabilities,
   NetworkRow,
+  NodeAssignments,
   NodeReport,
   PortConfig,
   ReadResponse,
@@ -15,12 +15,12 @@ import type {
 } from "../../model/index.ts";
 
 /** The server API that the task runner uses. */
-export interface RunnerClient {
+export interface TaskDispatcherClient {
   /**
    * Long-polls this node's assignments. Resolves when the index exceeds `minIndex`, or after a few
    * minutes with the current state. Never returns stale state. Rejects if no server is reachable.
    */
-  assignments(minIndex: number, signal: AbortSignal): Promise<ReadResponse<Assignments>>;
+  assignments(minIndex: number, signal: AbortSignal): Promise<ReadResponse<NodeAssignments>>;
   /** Sends a status report. `known` is false if this node is not in the cluster. */
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
 }
@@ -60,7 +60,7 @@ export interface TaskRegistrar {
 }
 
 /** Provides overlay networks, which connect containers across nodes. */
-export interface SharedNetworks {
+export interface OverlayNetworkProvider {
   /** The file of the network namespace from which this node reaches its containers. */
   readonly namespace?: string;
   /**
@@ -102,15 +102,15 @@ export interface SharedNetworks {
 /** A task together with the secrets, configs and networks that it needs. */
 export interface TaskAssignment {
   readonly task: TaskRow;
-  readonly assigned: Omit<Assignments, "tasks" | "node">;
+  readonly assigned: Omit<NodeAssignments, "tasks" | "node">;
   /** Selects a container of a supervised task. Absent if the task is a single container. */
-  readonly run?: ContainerRun;
+  readonly run?: ContainerAttempt;
 }
 
-export type RunAssignment = Required<TaskAssignment>;
+export type ContainerAssignment = Required<TaskAssignment>;
 
 /** One execution of a container, from start to exit. Each restart of the container is a new run. */
-export interface ContainerRun {
+export interface ContainerAttempt {
   readonly name: string;
   /** Zero-based index of this run, which equals the container's restart count. */
   readonly number: number;
@@ -119,10 +119,10 @@ export interface ContainerRun {
   readonly fields: Readonly<Record<TaskField, string>>;
 }
 
-export type RunId = Pick<ContainerRun, "name" | "number">;
+export type ContainerAttemptId = Pick<ContainerAttempt, "name" | "number">;
 
-export interface RunLogOptions extends TaskLogOptions {
-  readonly run?: RunId | undefined;
+export interface ContainerAttemptLogOptions extends TaskLogOptions {
+  readonly run?: ContainerAttemptId | undefined;
 }
 
 /** The network and volumes that the containers of a supervised task share. */
@@ -149,7 +149,7 @@ export interface SandboxDriver {
   stop(work: TaskAssignment): Promise<void>;
 }
 
-export interface ActionLimits {
+export interface ActionTimeoutOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -232,16 +232,16 @@ export interface TaskDriver extends TaskLifecycle {
   validate(task: TaskRow): Promise<void>;
   /** Runs a command in a container. Returns why it failed, or `undefined` if it exited with 0. */
   exec(
-    work: RunAssignment,
+    work: ContainerAssignment,
     command: readonly string[],
-    limits: ActionLimits,
+    limits: ActionTimeoutOptions,
   ): Promise<string | undefined>;
   /** Removes the container and the logs of a run that is not in progress. */
-  removeRun(work: RunAssignment): Promise<void>;
+  removeRun(work: ContainerAssignment): Promise<void>;
   /** Streams the logs of a task, or of one run, in batches, oldest first. */
   logs(
     task: TaskRow,
-    options: RunLogOptions,
+    options: ContainerAttemptLogOptions,
     signal: AbortSignal,
   ): AsyncIterable<readonly LogLine[]>;
   /** Returns the IDs of tasks that have resources on this node. */

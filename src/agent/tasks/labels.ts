@@ -1,4 +1,4 @@
-import { type TaskRow, taskName } from "../../model/index.ts";
+import { buildTaskName, type TaskRow } from "../../model/index.ts";
 
 const PREFIX = "com.docker.swarm";
 export const LABEL_TASK_ID = `${PREFIX}.task.id`;
@@ -14,11 +14,11 @@ export const LABEL_NODE_ID = `${PREFIX}.node.id`;
  * Returns the labels that Swarm puts on a task's container. The unique node ID also identifies the
  * container as this node's.
  */
-export function taskLabels(task: TaskRow): Readonly<Record<string, string>> {
+export function buildTaskLabels(task: TaskRow): Readonly<Record<string, string>> {
   return {
     [`${PREFIX}.task`]: "",
     [LABEL_TASK_ID]: task.id,
-    [`${PREFIX}.task.name`]: taskName(task),
+    [`${PREFIX}.task.name`]: buildTaskName(task),
     [LABEL_NODE_ID]: task.nodeId,
     [`${PREFIX}.service.id`]: task.serviceId,
     [`${PREFIX}.service.name`]: task.serviceName,

@@ -10,9 +10,9 @@ export const RETRY_MAX_MS = 5_000;
  */
 export const DEREGISTER_TIMEOUT_MS = 1_000;
 /** Delay before reporting an intermediate task state, which a later state usually supersedes. */
-export const INTERMEDIATE_STATE_DELAY_MS = 100;
+export const STATUS_REPORT_DEBOUNCE_MS = 100;
 /** Maximum statuses per report, at a few hundred bytes each. */
-export const REPORT_MAX_STATUSES = 500;
+export const MAX_STATUSES_PER_REPORT = 500;
 /** Default stop grace period. Matches `docker service create`. */
 export const STOP_GRACE_MS = 10_000;
 /**
@@ -27,7 +27,7 @@ export const ATTACHABLE_NETWORK_CHECK_INTERVAL_MS = 30_000;
 /** Debounce interval for containers that join networks. */
 export const ATTACH_DEBOUNCE_MS = 50;
 /** Interval at which the node description is refreshed. */
-export const DESCRIPTION_INTERVAL_MS = 20_000;
+export const NODE_DESCRIPTION_REFRESH_MS = 20_000;
 /** Interval between probes of the engine. A probe costs the engine less than a millisecond. */
 export const ENGINE_PROBE_INTERVAL_MS = 2_000;
 /**
@@ -66,8 +66,8 @@ export const PULL_TIMEOUT_MS = 3_600_000;
  * connection cannot take a port before the process binds it. It is also below the automatically
  * assigned ingress ports.
  */
-export const PROCESS_PORT_FIRST = 20_000;
-export const PROCESS_PORT_LAST = 29_999;
+export const PROCESS_PORT_RANGE_START = 20_000;
+export const PROCESS_PORT_RANGE_END = 29_999;
 /** Health check defaults. Matches Docker's `HEALTHCHECK`. */
 export const HEALTH_INTERVAL_MS = 30_000;
 export const HEALTH_TIMEOUT_MS = 30_000;
@@ -75,27 +75,27 @@ export const HEALTH_RETRIES = 3;
 /** Maximum interval between health checks while a process is starting. */
 export const HEALTH_START_INTERVAL_MS = 500;
 /** Amount of health check output to retain, enough for a short error message. */
-export const HEALTH_OUTPUT_BYTES = 4096;
+export const HEALTH_CHECK_OUTPUT_MAX_BYTES = 4096;
 /**
  * Maximum size of a process log file. Stdout and stderr each keep the current file and one rotated
  * file.
  */
-export const OUTPUT_MAX_BYTES = 4 * 1024 * 1024;
+export const PROCESS_LOG_MAX_BYTES = 4 * 1024 * 1024;
 /** Minimum interval between recorded log timestamps. */
-export const OUTPUT_TIMESTAMP_INTERVAL_MS = 100;
+export const LOG_TIMESTAMP_INTERVAL_MS = 100;
 /** Number of recorded timestamps after which a log file is rotated. */
-export const OUTPUT_MAX_TIMESTAMPS = 100_000;
+export const MAX_TIMESTAMPS_PER_LOG_FILE = 100_000;
 /** Polling interval for new output if file watching is unavailable. */
-export const OUTPUT_POLL_MS = 1_000;
+export const LOG_POLL_INTERVAL_MS = 1_000;
 /** Fallback polling interval for new output if file watching is available. */
-export const OUTPUT_FALLBACK_POLL_MS = 60_000;
+export const LOG_WATCH_RESYNC_INTERVAL_MS = 60_000;
 /** Maximum number of DNS servers that the engine uses for a container. */
 export const MAX_NAME_SERVERS = 3;
 /**
  * The sandbox pool waits this long after the last task start or exit before it creates or removes
  * sandboxes, so that pool maintenance does not slow down tasks.
  */
-export const SANDBOX_IDLE_MS = 1_000;
+export const SANDBOX_POOL_RESIZE_DELAY_MS = 1_000;
 /** Delay before retrying after the engine rejects a sandbox operation. */
 export const SANDBOX_RETRY_MS = 60_000;
 /**
@@ -107,11 +107,11 @@ export const RESTART_BACKOFF_MAX_MS = 300_000;
 /** A container that has run for this long restarts immediately. */
 export const RESTART_BACKOFF_RESET_MS = 600_000;
 /**
- * Initial delay before retrying the creation of a container. Doubles up to `CREATE_RETRY_MAX_MS`
+ * Initial delay before retrying the creation of a container. Doubles up to `CONTAINER_CREATE_RETRY_MAX_MS`
  * or, after a failed pull, up to `RESTART_BACKOFF_MAX_MS`.
  */
-export const CREATE_RETRY_MIN_MS = 1_000;
-export const CREATE_RETRY_MAX_MS = 10_000;
+export const CONTAINER_CREATE_RETRY_MIN_MS = 1_000;
+export const CONTAINER_CREATE_RETRY_MAX_MS = 10_000;
 /** Exit code of a run whose program could not be started. Matches the container runtimes. */
 export const START_FAILED_EXIT_CODE = 128;
 /**
@@ -125,10 +125,10 @@ export const POST_START_TIMEOUT_MS = 3_600_000;
  * Until a readiness probe first succeeds, its interval is capped at this value to speed up
  * rollouts.
  */
-export const FIRST_READINESS_INTERVAL_MS = 1_000;
+export const INITIAL_READINESS_INTERVAL_MS = 1_000;
 /** Maximum length of a DNS label. */
 export const MAX_HOSTNAME_LENGTH = 63;
 /**
  * Maximum length of a value after `$(NAME)` expansion. This is Linux's limit for a single argument.
  */
-export const MAX_EXPANDED_LENGTH = 128 * 1024;
+export const MAX_ENV_EXPANSION_LENGTH = 128 * 1024;

@@ -1,4 +1,4 @@
-import type { PrivateFiles } from "../../lib/platform/index.ts";
+import type { PrivateFileWriter } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { type ContainerSpec, expandPayload } from "../../model/index.ts";
 import { TaskError } from "./errors.ts";
@@ -6,7 +6,7 @@ import type { ExpandedSpec } from "./expand-spec.ts";
 import type { TaskAssignment } from "./interfaces.ts";
 
 /** A secret or config that is mounted into a task as a file. */
-export interface TaskPayload {
+export interface SecretOrConfigFile {
   readonly kind: "secret" | "config";
   readonly id: string;
   /** The user-visible name. */
@@ -23,11 +23,11 @@ export interface TaskPayload {
   readonly mode: number;
 }
 
-export function listPayloads({
+export function listSecretAndConfigFiles({
   Name: container,
   Secrets: secrets = [],
   Configs: configs = [],
-}: ContainerSpec): readonly TaskPayload[] {
+}: ContainerSpec): readonly SecretOrConfigFile[] {
   const all = [
     ...secrets.map(({ File, SecretID, SecretName }) => ({
       kind: "secret" as const,
@@ -64,7 +64,8 @@ export function listPayloads({
  * A secret or config file that the agent lacked the privilege to chown to `uid` and `gid`. The
  * agent's user still owns the file.
  */
-export interface UnownedPayload extends Pick<TaskPayload, "kind" | "name" | "file" | "mode"> {
+export interface FileNeedingChown
+  extends Pick<SecretOrConfigFile, "kind" | "name" | "file" | "mode"> {
   readonly uid: number;
   readonly gid: number;
   readonly bytes: Buffer;
@@ -74,13 +75,13 @@ export interface UnownedPayload extends Pick<TaskPayload, "kind" | "name" | "fil
  * Stores the secrets and configs of this node's tasks in one directory per task, on a tmpfs if
  * possible.
  */
-export class TaskFiles {
-  readonly #files: PrivateFiles;
+export class TaskFileStore {
+  readonly #files: PrivateFileWriter;
   readonly #directory: Promise<string>;
 
   /** `onDisk` is the fallback directory if no tmpfs is available. */
   constructor(
-    files: PrivateFiles,
+    files: PrivateFileWriter,
     { nodeId, onDisk }: { readonly nodeId: string; readonly onDisk: string },
   ) {
     this.#files = files;
@@ -90,7 +91,7 @@ export class TaskFiles {
   }
 
   /** The user and group that own all files if the agent is not root, or `undefined` if it is. */
-  get fixedOwner(): PrivateFiles["fixedOwner"] {
+  get fixedOwner(): PrivateFileWriter["fixedOwner"] {
     return this.#files.fixedOwner;
   }
 
@@ -113,14 +114,14 @@ export class TaskFiles {
   async write(
     work: TaskAssignment,
     { spec, context }: ExpandedSpec,
-    getFileName: (payload: TaskPayload) => string,
+    getFileName: (payload: SecretOrConfigFile) => string,
     directoryId = work.task.id,
-  ): Promise<readonly UnownedPayload[]> {
-    const payloads = listPayloads(spec).map((payload) => ({
+  ): Promise<readonly FileNeedingChown[]> {
+    const payloads = listSecretAndConfigFiles(spec).map((payload) => ({
       ...payload,
       content: getPayloadContent(work, payload),
     }));
-    const quotable = (kind: TaskPayload["kind"]): ReadonlyMap<string, string> =>
+    const quotable = (kind: SecretOrConfigFile["kind"]): ReadonlyMap<string, string> =>
       new Map(
         payloads
           .filter((one) => one.kind === kind)
@@ -133,7 +134,7 @@ export class TaskFiles {
       configs: quotable("config"),
     };
     const directory = await this.getDirectory(directoryId);
-    const unowned: UnownedPayload[] = [];
+    const unowned: FileNeedingChown[] = [];
     for (const payload of payloads) {
       const { kind, id, name, file, content } = payload;
       let { bytes } = content;
@@ -182,7 +183,7 @@ export class TaskFiles {
 
 function getPayloadContent(
   { assigned }: TaskAssignment,
-  { kind, id, name }: TaskPayload,
+  { kind, id, name }: SecretOrConfigFile,
 ): { readonly bytes: Buffer; readonly isTemplate: boolean } {
   const row = (kind === "secret" ? assigned.secrets : assigned.configs).find(
     (one) => one.id === id,

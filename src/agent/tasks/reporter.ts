@@ -1,18 +1,18 @@
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeDescription, TaskStatus } from "../../model/index.ts";
-import type { RunnerClient } from "./interfaces.ts";
+import type { TaskDispatcherClient } from "./interfaces.ts";
 import {
-  INTERMEDIATE_STATE_DELAY_MS,
-  REPORT_MAX_STATUSES,
+  MAX_STATUSES_PER_REPORT,
   RETRY_MAX_MS,
   RETRY_MIN_MS,
+  STATUS_REPORT_DEBOUNCE_MS,
 } from "./limits.ts";
 import { isTerminalTaskState } from "./steps.ts";
 
-export interface ReporterOptions {
+export interface TaskStatusReporterOptions {
   readonly nodeId: string;
-  readonly port: Pick<RunnerClient, "report">;
+  readonly port: Pick<TaskDispatcherClient, "report">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal: AbortSignal;
@@ -23,14 +23,14 @@ export interface ReporterOptions {
  * task. Ready, running and terminal states are sent immediately. Intermediate states are delayed,
  * since they are usually superseded.
  */
-export class Reporter {
-  readonly #options: ReporterOptions;
+export class TaskStatusReporter {
+  readonly #options: TaskStatusReporterOptions;
   readonly #statuses = new Map<string, TaskStatus>();
   #description: NodeDescription | undefined;
   #sending = false;
   #timer: Disposable | undefined;
 
-  constructor(options: ReporterOptions) {
+  constructor(options: TaskStatusReporterOptions) {
     this.#options = options;
   }
 
@@ -43,7 +43,7 @@ export class Reporter {
     this.#statuses.set(taskId, status);
     if (status.state === "ready" || status.state === "running" || isTerminalTaskState(status.state))
       this.#scheduleSend(0);
-    else this.#scheduleSend(INTERMEDIATE_STATE_DELAY_MS);
+    else this.#scheduleSend(STATUS_REPORT_DEBOUNCE_MS);
   }
 
   description(description: NodeDescription): void {
@@ -74,7 +74,7 @@ export class Reporter {
       !signal.aborted && (this.#statuses.size > 0 || this.#description !== undefined);
     ) {
       const description = this.#description;
-      const statuses = [...this.#statuses].slice(0, REPORT_MAX_STATUSES);
+      const statuses = [...this.#statuses].slice(0, MAX_STATUSES_PER_REPORT);
       try {
         await port.report({
           nodeId,
@@ -90,7 +90,7 @@ export class Reporter {
           tasks: statuses.length,
           error: getErrorMessage(error),
         });
-        await pause(clock, waitMs, signal);
+        await sleepUnlessAborted(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
     }

@@ -1,43 +1,52 @@
 import { setMaxListeners } from "node:events";
 import { resolve } from "node:path";
-import { Engine, parseDockerHost, validateDockerHost } from "../../lib/docker-client/index.ts";
+import {
+  DockerClient,
+  parseDockerHost,
+  validateDockerHost,
+} from "../../lib/docker-client/index.ts";
 import type { Logger, RealPlatform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
   isProcessImage,
-  isSupervised,
   type LogLine,
   type MissingCapabilities,
   type NodeDescription,
+  needsContainerSupervisor,
   type StreamRequest,
   type TaskLogOptions,
   type TaskRow,
   type TaskStream,
 } from "../../model/index.ts";
-import type { LocalTasks } from "../usage/index.ts";
-import { findContainerSpec, selectRun } from "./container-runs.ts";
+import type { LocalTaskLister } from "../usage/index.ts";
+import { findContainerSpec, selectContainerAttempt } from "./container-runs.ts";
 import { NodeDescriber } from "./description.ts";
-import { EngineDriver } from "./docker/driver.ts";
-import { FormerNodeCleaner } from "./docker/former-nodes.ts";
+import { DockerTaskDriver } from "./docker/driver.ts";
+import { OrphanedContainerCleaner } from "./docker/former-nodes.ts";
 import { EngineMonitor } from "./docker/monitor.ts";
-import { getDockerName } from "./docker/names.ts";
+import { getDockerContainerName } from "./docker/names.ts";
 import { TaskError } from "./errors.ts";
-import { FileVolumes } from "./file-volumes.ts";
-import type { RunnerClient, SharedNetworks, TaskDriver, TaskRegistrar } from "./interfaces.ts";
-import { TaskFiles } from "./payloads.ts";
+import { FileVolumeWriter } from "./file-volumes.ts";
+import type {
+  OverlayNetworkProvider,
+  TaskDispatcherClient,
+  TaskDriver,
+  TaskRegistrar,
+} from "./interfaces.ts";
+import { TaskFileStore } from "./payloads.ts";
 import { ProcessDriver } from "./process/driver.ts";
-import { Reporter } from "./reporter.ts";
-import { serveStream } from "./streams/serve.ts";
+import { TaskStatusReporter } from "./reporter.ts";
+import { serveTaskStream } from "./streams/serve.ts";
 import { createStreamTarget, type TargetContainer } from "./streams/target.ts";
-import { TaskRecords } from "./supervisor/record.ts";
+import { TaskRecordStore } from "./supervisor/record.ts";
 import { TaskSupervisor } from "./supervisor/task.ts";
 import type { NodeIdentity } from "./task-data.ts";
 import { TaskManager, type TaskManagerOptions } from "./tasks.ts";
-import { listMeasuredTasks } from "./usage-targets.ts";
+import { listTasksToSample } from "./usage-targets.ts";
 import { VolumeRemover } from "./volume-remover.ts";
 
-export interface RunnerOptions {
+export interface TaskRunnerOptions {
   /** The swarm node ID. */
   readonly nodeId: string;
   readonly node: NodeIdentity;
@@ -58,7 +67,7 @@ export interface RunnerOptions {
     | "grpc"
   >;
   readonly logger: Logger;
-  readonly port: RunnerClient;
+  readonly port: TaskDispatcherClient;
   readonly registrations: TaskRegistrar;
   /**
    * Returns the TLS info for the node description, or `undefined` if the node has no certificate
@@ -70,7 +79,7 @@ export interface RunnerOptions {
    */
   readonly engine: string | undefined;
   /** If omitted, containers on an overlay network can reach only those on the same node. */
-  readonly sharedNetworks?: SharedNetworks | undefined;
+  readonly sharedNetworks?: OverlayNetworkProvider | undefined;
   /**
    * Returns missing capabilities that no task driver reports, such as overlay networking. Polled
    * periodically.
@@ -100,11 +109,11 @@ export interface TaskOutput {
   readonly lines: AsyncIterable<readonly LogLine[]>;
 }
 
-export interface Runner {
+export interface TaskRunner {
   /** Whether no task is running or starting on this node. */
   readonly idle: boolean;
   /** The tasks whose resource usage is sampled. */
-  readonly measured: LocalTasks;
+  readonly measured: LocalTaskLister;
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
   /**
@@ -131,40 +140,39 @@ const NO_ENGINE =
  * Runs this node's assigned tasks until the scope closes. The tasks then keep running, and the next
  * runner adopts them.
  */
-export function startRunner(scope: Scope, options: RunnerOptions): Runner {
-  const {
-    platform,
-    logger,
-    nodeId,
-    port,
-    registrations,
-    spareSandboxes = 0,
-    tls = () => undefined,
-  } = options;
+export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskRunner {
+  const { platform, logger, nodeId, port, registrations } = options;
+  const { spareSandboxes = 0, tls = () => undefined } = options;
   const { clock } = platform;
   // Disable the listener limit, because every task that waits for a retry listens to this signal.
   setMaxListeners(0, scope.signal);
-  const reporter = new Reporter({ nodeId, port, clock, logger, signal: scope.signal });
+  const reporter = new TaskStatusReporter({ nodeId, port, clock, logger, signal: scope.signal });
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
   if (options.engine !== undefined && engineError !== undefined)
     logger.warn("Cannot run containers", { reason: engineError });
   const engine =
     options.engine === undefined || engineError !== undefined
       ? undefined
-      : scope.use(new Engine(parseDockerHost(options.engine), clock));
+      : scope.use(new DockerClient(parseDockerHost(options.engine), clock));
   const monitor = engine && new EngineMonitor(scope, { engine, clock, logger });
   const node = (): Promise<NodeDescription> => description.current();
-  const taskFiles = new TaskFiles(platform.privateFiles, {
+  const taskFiles = new TaskFileStore(platform.privateFiles, {
     nodeId,
     onDisk: `${options.directory}/files`,
   });
   const formerNodes =
     engine &&
-    new FormerNodeCleaner({ engine, logger, nodeId, owner: resolve(options.directory), platform });
+    new OrphanedContainerCleaner({
+      engine,
+      logger,
+      nodeId,
+      owner: resolve(options.directory),
+      platform,
+    });
   const containers =
     engine === undefined || monitor === undefined || formerNodes === undefined
       ? undefined
-      : new EngineDriver(scope, {
+      : new DockerTaskDriver(scope, {
           engine,
           monitor,
           formerNodes,
@@ -221,7 +229,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   });
   monitor?.onChange(() => tasks.reconcile());
   const readLogs: TaskDriver["logs"] = async function* (task, logOptions, signal) {
-    const run = selectRun(task, (tasks.find(task.id) ?? task).status, logOptions);
+    const run = selectContainerAttempt(task, (tasks.find(task.id) ?? task).status, logOptions);
     yield* getDriver(task).logs(task, { ...logOptions, run }, signal);
   };
   const targetOptions = {
@@ -239,11 +247,11 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     get idle() {
       return tasks.idle;
     },
-    measured: { engine, list: () => listMeasuredTasks(tasks, processDirectory) },
+    measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     serveStream(request, stream) {
       const find = (): TargetContainer => findContainer(tasks, request.taskId, request.container);
-      return serveStream(request, stream, {
+      return serveTaskStream(request, stream, {
         clock,
         findTarget: () => createStreamTarget(find(), targetOptions),
         logs: (logOptions, signal) => readLogs(find().task, logOptions, signal),
@@ -273,20 +281,20 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
 
 /** Creates the task manager's dependencies for supervising containers and removing volumes. */
 function createTaskServices(
-  { platform, logger, port, nodeId, node, directory }: RunnerOptions,
+  { platform, logger, port, nodeId, node, directory }: TaskRunnerOptions,
   drivers: Pick<TaskManagerOptions, "getDriver"> & {
-    readonly taskFiles: TaskFiles;
-    readonly containers: EngineDriver | undefined;
+    readonly taskFiles: TaskFileStore;
+    readonly containers: DockerTaskDriver | undefined;
   },
 ): Pick<TaskManagerOptions, "createLifecycle" | "records" | "volumeRemover"> {
   const { clock, web, grpc } = platform;
-  const records = new TaskRecords(platform.files, `${directory}/supervised`);
-  const fileVolumes = new FileVolumes(drivers.taskFiles, platform.privateFiles);
+  const records = new TaskRecordStore(platform.files, `${directory}/supervised`);
+  const fileVolumes = new FileVolumeWriter(drivers.taskFiles, platform.privateFiles);
   return {
     records,
     createLifecycle: (work) => {
       const driver = drivers.getDriver(work.task);
-      return isSupervised(work.task.spec)
+      return needsContainerSupervisor(work.task.spec)
         ? new TaskSupervisor(work, { clock, web, grpc, logger, driver, records, fileVolumes, node })
         : driver;
     },
@@ -302,12 +310,12 @@ function findContainer(tasks: TaskManager, taskId: string, name?: string): Targe
   const found = tasks.find(taskId);
   if (found === undefined) throw new KvorumError("not-found", `Task ${taskId} is not on this node`);
   const task = { ...found.work.task, status: found.status };
-  const run = selectRun(task, task.status, { container: name });
+  const run = selectContainerAttempt(task, task.status, { container: name });
   return {
     task,
     assigned: found.work.assigned,
     spec: findContainerSpec(task, name),
-    dockerName: isProcess(task) ? undefined : getDockerName({ task, run }),
+    dockerName: isProcess(task) ? undefined : getDockerContainerName({ task, run }),
   };
 }
 

@@ -1,12 +1,12 @@
 import {
-  type DataReference,
+  buildTaskName,
   type EnvSource,
   getInstanceName,
-  getOrdinal,
+  getReplicaOrdinal,
   type Labels,
+  type SecretOrConfigRef,
   type TaskField,
   type TaskRow,
-  taskName,
 } from "../../model/index.ts";
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment, TaskSandbox } from "./interfaces.ts";
@@ -22,8 +22,8 @@ export interface NodeIdentity {
 export function getTaskFields(task: TaskRow, sandbox: TaskSandbox, node: NodeIdentity): TaskFields {
   return {
     id: task.id,
-    name: getInstanceName(task) ?? taskName(task),
-    ordinal: String(getOrdinal(task)),
+    name: getInstanceName(task) ?? buildTaskName(task),
+    ordinal: String(getReplicaOrdinal(task)),
     address: sandbox.address || node.address,
     "node-name": node.name,
     "node-address": node.address,
@@ -31,9 +31,9 @@ export function getTaskFields(task: TaskRow, sandbox: TaskSandbox, node: NodeIde
 }
 
 /** Returns the base64-encoded entries of a secret or config, or `undefined` if it is missing. */
-export function findEntries(
+export function findSecretOrConfigEntries(
   { assigned }: TaskAssignment,
-  { Kind, Name }: DataReference,
+  { Kind, Name }: SecretOrConfigRef,
 ): Labels | undefined {
   const name = Name.toLowerCase();
   return assigned[`${Kind}s`].find(({ spec }) => spec.Name.toLowerCase() === name)?.spec.Entries;
@@ -44,14 +44,14 @@ export function findEntries(
  * values. If the source selects a whole secret or config, there is one pair per entry. Otherwise
  * the key is empty. Throws `TaskError` if required data is missing.
  */
-export function resolveSource(
+export function resolveValueSource(
   work: TaskAssignment,
   { Value = "", Field, Data, Key }: Omit<EnvSource, "Name">,
   fields: TaskFields,
 ): readonly (readonly [key: string, base64: string])[] {
   if (Data === undefined)
     return [["", Buffer.from(Field === undefined ? Value : fields[Field]).toString("base64")]];
-  const entries = findEntries(work, Data);
+  const entries = findSecretOrConfigEntries(work, Data);
   if (entries !== undefined && Key === undefined) return Object.entries(entries);
   const value = entries && Key !== undefined && Object.hasOwn(entries, Key) && entries[Key];
   if (typeof value === "string") return [["", value]];

@@ -1,12 +1,12 @@
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { unlessAborted } from "../../lib/util/abort.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { raceWithAbortSignal } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
-  type Assignments,
   getTaskDependencyIds,
+  type NodeAssignments,
   type TaskRow,
   type TaskStatus,
   type VolumeRow,
@@ -14,24 +14,24 @@ import {
 import { TaskController } from "./controller.ts";
 import { isTransient } from "./errors.ts";
 import type {
-  RunnerClient,
   TaskAssignment,
+  TaskDispatcherClient,
   TaskDriver,
   TaskLifecycle,
   TaskRegistrar,
 } from "./interfaces.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
-import type { Reporter } from "./reporter.ts";
+import type { TaskStatusReporter } from "./reporter.ts";
 import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
-import type { TaskRecords } from "./supervisor/record.ts";
+import type { TaskRecordStore } from "./supervisor/record.ts";
 import type { VolumeRemover } from "./volume-remover.ts";
 
 export interface TaskManagerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly port: RunnerClient;
+  readonly port: TaskDispatcherClient;
   readonly registrations: TaskRegistrar;
-  readonly reporter: Reporter;
+  readonly reporter: TaskStatusReporter;
   readonly drivers: readonly TaskDriver[];
   /** Returns the driver that runs a task. */
   getDriver(task: TaskRow): TaskDriver;
@@ -40,7 +40,7 @@ export interface TaskManagerOptions {
    * the task's driver.
    */
   createLifecycle(work: TaskAssignment): TaskLifecycle;
-  readonly records: Pick<TaskRecords, "prune">;
+  readonly records: Pick<TaskRecordStore, "prune">;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
 }
 
@@ -72,7 +72,7 @@ export class TaskManager {
     scope.spawn("assignments", (signal) => this.#watchAssignments(signal));
     scope.spawn("task reconciliation", async (signal) => {
       while (!signal.aborted) {
-        await pause(options.clock, RECONCILE_INTERVAL_MS, signal);
+        await sleepUnlessAborted(options.clock, RECONCILE_INTERVAL_MS, signal);
         this.reconcile();
       }
     });
@@ -158,7 +158,7 @@ export class TaskManager {
         if (value.node === undefined) {
           // The servers do not know this node. Keep the tasks running, because the node may be
           // readmitted soon.
-          await pause(clock, RETRY_MAX_MS, signal);
+          await sleepUnlessAborted(clock, RETRY_MAX_MS, signal);
           continue;
         }
         const isFirst = !this.#hasAssignments;
@@ -169,7 +169,7 @@ export class TaskManager {
         logger.debug("Failed to fetch task assignments; retrying", {
           error: getErrorMessage(error),
         });
-        await pause(clock, waitMs, signal);
+        await sleepUnlessAborted(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
     }
@@ -180,8 +180,8 @@ export class TaskManager {
    * the previous assignments, if known.
    */
   #applyAssignments(
-    { tasks, secrets, configs, networks, volumes = [] }: Assignments,
-    delta: Assignments["delta"],
+    { tasks, secrets, configs, networks, volumes = [] }: NodeAssignments,
+    delta: NodeAssignments["delta"],
   ): void {
     const assigned = { secrets, configs, networks, volumes };
     for (const task of delta?.tasks ?? tasks) {
@@ -266,7 +266,7 @@ export class TaskManager {
   async #waitForSlot(task: TaskRow, driver: TaskDriver, signal: AbortSignal): Promise<void> {
     // Let the caller finish applying the assignments that contain this task.
     await Promise.resolve();
-    await unlessAborted(this.#reconciling.get(driver) ?? Promise.resolve(), signal);
+    await raceWithAbortSignal(this.#reconciling.get(driver) ?? Promise.resolve(), signal);
     const occupiesSlot = ({ isLive, work }: TaskController): boolean =>
       isLive && work.task.slot === task.slot && work.task.serviceName === task.serviceName;
     const isOfRemovedService = ({ controller }: Running): boolean =>
@@ -277,7 +277,7 @@ export class TaskManager {
       [...this.#removing.values()].some(occupiesSlot) ||
       [...this.#running.values()].some(isOfRemovedService)
     ) {
-      await pause(this.#options.clock, RETRY_MIN_MS, signal);
+      await sleepUnlessAborted(this.#options.clock, RETRY_MIN_MS, signal);
       signal.throwIfAborted();
     }
   }
@@ -332,7 +332,7 @@ export class TaskManager {
         if (this.#scope.closed) return false;
         this.#logFailure(action, error);
         if (this.#ending && (isTransient(error) || waitMs === RETRY_MAX_MS)) return false;
-        await pause(this.#options.clock, waitMs, this.#scope.signal);
+        await sleepUnlessAborted(this.#options.clock, waitMs, this.#scope.signal);
       }
     }
   }

@@ -1,5 +1,5 @@
 import { isProcessImage, type TaskRow, type TaskStatus } from "../../model/index.ts";
-import type { MeasuredTask, UsageTarget } from "../usage/index.ts";
+import type { TaskUsageTargets, UsageTarget } from "../usage/index.ts";
 import { getProcessId } from "./process/record.ts";
 import type { TaskManager } from "./tasks.ts";
 
@@ -7,10 +7,10 @@ import type { TaskManager } from "./tasks.ts";
  * Lists the live tasks and their running containers. `processDirectory` is the parent directory of
  * the process tasks' state directories.
  */
-export function listMeasuredTasks(
+export function listTasksToSample(
   tasks: TaskManager,
   processDirectory: string,
-): readonly MeasuredTask[] {
+): readonly TaskUsageTargets[] {
   return tasks.listLive().map(({ work: { task }, status }) => ({
     task,
     targets: listUsageTargets(task, status, processDirectory),

@@ -1,12 +1,12 @@
-import type { Engine } from "../../lib/docker-client/index.ts";
-import { getWorkingSet, type UsageCounters } from "../../lib/platform/index.ts";
+import type { DockerClient } from "../../lib/docker-client/index.ts";
+import { computeWorkingSetBytes, type UsageCounters } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { ENGINE_STATS_TIMEOUT_MS } from "./limits.ts";
 
 /** Queries a container's counters from the engine. Returns `undefined` if it cannot provide them. */
-export async function fetchEngineCounters(
-  engine: Pick<Engine, "object">,
+export async function fetchContainerStats(
+  engine: Pick<DockerClient, "object">,
   id: string,
 ): Promise<UsageCounters | undefined> {
   const path = `/containers/${id}/stats?stream=false&one-shot=true`;
@@ -20,7 +20,10 @@ export async function fetchEngineCounters(
   const inactiveBytes =
     getNumber(stats, "memory_stats", "stats", "total_inactive_file") ??
     getNumber(stats, "memory_stats", "stats", "inactive_file");
-  return { cpuSeconds: cpuNs / 1e9, memoryBytes: getWorkingSet(usageBytes, inactiveBytes ?? 0) };
+  return {
+    cpuSeconds: cpuNs / 1e9,
+    memoryBytes: computeWorkingSetBytes(usageBytes, inactiveBytes ?? 0),
+  };
 }
 
 function getNumber(root: JsonValue | undefined, ...path: readonly string[]): number | undefined {

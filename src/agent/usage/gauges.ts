@@ -1,6 +1,6 @@
 import type { GaugeReading } from "../../lib/platform/index.ts";
 import type { NodeMetric, NodeSample } from "../../model/index.ts";
-import type { MeasuredTask } from "./interfaces.ts";
+import type { TaskUsageTargets } from "./interfaces.ts";
 
 type Definition = readonly [name: string, help: string];
 
@@ -29,7 +29,7 @@ const TASK_GAUGES: Readonly<Record<string, Definition>> = {
 export function toUsageGauges(
   node: string,
   sample: NodeSample,
-  liveTasks: readonly MeasuredTask[],
+  liveTasks: readonly TaskUsageTargets[],
 ): readonly GaugeReading[] {
   const rows = new Map(liveTasks.map(({ task }) => [task.id, task]));
   const taskGauges = sample.tasks.flatMap(({ id, name, containers }) => {

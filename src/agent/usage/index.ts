@@ -1,2 +1,2 @@
-export type { LocalTasks, MeasuredTask, UsageTarget } from "./interfaces.ts";
+export type { LocalTaskLister, TaskUsageTargets, UsageTarget } from "./interfaces.ts";
 export { UsageMonitor } from "./monitor.ts";

@@ -1,4 +1,4 @@
-import type { Engine } from "../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../lib/docker-client/index.ts";
 import type { TaskRow } from "../../model/index.ts";
 
 /** Where to read the usage of one running container of a task. */
@@ -7,15 +7,15 @@ export type UsageTarget = { readonly name: string } & (
   | { readonly kind: "process"; readonly directory: string }
 );
 
-export interface MeasuredTask {
+export interface TaskUsageTargets {
   readonly task: TaskRow;
   /** Empty while the task is starting. */
   readonly targets: readonly UsageTarget[];
 }
 
 /** The tasks on this node. The task runner implements it. */
-export interface LocalTasks {
-  readonly engine: Pick<Engine, "object"> | undefined;
+export interface LocalTaskLister {
+  readonly engine: Pick<DockerClient, "object"> | undefined;
   /** Lists the tasks that have not ended. */
-  list(): readonly MeasuredTask[];
+  list(): readonly TaskUsageTargets[];
 }

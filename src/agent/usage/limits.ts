@@ -2,19 +2,19 @@
  * Delay between an event, such as a task assignment, and the usage sample that it triggers. Also
  * the interval between an agent's first two readings.
  */
-export const PROMPT_SAMPLE_DELAY_MS = 1_000;
+export const ON_DEMAND_SAMPLE_DELAY_MS = 1_000;
 
 /**
  * Jitter per cluster member for the first usage report to a new leader. The maximum jitter is this
  * value times the number of members.
  */
-export const NEW_LEADER_SPREAD_MS_PER_MEMBER = 10;
+export const REPORT_JITTER_PER_MEMBER_MS = 10;
 
 /** Number of task histories per backfill request. A full request is about 120 KB. */
-export const BACKFILL_BATCH_TASKS = 50;
+export const USAGE_BACKFILL_BATCH_SIZE = 50;
 
 /** Number of containers to sample before yielding to the event loop. One batch takes about 3 ms. */
-export const CONTAINER_READ_BATCH = 32;
+export const CONTAINER_STATS_BATCH_SIZE = 32;
 
 /** Timeout for a request to the engine's stats API. Older engines respond once per second. */
 export const ENGINE_STATS_TIMEOUT_MS = 4_000;

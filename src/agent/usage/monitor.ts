@@ -2,30 +2,30 @@ import {
   type Clock,
   type GaugeReading,
   type HostCounters,
-  type Random,
+  type RandomSource,
   RecurringTask,
-  type UsageMeter,
+  type ResourceUsageReader,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   IDLE_USAGE_INTERVAL_MS,
-  NodeUsageLog,
-  STALE_AFTER_INTERVALS,
+  MISSED_SAMPLES_BEFORE_STALE,
+  NodeUsageBuffer,
   USAGE_INTERVAL_MS,
 } from "../../model/index.ts";
 import { toUsageGauges } from "./gauges.ts";
-import type { LocalTasks } from "./interfaces.ts";
-import { NEW_LEADER_SPREAD_MS_PER_MEMBER, PROMPT_SAMPLE_DELAY_MS } from "./limits.ts";
+import type { LocalTaskLister } from "./interfaces.ts";
+import { ON_DEMAND_SAMPLE_DELAY_MS, REPORT_JITTER_PER_MEMBER_MS } from "./limits.ts";
 import { computeNodeMetrics } from "./rates.ts";
 import { UsageReporter, type UsageReporterOptions } from "./reporter.ts";
 import { TaskSampler } from "./task-sampler.ts";
 
 export interface UsageMonitorOptions extends UsageReporterOptions {
-  readonly meter: UsageMeter;
+  readonly meter: ResourceUsageReader;
   /** The directory whose file system is measured. */
   readonly directory: string;
   readonly clock: Clock;
-  readonly random: Pick<Random, "int">;
+  readonly random: Pick<RandomSource, "int">;
   /** Returns the number of agents in the cluster. */
   readonly members: () => number;
 }
@@ -33,11 +33,11 @@ export interface UsageMonitorOptions extends UsageReporterOptions {
 /** Samples this node and its tasks, retains an hour of history, and reports it to the leader. */
 export class UsageMonitor implements Disposable {
   readonly #options: UsageMonitorOptions;
-  readonly #log = new NodeUsageLog();
+  readonly #log = new NodeUsageBuffer();
   readonly #reporter: UsageReporter;
   readonly #sampler: TaskSampler;
   readonly #loop: RecurringTask;
-  #tasks: LocalTasks | undefined;
+  #tasks: LocalTaskLister | undefined;
   #previous: { readonly at: number; readonly host: HostCounters } | undefined;
   /** When the next sample is due. */
   #dueAt = 0;
@@ -50,7 +50,7 @@ export class UsageMonitor implements Disposable {
     this.#loop = new RecurringTask({
       clock,
       run: () => this.#sample(),
-      pauseMs: () => Math.max(PROMPT_SAMPLE_DELAY_MS, this.#dueAt - clock.now()),
+      pauseMs: () => Math.max(ON_DEMAND_SAMPLE_DELAY_MS, this.#dueAt - clock.now()),
       failed: (error) =>
         logger.warn("Failed to sample resource usage", { error: getErrorMessage(error) }),
     });
@@ -58,7 +58,7 @@ export class UsageMonitor implements Disposable {
   }
 
   /** Includes tasks in the samples until the result is disposed of. */
-  track(tasks: LocalTasks): Disposable {
+  track(tasks: LocalTaskLister): Disposable {
     this.#tasks = tasks;
     return {
       [Symbol.dispose]: () => {
@@ -72,7 +72,7 @@ export class UsageMonitor implements Disposable {
    * has a task.
    */
   notifyTasksAssigned(): void {
-    this.#hasten(PROMPT_SAMPLE_DELAY_MS);
+    this.#hasten(ON_DEMAND_SAMPLE_DELAY_MS);
   }
 
   /**
@@ -80,8 +80,8 @@ export class UsageMonitor implements Disposable {
    */
   notifyLeaderChanged(): void {
     const { random, members } = this.#options;
-    const spreadMs = random.int(1 + members() * NEW_LEADER_SPREAD_MS_PER_MEMBER);
-    this.#hasten(PROMPT_SAMPLE_DELAY_MS + spreadMs);
+    const spreadMs = random.int(1 + members() * REPORT_JITTER_PER_MEMBER_MS);
+    this.#hasten(ON_DEMAND_SAMPLE_DELAY_MS + spreadMs);
   }
 
   /** Returns the latest sample as gauges, or none if it is stale. */
@@ -89,7 +89,8 @@ export class UsageMonitor implements Disposable {
     const { node, clock } = this.#options;
     const { latest } = this.#log;
     if (latest === undefined) return [];
-    const isStale = clock.now() - latest.at > STALE_AFTER_INTERVALS * latest.sample.intervalMs;
+    const isStale =
+      clock.now() - latest.at > MISSED_SAMPLES_BEFORE_STALE * latest.sample.intervalMs;
     return isStale ? [] : toUsageGauges(node, latest.sample, this.#tasks?.list() ?? []);
   }
 
@@ -109,7 +110,7 @@ export class UsageMonitor implements Disposable {
     const measured = this.#tasks?.list() ?? [];
     const intervalMs = measured.length === 0 ? IDLE_USAGE_INTERVAL_MS : USAGE_INTERVAL_MS;
     const previous = this.#previous;
-    this.#dueAt = clock.now() + (previous === undefined ? PROMPT_SAMPLE_DELAY_MS : intervalMs);
+    this.#dueAt = clock.now() + (previous === undefined ? ON_DEMAND_SAMPLE_DELAY_MS : intervalMs);
     const host = await meter.readHost(directory);
     const at = clock.now();
     this.#previous = { at, host };

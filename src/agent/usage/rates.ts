@@ -25,7 +25,7 @@ export function computeNodeMetrics(
   };
   const cpuCores = computeRate(before.cpuSeconds, after.cpuSeconds, windowMs);
   const metrics: Record<NodeMetric, number | undefined> = {
-    cpuCores: cpuCores && roundCores(Math.min(cpuCores, after.cores)),
+    cpuCores: cpuCores && roundCpuCores(Math.min(cpuCores, after.cores)),
     memoryBytes: after.memoryBytes,
     diskBytes: after.disk?.usedBytes,
     diskReadBytesPerSecond: sumRates(({ diskRead }) => diskRead),
@@ -39,6 +39,6 @@ export function computeNodeMetrics(
 }
 
 /** Rounds to millionths of a core. */
-export function roundCores(cores: number): number {
+export function roundCpuCores(cores: number): number {
   return Math.round(cores * 1e6) / 1e6;
 }

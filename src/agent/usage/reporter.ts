@@ -1,14 +1,14 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { Backend, NodeSample, NodeUsageLog } from "../../model/index.ts";
-import { BACKFILL_BATCH_TASKS } from "./limits.ts";
+import type { NodeSample, NodeUsageBuffer, RpcBackend } from "../../model/index.ts";
+import { USAGE_BACKFILL_BATCH_SIZE } from "./limits.ts";
 
 export interface UsageReporterOptions {
   readonly agentId: string;
   readonly node: string;
   /** The RPC backend. It must authenticate with the agent's own ACL token. */
-  readonly backend: Pick<Backend, "call">;
+  readonly backend: Pick<RpcBackend, "call">;
   readonly clock: Pick<Clock, "now">;
   readonly logger: Logger;
 }
@@ -21,11 +21,11 @@ const WRITE = { datacenter: "", token: "" } as const;
  */
 export class UsageReporter {
   readonly #options: UsageReporterOptions;
-  readonly #log: NodeUsageLog;
+  readonly #log: NodeUsageBuffer;
   #isSending = false;
   #leaderHasGap = false;
 
-  constructor(options: UsageReporterOptions, log: NodeUsageLog) {
+  constructor(options: UsageReporterOptions, log: NodeUsageBuffer) {
     this.#options = options;
     this.#log = log;
   }
@@ -59,7 +59,7 @@ export class UsageReporter {
     this.#leaderHasGap = false;
     const tasks = [...this.#log.tasks.values()];
     do {
-      const backfill = this.#log.encode(clock.now(), tasks.splice(0, BACKFILL_BATCH_TASKS));
+      const backfill = this.#log.encode(clock.now(), tasks.splice(0, USAGE_BACKFILL_BATCH_SIZE));
       await backend.call("Usage.Backfill", { agentId, node, backfill, options: WRITE });
     } while (tasks.length > 0);
   }

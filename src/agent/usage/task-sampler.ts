@@ -1,10 +1,10 @@
-import type { Clock, UsageCounters, UsageMeter } from "../../lib/platform/index.ts";
+import type { Clock, ResourceUsageReader, UsageCounters } from "../../lib/platform/index.ts";
 import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import { type ContainerUsage, getTaskDisplayName, type TaskSample } from "../../model/index.ts";
-import { fetchEngineCounters } from "./engine-stats.ts";
-import type { LocalTasks, MeasuredTask, UsageTarget } from "./interfaces.ts";
-import { CONTAINER_READ_BATCH, ENGINE_STATS_CONCURRENCY } from "./limits.ts";
-import { computeRate, roundCores } from "./rates.ts";
+import { fetchContainerStats } from "./engine-stats.ts";
+import type { LocalTaskLister, TaskUsageTargets, UsageTarget } from "./interfaces.ts";
+import { CONTAINER_STATS_BATCH_SIZE, ENGINE_STATS_CONCURRENCY } from "./limits.ts";
+import { computeRate, roundCpuCores } from "./rates.ts";
 
 interface Reading extends UsageCounters {
   readonly at: number;
@@ -18,11 +18,11 @@ type Readings = ReadonlyMap<string, Reading>;
 
 /** Turns the counters of containers and processes into samples. */
 export class TaskSampler {
-  readonly #meter: UsageMeter;
+  readonly #meter: ResourceUsageReader;
   readonly #clock: Pick<Clock, "now" | "soon">;
   #previous: Readings = new Map();
 
-  constructor(meter: UsageMeter, clock: Pick<Clock, "now" | "soon">) {
+  constructor(meter: ResourceUsageReader, clock: Pick<Clock, "now" | "soon">) {
     this.#meter = meter;
     this.#clock = clock;
   }
@@ -32,8 +32,8 @@ export class TaskSampler {
    * previous call also read all of its running containers.
    */
   async sample(
-    tasks: readonly MeasuredTask[],
-    engine: LocalTasks["engine"],
+    tasks: readonly TaskUsageTargets[],
+    engine: LocalTaskLister["engine"],
   ): Promise<readonly TaskSample[]> {
     const targets = tasks.flatMap((task) => task.targets);
     const before = this.#previous;
@@ -53,7 +53,7 @@ export class TaskSampler {
 
   async #readContainers(
     targets: readonly UsageTarget[],
-    engine: LocalTasks["engine"],
+    engine: LocalTaskLister["engine"],
   ): Promise<Readings> {
     const readings = new Map<string, Reading>();
     const hidden: string[] = [];
@@ -62,12 +62,12 @@ export class TaskSampler {
       const counters = this.#meter.readContainer(id, pid);
       if (counters === undefined) hidden.push(id);
       else readings.set(id, this.#addTime(counters));
-      if ((index + 1) % CONTAINER_READ_BATCH === 0)
+      if ((index + 1) % CONTAINER_STATS_BATCH_SIZE === 0)
         await new Promise<void>((resume) => this.#clock.soon(resume));
     }
     if (engine === undefined) return readings;
     await mapConcurrently(hidden, ENGINE_STATS_CONCURRENCY, async (id) => {
-      const counters = await fetchEngineCounters(engine, id);
+      const counters = await fetchContainerStats(engine, id);
       if (counters !== undefined) readings.set(id, this.#addTime(counters));
     });
     return readings;
@@ -79,7 +79,7 @@ export class TaskSampler {
 }
 
 function buildSample(
-  { task, targets }: MeasuredTask,
+  { task, targets }: TaskUsageTargets,
   before: Readings,
   after: Readings,
 ): TaskSample | undefined {
@@ -92,7 +92,7 @@ function buildSample(
     const cores = computeRate(first.cpuSeconds, second.cpuSeconds, windowMs);
     if (cores === undefined) return undefined;
     const { memoryBytes } = second;
-    containers.push({ name: target.name, cpuCores: roundCores(cores), memoryBytes });
+    containers.push({ name: target.name, cpuCores: roundCpuCores(cores), memoryBytes });
   }
   if (containers.length === 0) return undefined;
   const identity = { id: task.id, serviceId: task.serviceId, name: getTaskDisplayName(task) };

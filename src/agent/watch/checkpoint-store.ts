@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Files, Logger } from "../../lib/platform/index.ts";
+import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
@@ -11,7 +11,7 @@ import type { WatchCheckpoint } from "./core/index.ts";
  */
 export class WatchCheckpointStore {
   readonly #directory: string;
-  readonly #files: Files;
+  readonly #files: FileSystem;
   readonly #logger: Logger;
   readonly #seen = new Map<string, WatchCheckpoint>();
 
@@ -19,7 +19,7 @@ export class WatchCheckpointStore {
     directory,
     files,
     logger,
-  }: { readonly directory: string; readonly files: Files; readonly logger: Logger }) {
+  }: { readonly directory: string; readonly files: FileSystem; readonly logger: Logger }) {
     this.#directory = directory === "" ? "" : `${directory}/watches`;
     this.#files = files;
     this.#logger = logger;
@@ -31,7 +31,7 @@ export class WatchCheckpointStore {
    */
   static async open(options: {
     readonly directory: string;
-    readonly files: Files;
+    readonly files: FileSystem;
     readonly logger: Logger;
   }): Promise<WatchCheckpointStore> {
     const store = new WatchCheckpointStore(options);

@@ -17,7 +17,7 @@ import {
   WatchParameters,
   type WatchPlan,
 } from "./core/index.ts";
-import { WATCHES_MAX, WEB_HANDLER_TIMEOUT_MS } from "./limits.ts";
+import { HTTP_HANDLER_TIMEOUT_MS, MAX_WATCHES_PER_AGENT } from "./limits.ts";
 
 /** The action to run when a watch fires. */
 export type WatchHandler =
@@ -53,9 +53,9 @@ export interface AgentWatch {
  * one.
  */
 export function decodeWatches(definitions: readonly JsonObject[]): readonly AgentWatch[] {
-  if (definitions.length > WATCHES_MAX)
+  if (definitions.length > MAX_WATCHES_PER_AGENT)
     throw new WatchConfigError(
-      `There are ${definitions.length} watches; the maximum is ${WATCHES_MAX}`,
+      `There are ${definitions.length} watches; the maximum is ${MAX_WATCHES_PER_AGENT}`,
     );
   const counts = new Map<string, number>();
   return definitions.map((definition) => {
@@ -159,7 +159,7 @@ function parseHttpHandlerConfig(config: JsonObject): WatchHandler {
     url,
     method: fields.text("method") || "POST",
     headers: parseHeaders(fields.take("header")),
-    timeoutMs: timeout === undefined ? WEB_HANDLER_TIMEOUT_MS : duration(timeout, "timeout"),
+    timeoutMs: timeout === undefined ? HTTP_HANDLER_TIMEOUT_MS : duration(timeout, "timeout"),
     skipVerify: fields.flag("tls_skip_verify"),
   };
 }

@@ -1,21 +1,26 @@
-import type { Logger, OutputTail, Processes, WebClient } from "../../lib/platform/index.ts";
+import type {
+  Logger,
+  OutboundHttpClient,
+  OutputTail,
+  ProcessRunner,
+} from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { WatchHandler } from "./definition.ts";
-import { HANDLER_OUTPUT_BYTES } from "./limits.ts";
-import type { WatchChange } from "./run.ts";
+import { HANDLER_OUTPUT_MAX_BYTES } from "./limits.ts";
+import type { WatchHandlerInput } from "./run.ts";
 
-export interface HandlerDependencies {
+export interface WatchHandlerDeps {
   /** Undefined if the platform lacks the capability, in which case such handlers log an error. */
-  readonly processes: Processes | undefined;
-  readonly web: WebClient | undefined;
+  readonly processes: ProcessRunner | undefined;
+  readonly web: OutboundHttpClient | undefined;
   readonly logger: Logger;
 }
 
 /** Runs a handler to completion. Failures are logged and not retried. */
-export async function runHandler(
+export async function runWatchHandler(
   handler: WatchHandler,
-  change: WatchChange,
-  dependencies: HandlerDependencies,
+  change: WatchHandlerInput,
+  dependencies: WatchHandlerDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const body = Buffer.from(`${change.text}\n`);
@@ -31,7 +36,7 @@ async function runProgram(
     body,
     signal,
   }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
-  { processes, logger }: HandlerDependencies,
+  { processes, logger }: WatchHandlerDeps,
 ): Promise<void> {
   const name = typeof command === "string" ? command : `[${command.join(", ")}]`;
   const failed = (error: string): void =>
@@ -43,7 +48,7 @@ async function runProgram(
       env: { CONSUL_INDEX: index, KVORUM_INDEX: index },
       stdin: body,
       timeoutMs,
-      keepBytes: HANDLER_OUTPUT_BYTES,
+      keepBytes: HANDLER_OUTPUT_MAX_BYTES,
       signal,
     });
     if (timedOut) failed("it timed out and was killed");
@@ -62,7 +67,7 @@ async function callHttpHandler(
     body,
     signal,
   }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
-  { web, logger }: HandlerDependencies,
+  { web, logger }: WatchHandlerDeps,
 ): Promise<void> {
   if (web === undefined)
     return logger.error("Failed to invoke http watch handler", {
@@ -70,7 +75,7 @@ async function callHttpHandler(
       error: "this agent cannot make HTTP requests",
     });
   try {
-    const response = await web.ask({
+    const response = await web.request({
       method,
       url,
       headers: [
@@ -84,7 +89,7 @@ async function callHttpHandler(
       body,
       skipVerify,
       timeoutMs,
-      keepBytes: HANDLER_OUTPUT_BYTES,
+      keepBytes: HANDLER_OUTPUT_MAX_BYTES,
       signal,
     });
     const fields = { watch: url, status: response.status, output: formatOutput(response.body) };

@@ -4,11 +4,11 @@ export {
   parseWatchPlan,
   rejectUnknownWatchParams,
   WatchConfigError,
-  WatchCore,
   type WatchEvent,
   WatchParameters,
   type WatchPlan,
+  WatchStateMachine,
 } from "./core/index.ts";
 export { type AgentWatch, checkWatchEndpoint, decodeWatches } from "./definition.ts";
-export { runWatch, type WatchChange, type WatchDeps } from "./run.ts";
-export { type WatchClient, Watches } from "./watches.ts";
+export { runWatch, type WatchDeps, type WatchHandlerInput } from "./run.ts";
+export { type WatchClient, WatchManager } from "./watches.ts";

@@ -1,5 +1,5 @@
 /** Maximum watches per agent. Each holds a blocking query on the agent's HTTP API. */
-export const WATCHES_MAX = 1_024;
+export const MAX_WATCHES_PER_AGENT = 1_024;
 /**
  * Maximum concurrent handlers, since they share the machine with the agent. Further ones are
  * queued.
@@ -9,8 +9,8 @@ export const MAX_CONCURRENT_HANDLERS = 32;
  * A handler that runs longer is assumed to be blocked and stops counting toward the concurrency
  * limit.
  */
-export const HANDLER_SLOT_TIMEOUT_MS = 1_000;
+export const SLOW_HANDLER_THRESHOLD_MS = 1_000;
 /** Number of trailing bytes of handler output to log. Matches Consul. */
-export const HANDLER_OUTPUT_BYTES = 4 * 1024;
+export const HANDLER_OUTPUT_MAX_BYTES = 4 * 1024;
 /** Default timeout of an HTTP handler. Matches Consul. */
-export const WEB_HANDLER_TIMEOUT_MS = 10_000;
+export const HTTP_HANDLER_TIMEOUT_MS = 10_000;

@@ -1,16 +1,16 @@
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type {
   WatchCheckpoint,
-  WatchCore,
   WatchEffect,
   WatchEvent,
   WatchQuery,
+  WatchStateMachine,
 } from "./core/index.ts";
 
 /** The input to a handler: the result as a value and as compact JSON, with its index. */
-export interface WatchChange {
+export interface WatchHandlerInput {
   readonly index: string;
   readonly value: JsonValue;
   readonly text: string;
@@ -24,7 +24,7 @@ export interface WatchDeps {
     options: { readonly index: string | undefined; readonly signal: AbortSignal },
   ): Promise<{ value: JsonValue; index: string }>;
   /** Runs the handler and waits for it. Returns false to stop the watch. */
-  handle(change: WatchChange, signal: AbortSignal): Promise<boolean>;
+  handle(change: WatchHandlerInput, signal: AbortSignal): Promise<boolean>;
   remember(seen: WatchCheckpoint): Promise<void>;
   /** Resolves after `ms` or when the signal aborts. */
   pause(ms: number, signal: AbortSignal): Promise<void>;
@@ -37,7 +37,7 @@ export interface WatchDeps {
  * rejects on any other error.
  */
 export async function runWatch(
-  core: WatchCore,
+  core: WatchStateMachine,
   question: WatchQuery,
   deps: WatchDeps,
   signal: AbortSignal,
@@ -68,7 +68,7 @@ export async function runWatch(
         await deps.pause(effect.ms, signal);
         return { kind: "waited" };
       default:
-        return unreachable(effect);
+        return assertNever(effect);
     }
   };
   let next: WatchEvent = { kind: "begin" };

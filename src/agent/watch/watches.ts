@@ -1,19 +1,19 @@
 import {
   type Clock,
-  type Files,
+  type FileSystem,
   type Logger,
-  type Processes,
-  pause,
-  type WebClient,
+  type OutboundHttpClient,
+  type ProcessRunner,
+  sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { ConcurrencyLimiter } from "../../lib/util/slots.ts";
 import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
-import { WatchCore } from "./core/index.ts";
+import { WatchStateMachine } from "./core/index.ts";
 import type { AgentWatch } from "./definition.ts";
-import { runHandler } from "./handlers.ts";
-import { HANDLER_SLOT_TIMEOUT_MS, MAX_CONCURRENT_HANDLERS } from "./limits.ts";
+import { runWatchHandler } from "./handlers.ts";
+import { MAX_CONCURRENT_HANDLERS, SLOW_HANDLER_THRESHOLD_MS } from "./limits.ts";
 import { runWatch, type WatchDeps } from "./run.ts";
 
 /** A client that queries the agent with a fixed token. */
@@ -21,16 +21,16 @@ export interface WatchClient extends Disposable {
   readonly ask: WatchDeps["ask"];
 }
 
-export interface WatchesOptions {
+export interface WatchManagerOptions {
   /** Creates a client for this agent. The token may be empty. */
   readonly createClient: (token: string) => WatchClient;
   /** The data directory, or empty to disable persistence. */
   readonly directory: string;
   readonly platform: {
     readonly clock: Clock;
-    readonly files: Files;
-    readonly processes?: Processes;
-    readonly web?: WebClient;
+    readonly files: FileSystem;
+    readonly processes?: ProcessRunner;
+    readonly web?: OutboundHttpClient;
   };
   readonly logger: Logger;
 }
@@ -41,26 +41,26 @@ interface Running {
 }
 
 /** Runs the watches in the agent configuration. Disposal stops them and their handlers. */
-export class Watches implements AsyncDisposable {
-  readonly #options: WatchesOptions;
+export class WatchManager implements AsyncDisposable {
+  readonly #options: WatchManagerOptions;
   readonly #checkpoints: WatchCheckpointStore;
   readonly #running = new Map<string, Running>();
   readonly #slots: ConcurrencyLimiter;
   #closed = false;
 
-  private constructor(options: WatchesOptions, checkpoints: WatchCheckpointStore) {
+  private constructor(options: WatchManagerOptions, checkpoints: WatchCheckpointStore) {
     this.#options = options;
     this.#checkpoints = checkpoints;
     this.#slots = new ConcurrencyLimiter({
       count: MAX_CONCURRENT_HANDLERS,
-      maxWaitMs: HANDLER_SLOT_TIMEOUT_MS,
+      maxWaitMs: SLOW_HANDLER_THRESHOLD_MS,
       clock: options.platform.clock,
     });
   }
 
-  static async open(options: WatchesOptions): Promise<Watches> {
+  static async open(options: WatchManagerOptions): Promise<WatchManager> {
     const { directory, platform, logger } = options;
-    return new Watches(
+    return new WatchManager(
       options,
       await WatchCheckpointStore.open({ directory, files: platform.files, logger }),
     );
@@ -116,7 +116,7 @@ export class Watches implements AsyncDisposable {
     const { createClient, platform, logger } = this.#options;
     using client = createClient(plan.token);
     const dependencies = { processes: platform.processes, web: platform.web, logger };
-    const core = new WatchCore({
+    const core = new WatchStateMachine({
       plan,
       digest: computeWatchDigest,
       seen: this.#checkpoints.seen(id),
@@ -127,12 +127,12 @@ export class Watches implements AsyncDisposable {
       ask: client.ask,
       handle: async (change) => {
         await inSlot(async () =>
-          signal.aborted ? undefined : runHandler(handler, change, dependencies, signal),
+          signal.aborted ? undefined : runWatchHandler(handler, change, dependencies, signal),
         );
         return true;
       },
       remember: (seen) => this.#checkpoints.save(id, seen),
-      pause: (ms) => pause(platform.clock, ms, signal),
+      pause: (ms) => sleepUnlessAborted(platform.clock, ms, signal),
       failed: (error, retryInMs) =>
         logger.error("Watch errored", {
           type: plan.type,

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { type ConnectionOwner, getConnectionOwner } from "../../lib/platform/index.ts";
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { matchesAnySubnet, type Subnet } from "../../lib/util/subnet.ts";
 import { ANONYMOUS_SECRET } from "../../model/index.ts";
@@ -10,7 +10,7 @@ import { findUntrustedSite, type TrustedSites } from "./browser.ts";
  * The privilege level that a route requires of its caller. All levels reject requests from
  * untrusted web pages.
  */
-export type Privilege =
+export type PrivilegeLevel =
   /** Allows any caller except untrusted web pages. */
   | "client"
   /**
@@ -33,7 +33,7 @@ export type Privilege =
    */
   | "enroll";
 
-export interface CallerPolicy extends TrustedSites {
+export interface CallerAuthorizationPolicy extends TrustedSites {
   /** `http_config.allow_admin_from`. */
   readonly adminNetworks: readonly Subnet[];
   /** True if ACLs are enabled with `default_policy = "deny"`. */
@@ -49,9 +49,9 @@ export interface CallerPolicy extends TrustedSites {
   isRestricted(): Promise<boolean>;
 }
 
-export interface CallerRequest {
+export interface CallerAuthorizationRequest {
   readonly request: IncomingMessage;
-  readonly privilege: Privilege;
+  readonly privilege: PrivilegeLevel;
   /** The ACL token in the request, or empty. */
   readonly token: string;
 }
@@ -60,8 +60,8 @@ export interface CallerRequest {
  * Rejects with `permission-denied`, naming the cause and the remedy, unless the caller may proceed.
  */
 export async function authorizeCaller(
-  policy: CallerPolicy,
-  { request, privilege, token }: CallerRequest,
+  policy: CallerAuthorizationPolicy,
+  { request, privilege, token }: CallerAuthorizationRequest,
 ): Promise<void> {
   const aclsDecide = policy.aclsDenyByDefault && privilege !== "bootstrap";
   // Skip the caller checks if the request has a token: an untrusted web page cannot know a valid
@@ -88,7 +88,7 @@ export async function authorizeCaller(
  * are enabled, because the ACL check then replaces the administrator check.
  */
 export async function isAdministrator(
-  policy: CallerPolicy,
+  policy: CallerAuthorizationPolicy,
   request: IncomingMessage,
 ): Promise<boolean> {
   return (
@@ -112,7 +112,7 @@ function rejectUntrustedSite(sites: TrustedSites, { headers, socket }: IncomingM
  * administrator or the cluster does not require one.
  */
 async function findRejection(
-  policy: CallerPolicy,
+  policy: CallerAuthorizationPolicy,
   { socket }: IncomingMessage,
   { always }: { readonly always: boolean },
 ): Promise<string | undefined> {
@@ -141,6 +141,6 @@ function describeUnprivileged(owner: ConnectionOwner, address: string): string |
     case "unknown":
       return "The owner of this connection is not listed in /proc/net: use a unix socket (addresses.http), or set http_config.allow_admin_from";
     default:
-      return unreachable(owner);
+      return assertNever(owner);
   }
 }

@@ -1,6 +1,6 @@
 export {
   authorizeCaller,
-  type CallerPolicy,
+  type CallerAuthorizationPolicy,
   isAdministrator,
-  type Privilege,
+  type PrivilegeLevel,
 } from "./authorize.ts";

@@ -1,9 +1,9 @@
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { parseWholeJson } from "../../lib/util/json-parse.ts";
+import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
 
 /** An endpoint that supports blocking queries. */
-export interface BlockingRead {
+export interface BlockingQueryEndpoint {
   readonly path: string;
   readonly query: Query;
   /** Whether the query blocks on the index or on the content hash. */
@@ -17,16 +17,17 @@ export interface BlockingRead {
  * no index. Returns the value (`null` if not found) and the index for the next query. Rejects with
  * the same errors as `Client.ask`.
  */
-export async function readBlocking(
+export async function runBlockingQuery(
   client: Client,
-  { path, query, blocking, mayBeAbsent }: BlockingRead,
+  { path, query, blocking, mayBeAbsent }: BlockingQueryEndpoint,
   { index, signal }: { readonly index: string | undefined; readonly signal: AbortSignal },
 ): Promise<{ readonly value: JsonValue; readonly index: string }> {
   const options: CallOptions = { query: { ...query, [blocking]: index }, signal };
   const response = await client.call("GET", path, options);
   if (response.status !== 200 && !(mayBeAbsent && response.status === 404))
     throw createStatusError(response);
-  const body = response.status === 404 ? null : parseWholeJson(response.body.toString("utf8"));
+  const body =
+    response.status === 404 ? null : parseSingleJsonValue(response.body.toString("utf8"));
   const header = String(
     response.headers[blocking === "hash" ? "x-consul-contenthash" : "x-consul-index"] ?? "",
   );

@@ -3,9 +3,9 @@ import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { parseWholeJson } from "../../lib/util/json-parse.ts";
+import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
-import { DialAgent, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
+import { HttpConnectionPool, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
 import { createTransportError, StatusError } from "./errors.ts";
 import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
 
@@ -64,7 +64,7 @@ export class Client implements Disposable {
     this.#agent =
       endpoint.kind === "unix"
         ? new Agent({ keepAlive: true })
-        : new DialAgent(endpoint, toTlsDialOptions(options.tls));
+        : new HttpConnectionPool(endpoint, toTlsDialOptions(options.tls));
   }
 
   [Symbol.dispose](): void {
@@ -98,7 +98,7 @@ export class Client implements Disposable {
 
   /** Like `ask`, but parses the body as JSON. Integers above 2^53 become `bigint`s. */
   async json(method: string, path: string, options: CallOptions = {}): Promise<JsonValue> {
-    return parseWholeJson((await this.ask(method, path, options)).body.toString("utf8"));
+    return parseSingleJsonValue((await this.ask(method, path, options)).body.toString("utf8"));
   }
 
   /**
@@ -110,7 +110,7 @@ export class Client implements Disposable {
     const { endpoint } = this;
     const path = endpoint.basePath + url;
     return new Promise((resolve, reject) => {
-      const proxy = this.#agent instanceof DialAgent ? this.#agent.proxy : undefined;
+      const proxy = this.#agent instanceof HttpConnectionPool ? this.#agent.proxy : undefined;
       const sent: ClientRequest = request({
         method,
         path: proxy === undefined ? path : proxy.origin + path,

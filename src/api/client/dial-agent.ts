@@ -1,10 +1,10 @@
 import { Agent } from "node:http";
 import { Duplex } from "node:stream";
 import {
+  buildProxyAuthorization,
   createTimeoutSignal,
   dialUrl,
   getProxyForUrl,
-  proxyCredentials,
   type TlsIdentity,
 } from "../../lib/platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
@@ -29,7 +29,7 @@ const NO_SOCKET = new Duplex();
  * Connection pool for one agent. Dials like Go's HTTP client: it resolves host names, tries
  * multiple addresses, and uses the system CAs and the proxy environment variables.
  */
-export class DialAgent extends Agent {
+export class HttpConnectionPool extends Agent {
   /** Set if requests go through a proxy, which needs absolute URLs and may require credentials. */
   readonly proxy:
     | { readonly origin: string; readonly headers: Readonly<Record<string, string>> }
@@ -50,7 +50,7 @@ export class DialAgent extends Agent {
     this.#skipVerify = skipVerify;
     const proxy = secure ? undefined : getProxyForUrl(this.#url);
     if (proxy === undefined) return;
-    const credentials = proxyCredentials(proxy);
+    const credentials = buildProxyAuthorization(proxy);
     this.proxy = {
       origin: this.#url.origin,
       headers: credentials === undefined ? {} : { "proxy-authorization": credentials },

@@ -42,7 +42,7 @@ export interface TlsFiles {
  * Reads HTTPS options from the environment. `CONSUL_HTTP_SSL_VERIFY=false` disables certificate
  * verification.
  */
-export function tlsFilesFromEnv(env: Environment): TlsFiles {
+export function readTlsFilesFromEnv(env: Environment): TlsFiles {
   const verify = getEnvVariable(env, "HTTP_SSL_VERIFY");
   return {
     caFile: getEnvVariable(env, "CACERT") ?? "",

@@ -1,5 +1,5 @@
 export { type Endpoint, parseEndpoint } from "./address.ts";
-export { type BlockingRead, readBlocking } from "./blocking.ts";
+export { type BlockingQueryEndpoint, runBlockingQuery } from "./blocking.ts";
 export {
   type Answer,
   type CallOptions,
@@ -14,21 +14,21 @@ export {
   clientOptionsOf,
   type Environment,
   getEnvVariable,
+  readTlsFilesFromEnv,
   type TlsFiles,
-  tlsFilesFromEnv,
 } from "./environment.ts";
 export { isConnectionRefused, StatusError, TransportError } from "./errors.ts";
 export {
+  buildKvUrlPath,
   decodeKvPair,
   type Indexed,
   KvClient,
   type KvPair,
   type KvReadOptions,
-  kvPath,
 } from "./kv.ts";
 export { type DistributedLock, LockConflictError } from "./lock/distributed-lock.ts";
 export { type DistributedLockOptions, Mutex } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { Semaphore } from "./lock/semaphore.ts";
-export { pause } from "./pause.ts";
+export { sleepUnlessAborted } from "./pause.ts";
 export { createSession, destroySession, renewSession, type SessionRequest } from "./sessions.ts";

@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { parseWholeJson } from "../../lib/util/json-parse.ts";
+import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
 
 /**
@@ -69,12 +69,12 @@ export class KvClient {
   async put(key: string, value: Uint8Array | string, query: Query = {}): Promise<boolean> {
     if (key.startsWith("/"))
       throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
-    const response = await this.#client.ask("PUT", kvPath(key), { query, body: value });
+    const response = await this.#client.ask("PUT", buildKvUrlPath(key), { query, body: value });
     return response.body.toString().includes("true");
   }
 
   async delete(key: string, query: Query = {}): Promise<boolean> {
-    const response = await this.#client.ask("DELETE", kvPath(key), { query });
+    const response = await this.#client.ask("DELETE", buildKvUrlPath(key), { query });
     return response.body.toString().includes("true");
   }
 
@@ -83,14 +83,14 @@ export class KvClient {
     query: Query,
     { index, wait, consistent, signal }: KvReadOptions,
   ): Promise<Indexed<readonly JsonValue[]>> {
-    const response = await this.#client.call("GET", kvPath(key), {
+    const response = await this.#client.call("GET", buildKvUrlPath(key), {
       query: { ...query, ...this.#client.readQuery, index, wait, consistent: consistent === true },
       ...(signal === undefined ? {} : { signal }),
     });
     const newest = String(response.headers["x-consul-index"] ?? "0");
     if (response.status === 404) return { value: [], index: newest };
     if (response.status !== 200) throw createStatusError(response);
-    const value = parseWholeJson(response.body.toString("utf8"));
+    const value = parseSingleJsonValue(response.body.toString("utf8"));
     return { value: isJsonArray(value) ? value : [], index: newest };
   }
 }
@@ -99,7 +99,7 @@ export class KvClient {
  * Returns the URL path for a key. Like Consul's client, it keeps slashes and drops a leading one.
  * Segments that a server would normalize away are escaped.
  */
-export function kvPath(key: string): string {
+export function buildKvUrlPath(key: string): string {
   const clean = key.startsWith("/") ? key.slice(1) : key;
   const parts = clean
     .split("/")

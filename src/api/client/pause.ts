@@ -1,6 +1,6 @@
 /** Waits for `ms` milliseconds, or until `signal` is aborted. */
-export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
+export async function sleepUnlessAborted(ms: number, signal?: AbortSignal): Promise<void> {
   // Imported lazily because most commands never wait.
   const platform = await import("../../lib/platform/index.ts");
-  await platform.pause(platform.realClock, ms, signal);
+  await platform.sleepUnlessAborted(platform.realClock, ms, signal);
 }

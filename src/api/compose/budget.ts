@@ -1,4 +1,4 @@
-import type { Location } from "./diagnostics.ts";
+import type { SourceLocation } from "./diagnostics.ts";
 
 /** A string counts as one value against the budget for every this many characters. */
 const CHARACTERS_PER_VALUE = 32;
@@ -9,9 +9,9 @@ const CHARACTERS_PER_VALUE = 32;
  */
 export class BudgetExceededError extends Error {
   override readonly name = "BudgetExceededError";
-  readonly at: Location;
+  readonly at: SourceLocation;
 
-  constructor(at: Location) {
+  constructor(at: SourceLocation) {
     super("the project is too large once its aliases, variables, includes and ranges are expanded");
     this.at = at;
   }
@@ -30,13 +30,13 @@ export class ExpansionBudget {
   }
 
   /** Deducts `values` from the budget. Throws `BudgetExceededError` if the budget is exceeded. */
-  spend(values: number, at: Location): void {
+  spend(values: number, at: SourceLocation): void {
     this.#remaining -= values;
     if (this.#remaining < 0) throw new BudgetExceededError(at);
   }
 
   /** Deducts the size of a value from the budget, including all nested values. */
-  spendOn(value: unknown, at: Location): void {
+  spendOn(value: unknown, at: SourceLocation): void {
     if (this.#remaining === Number.POSITIVE_INFINITY) return;
     if (typeof value === "string" || value instanceof Uint8Array)
       return this.spend(value.length / CHARACTERS_PER_VALUE, at);

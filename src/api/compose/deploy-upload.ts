@@ -7,9 +7,15 @@ import {
   type NamespaceContents,
 } from "../../model/index.ts";
 import type { Diagnostic } from "./diagnostics.ts";
-import { isProjectObject, locateFailure, planCleanup, planUp, type ResolvedImage } from "./plan.ts";
+import {
+  isProjectObject,
+  planCleanup,
+  planComposeUp,
+  type ResolvedImage,
+  toLocatedComposeError,
+} from "./plan.ts";
 import { STACK_IMAGE_LABEL } from "./translate/context.ts";
-import type { Workload } from "./translate/project.ts";
+import type { TranslatedProject } from "./translate/project.ts";
 
 /** A client for the cluster that acts with the caller's ACL token. */
 export interface ClusterClient {
@@ -19,7 +25,7 @@ export interface ClusterClient {
   apply(request: ApplyRequest): Promise<readonly AppliedObject[]>;
 }
 
-export interface UploadPlan {
+export interface ComposeDeploymentPlan {
   /**
    * A hash of the planned changes. A deployment can pass this ID to ensure that the plan has not
    * changed since it was reviewed.
@@ -31,18 +37,18 @@ export interface UploadPlan {
 }
 
 /** Plans a deployment with a dry run on the leader. Rejects with `ComposeError` if it is refused. */
-export async function planUpload(
+export async function planComposeDeployment(
   cluster: ClusterClient,
-  workload: Workload,
+  workload: TranslatedProject,
   removesOrphans: boolean,
-): Promise<UploadPlan> {
+): Promise<ComposeDeploymentPlan> {
   const { name } = workload.project;
   const contents = await cluster.readNamespace(name);
   const current = {
     ...contents,
     services: contents.services.filter((row) => isProjectObject(name, row)),
   };
-  const up = planUp(workload, {
+  const up = planComposeUp(workload, {
     current,
     images: listDeployedImages(workload, current),
     nodeCount: await cluster.countNodes(),
@@ -68,14 +74,14 @@ export async function planUpload(
  */
 export async function applyWorkload(
   cluster: ClusterClient,
-  workload: Workload,
+  workload: TranslatedProject,
   request: ApplyRequest,
 ): Promise<readonly AppliedObject[]> {
   try {
     return await cluster.apply(request);
   } catch (error) {
     const isAboutObject = error instanceof ControlError && error.failure.object !== undefined;
-    throw isAboutObject ? locateFailure(workload, error.failure) : error;
+    throw isAboutObject ? toLocatedComposeError(workload, error.failure) : error;
   }
 }
 
@@ -84,7 +90,7 @@ export async function applyWorkload(
  * image keeps the service pinned to the same digest.
  */
 function listDeployedImages(
-  workload: Workload,
+  workload: TranslatedProject,
   current: NamespaceContents,
 ): ReadonlyMap<string, ResolvedImage> {
   const deployed = new Map(current.services.map(({ spec }) => [spec.Name, spec]));

@@ -1,8 +1,8 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { MAX_ERRORS } from "./limits.ts";
+import { MAX_COMPOSE_ERRORS } from "./limits.ts";
 
 /** Source location of a value. */
-export interface Location {
+export interface SourceLocation {
   readonly file: string;
   /** One-based line number, or 0 if the problem concerns the whole file. */
   readonly line: number;
@@ -10,7 +10,7 @@ export interface Location {
   readonly path: string;
 }
 
-export interface Diagnostic extends Location {
+export interface Diagnostic extends SourceLocation {
   readonly severity: "error" | "warning";
   readonly message: string;
   /** The name of the variable, if the warning is about a variable that is not set. */
@@ -28,7 +28,7 @@ export class ComposeError extends BadRequestError {
   }
 }
 
-export function createComposeError(at: Location, message: string): ComposeError {
+export function createComposeError(at: SourceLocation, message: string): ComposeError {
   return new ComposeError([{ ...at, severity: "error", message }]);
 }
 
@@ -40,7 +40,7 @@ export function formatDiagnostic({ severity, file, line, path, message }: Diagno
 }
 
 /** Collects errors and warnings, so that one run reports every problem of a project. */
-export class Diagnostics {
+export class DiagnosticCollector {
   readonly #entries = new Map<string, Diagnostic>();
   #errorCount = 0;
 
@@ -48,11 +48,11 @@ export class Diagnostics {
     return this.#errorCount > 0;
   }
 
-  warn(at: Location, message: string): void {
+  warn(at: SourceLocation, message: string): void {
     this.add({ ...at, severity: "warning", message });
   }
 
-  error(at: Location, message: string): void {
+  error(at: SourceLocation, message: string): void {
     this.add({ ...at, severity: "error", message });
   }
 
@@ -66,7 +66,7 @@ export class Diagnostics {
       this.#entries.set(key, diagnostic);
       if (diagnostic.severity === "error") this.#errorCount += 1;
     }
-    if (this.#errorCount >= MAX_ERRORS) this.throwIfErrors();
+    if (this.#errorCount >= MAX_COMPOSE_ERRORS) this.throwIfErrors();
   }
 
   /**

@@ -1,4 +1,4 @@
-export { applyWorkload, type ClusterClient, planUpload } from "./deploy-upload.ts";
+export { applyWorkload, type ClusterClient, planComposeDeployment } from "./deploy-upload.ts";
 export {
   ComposeError,
   createComposeError,
@@ -7,18 +7,18 @@ export {
 } from "./diagnostics.ts";
 export {
   isProjectObject,
-  locateFailure,
   planCleanup,
-  planDown,
-  planStack,
-  planUp,
+  planComposeDown,
+  planComposeUp,
+  planStackDeploy,
   type ResolvedImage,
+  toLocatedComposeError,
 } from "./plan.ts";
 export { formatProject } from "./print.ts";
-export { formatUninterpolated } from "./print-uninterpolated.ts";
+export { formatUninterpolatedProject } from "./print-uninterpolated.ts";
 export type { ProjectOptions } from "./project/discover.ts";
-export { type ComposeHost, createMemoryHost, STDIN_PATH } from "./project/files.ts";
-export { findProjectName, loadComposeProject, type Project } from "./project/load.ts";
+export { type ComposeLoaderHost, createInMemoryLoaderHost, STDIN_PATH } from "./project/files.ts";
+export { type ComposeProject, findProjectName, loadComposeProject } from "./project/load.ts";
 export { loadStackProject } from "./project/load-stack.ts";
 export type { ComposeBuild } from "./schema/build.ts";
 export { getServiceProgress, isTaskLive, listNewestTasks, type ServiceProgress } from "./status.ts";
@@ -28,5 +28,9 @@ export {
   STACK_NAMESPACE_LABEL,
   STACK_SERVICE_LABEL,
 } from "./translate/context.ts";
-export { type TranslatedService, translateProject, type Workload } from "./translate/project.ts";
-export { translateUpload, type UploadedProject } from "./upload.ts";
+export {
+  type TranslatedProject,
+  type TranslatedService,
+  translateProject,
+} from "./translate/project.ts";
+export { translateUploadedProject, type UploadedProject } from "./upload.ts";

@@ -10,7 +10,7 @@ export const MAX_COMPOSE_FILES = 500;
 /** Maximum length of a chain of `extends`, which the loader follows recursively. */
 export const MAX_EXTENDS_DEPTH = 100;
 /** Maximum depth of `${A:-${B:-…}}`, which the interpolator follows recursively. */
-export const MAX_VARIABLE_DEPTH = 32;
+export const MAX_INTERPOLATION_DEPTH = 32;
 /** Maximum length of an interpolated value. Variables in env files can expand exponentially. */
 export const MAX_INTERPOLATED_LENGTH = 1024 * 1024;
 /**
@@ -19,13 +19,13 @@ export const MAX_INTERPOLATED_LENGTH = 1024 * 1024;
  */
 export const MAX_SERVICE_PORTS = 2 * 65_535;
 /** Loading stops after this many errors, because users are unlikely to read more. */
-export const MAX_ERRORS = 100;
+export const MAX_COMPOSE_ERRORS = 100;
 /** Maximum size of an uploaded Compose or env file, which an agent parses without yielding. */
 export const MAX_UPLOAD_TEXT_BYTES = 256 * 1024;
 /**
  * The `ExpansionBudget` of an uploaded project. A 100 kB Compose file uses about a third of this
  * budget.
  */
-export const UPLOAD_BUDGET_VALUES = 500_000;
+export const MAX_UPLOAD_EXPANDED_VALUES = 500_000;
 /** Maximum number of services, secrets and configs in an uploaded project. */
 export const MAX_UPLOAD_OBJECTS = 1_000;

@@ -4,8 +4,8 @@ import type {
   ApplyRequest,
   ControlFailure,
   NamespaceContents,
-  ObjectRemoval,
-  Owner,
+  ObjectOwner,
+  ObjectRemovalRequest,
   ServiceRow,
   ServiceSpec,
   TaskSpec,
@@ -15,10 +15,10 @@ import {
   type ComposeError,
   createComposeError,
   type Diagnostic,
-  Diagnostics,
+  DiagnosticCollector,
 } from "./diagnostics.ts";
-import { NO_LOCATION } from "./project/files.ts";
-import { locate } from "./schema/origins.ts";
+import { UNKNOWN_SOURCE_LOCATION } from "./project/files.ts";
+import { getKeyLocation } from "./schema/origins.ts";
 import { getServiceProgress } from "./status.ts";
 import {
   getServiceName,
@@ -27,7 +27,7 @@ import {
   withProjectLabel,
 } from "./translate/context.ts";
 import { isDockerSocket, isLocalVolume } from "./translate/mounts.ts";
-import type { TranslatedService, Workload } from "./translate/project.ts";
+import type { TranslatedProject, TranslatedService } from "./translate/project.ts";
 
 /** Container label that changes whenever an image without a digest is rebuilt. */
 const IMAGE_ID_LABEL = "com.docker.stack.image-id";
@@ -41,7 +41,7 @@ export interface ResolvedImage {
   readonly registryAuth?: string | undefined;
 }
 
-export interface UpOptions {
+export interface ComposeUpOptions {
   readonly current: NamespaceContents;
   /**
    * Resolved images by service key. A service without an entry uses the image reference from the
@@ -60,20 +60,20 @@ export interface UpOptions {
   readonly isSuspended?: boolean;
 }
 
-export interface Plan {
+export interface ComposePlan {
   readonly request: ApplyRequest;
   readonly warnings: readonly Diagnostic[];
 }
 
-export function getProjectOwner(name: string): Owner {
+export function getProjectOwner(name: string): ObjectOwner {
   return { FrontEnd: "compose", Kind: "project", Name: name };
 }
 
 /** Plans `compose up`. */
-export function planUp(workload: Workload, options: UpOptions): Plan {
+export function planComposeUp(workload: TranslatedProject, options: ComposeUpOptions): ComposePlan {
   const { project } = workload;
   const { current, recreate = "changed" } = options;
-  const diagnostics = new Diagnostics();
+  const diagnostics = new DiagnosticCollector();
   const rows = new Map(current.services.map((row) => [row.spec.Name, row]));
   const volumes = new Map<string, VolumeSpec>();
   const known = new Set([...rows.keys(), ...workload.services.map(({ spec }) => spec.Name)]);
@@ -111,7 +111,7 @@ export function planUp(workload: Workload, options: UpOptions): Plan {
   const orphans = [...rows.keys()].filter((name) => !defined.has(name));
   if (orphans.length > 0 && !options.removesOrphans)
     diagnostics.warn(
-      NO_LOCATION,
+      UNKNOWN_SOURCE_LOCATION,
       `the files no longer define ${orphans.join(", ")}; remove them with ${project.files.host.isUpload ? "the option to remove orphans" : "--remove-orphans"}`,
     );
   const request = {
@@ -128,8 +128,8 @@ export function planUp(workload: Workload, options: UpOptions): Plan {
 }
 
 /** Plans `stack deploy`. `prunedServices` are the names of the services to remove. */
-export function planStack(
-  workload: Workload,
+export function planStackDeploy(
+  workload: TranslatedProject,
   images: ReadonlyMap<string, ResolvedImage>,
   prunedServices: readonly string[],
 ): ApplyRequest {
@@ -140,7 +140,7 @@ export function planStack(
   };
 }
 
-function toSpecs({ networks, secrets, configs }: Workload): ApplyRequest {
+function toSpecs({ networks, secrets, configs }: TranslatedProject): ApplyRequest {
   return {
     networks: networks.map(({ spec }) => spec),
     secrets: secrets.map(({ spec }) => spec),
@@ -174,7 +174,7 @@ function withImage(spec: ServiceSpec, image: ResolvedImage | undefined): Service
  * volume to the node that stores the volume's data. A global service is not pinned, because it has
  * a separate volume on each node.
  */
-function listVolumes({ project }: Workload, spec: ServiceSpec): VolumeSpec[] {
+function listVolumes({ project }: TranslatedProject, spec: ServiceSpec): VolumeSpec[] {
   const isGlobal = spec.Mode.Global !== undefined || spec.Mode.GlobalJob !== undefined;
   if (isGlobal || spec.Labels["kvorum.volumes"] === "cache") return [];
   const mounts = (spec.TaskTemplate.ContainerSpec?.Mounts ?? []).filter(
@@ -198,12 +198,12 @@ function keepExistingVolume(
   volume: VolumeSpec,
   { service }: TranslatedService,
   current: NamespaceContents,
-  diagnostics: Diagnostics,
+  diagnostics: DiagnosticCollector,
 ): VolumeSpec {
   const existing = current.volumes.find(({ spec }) => spec.Name === volume.Name)?.spec;
   if (existing === undefined || deepEqual(existing.Driver, volume.Driver)) return volume;
   diagnostics.warn(
-    locate(service, "volumes"),
+    getKeyLocation(service, "volumes"),
     `the volume ${volume.Name} keeps its earlier driver and options; delete it with down -v to change them`,
   );
   return existing;
@@ -211,10 +211,10 @@ function keepExistingVolume(
 
 /** Pins a service to the local node if its image or mounted files exist only there. */
 function buildLocalPlacement(
-  { project }: Workload,
+  { project }: TranslatedProject,
   { key, service, spec }: TranslatedService,
-  { images, localNode, nodeCount = 1 }: UpOptions,
-  diagnostics: Diagnostics,
+  { images, localNode, nodeCount = 1 }: ComposeUpOptions,
+  diagnostics: DiagnosticCollector,
 ): Pick<TaskSpec, "Placement"> {
   if (localNode === undefined) return {};
   const { Placement = {}, ContainerSpec } = spec.TaskTemplate;
@@ -225,12 +225,12 @@ function buildLocalPlacement(
   const effect = `so placement constraints pin the service to ${localNode.name}`;
   if (images?.get(key)?.localId !== undefined)
     diagnostics.warn(
-      locate(service, "build"),
+      getKeyLocation(service, "build"),
       `the image is in no registry, ${effect}; push it with kvorum compose build --push`,
     );
   else if (projectMount !== undefined && nodeCount > 1 && Constraints.length === 0)
     diagnostics.warn(
-      locate(service, "volumes"),
+      getKeyLocation(service, "volumes"),
       `${projectMount.Source} is in the project's directory, ${effect}; use configs, or set constraints`,
     );
   else return {};
@@ -240,14 +240,14 @@ function buildLocalPlacement(
 /** Warns about Traefik's Docker provider, which lists the containers of only one engine. */
 function warnAboutLocalProvider(
   { service, spec }: TranslatedService,
-  { nodeCount = 1 }: UpOptions,
-  diagnostics: Diagnostics,
+  { nodeCount = 1 }: ComposeUpOptions,
+  diagnostics: DiagnosticCollector,
 ): void {
   const { Args = [], Mounts = [] } = spec.TaskTemplate.ContainerSpec ?? {};
   const usesProvider = Args.some((arg) => /^--providers\.docker(=true)?$/i.test(arg));
   if (nodeCount > 1 && usesProvider && Mounts.some(({ Source }) => isDockerSocket(Source)))
     diagnostics.warn(
-      locate(service, "command"),
+      getKeyLocation(service, "command"),
       "--providers.docker finds only the containers on its own node; use --providers.swarm and deploy.labels",
     );
 }
@@ -256,7 +256,10 @@ function warnAboutLocalProvider(
  * Returns the service's `ForceUpdate` counter. The counter is incremented, which replaces all
  * tasks, if `recreate` is `always` or the service has failed.
  */
-function getForceUpdate(row: ServiceRow | undefined, { current, recreate }: UpOptions): number {
+function getForceUpdate(
+  row: ServiceRow | undefined,
+  { current, recreate }: ComposeUpOptions,
+): number {
   if (row === undefined) return 0;
   const isRetried = getServiceProgress(row, current.tasks).state === "failed";
   return row.spec.TaskTemplate.ForceUpdate + (recreate === "always" || isRetried ? 1 : 0);
@@ -286,17 +289,17 @@ export function planCleanup(name: string, current: NamespaceContents): ApplyRequ
   return { namespace: name, owner: getProjectOwner(name), remove };
 }
 
-export interface DownOptions {
+export interface ComposeDownOptions {
   /** Names of the services to remove. If absent, the whole project is removed. */
   readonly services?: readonly string[] | undefined;
   readonly removesVolumes?: boolean;
 }
 
 /** Plans `compose down`. */
-export function planDown(
+export function planComposeDown(
   name: string,
   current: NamespaceContents,
-  options: DownOptions,
+  options: ComposeDownOptions,
 ): ApplyRequest {
   const isRemoved = ({ spec }: OwnedRow): boolean => options.services?.includes(spec.Name) ?? true;
   const volumesOfRemoved = current.services
@@ -319,7 +322,7 @@ export function planDown(
 
 interface OwnedRow {
   readonly id: string;
-  readonly spec: { readonly Name: string; readonly Owner?: Owner };
+  readonly spec: { readonly Name: string; readonly Owner?: ObjectOwner };
 }
 
 /**
@@ -333,9 +336,9 @@ export function isProjectObject(name: string, { spec: { Owner } }: OwnedRow): bo
 function listRemovals(
   name: string,
   current: NamespaceContents,
-  kinds: readonly ObjectRemoval["kind"][],
+  kinds: readonly ObjectRemovalRequest["kind"][],
   predicate: (row: OwnedRow) => boolean,
-): ObjectRemoval[] {
+): ObjectRemovalRequest[] {
   return kinds.flatMap((kind) => {
     const rows: readonly OwnedRow[] = current[`${kind}s`];
     return rows
@@ -345,8 +348,8 @@ function listRemovals(
 }
 
 /** Converts the leader's rejection to an error at the line that defines the rejected object. */
-export function locateFailure(
-  workload: Workload,
+export function toLocatedComposeError(
+  workload: TranslatedProject,
   { message, object }: ControlFailure,
 ): ComposeError {
   const { services, networks, secrets, configs } = workload;
@@ -360,5 +363,8 @@ export function locateFailure(
   };
   const definitions = object === undefined ? [] : byKind[object.kind];
   const found = definitions.find(({ spec }) => spec.Name === object?.name);
-  return createComposeError(found?.at ?? { ...NO_LOCATION, path: object?.name ?? "" }, message);
+  return createComposeError(
+    found?.at ?? { ...UNKNOWN_SOURCE_LOCATION, path: object?.name ?? "" },
+    message,
+  );
 }

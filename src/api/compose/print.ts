@@ -1,10 +1,10 @@
 import { stringify } from "yaml";
 import { formatDuration } from "../../lib/util/duration.ts";
 import { listDependencies } from "./project/dependencies.ts";
-import type { Project } from "./project/load.ts";
+import type { ComposeProject } from "./project/load.ts";
 import { listResourceReferences } from "./project/validate.ts";
 import { RESOURCE_SECTIONS } from "./schema/file.ts";
-import { getEntry, getOrigins, isMapping } from "./schema/origins.ts";
+import { getOwnProperty, getSourceInfo, isMapping } from "./schema/origins.ts";
 import type { ComposeService } from "./schema/service.ts";
 import { getResourceName } from "./translate/context.ts";
 
@@ -25,7 +25,7 @@ const QUOTED_NUMBERS = /^(published|memory|size|shm_size|mem_limit|mem_reservati
  * Serializes a project as one Compose file, with files merged, variables interpolated and short
  * syntax expanded. A stack omits the keys that it ignores.
  */
-export function formatProject(project: Project, format: "yaml" | "json"): string {
+export function formatProject(project: ComposeProject, format: "yaml" | "json"): string {
   const isCompose = project.dialect === "compose";
   const document = isCompose ? normalizeDocument(project) : project.document;
   const plain = toComposeSyntax(document, "", isCompose);
@@ -35,7 +35,7 @@ export function formatProject(project: Project, format: "yaml" | "json"): string
 }
 
 /** Makes names and defaults explicit and omits unused resources, as `docker compose config` does. */
-function normalizeDocument(project: Project): object {
+function normalizeDocument(project: ComposeProject): object {
   const services = Object.entries(project.document.services ?? {}).map(
     ([key, service]) => [key, normalizeService(service)] as const,
   );
@@ -44,7 +44,7 @@ function normalizeDocument(project: Project): object {
     const entries = references
       .filter((reference) => reference.section === section)
       .map(({ key }) => {
-        const definition = getEntry(project.document[section], key) ?? {};
+        const definition = getOwnProperty(project.document[section], key) ?? {};
         return [key, { ...definition, name: getResourceName(project, key, definition) }];
       });
     return entries.length === 0 ? [] : [[section, Object.fromEntries(entries)]];
@@ -60,7 +60,7 @@ function normalizeService(service: ComposeService): ComposeService {
   const dependencies = listDependencies(service, "compose").map(
     ({ key, condition, isRequired }) => [
       key,
-      { ...getEntry(service.depends_on, key), condition, required: isRequired },
+      { ...getOwnProperty(service.depends_on, key), condition, required: isRequired },
     ],
   );
   const usesDefault = !service.network_mode && Object.keys(service.networks ?? {}).length === 0;
@@ -80,7 +80,7 @@ function toComposeSyntax(value: unknown, key: string, isCompose: boolean): unkno
   }
   if (Array.isArray(value)) return value.map((item) => toComposeSyntax(item, "", isCompose));
   if (!isMapping(value)) return value;
-  const ignored = [...getOrigins(value).keys].flatMap(([name, { unsupported }]) =>
+  const ignored = [...getSourceInfo(value).keys].flatMap(([name, { unsupported }]) =>
     isCompose && unsupported !== undefined ? [[name, unsupported.value] as const] : [],
   );
   return Object.fromEntries(

@@ -2,14 +2,23 @@
 // file system or the environment of the machine that runs this code.
 import { posix } from "node:path";
 import { BudgetExceededError } from "./budget.ts";
-import { ComposeError, createComposeError, type Diagnostic, Diagnostics } from "./diagnostics.ts";
+import {
+  ComposeError,
+  createComposeError,
+  type Diagnostic,
+  DiagnosticCollector,
+} from "./diagnostics.ts";
 import { MAX_UPLOAD_OBJECTS } from "./limits.ts";
-import { createScope } from "./project/environment.ts";
-import { type ComposeHost, createMemoryHost, NO_LOCATION } from "./project/files.ts";
-import { loadComposeProject, type Project } from "./project/load.ts";
-import { locate } from "./schema/origins.ts";
+import { createVariableScope } from "./project/environment.ts";
+import {
+  type ComposeLoaderHost,
+  createInMemoryLoaderHost,
+  UNKNOWN_SOURCE_LOCATION,
+} from "./project/files.ts";
+import { type ComposeProject, loadComposeProject } from "./project/load.ts";
+import { getKeyLocation } from "./schema/origins.ts";
 import { parseEnvFile } from "./syntax/env-file.ts";
-import { translateProject, type Workload } from "./translate/project.ts";
+import { type TranslatedProject, translateProject } from "./translate/project.ts";
 
 /** The directory in which the uploaded files appear. It exists only in memory. */
 const DIRECTORY = "/upload";
@@ -29,8 +38,10 @@ export interface UploadedProject {
 }
 
 /** Loads and translates an uploaded project. Rejects with a `ComposeError` that lists all errors. */
-export async function translateUpload(upload: UploadedProject): Promise<Workload> {
-  const diagnostics = new Diagnostics();
+export async function translateUploadedProject(
+  upload: UploadedProject,
+): Promise<TranslatedProject> {
+  const diagnostics = new DiagnosticCollector();
   const report = (each: Diagnostic): void => diagnostics.add(requireVariable(each));
   try {
     const host = createUploadHost(upload, diagnostics);
@@ -48,22 +59,28 @@ export async function translateUpload(upload: UploadedProject): Promise<Workload
   throw new ComposeError(diagnostics.list());
 }
 
-function createUploadHost(upload: UploadedProject, diagnostics: Diagnostics): ComposeHost {
+function createUploadHost(
+  upload: UploadedProject,
+  diagnostics: DiagnosticCollector,
+): ComposeLoaderHost {
   const { compose, variables = "", files = {} } = upload;
   const paths = new Set([posix.resolve(DIRECTORY, MAIN_FILE)]);
   for (const file of Object.keys(files)) {
     const path = posix.resolve(DIRECTORY, file);
     if (paths.has(path))
-      throw createComposeError({ ...NO_LOCATION, file }, "another uploaded file has this path");
+      throw createComposeError(
+        { ...UNKNOWN_SOURCE_LOCATION, file },
+        "another uploaded file has this path",
+      );
     paths.add(path);
   }
-  const scope = createScope({}, new Diagnostics());
+  const scope = createVariableScope({}, new DiagnosticCollector());
   const text = variables.replace(/^\uFEFF/, "").replaceAll("\r\n", "\n");
   const entries = [...parseEnvFile(VARIABLES_FILE, text, scope)];
   for (const each of scope.diagnostics.list()) diagnostics.add(requireVariable(each));
   const env = Object.fromEntries(entries.map(([name, { value }]) => [name, value]));
   return {
-    ...createMemoryHost(DIRECTORY, { ...files, [MAIN_FILE]: compose }, env),
+    ...createInMemoryLoaderHost(DIRECTORY, { ...files, [MAIN_FILE]: compose }, env),
     isUpload: true,
   };
 }
@@ -80,8 +97,8 @@ function requireVariable({ unsetVariable: name, ...diagnostic }: Diagnostic): Di
 
 function checkObjectCount({
   document: { services = {}, secrets = {}, configs = {} },
-}: Project): void {
-  const at = { ...NO_LOCATION, file: MAIN_FILE };
+}: ComposeProject): void {
+  const at = { ...UNKNOWN_SOURCE_LOCATION, file: MAIN_FILE };
   if (Object.keys(services).length === 0)
     throw createComposeError(at, "no service is enabled; define one, or set COMPOSE_PROFILES");
   if ([services, secrets, configs].flatMap(Object.keys).length > MAX_UPLOAD_OBJECTS)
@@ -95,23 +112,26 @@ function checkObjectCount({
  * Reports the keys, such as `build`, that depend on a local project directory. An uploaded project
  * has no such directory.
  */
-function checkLocalDependencies({ document }: Project, diagnostics: Diagnostics): void {
+function checkLocalDependencies(
+  { document }: ComposeProject,
+  diagnostics: DiagnosticCollector,
+): void {
   for (const service of Object.values(document.services ?? {})) {
     const { build, image, volumes = [] } = service;
     if (build !== undefined && image)
       diagnostics.warn(
-        locate(service, "build"),
+        getKeyLocation(service, "build"),
         `nothing is built from an upload, so the nodes pull ${image}`,
       );
     else if (build !== undefined)
       diagnostics.error(
-        locate(service, "build"),
+        getKeyLocation(service, "build"),
         "nothing is built from an upload; set image, and push it with kvorum compose build --push",
       );
     for (const mount of volumes)
       if (mount.type === "bind" && !mount.source?.startsWith("/"))
         diagnostics.error(
-          locate(mount),
+          getKeyLocation(mount),
           `an upload has no directory on the nodes, so ${mount.source} cannot be mounted; use configs, a named volume or an absolute path`,
         );
   }

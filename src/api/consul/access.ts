@@ -1,19 +1,19 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { ALLOW_ALL, createAuthorizer } from "../../model/acl/index.ts";
 import { ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
-import { authorizeCaller, isAdministrator, type Privilege } from "../callers/index.ts";
-import type { Call } from "./call.ts";
+import { authorizeCaller, isAdministrator, type PrivilegeLevel } from "../callers/index.ts";
+import type { HttpApiRequest } from "./call.ts";
 import { withAclEnforcement } from "./guarded-agent.ts";
 import type { AgentAclService, AgentApi } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
 import type { Route, RouteContext } from "./route.ts";
-import { FILTERED_HEADERS, type RouteResponse } from "./route-response.ts";
+import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./route-response.ts";
 import { rejectUnsupportedScope } from "./scope.ts";
 
 /** Allows everything. Used when ACLs are disabled. */
-export const OPEN_ACCESS: AgentAclService = {
+export const ALLOW_ALL_ACL_SERVICE: AgentAclService = {
   authorizer: async () => ALLOW_ALL,
   setToken: async () => {
     throw new KvorumError("internal", "ACL support disabled");
@@ -29,7 +29,7 @@ const AGENT_PATH_PREFIXES = ["/v1/agent/", "/v1/event/", "/debug/"];
  */
 export function handleRoute(
   route: Route,
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
 ): MaybeAsync<RouteResponse> {
   rejectUnsupportedScope(route, call);
@@ -39,13 +39,13 @@ export function handleRoute(
     : handlePrivileged(route, call, context, privilege);
 }
 
-const WITHOUT_HOST_RULE = createAuthorizer([{ named: [], whole: { host: "deny" } }], "allow");
+const WITHOUT_HOST_RULE = createAuthorizer([{ named: [], global: { host: "deny" } }], "allow");
 
 async function handlePrivileged(
   route: Route,
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
-  privilege: Privilege,
+  privilege: PrivilegeLevel,
 ): Promise<RouteResponse> {
   const { callers, agent, config } = context;
   const { request } = call.source;
@@ -77,7 +77,7 @@ async function handlePrivileged(
 
 function handleWithAcls(
   route: Route,
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
 ): MaybeAsync<RouteResponse> {
   if (!context.config.accessControl || !isAgentRoute(route)) return route.handle(call, context);
@@ -100,7 +100,7 @@ function isAgentRoute(route: Route): boolean {
  * have hidden any rows.
  */
 const LIST_SIZES: Readonly<
-  Record<string, (agent: AgentApi, call: Call) => number | Promise<number>>
+  Record<string, (agent: AgentApi, call: HttpApiRequest) => number | Promise<number>>
 > = {
   "/v1/agent/services": ({ local }) => local.services("").length,
   "/v1/agent/checks": ({ local }) => local.checks("").length,
@@ -111,14 +111,14 @@ const LIST_SIZES: Readonly<
 
 async function handleGuarded(
   route: Route,
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
 ): Promise<RouteResponse> {
   const authorizer = await context.access.authorizer(call.token);
   const agent = withAclEnforcement(context.agent, authorizer, context.config.nodeName);
   const response = await toAwaitable(
     route.handle(call, {
-      ...STABLE_SHAPE,
+      ...V8_SPREAD_WORKAROUND,
       ...context,
       authorizer,
       agent,
@@ -128,6 +128,6 @@ async function handleGuarded(
   if (countRows === undefined || authorizer.accessorId === ANONYMOUS_TOKEN_ID) return response;
   const isFiltered = (await countRows(agent, call)) < (await countRows(context.agent, call));
   return isFiltered
-    ? { ...response, headers: [...response.headers, ...FILTERED_HEADERS] }
+    ? { ...response, headers: [...response.headers, ...FILTERED_BY_ACLS_HEADERS] }
     : response;
 }

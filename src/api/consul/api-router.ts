@@ -2,28 +2,28 @@ import { METHODS } from "node:http";
 import Router, { type RouterMiddleware } from "@koa/router";
 import type { Middleware } from "koa";
 import { assert } from "../../lib/util/assert.ts";
-import { Call, NodeSource } from "./call.ts";
+import { HttpApiRequest, NodeHttpTransportInfo } from "./call.ts";
 import type { HttpContext } from "./context.ts";
 import { enableHalfOpenProbes } from "./half-open.ts";
-import { Query } from "./query.ts";
+import { QueryParams } from "./query.ts";
 import { recordRequest } from "./request-log.ts";
 import type { ResolvedTarget } from "./resolve.ts";
-import { handleRequestError, runCall } from "./run.ts";
+import { dispatchApiRequest, handleRequestError } from "./run.ts";
 import { appendHeaders, setResponse, setRouteResponse } from "./send.ts";
-import type { Endpoint } from "./table.ts";
+import type { HttpEndpoint } from "./table.ts";
 
 /** The values that middleware stores in `ctx.state`. */
 export interface RequestState {
   target: Extract<ResolvedTarget, { readonly kind: "endpoint" | "other" }>;
   /** Set on API routes only. */
-  call: Call;
+  call: HttpApiRequest;
 }
 
 /**
  * Creates the middleware that routes API requests. A router tests all of its routes against every
  * request, so for speed each API section, such as `/v1/kv`, has its own router.
  */
-export function routeApi(context: HttpContext): RouterMiddleware<RequestState> {
+export function createApiRouterMiddleware(context: HttpContext): RouterMiddleware<RequestState> {
   const { endpoints } = context.table;
   const routers = new Map<string, RouterMiddleware<RequestState>>();
   for (const section of new Set(endpoints.map(({ pattern }) => getSection(pattern)))) {
@@ -42,13 +42,16 @@ function getSection(path: string): string {
   return end <= 0 ? path : path.slice(0, end);
 }
 
-function createRouter(endpoints: readonly Endpoint[], context: HttpContext): Router<RequestState> {
+function createRouter(
+  endpoints: readonly HttpEndpoint[],
+  context: HttpContext,
+): Router<RequestState> {
   const router = new Router<RequestState>({ sensitive: true, strict: true });
   const parse = parseCall(context);
   // The first matching route handles the request, so the most specific ones come first.
   for (const endpoint of endpoints.toSorted((a, b) => b.pattern.length - a.pattern.length)) {
     const path = endpoint.subtree ? `${endpoint.pattern}{*rest}` : endpoint.pattern;
-    // Register every HTTP method, so that `runCall` can apply the access rules before it responds
+    // Register every HTTP method, so that `dispatchApiRequest` can apply the access rules before it responds
     // with 405.
     router.register(path, METHODS, [
       parse,
@@ -63,20 +66,20 @@ function parseCall({ responseOptions }: HttpContext): Middleware<RequestState> {
   return (ctx, next) => {
     const { target } = ctx.state;
     assert(target.kind === "endpoint", "the router and the route table match the same paths");
-    const query = Query.parse(target.rawQuery);
+    const query = QueryParams.parse(target.rawQuery);
     if (query === undefined) {
       appendHeaders(ctx, ["Vary", "Accept-Encoding", ...responseOptions.extraHeaders]);
       return setResponse(ctx, 500);
     }
-    ctx.state.call = new Call(
+    ctx.state.call = new HttpApiRequest(
       { path: target.path, rest: target.rest, query },
-      new NodeSource(ctx.req, ctx.res),
+      new NodeHttpTransportInfo(ctx.req, ctx.res),
     );
     return next();
   };
 }
 
-function observeCall(endpoint: Endpoint, context: HttpContext): Middleware<RequestState> {
+function observeCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<RequestState> {
   return async (ctx, next) => {
     const startedAt = context.routeContext.platform.clock.now();
     await next();
@@ -84,12 +87,12 @@ function observeCall(endpoint: Endpoint, context: HttpContext): Middleware<Reque
   };
 }
 
-function handleCall(endpoint: Endpoint, context: HttpContext): Middleware<RequestState> {
+function handleCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<RequestState> {
   const { routeContext, gate } = context;
   return async (ctx) => {
     const { call } = ctx.state;
     enableHalfOpenProbes(ctx.res);
-    const response = await runCall(endpoint, call, ctx.req, routeContext, gate);
+    const response = await dispatchApiRequest(endpoint, call, ctx.req, routeContext, gate);
     const pretty = routeContext.config.alwaysPretty || call.query.has("pretty");
     try {
       await setRouteResponse(ctx, response, pretty, context);

@@ -1,10 +1,10 @@
 import Koa, { type Middleware } from "koa";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { type RequestState, routeApi } from "./api-router.ts";
+import { createApiRouterMiddleware, type RequestState } from "./api-router.ts";
 import type { HttpContext } from "./context.ts";
-import { validateRequestHead } from "./head.ts";
+import { validateRequestHeaders } from "./head.ts";
 import { resolveRequestTarget } from "./resolve.ts";
-import { setRedirect, setResponse, writeHead } from "./send.ts";
+import { setRedirect, setResponse, writeResponseHeaders } from "./send.ts";
 import type { RouteTable } from "./table.ts";
 import { createUiRouter } from "./ui-router.ts";
 import { rejectMalformedRequest } from "./wire.ts";
@@ -17,11 +17,11 @@ export function createApp(context: HttpContext): Koa<RequestState> {
   const app = new Koa<RequestState>();
   app.use(async (ctx, next) => {
     await next();
-    if (ctx.respond !== false) writeHead(ctx.res, log);
+    if (ctx.respond !== false) writeResponseHeaders(ctx.res, log);
   });
   app.use(validateRequest);
   app.use(resolveTarget(context.table));
-  app.use(routeApi(context));
+  app.use(createApiRouterMiddleware(context));
   app.use(createUiRouter(config).routes());
   app.use((ctx) => setResponse(ctx, 404));
   app.on("error", (error: Error & { readonly headerSent?: boolean }) => {
@@ -36,7 +36,7 @@ export function createApp(context: HttpContext): Koa<RequestState> {
 
 /** Rejects the requests that Node's parser accepts but Go's does not, and handles `OPTIONS *`. */
 const validateRequest: Middleware<RequestState> = (ctx, next) => {
-  const problem = validateRequestHead(ctx.req);
+  const problem = validateRequestHeaders(ctx.req);
   if (problem !== undefined) return rejectMalformedRequest(ctx, problem);
   if (ctx.url !== "*") return next();
   return ctx.method === "OPTIONS"

@@ -1,7 +1,7 @@
 import { formatAddress } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import type { Call } from "./call.ts";
+import type { HttpApiRequest } from "./call.ts";
 import { redactUrlTokens } from "./redact.ts";
 import type { RouteContext } from "./route.ts";
 
@@ -13,7 +13,11 @@ const READ_METHODS = ["GET", "HEAD", "OPTIONS"];
 const STREAM_DATA_PATH = "/v1/workload/stream/";
 
 /** Writes an audit record for a completed request that was a write or was denied. */
-export function writeAuditRecord(call: Call, status: number, context: RouteContext): void {
+export function writeAuditRecord(
+  call: HttpApiRequest,
+  status: number,
+  context: RouteContext,
+): void {
   const { audit: write } = context.platform;
   if (write === undefined) return;
   const isRoutine = READ_METHODS.includes(call.method) || call.path.startsWith(STREAM_DATA_PATH);

@@ -4,11 +4,11 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
 import { JsonDecodeError } from "../../model/index.ts";
-import { MAX_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
-import type { BodyRule } from "./route.ts";
+import { MAX_BODY_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
+import type { RequestBodyRule } from "./route.ts";
 
 /** Returns the rule for a JSON request body with the default size limit. */
-export function jsonBody(description: string): BodyRule {
+export function createJsonBodyRule(description: string): RequestBodyRule {
   return {
     kind: "collect",
     type: "application/json",
@@ -52,9 +52,9 @@ export interface BodyLimits {
  * Returns whether the request has a body. If `Content-Length` exceeds the limit, drains the body
  * and throws `too-large`.
  */
-export function expectBody(
+export function checkDeclaredBodySize(
   request: IncomingMessage,
-  rule: BodyRule & { readonly kind: "collect" },
+  rule: RequestBodyRule & { readonly kind: "collect" },
   limits: BodyLimits,
 ): boolean {
   const length = request.headers["content-length"];
@@ -71,9 +71,9 @@ export function expectBody(
  * Reads the request body into one buffer. If it exceeds the limit, drains the rest and rejects with
  * `too-large`.
  */
-export function collectBody(
+export function bufferRequestBody(
   request: IncomingMessage,
-  rule: BodyRule & { readonly kind: "collect" },
+  rule: RequestBodyRule & { readonly kind: "collect" },
   limits: BodyLimits,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
@@ -105,6 +105,6 @@ export function drainRequestBody(request: IncomingMessage): void {
   let size = 0;
   request.on("data", (chunk: Buffer) => {
     size += chunk.length;
-    if (size > MAX_DRAIN_BYTES) request.destroy();
+    if (size > MAX_BODY_DRAIN_BYTES) request.destroy();
   });
 }

@@ -1,12 +1,12 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { Call } from "./call.ts";
+import type { HttpApiRequest } from "./call.ts";
 import type { CacheControl } from "./interfaces.ts";
 
 /**
  * Parses the `Cache-Control` header, ignoring unknown directives. An invalid number throws a 400
  * error with Consul's message.
  */
-export function parseCacheControl(call: Call): CacheControl {
+export function parseCacheControl(call: HttpApiRequest): CacheControl {
   const header = call.header("cache-control").toLowerCase();
   let maxAgeMs: number | undefined;
   let staleIfErrorMs = 0;

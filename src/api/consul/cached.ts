@@ -1,12 +1,12 @@
 import type { MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
 import { parseCacheControl } from "./cache-control.ts";
-import type { Call } from "./call.ts";
+import type { HttpApiRequest } from "./call.ts";
 import type { CachedMethod } from "./interfaces.ts";
-import { readBackend } from "./reads.ts";
-import { type Parameter, queryParam, type RouteContext } from "./route.ts";
+import { readFromBackend } from "./reads.ts";
+import { queryParam, type RouteContext, type RouteParameter } from "./route.ts";
 
 /** Parameters of reads that support agent caching. */
-export const CACHE_PARAMETERS: readonly Parameter[] = [
+export const CACHE_PARAMETERS: readonly RouteParameter[] = [
   queryParam(
     "cached",
     "presence",
@@ -31,14 +31,14 @@ export interface CachedRead<T> {
  * the backend.
  */
 export async function readThroughCache<M extends CachedMethod>(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   method: M,
   request: MethodRequest<M> & { readonly options: ReadOptions },
 ): Promise<CachedRead<MethodResponse<M>>> {
   const { cache } = context;
   if (cache === undefined || !call.query.has("cached"))
-    return { read: await readBackend(call, context, method, request), source: [] };
+    return { read: await readFromBackend(call, context, method, request), source: [] };
   const { response, hit, ageMs } = await cache.get(
     method,
     request,

@@ -1,13 +1,13 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import type { Query } from "./query.ts";
+import type { QueryParams } from "./query.ts";
 import { keepOpenAfterServerClose } from "./surviving-connections.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
 /** Transport-level details of a request. */
-export interface CallSource {
+export interface RequestTransportInfo {
   readonly method: string;
   /** The raw target from the request line. */
   readonly url: string;
@@ -34,20 +34,20 @@ export interface CallSource {
 }
 
 /** A request as routes see it, independent of Koa, node:http and sockets. */
-export class Call {
+export class HttpApiRequest {
   readonly method: string;
   /** The decoded, normalized path. */
   readonly path: ByteString;
   /** The part of the path after the route's prefix. Empty for routes without a path parameter. */
   readonly rest: ByteString;
-  readonly query: Query;
+  readonly query: QueryParams;
   /** The buffered body, if the route accepts one. */
   body: Buffer = NO_BODY;
-  readonly source: CallSource;
+  readonly source: RequestTransportInfo;
 
   constructor(
-    where: { readonly path: ByteString; readonly rest: ByteString; readonly query: Query },
-    source: CallSource,
+    where: { readonly path: ByteString; readonly rest: ByteString; readonly query: QueryParams },
+    source: RequestTransportInfo,
   ) {
     this.method = source.method;
     this.path = where.path;
@@ -93,7 +93,7 @@ export class Call {
 }
 
 /** A request received through node:http. */
-export class NodeSource implements CallSource {
+export class NodeHttpTransportInfo implements RequestTransportInfo {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
 

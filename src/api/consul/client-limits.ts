@@ -21,7 +21,7 @@ interface Client {
  * requests are rejected with an error that names the limit. Bytes are counted after transfer, so a
  * client over the limit must wait for its token bucket to refill.
  */
-export class ClientLimits {
+export class PerClientLimiter {
   #settings: ClientLimitSettings;
   readonly #clients = new Map<string, Client>();
   readonly #clock: Pick<Clock, "now">;

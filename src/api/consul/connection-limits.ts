@@ -1,8 +1,8 @@
 import type { ServerOptions, ServerResponse } from "node:http";
 import type { Clock } from "../../lib/platform/index.ts";
 import {
-  HEAD_TIMEOUT_MS,
-  MAX_HEAD_BYTES,
+  MAX_REQUEST_HEADER_BYTES,
+  READ_HEADER_TIMEOUT_MS,
   REQUEST_TIMEOUT_MS,
   TIMEOUT_CHECK_INTERVAL_MS,
 } from "./limits.ts";
@@ -29,10 +29,10 @@ export function buildServerOptions(limits: ConnectionLimits): ServerOptions {
   const requestTimeout = orDefault(limits.readTimeoutMs, REQUEST_TIMEOUT_MS);
   const headersTimeout = Math.min(
     requestTimeout,
-    orDefault(limits.readHeaderTimeoutMs, HEAD_TIMEOUT_MS),
+    orDefault(limits.readHeaderTimeoutMs, READ_HEADER_TIMEOUT_MS),
   );
   return {
-    maxHeaderSize: orDefault(limits.maxHeaderBytes, MAX_HEAD_BYTES),
+    maxHeaderSize: orDefault(limits.maxHeaderBytes, MAX_REQUEST_HEADER_BYTES),
     // Middleware validates the `Host` header instead, so that the error message matches Go's.
     requireHostHeader: false,
     headersTimeout,
@@ -50,13 +50,13 @@ export function buildServerOptions(limits: ConnectionLimits): ServerOptions {
  */
 export function requiresNodeHttp({ maxHeaderBytes, ...timeouts }: ConnectionLimits): boolean {
   return (
-    orDefault(maxHeaderBytes, MAX_HEAD_BYTES) < MAX_FAST_PATH_REQUEST_BYTES ||
+    orDefault(maxHeaderBytes, MAX_REQUEST_HEADER_BYTES) < MAX_FAST_PATH_REQUEST_BYTES ||
     Object.values(timeouts).some((ms) => ms > 0)
   );
 }
 
 /** Closes the connection if the response is not complete within the write timeout. */
-export function limitResponseTime(
+export function enforceWriteTimeout(
   response: ServerResponse,
   { writeTimeoutMs = 0 }: ConnectionLimits,
   clock: Clock,

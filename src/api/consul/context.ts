@@ -1,10 +1,10 @@
 import { ALLOW_ALL } from "../../model/acl/index.ts";
-import { OPEN_ACCESS } from "./access.ts";
-import { ClientLimits } from "./client-limits.ts";
+import { ALLOW_ALL_ACL_SERVICE } from "./access.ts";
+import { PerClientLimiter } from "./client-limits.ts";
 import { RequestAccessPolicy } from "./gate.ts";
 import type { HttpConfig, HttpOptions } from "./interfaces.ts";
 import type { RouteContext } from "./route.ts";
-import { ROUTES } from "./routes/index.ts";
+import { HTTP_API_ROUTES } from "./routes/index.ts";
 import type { ResponseOptions } from "./send.ts";
 import { RouteTable } from "./table.ts";
 import { RouteLatencyMetrics } from "./timers.ts";
@@ -14,7 +14,7 @@ export interface HttpContext {
   readonly routeContext: RouteContext;
   readonly table: RouteTable;
   readonly gate: RequestAccessPolicy;
-  readonly clientLimits: ClientLimits;
+  readonly clientLimits: PerClientLimiter;
   readonly timers: RouteLatencyMetrics;
   readonly responseOptions: ResponseOptions;
 }
@@ -36,7 +36,7 @@ function extraHeaders({
 export function createHttpContext({
   backend,
   agent,
-  access = OPEN_ACCESS,
+  access = ALLOW_ALL_ACL_SERVICE,
   callers,
   cache,
   config,
@@ -44,8 +44,8 @@ export function createHttpContext({
 }: Omit<HttpOptions, "listenAddresses">): HttpContext {
   const labels = { version: config.version, pre_release: "" };
   platform.metrics.gauge("version", "Always 1; the label holds the Consul version", labels).set(1);
-  const table = new RouteTable(ROUTES);
-  const clientLimits = new ClientLimits(config.clientLimits, platform);
+  const table = new RouteTable(HTTP_API_ROUTES);
+  const clientLimits = new PerClientLimiter(config.clientLimits, platform);
   return {
     routeContext: {
       backend,
@@ -57,7 +57,7 @@ export function createHttpContext({
       config,
       platform,
       log: platform.log.logger.named("http"),
-      routes: ROUTES,
+      routes: HTTP_API_ROUTES,
     },
     table,
     gate: new RequestAccessPolicy(config, clientLimits),

@@ -53,7 +53,7 @@ export class ClientLimitError extends KvorumError {
  * Creates a 400 error with the "Bad request:" prefix, which Consul uses for only some of its 400
  * responses.
  */
-export function badRequest(reason: string): KvorumError {
+export function createBadRequestError(reason: string): KvorumError {
   return new KvorumError("bad-request", `Bad request: ${reason}`);
 }
 
@@ -67,7 +67,10 @@ export function combineErrors(messages: readonly string[]): KvorumError {
 }
 
 /** Converts an operational error to a response, with optional additional headers. */
-export function errorResponse(error: KvorumError, headers: readonly string[] = []): RouteResponse {
+export function toErrorResponse(
+  error: KvorumError,
+  headers: readonly string[] = [],
+): RouteResponse {
   // As in Consul, a rate-limited response has no body.
   if (error.code === "rate-limited")
     return {

@@ -1,22 +1,22 @@
 import type { Socket } from "node:net";
-import { Call, type CallSource } from "./call.ts";
+import { HttpApiRequest, type RequestTransportInfo } from "./call.ts";
 import type { HttpContext } from "./context.ts";
-import { getStatusLineByte, probeHalfOpen } from "./half-open.ts";
-import { FAST_PATH_BACKLOG_BYTES, HEAD_TIMEOUT_MS } from "./limits.ts";
-import { normalizeRequestHead } from "./normalize-head.ts";
+import { getStatusLineByte, probeHalfOpenConnection } from "./half-open.ts";
+import { FAST_PATH_MAX_UNSENT_BYTES, READ_HEADER_TIMEOUT_MS } from "./limits.ts";
+import { normalizeRequestHeaders } from "./normalize-head.ts";
 import {
+  type FastPathHeaders,
+  type FastPathRequest,
   normalizeRequestLine,
-  type PlainHeaders,
-  type PlainRequest,
-  parsePlainRequest,
+  parseFastPathRequest,
 } from "./plain-request.ts";
-import { Query } from "./query.ts";
+import { QueryParams } from "./query.ts";
 import { recordRequest } from "./request-log.ts";
 import { resolveRequestTarget } from "./resolve.ts";
 import { type EncodedResponse, ResponseEncoder, type ResponseFormat } from "./response-encoder.ts";
 import type { Route } from "./route.ts";
 import type { RouteResponse } from "./route-response.ts";
-import { handleRequestError, runBufferedCall } from "./run.ts";
+import { dispatchBufferedApiRequest, handleRequestError } from "./run.ts";
 import { enableSharedReadBuffer } from "./shared-read.ts";
 import { formatProtocolError } from "./wire.ts";
 
@@ -28,7 +28,7 @@ const FAST_PATH_PREFIXES = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/"
  * must contain exactly one complete, simple request. When a chunk does not, the chunk and its
  * connection are handed to node:http permanently. Both paths produce byte-identical responses.
  */
-export class FastPath {
+export class HttpFastPathServer {
   readonly #context: HttpContext;
   readonly #handOff: (socket: Socket) => void;
   readonly #open = new Set<FastPathConnection>();
@@ -61,7 +61,7 @@ export class FastPath {
   }
 }
 
-class FastPathConnection implements CallSource {
+class FastPathConnection implements RequestTransportInfo {
   method = "";
   url = "";
   readonly stream: AsyncIterable<Uint8Array> = NO_STREAM;
@@ -74,7 +74,7 @@ class FastPathConnection implements CallSource {
    */
   readonly #leave: (bytes: Buffer | undefined) => void;
   readonly #readsShared: boolean;
-  #headers: PlainHeaders | undefined;
+  #headers: FastPathHeaders | undefined;
   #busy = false;
   #closing = false;
   /** True once the connection has been handed to node:http. */
@@ -169,7 +169,7 @@ class FastPathConnection implements CallSource {
       return;
     }
     const request =
-      this.#partialHead === undefined ? parsePlainRequest(chunk, this.#headers) : undefined;
+      this.#partialHead === undefined ? parseFastPathRequest(chunk, this.#headers) : undefined;
     if (request === undefined || !this.#serve(request))
       this.#handOffWhenComplete(Buffer.from(chunk));
   };
@@ -180,11 +180,11 @@ class FastPathConnection implements CallSource {
       this.#partialHead === undefined ? more : Buffer.concat([this.#partialHead.bytes, more]);
     this.#partialHead?.late[Symbol.dispose]();
     this.#partialHead = undefined;
-    const whole = normalizeRequestHead(bytes);
+    const whole = normalizeRequestHeaders(bytes);
     if (whole !== undefined) return this.#handOff(normalizeRequestLine(whole));
     // If the rest of the head does not arrive in time, hand the connection to node:http, which
     // applies its own timeout.
-    const late = this.#context.routeContext.platform.clock.after(HEAD_TIMEOUT_MS, () =>
+    const late = this.#context.routeContext.platform.clock.after(READ_HEADER_TIMEOUT_MS, () =>
       this.#handOff(bytes),
     );
     this.#partialHead = { bytes, late };
@@ -195,7 +195,7 @@ class FastPathConnection implements CallSource {
     if (this.#partialHead !== undefined) this.#socket.end(formatProtocolError());
     else this.endWhenIdle();
     if (this.#busy)
-      probeHalfOpen(this.#socket, this.#context.routeContext.platform.clock, () =>
+      probeHalfOpenConnection(this.#socket, this.#context.routeContext.platform.clock, () =>
         this.#busy ? getStatusLineByte(this.#probedBytes++) : undefined,
       );
   };
@@ -219,7 +219,7 @@ class FastPathConnection implements CallSource {
   }
 
   /** Serves a request. Returns false if node:http must handle it instead. */
-  #serve(request: PlainRequest): boolean {
+  #serve(request: FastPathRequest): boolean {
     const { routeContext, table } = this.#context;
     const resolved = resolveRequestTarget(request.target, table);
     if (
@@ -228,7 +228,7 @@ class FastPathConnection implements CallSource {
     )
       return false;
     const route = resolved.endpoint.byMethod.get(request.method);
-    const query = Query.parse(resolved.rawQuery);
+    const query = QueryParams.parse(resolved.rawQuery);
     if (
       route === undefined ||
       query === undefined ||
@@ -238,7 +238,7 @@ class FastPathConnection implements CallSource {
     this.method = request.method;
     this.url = request.target;
     this.#headers = request.headers;
-    const call = new Call({ path: resolved.path, rest: resolved.rest, query }, this);
+    const call = new HttpApiRequest({ path: resolved.path, rest: resolved.rest, query }, this);
     call.body = request.body;
     this.#busy = true;
     const startedAt = routeContext.platform.clock.now();
@@ -246,7 +246,7 @@ class FastPathConnection implements CallSource {
       pretty: query.has("pretty") || routeContext.config.alwaysPretty,
       zip: request.headers.acceptsGzip,
     };
-    runBufferedCall(route, call, routeContext, this.#context.gate, (response) => {
+    dispatchBufferedApiRequest(route, call, routeContext, this.#context.gate, (response) => {
       this.#onDisconnect = undefined;
       let sending: Promise<void> | undefined;
       try {
@@ -284,7 +284,7 @@ class FastPathConnection implements CallSource {
       this.#socket.write(body);
       this.#socket.uncork();
     }
-    if (this.#socket.writableLength > FAST_PATH_BACKLOG_BYTES) this.#waitForReader();
+    if (this.#socket.writableLength > FAST_PATH_MAX_UNSENT_BYTES) this.#waitForReader();
   }
 
   /** Stops reading requests until the client has read the pending responses. */

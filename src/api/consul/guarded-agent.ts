@@ -2,7 +2,7 @@ import type { MetricLabels } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { CheckDefinition, LocalCheck, ServiceDefinition } from "../../model/index.ts";
-import type { AgentApi, LocalRegistry, UserEventService } from "./interfaces.ts";
+import type { AgentApi, LocalServiceRegistry, UserEventService } from "./interfaces.ts";
 
 /** Wraps the agent so that every operation enforces the token's ACL rules. */
 export function withAclEnforcement(
@@ -69,10 +69,10 @@ function guardedEvents(events: UserEventService, authorizer: Authorizer): UserEv
 }
 
 function guardedLocal(
-  local: LocalRegistry,
+  local: LocalServiceRegistry,
   authorizer: Authorizer,
   nodeName: string,
-): LocalRegistry {
+): LocalServiceRegistry {
   const onService = (name: string): void =>
     requirePermission(
       authorizer,

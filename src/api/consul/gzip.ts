@@ -1,7 +1,7 @@
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
-import { exactCopy } from "../../lib/util/byte-collector.ts";
-import { LIST_CACHE_BYTES, MAX_SYNC_GZIP_BYTES } from "./limits.ts";
+import { copyToUnpooledBuffer } from "../../lib/util/byte-collector.ts";
+import { KV_LIST_CACHE_MAX_BYTES, MAX_SYNC_GZIP_BYTES } from "./limits.ts";
 
 type GzipResult = Uint8Array | Promise<Uint8Array>;
 
@@ -16,9 +16,9 @@ let last: { readonly text: string; readonly zipped: GzipResult } | undefined;
  * Compresses a body, reusing the result for consecutive identical responses. Large bodies are
  * compressed in the thread pool.
  */
-export function gzipCached(body: string | Uint8Array): GzipResult {
+export function compressWithCache(body: string | Uint8Array): GzipResult {
   if (typeof body === "string") {
-    if (body.length > LIST_CACHE_BYTES) return compress(Buffer.from(body));
+    if (body.length > KV_LIST_CACHE_MAX_BYTES) return compress(Buffer.from(body));
     if (last?.text !== body) last = { text: body, zipped: compress(Buffer.from(body)) };
     return last.zipped;
   }
@@ -33,8 +33,8 @@ function compress(bytes: Uint8Array): GzipResult {
   // Copy the result. zlib returns a view of its 16 KiB output buffer, and caching that view would
   // keep the whole buffer in memory.
   return bytes.byteLength <= MAX_SYNC_GZIP_BYTES
-    ? exactCopy(gzipSync(bytes))
-    : gzipAsync(bytes).then(exactCopy);
+    ? copyToUnpooledBuffer(gzipSync(bytes))
+    : gzipAsync(bytes).then(copyToUnpooledBuffer);
 }
 
 /**

@@ -14,7 +14,11 @@ const probedBytes = new WeakMap<ServerResponse, number>();
  * pending response, which `next` supplies. If the client is still reading, it only receives that
  * byte early. If it has disconnected, the socket closes.
  */
-export function probeHalfOpen(socket: Socket, clock: Clock, next: () => string | undefined): void {
+export function probeHalfOpenConnection(
+  socket: Socket,
+  clock: Clock,
+  next: () => string | undefined,
+): void {
   let waiting: Disposable | undefined;
   const scheduleProbe = (at: number): void => {
     const ms = HALF_OPEN_PROBE_DELAYS_MS[at];
@@ -47,7 +51,7 @@ export function enableHalfOpenProbes(response: ServerResponse): void {
  * Returns the next probe byte for a node:http response: a byte of the status line, or a leading
  * zero of the next chunk size (RFC 9112 §7.1).
  */
-export function nextProbeByte(response: ServerResponse): string | undefined {
+export function takeHalfOpenProbeByte(response: ServerResponse): string | undefined {
   if (response.writableEnded) return undefined;
   if (response.headersSent) return response.chunkedEncoding ? "0" : undefined;
   const count = probedBytes.get(response);
@@ -56,6 +60,6 @@ export function nextProbeByte(response: ServerResponse): string | undefined {
 }
 
 /** Returns how many bytes of the status line were already sent as probes. */
-export function getProbedByteCount(response: ServerResponse): number {
+export function countSentProbeBytes(response: ServerResponse): number {
   return probedBytes.get(response) ?? 0;
 }

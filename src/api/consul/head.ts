@@ -11,7 +11,7 @@ export function isValidHostHeader(value: string): boolean {
  * Returns why Go's server would reject a request head that Node's parser accepted, or `undefined`
  * if it is valid.
  */
-export function validateRequestHead({
+export function validateRequestHeaders({
   httpVersionMajor,
   httpVersionMinor,
   headers,

@@ -3,7 +3,7 @@ import { createSecureContext, type SecureVersion, type Server, type TlsOptions }
 import { type Clock, withSecurityLevelZero } from "../../lib/platform/index.ts";
 
 /** TLS settings of an HTTPS listener. Certificates and keys are in PEM format. */
-export interface Credentials {
+export interface HttpsCredentials {
   readonly cert: Uint8Array;
   readonly key: Uint8Array;
   /** CA certificates for verifying client certificates. */
@@ -20,7 +20,7 @@ export interface Credentials {
 export interface HttpsOptions {
   /** Addresses as `ip:port`. */
   readonly listenAddresses: readonly string[];
-  readonly credentials: Credentials;
+  readonly credentials: HttpsCredentials;
   /** `limits.https_handshake_timeout` in milliseconds, or 0 for the default. */
   readonly handshakeTimeoutMs: number;
 }
@@ -34,7 +34,7 @@ export function toHttpsTlsOptions({
   minVersion,
   ciphers,
   preferOurCiphers,
-}: Credentials): TlsOptions {
+}: HttpsCredentials): TlsOptions {
   return {
     // An `auto_encrypt` client has no certificate until the servers issue one.
     ...(cert.length === 0 ? {} : { cert: Buffer.from(cert), key: Buffer.from(key) }),

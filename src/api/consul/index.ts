@@ -1,3 +1,3 @@
-export type { Credentials, HttpsOptions } from "./https.ts";
+export type { HttpsCredentials, HttpsOptions } from "./https.ts";
 export * from "./interfaces.ts";
-export { startHttp } from "./server.ts";
+export { startHttpServer } from "./server.ts";

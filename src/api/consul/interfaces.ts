@@ -1,9 +1,13 @@
-import type { MetricsView, Platform, Profiler, SocketAccess } from "../../lib/platform/index.ts";
+import type {
+  MetricsReader,
+  Platform,
+  Profiler,
+  UnixSocketPermissions,
+} from "../../lib/platform/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type {
   AgentMember,
-  Backend,
   CheckDefinition,
   CheckTransition,
   EngineRequest,
@@ -13,11 +17,12 @@ import type {
   LocalService,
   MethodRequest,
   MethodResponse,
+  RpcBackend,
   ServiceDefinition,
 } from "../../model/index.ts";
-import type { CallerPolicy } from "../callers/index.ts";
+import type { CallerAuthorizationPolicy } from "../callers/index.ts";
 import type { ConnectionLimits } from "./connection-limits.ts";
-import type { Credentials, HttpsOptions } from "./https.ts";
+import type { HttpsCredentials, HttpsOptions } from "./https.ts";
 
 /** A user event as stored by an agent. */
 export interface AgentEvent {
@@ -117,7 +122,7 @@ export interface MaintenanceRequest {
  * The services and checks registered with this agent. Implemented by the `agent` module. Errors use
  * Consul's messages and codes.
  */
-export interface LocalRegistry {
+export interface LocalServiceRegistry {
   /**
    * Returns the services that match a filter expression, or all if it is empty. An invalid filter
    * fails with `internal`.
@@ -199,7 +204,7 @@ export interface AgentApi {
    */
   forceLeave(name: string, options: { readonly prune: boolean }): Promise<void>;
   readonly events: UserEventService;
-  readonly local: LocalRegistry;
+  readonly local: LocalServiceRegistry;
   /** Absent if the agent cannot change its swarm membership. */
   readonly swarm?: SwarmMember | undefined;
   /** Returns the `agent/host` response, which describes the host machine. */
@@ -216,7 +221,7 @@ export interface AgentApi {
   /** Leaves the cluster and stops the agent. Resolves when the response may be sent. */
   leave(): Promise<void>;
   /** Read-only access to the metrics. */
-  readonly metrics: MetricsView;
+  readonly metrics: MetricsReader;
 }
 
 /** Limits per client address. 0 means unlimited. */
@@ -262,7 +267,7 @@ export interface HttpConfig {
   /** `max_query_time`, milliseconds. */
   readonly maxQueryTimeMs: number;
   /** `unix_sockets`: ownership and permissions of Unix sockets. */
-  readonly unixSocket: SocketAccess;
+  readonly unixSocket: UnixSocketPermissions;
   /** `disable_http_unprintable_char_filter`: allow writing keys that contain control characters. */
   readonly disableUnprintableCharFilter: boolean;
   /**
@@ -285,12 +290,12 @@ export interface AgentAclService {
 }
 
 export interface HttpOptions {
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly agent: AgentApi;
   /** If omitted, all requests are allowed. */
   readonly access?: AgentAclService | undefined;
   /** Determines which callers may use privileged routes. If omitted, all callers may. */
-  readonly callers?: CallerPolicy | undefined;
+  readonly callers?: CallerAuthorizationPolicy | undefined;
   /** If omitted, the `cached` parameter is ignored. */
   readonly cache?: AgentReadCache | undefined;
   readonly config: HttpConfig;
@@ -312,7 +317,7 @@ export interface HttpServer extends AsyncDisposable {
    * Replaces the TLS credentials for new connections. Throws `config` and keeps the old credentials
    * if the new ones are invalid.
    */
-  changeCredentials(credentials: Credentials): void;
+  changeCredentials(credentials: HttpsCredentials): void;
   /** Updates the per-client limits. */
   limitClients(settings: ClientLimitSettings): void;
 }

@@ -1,13 +1,13 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import type { KeyRange } from "../../model/index.ts";
-import type { Call } from "./call.ts";
+import type { HttpApiRequest } from "./call.ts";
 import { parseLimitParam } from "./reads.ts";
 
 /**
  * Returns the key range to request, with one extra row to detect whether another page follows.
  * Returns `undefined` if the request is not paginated.
  */
-export function parseKeyRange(call: Call): KeyRange | undefined {
+export function parseKeyRange(call: HttpApiRequest): KeyRange | undefined {
   const limit = parseLimitParam(call);
   const after = call.query.bytes("after");
   return limit === 0 && after === ""

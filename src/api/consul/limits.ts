@@ -2,13 +2,13 @@
  * Maximum size of the request line and headers, which include the key. Consul allows 1 MiB; the
  * longest keys seen in practice are under 2 KiB.
  */
-export const MAX_HEAD_BYTES = 256 * 1024;
+export const MAX_REQUEST_HEADER_BYTES = 256 * 1024;
 
 /**
  * Timeout for receiving a request head. It does not apply to a connection that has sent nothing,
  * because clients keep spare connections open.
  */
-export const HEAD_TIMEOUT_MS = 60_000;
+export const READ_HEADER_TIMEOUT_MS = 60_000;
 
 /**
  * Timeout for receiving a whole request, excluding the time to respond. It must allow a snapshot
@@ -36,14 +36,14 @@ export const MAX_JSON_BYTES = 2 * 1024 * 1024;
  * Consul also lets such values exceed the limit, but a cap is needed because the value is held in
  * memory.
  */
-export const CHUNKED_VALUE_LIMIT_FACTOR = 4;
+export const CHUNKED_BODY_LIMIT_MULTIPLIER = 4;
 
 /**
  * Maximum number of bytes to read and discard from a rejected request body before closing the
  * connection. Draining the body lets the client see the response instead of a TCP reset. Go uses
  * 256 KiB.
  */
-export const MAX_DRAIN_BYTES = 4 * 1024 * 1024;
+export const MAX_BODY_DRAIN_BYTES = 4 * 1024 * 1024;
 
 /** Larger bodies are compressed in the thread pool. Compressing 16 KiB takes about 0.3 ms. */
 export const MAX_SYNC_GZIP_BYTES = 16 * 1024;
@@ -60,29 +60,29 @@ export const CLIENT_PRUNE_INTERVAL_MS = 10_000;
  */
 export const MAX_STREAM_BACKLOG_BYTES = 512 * 1024;
 /** How often `agent/monitor` tries to report dropped lines to a client that is behind. */
-export const DROPPED_LINES_RETRY_MS = 1_000;
+export const DROPPED_LOG_REPORT_INTERVAL_MS = 1_000;
 /** Pipelined requests that may wait on one connection before the server stops reading from it. */
 export const MAX_PIPELINED_REQUESTS = 128;
 /** Default time for a TLS handshake, which is also Node's. */
 export const DEFAULT_HANDSHAKE_TIMEOUT_MS = 120_000;
 
 /** Grace period for in-flight requests at shutdown, after which their connections are destroyed. */
-export const CLOSE_GRACE_MS = 1_000;
+export const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
 
 /**
  * Maximum size of the cache of KV list responses, including compressed copies. It fits about ten
  * lists of 1,000 keys.
  */
-export const LIST_CACHE_BYTES = 8 * 1024 * 1024;
+export const KV_LIST_CACHE_MAX_BYTES = 8 * 1024 * 1024;
 
 /** Maximum size of one socket read, equal to libuv's suggested buffer size. */
 export const SHARED_READ_BUFFER_BYTES = 64 * 1024;
 /**
  * Maximum size of a request head on the fast path. Typical API clients send a few hundred bytes.
  */
-export const FAST_PATH_HEAD_BYTES = 4096;
+export const FAST_PATH_MAX_HEADER_BYTES = 4096;
 /** Unsent response bytes above which the fast path stops reading from a connection. */
-export const FAST_PATH_BACKLOG_BYTES = 1024 * 1024;
+export const FAST_PATH_MAX_UNSENT_BYTES = 1024 * 1024;
 
 /**
  * Maximum size of an event request body. Gossip separately rejects payloads over about 400 bytes,
@@ -123,10 +123,10 @@ export const MAX_RESUMABLE_WATCHES = 32;
  * Delay before a watch repeats a query that returned no change. After an error, such as a missing
  * leader, `WATCH_ERROR_RETRY_MS` applies instead.
  */
-export const WATCH_REPEAT_DELAY_MS = 100;
+export const WATCH_REQUERY_DELAY_MS = 100;
 export const WATCH_ERROR_RETRY_MS = 1_000;
 /** Default time that a trace waits for a write. */
-export const TRACE_WAIT_MS = 2_000;
+export const DEFAULT_TRACE_TIMEOUT_MS = 2_000;
 /** Default number of rows in a list response for the web UI. */
 export const DEFAULT_UI_LIST_ROWS = 100;
 export const MAX_UI_LIST_ROWS = 1_000;

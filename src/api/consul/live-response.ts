@@ -2,14 +2,14 @@ import type { Writable } from "node:stream";
 import { constants, createGzip, type Gzip } from "node:zlib";
 import { quoteJson } from "../../lib/util/json.ts";
 import { MAX_STREAM_BACKLOG_BYTES } from "./limits.ts";
-import type { LiveBody, LiveSink } from "./route-response.ts";
+import type { EventStreamBody, EventStreamWriter } from "./route-response.ts";
 
 /** Formats the last server-sent event of a stream that the agent ends. */
-export function formatEndEvent(reason: string): string {
+export function formatStreamEndEvent(reason: string): string {
   return `event: end\ndata: ${quoteJson(reason)}\n\n`;
 }
 
-export const SLOW_CLIENT_EVENT = formatEndEvent(
+export const SLOW_CLIENT_EVENT = formatStreamEndEvent(
   "The client is reading too slowly; reconnect to resume",
 );
 
@@ -21,12 +21,12 @@ export function createStreamCompressor(response: Writable): Gzip {
 }
 
 /** Streams a response body until the stream ends or the client disconnects. */
-export function sendLiveBody(live: LiveBody, response: Writable, zip: boolean): void {
+export function sendEventStreamBody(live: EventStreamBody, response: Writable, zip: boolean): void {
   new LiveResponse(response, zip).start(live);
 }
 
 /** Enforces the backlog limit of all live streams, with or without compression. */
-class LiveResponse implements LiveSink {
+class LiveResponse implements EventStreamWriter {
   readonly #response: Writable;
   readonly #compressor: Gzip | undefined;
   #listener: Disposable | undefined;
@@ -51,7 +51,7 @@ class LiveResponse implements LiveSink {
     response.once("close", () => this.#stop());
   }
 
-  start(live: LiveBody): void {
+  start(live: EventStreamBody): void {
     this.#listener = live.listen(this);
     if (this.#ended) this.#stop();
   }

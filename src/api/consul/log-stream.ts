@@ -1,7 +1,7 @@
 import type { LogLevel, LogLine } from "../../lib/platform/index.ts";
-import { DROPPED_LINES_RETRY_MS } from "./limits.ts";
+import { DROPPED_LOG_REPORT_INTERVAL_MS } from "./limits.ts";
 import type { RouteContext } from "./route.ts";
-import type { LiveBody } from "./route-response.ts";
+import type { EventStreamBody } from "./route-response.ts";
 
 /**
  * Streams the agent's log. If the client is too slow, lines are dropped so that logging never
@@ -11,7 +11,7 @@ export function streamLog(
   { log, clock }: RouteContext["platform"],
   level: LogLevel,
   format: (line: LogLine) => string,
-): LiveBody {
+): EventStreamBody {
   return {
     listen(sink) {
       let dropped = 0;
@@ -28,7 +28,7 @@ export function streamLog(
         else scheduleRetry();
       };
       const scheduleRetry = (): void => {
-        retry ??= clock.after(DROPPED_LINES_RETRY_MS, () => {
+        retry ??= clock.after(DROPPED_LOG_REPORT_INTERVAL_MS, () => {
           retry = undefined;
           reportDropped();
         });

@@ -1,4 +1,4 @@
-import { MAX_HEAD_BYTES } from "./limits.ts";
+import { MAX_REQUEST_HEADER_BYTES } from "./limits.ts";
 
 /** Matches the end of a request head. RFC 9112 §2.2 allows a bare LF as a line terminator. */
 const HEAD_END = /\r?\n\r?\n/;
@@ -12,11 +12,11 @@ const REQUEST_PREFIX = /^[\r\n]*[!-~]+(?: [^\r\n]*(?:$|HTTP\/\d\.\d+\r?(?:\n|$))
  * repeated `Content-Length`. A rewritten request gets `Connection: close`, because later requests
  * would bypass this function. Returns `undefined` if the head is incomplete.
  */
-export function normalizeRequestHead(bytes: Buffer): Buffer | undefined {
-  const text = bytes.toString("latin1", 0, MAX_HEAD_BYTES);
+export function normalizeRequestHeaders(bytes: Buffer): Buffer | undefined {
+  const text = bytes.toString("latin1", 0, MAX_REQUEST_HEADER_BYTES);
   const end = HEAD_END.exec(text);
   if (end === null)
-    return text.length < MAX_HEAD_BYTES && REQUEST_PREFIX.test(text) ? undefined : bytes;
+    return text.length < MAX_REQUEST_HEADER_BYTES && REQUEST_PREFIX.test(text) ? undefined : bytes;
   const head = text.slice(0, end.index);
   if (end[0] === "\r\n\r\n" && !NONSTANDARD_HEAD.test(head)) return bytes;
   const [line = "", ...lines] = unfoldHeaders(head.split(/\r?\n/));

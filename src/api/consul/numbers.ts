@@ -1,5 +1,5 @@
-import { parseBoundedDigits } from "../../lib/util/digits.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 
 const UINT64_MAX = (1n << 64n) - 1n;
 
@@ -8,20 +8,22 @@ const UINT64_MAX = (1n << 64n) - 1n;
  * invalid input.
  */
 export function parseUint(text: string): bigint | string {
-  if (!/^[0-9]+$/.test(text)) return `strconv.ParseUint: parsing ${goQuote(text)}: invalid syntax`;
-  const value = parseBoundedDigits(text);
+  if (!/^[0-9]+$/.test(text))
+    return `strconv.ParseUint: parsing ${quoteGoString(text)}: invalid syntax`;
+  const value = parseSaturatingBigInt(text);
   return value > UINT64_MAX
-    ? `strconv.ParseUint: parsing ${goQuote(text)}: value out of range`
+    ? `strconv.ParseUint: parsing ${quoteGoString(text)}: value out of range`
     : value;
 }
 
 /** Parses a number like Go's `strconv.Atoi`. Returns Go's error message for invalid input. */
 export function parseInteger(text: string): number | string {
-  if (!/^[+-]?[0-9]+$/.test(text)) return `strconv.Atoi: parsing ${goQuote(text)}: invalid syntax`;
+  if (!/^[+-]?[0-9]+$/.test(text))
+    return `strconv.Atoi: parsing ${quoteGoString(text)}: invalid syntax`;
   const value = Number(text);
   return Number.isSafeInteger(value)
     ? value
-    : `strconv.Atoi: parsing ${goQuote(text)}: value out of range`;
+    : `strconv.Atoi: parsing ${quoteGoString(text)}: value out of range`;
 }
 
 const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
@@ -30,5 +32,7 @@ const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
 /** Parses a boolean like Go's `strconv.ParseBool`. Returns Go's error message for invalid input. */
 export function parseBool(text: string): boolean | string {
   if (TRUE.has(text)) return true;
-  return FALSE.has(text) ? false : `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
+  return FALSE.has(text)
+    ? false
+    : `strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax`;
 }

@@ -1,5 +1,5 @@
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
-import { NO_BODY, type Parameter, type ParameterKind, type Route } from "./route.ts";
+import { NO_BODY, type Route, type RouteParameter, type RouteParameterKind } from "./route.ts";
 import { jsonResponse } from "./route-response.ts";
 
 /** Serves the OpenAPI document, which is generated from the route table. */
@@ -11,14 +11,14 @@ export const openapiRoute: Route = {
   body: NO_BODY,
   responses: { 200: "An OpenAPI document" },
   handle: (_call, context) =>
-    jsonResponse(writeJson(describeRoutes(context.routes, context.config.version))),
+    jsonResponse(writeJson(buildOpenApiDocument(context.routes, context.config.version))),
 };
 
 /**
  * Builds an OpenAPI 3.1 document for the routes. Path parameters may contain slashes, which OpenAPI
  * cannot express.
  */
-export function describeRoutes(routes: readonly Route[], version: string): JsonObject {
+export function buildOpenApiDocument(routes: readonly Route[], version: string): JsonObject {
   const paths: Record<string, Record<string, JsonObject>> = {};
   for (const route of routes) {
     if (route.method === "*") continue;
@@ -49,7 +49,7 @@ function describeOperation(route: Route, path: string): JsonObject {
   };
 }
 
-const SCHEMAS: Readonly<Record<ParameterKind, JsonObject>> = {
+const SCHEMAS: Readonly<Record<RouteParameterKind, JsonObject>> = {
   text: { type: "string" },
   integer: { type: "integer", minimum: 0 },
   boolean: { type: "boolean" },
@@ -57,7 +57,7 @@ const SCHEMAS: Readonly<Record<ParameterKind, JsonObject>> = {
   duration: { type: "string", examples: ["10s"], description: "A Go duration" },
 };
 
-function describeParameter(parameter: Parameter): JsonObject {
+function describeParameter(parameter: RouteParameter): JsonObject {
   return {
     name: parameter.name,
     in: parameter.in,

@@ -1,6 +1,6 @@
-import { version } from "../../model/index.ts";
+import { KVORUM_VERSION } from "../../model/index.ts";
 import type { HttpConfig } from "./interfaces.ts";
-import { uiFiles } from "./ui-files.ts";
+import { getUiFiles } from "./ui-files.ts";
 
 /**
  * Content Security Policy that restricts the page to the agent's own assets and API. It is set in a
@@ -18,12 +18,12 @@ export function renderUiPage(
   path: string,
 ): string {
   const up = "../".repeat(path.split("/").length - 2);
-  const { script, style } = uiFiles();
+  const { script, style } = getUiFiles();
   const ui = config.uiContentPath.slice(1);
   const meta = {
     ui,
     datacenter: config.datacenter,
-    version,
+    version: KVORUM_VERSION,
     access: config.accessControl ? "on" : "off",
   };
   const file = (name: string): string => escapeHtml(`${ui}${UI_ASSETS_PATH}${name}`);

@@ -1,5 +1,5 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
-import { unescapeBytes } from "./query.ts";
+import { decodePercentEscapes } from "./query.ts";
 
 /** A parsed request target. */
 export interface RequestTarget {
@@ -20,13 +20,13 @@ export interface RequestTarget {
  * Parses a request target. Returns `undefined` if Go's net/http would reject it: it is neither a
  * path nor a URL, or has an invalid escape.
  */
-export function parseTarget(raw: string): RequestTarget | undefined {
+export function parseRequestTarget(raw: string): RequestTarget | undefined {
   const origin = raw.startsWith("/") ? "" : parseOrigin(raw);
   if (origin === undefined) return undefined;
   const mark = raw.indexOf("?", origin.length);
   const end = mark === -1 ? raw.length : mark;
   const rawPath = raw.slice(origin.length, end);
-  const path = unescapeBytes(rawPath, false);
+  const path = decodePercentEscapes(rawPath, false);
   if (path === undefined) return undefined;
   const clean = cleanPath(rawPath);
   return {

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock } from "../../lib/platform/index.ts";
-import { nextProbeByte, probeHalfOpen } from "./half-open.ts";
+import { probeHalfOpenConnection, takeHalfOpenProbeByte } from "./half-open.ts";
 import { MAX_PIPELINED_REQUESTS } from "./limits.ts";
 
 interface ConnectionQueue {
@@ -53,8 +53,8 @@ export class RequestSequencer {
     this.#queues.set(socket, queue);
     socket.on("resume", () => pauseIfFull(queue, socket));
     socket.once("end", () =>
-      probeHalfOpen(socket, this.#clock, () =>
-        queue.current === undefined ? undefined : nextProbeByte(queue.current),
+      probeHalfOpenConnection(socket, this.#clock, () =>
+        queue.current === undefined ? undefined : takeHalfOpenProbeByte(queue.current),
       ),
     );
     return queue;

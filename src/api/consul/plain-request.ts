@@ -1,10 +1,10 @@
-import { flatString } from "../../lib/util/flat-string.ts";
+import { flattenString } from "../../lib/util/flat-string.ts";
 import { acceptsGzip } from "./gzip.ts";
 import { isValidHostHeader } from "./head.ts";
-import { FAST_PATH_HEAD_BYTES } from "./limits.ts";
+import { FAST_PATH_MAX_HEADER_BYTES } from "./limits.ts";
 
 /** Request headers with lowercase names. */
-export class PlainHeaders {
+export class FastPathHeaders {
   /** The raw header block, kept because the next request on a connection usually repeats it. */
   readonly block: string;
   /** `Content-Length`; 0 when there is none. */
@@ -28,7 +28,7 @@ export class PlainHeaders {
   }
 
   /** Parses a header block. Returns `undefined` if node:http should handle the request. */
-  static parse(block: string): PlainHeaders | undefined {
+  static parse(block: string): FastPathHeaders | undefined {
     const names: string[] = [];
     const values: string[] = [];
     for (const line of block.split("\r\n")) {
@@ -38,11 +38,11 @@ export class PlainHeaders {
       const value = parts[2] ?? "";
       if (names.includes(name) || !isSupportedHeader(name, value)) return undefined;
       names.push(name);
-      values.push(flatString(value));
+      values.push(flattenString(value));
     }
     if (!names.includes("host")) return undefined;
     const length = values[names.indexOf("content-length")];
-    return new PlainHeaders(block, names, values, length === undefined ? 0 : Number(length));
+    return new FastPathHeaders(block, names, values, length === undefined ? 0 : Number(length));
   }
 
   get(name: string): string {
@@ -52,10 +52,10 @@ export class PlainHeaders {
 }
 
 /** A simple request that arrived complete in a single chunk. */
-export interface PlainRequest {
+export interface FastPathRequest {
   readonly method: string;
   readonly target: string;
-  readonly headers: PlainHeaders;
+  readonly headers: FastPathHeaders;
   readonly body: Buffer;
 }
 
@@ -70,18 +70,18 @@ const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):[ \t]*([ -~]*?)[ \t]*$/;
  * Parses a chunk as exactly one simple request, or returns `undefined`. The result does not
  * reference the chunk. `previous` holds the headers of the connection's previous request.
  */
-export function parsePlainRequest(
+export function parseFastPathRequest(
   chunk: Buffer,
-  previous: PlainHeaders | undefined,
-): PlainRequest | undefined {
-  const text = chunk.toString("latin1", 0, Math.min(chunk.length, FAST_PATH_HEAD_BYTES));
+  previous: FastPathHeaders | undefined,
+): FastPathRequest | undefined {
+  const text = chunk.toString("latin1", 0, Math.min(chunk.length, FAST_PATH_MAX_HEADER_BYTES));
   const lineEnd = text.indexOf("\r\n");
   const end = text.indexOf("\r\n\r\n", lineEnd);
   if (end === -1 || end === lineEnd) return undefined;
   const line = REQUEST_LINE.exec(text.slice(0, lineEnd));
   if (line === null) return undefined;
   const block = text.slice(lineEnd + 2, end);
-  const headers = previous?.block === block ? previous : PlainHeaders.parse(block);
+  const headers = previous?.block === block ? previous : FastPathHeaders.parse(block);
   if (headers === undefined || chunk.length !== end + 4 + headers.bodyBytes) return undefined;
   const [, method = "", raw = ""] = line;
   const target = escapeNonAscii(raw);
@@ -99,7 +99,7 @@ export function parsePlainRequest(
  * treats versions above 1.1 as 1.1. Other requests are returned unchanged.
  */
 export function normalizeRequestLine(chunk: Buffer): Buffer {
-  const lineEnd = chunk.subarray(0, FAST_PATH_HEAD_BYTES).indexOf("\r\n");
+  const lineEnd = chunk.subarray(0, FAST_PATH_MAX_HEADER_BYTES).indexOf("\r\n");
   const line = chunk.toString("latin1", 0, Math.max(0, lineEnd));
   const [, previous, minor] = RAW_LINE.exec(line) ?? [];
   if (previous === undefined) return chunk;

@@ -1,10 +1,10 @@
 import { REMOTE_EXEC_EVENT } from "../../model/index.ts";
-import type { Privilege } from "../callers/index.ts";
-import type { Call } from "./call.ts";
+import type { PrivilegeLevel } from "../callers/index.ts";
+import type { HttpApiRequest } from "./call.ts";
 import type { Route } from "./route.ts";
 
 /** Returns the privilege that a call requires, or `undefined` if only ACLs restrict it. */
-type Classifier = (call: Call) => Privilege | undefined;
+type Classifier = (call: HttpApiRequest) => PrivilegeLevel | undefined;
 
 const open: Classifier = () => undefined;
 const admin: Classifier = () => "admin";
@@ -50,7 +50,10 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
 const classifiers = new WeakMap<Route, Classifier>();
 
 /** Returns the privilege that a call needs, or `undefined` if it needs none. */
-export function getRequiredPrivilege(route: Route, call: Call): Privilege | undefined {
+export function getRequiredPrivilege(
+  route: Route,
+  call: HttpApiRequest,
+): PrivilegeLevel | undefined {
   let classify = classifiers.get(route);
   if (classify === undefined) {
     classify =
@@ -61,12 +64,12 @@ export function getRequiredPrivilege(route: Route, call: Call): Privilege | unde
 }
 
 /** Returns the Engine API path of a call below `/v1/engine`, with its escapes intact. */
-export function getEnginePath({ source }: Call): string {
+export function getEngineApiPath({ source }: HttpApiRequest): string {
   return `/${source.url.replace(/\?.*$/s, "").split("/").slice(3).join("/")}`;
 }
 
-function classifyEngineCall(call: Call): Privilege | undefined {
-  switch (`${call.method} ${getEnginePath(call)}`) {
+function classifyEngineCall(call: HttpApiRequest): PrivilegeLevel | undefined {
+  switch (`${call.method} ${getEngineApiPath(call)}`) {
     case "GET /info":
       return undefined;
     case "POST /swarm/unlock":

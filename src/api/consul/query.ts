@@ -4,7 +4,7 @@ import { type ByteString, byteStringToUtf8, EMPTY_BYTES } from "../../lib/util/b
  * A query string, parsed like Go's net/url: `&` and `;` are separators, `+` is a space, and the
  * first of repeated names wins. Values are stored as bytes and decoded on demand.
  */
-export class Query {
+export class QueryParams {
   readonly #names: readonly ByteString[];
   readonly #values: readonly ByteString[];
 
@@ -13,23 +13,24 @@ export class Query {
     this.#values = values;
   }
 
-  static readonly NONE = new Query([], []);
+  static readonly NONE = new QueryParams([], []);
 
   /** Parses a query string. Returns `undefined` if an escape is invalid. */
-  static parse(raw: string): Query | undefined {
-    if (raw === "") return Query.NONE;
+  static parse(raw: string): QueryParams | undefined {
+    if (raw === "") return QueryParams.NONE;
     const names: ByteString[] = [];
     const values: ByteString[] = [];
     for (const pair of raw.includes(";") ? raw.split(/[&;]/) : raw.split("&")) {
       if (pair === "") continue;
       const equals = pair.indexOf("=");
-      const name = unescapeBytes(equals === -1 ? pair : pair.slice(0, equals), true);
-      const value = equals === -1 ? EMPTY_BYTES : unescapeBytes(pair.slice(equals + 1), true);
+      const name = decodePercentEscapes(equals === -1 ? pair : pair.slice(0, equals), true);
+      const value =
+        equals === -1 ? EMPTY_BYTES : decodePercentEscapes(pair.slice(equals + 1), true);
       if (name === undefined || value === undefined) return undefined;
       names.push(name);
       values.push(value);
     }
-    return new Query(names, values);
+    return new QueryParams(names, values);
   }
 
   has(name: string): boolean {
@@ -55,7 +56,7 @@ export class Query {
  * Decodes percent escapes, or returns `undefined` if one is invalid. Each character of `raw` is one
  * byte, as in node:http.
  */
-export function unescapeBytes(raw: string, plusIsSpace: boolean): ByteString | undefined {
+export function decodePercentEscapes(raw: string, plusIsSpace: boolean): ByteString | undefined {
   const text = plusIsSpace && raw.includes("+") ? raw.replaceAll("+", " ") : raw;
   let percent = text.indexOf("%");
   if (percent === -1) return text as ByteString;

@@ -1,9 +1,9 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
 import type {
-  Consistency,
+  ConsistencyMode,
   MethodName,
   MethodRequest,
   MethodResponse,
@@ -12,14 +12,14 @@ import type {
   WriteOptions,
 } from "../../model/index.ts";
 import { parseCacheControl } from "./cache-control.ts";
-import type { Call } from "./call.ts";
-import { badRequest, errorResponse } from "./errors.ts";
+import type { HttpApiRequest } from "./call.ts";
+import { createBadRequestError, toErrorResponse } from "./errors.ts";
 import { parseInteger, parseUint } from "./numbers.ts";
-import { type Parameter, queryParam, type RouteContext } from "./route.ts";
-import { metaHeaders, type RouteResponse } from "./route-response.ts";
+import { queryParam, type RouteContext, type RouteParameter } from "./route.ts";
+import { buildQueryMetaHeaders, type RouteResponse } from "./route-response.ts";
 
 /** Parameters common to all reads: blocking queries and consistency modes. */
-export const READ_PARAMETERS: readonly Parameter[] = [
+export const READ_PARAMETERS: readonly RouteParameter[] = [
   queryParam("dc", "text", "The datacenter to query. Defaults to the agent's datacenter"),
   queryParam("stale", "presence", "Allow any server to respond, possibly with stale data"),
   queryParam("consistent", "presence", "Make the leader confirm its leadership before responding"),
@@ -42,7 +42,7 @@ export const READ_PARAMETERS: readonly Parameter[] = [
 ];
 
 /** Parameters of every write. */
-export const WRITE_PARAMETERS: readonly Parameter[] = [
+export const WRITE_PARAMETERS: readonly RouteParameter[] = [
   queryParam("dc", "text", "The datacenter to write to. Defaults to the agent's datacenter"),
 ];
 
@@ -51,7 +51,7 @@ const FAILED_READ: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false }
 const NONE = "";
 
 /** Parses the options of a read. Throws `BadRequestError` with Consul's messages. */
-export function readOptions(call: Call, context: RouteContext): ReadOptions {
+export function parseReadOptions(call: HttpApiRequest, context: RouteContext): ReadOptions {
   const { query } = call;
   const consistency = parseConsistency(call, context, maxStale(query.get("max_stale")));
   const waiting = parseWaitOptions(call, context);
@@ -67,7 +67,7 @@ export function readOptions(call: Call, context: RouteContext): ReadOptions {
   };
 }
 
-export function writeOptions(call: Call, context: RouteContext): WriteOptions {
+export function parseWriteOptions(call: HttpApiRequest, context: RouteContext): WriteOptions {
   return { datacenter: getTargetDatacenter(call, context), token: call.token };
 }
 
@@ -75,14 +75,14 @@ export function writeOptions(call: Call, context: RouteContext): WriteOptions {
  * Validates the consistency and cache options for endpoints that otherwise ignore read options.
  * Throws `BadRequestError`.
  */
-export function checkConsistency(call: Call, context: RouteContext): void {
+export function validateConsistencyParams(call: HttpApiRequest, context: RouteContext): void {
   parseConsistency(call, context, maxStale(call.query.get("max_stale")));
   parseCacheControl(call);
 }
 
 /** Parses `index` and `wait` for endpoints without consistency modes. Throws `BadRequestError`. */
 export function parseWaitOptions(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
 ): Pick<ReadOptions, "minIndex" | "maxWaitMs"> {
   const { query } = call;
@@ -97,36 +97,42 @@ export function parseWaitOptions(
 }
 
 /** Returns the requested datacenter, or an empty string for the local one. */
-export function getTargetDatacenter(call: Call, context: RouteContext, fallback = NONE): string {
+export function getTargetDatacenter(
+  call: HttpApiRequest,
+  context: RouteContext,
+  fallback = NONE,
+): string {
   const datacenter = call.query.get("dc") || fallback;
   return datacenter === context.config.datacenter ? NONE : datacenter;
 }
 
 /** Rejects requests that specify a namespace, as Consul's open source edition does. */
-export function rejectNamespace(call: Call): void {
+export function rejectNamespaceParam(call: HttpApiRequest): void {
   if (call.query.get("ns") !== "")
-    throw badRequest('Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature');
+    throw createBadRequestError(
+      'Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature',
+    );
   if (call.header("x-consul-namespace") !== "")
-    throw badRequest(
+    throw createBadRequestError(
       'Invalid header: "X-Consul-Namespace" - Namespaces are a Consul Enterprise feature',
     );
 }
 
 /** Sends a read to the backend. A blocking query is canceled if the client disconnects. */
-export async function readBackend<M extends MethodName>(
-  call: Call,
+export async function readFromBackend<M extends MethodName>(
+  call: HttpApiRequest,
   context: RouteContext,
   method: M,
   request: MethodRequest<M> & { readonly options: ReadOptions },
 ): Promise<MethodResponse<M>> {
-  return toAwaitable(readBackendMaybeSync(call, context, method, request));
+  return toAwaitable(readFromBackendSyncOrAsync(call, context, method, request));
 }
 
 /**
- * Like `readBackend`, but returns synchronously when the backend can. Used by high-traffic routes.
+ * Like `readFromBackend`, but returns synchronously when the backend can. Used by high-traffic routes.
  */
-export function readBackendMaybeSync<M extends MethodName>(
-  call: Call,
+export function readFromBackendSyncOrAsync<M extends MethodName>(
+  call: HttpApiRequest,
   { backend }: RouteContext,
   method: M,
   request: MethodRequest<M> & { readonly options: ReadOptions },
@@ -145,7 +151,8 @@ export async function withReadErrorHeaders(
   try {
     return await read();
   } catch (error) {
-    if (error instanceof KvorumError) return errorResponse(error, metaHeaders(FAILED_READ));
+    if (error instanceof KvorumError)
+      return toErrorResponse(error, buildQueryMetaHeaders(FAILED_READ));
     throw error;
   }
 }
@@ -154,16 +161,16 @@ export async function withReadErrorHeaders(
  * Returns the read metadata headers plus `X-Consul-Effective-Consistency`, for catalog, health and
  * query reads.
  */
-export function buildConsistencyHeaders(meta: ReadMeta, consistency: Consistency): string[] {
+export function buildConsistencyHeaders(meta: ReadMeta, consistency: ConsistencyMode): string[] {
   return [
     "X-Consul-Effective-Consistency",
     consistency === "default" ? "leader" : consistency,
-    ...metaHeaders(meta),
+    ...buildQueryMetaHeaders(meta),
   ];
 }
 
 /** Parses the repeatable `node-meta=name:value` parameter. The first value for each name wins. */
-export function parseNodeMetaParams(call: Call): Readonly<Record<string, string>> {
+export function parseNodeMetaParams(call: HttpApiRequest): Readonly<Record<string, string>> {
   const pairs = call.query.all("node-meta").map((pair): [string, string] => {
     const colon = pair.indexOf(":");
     return colon === -1 ? [pair, ""] : [pair.slice(0, colon), pair.slice(colon + 1)];
@@ -179,10 +186,10 @@ function minIndex(text: string): number {
 }
 
 function parseConsistency(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   maxStaleMs: number | undefined,
-): { readonly mode: Consistency; readonly maxStaleMs: number | undefined } {
+): { readonly mode: ConsistencyMode; readonly maxStaleMs: number | undefined } {
   const { query } = call;
   const stale = query.has("stale") || maxStaleMs !== undefined;
   const consistent = query.has("consistent");
@@ -206,7 +213,7 @@ function parseConsistency(
 /** Parses `max_stale`. Returns `undefined`, meaning no limit, if it is absent or not positive. */
 function maxStale(text: string): number | undefined {
   const ms =
-    text === "" ? 0 : parseDurationParamMs(text, `Invalid max_stale value ${goQuote(text)}`);
+    text === "" ? 0 : parseDurationParamMs(text, `Invalid max_stale value ${quoteGoString(text)}`);
   return ms > 0 ? ms : undefined;
 }
 
@@ -220,7 +227,7 @@ export function parseDurationParamMs(text: string, errorMessage: string): number
 }
 
 /** Parses the `limit` parameter, the maximum number of rows per page. 0 means unlimited. */
-export function parseLimitParam(call: Call): number {
+export function parseLimitParam(call: HttpApiRequest): number {
   const text = call.query.get("limit");
   const limit = text === "" ? 0 : parseInteger(text);
   if (typeof limit === "string" || limit < 0)

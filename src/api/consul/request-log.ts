@@ -1,15 +1,15 @@
 import { formatAddress } from "../../lib/platform/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { writeAuditRecord } from "./audit.ts";
-import type { Call } from "./call.ts";
+import type { HttpApiRequest } from "./call.ts";
 import type { HttpContext } from "./context.ts";
 import { redactUrlTokens } from "./redact.ts";
-import type { Endpoint } from "./table.ts";
+import type { HttpEndpoint } from "./table.ts";
 
 /** Records a completed API request in the metrics, the audit log and the debug log. */
 export function recordRequest(
-  endpoint: Endpoint,
-  call: Call,
+  endpoint: HttpEndpoint,
+  call: HttpApiRequest,
   status: number,
   startedAt: number,
   { routeContext, timers }: HttpContext,

@@ -1,6 +1,6 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
-import { cleanPath, escapePath, parseTarget } from "./path.ts";
-import type { Endpoint, RouteTable } from "./table.ts";
+import { cleanPath, escapePath, parseRequestTarget } from "./path.ts";
+import type { HttpEndpoint, RouteTable } from "./table.ts";
 
 /** The result of resolving a request target. */
 export type ResolvedTarget =
@@ -9,7 +9,7 @@ export type ResolvedTarget =
   | { readonly kind: "moved"; readonly location: string }
   | {
       readonly kind: "endpoint";
-      readonly endpoint: Endpoint;
+      readonly endpoint: HttpEndpoint;
       readonly path: ByteString;
       readonly rest: ByteString;
       readonly rawQuery: string;
@@ -26,7 +26,7 @@ const MALFORMED: ResolvedTarget = { kind: "malformed" };
  * some stored names impossible to read or delete. This function deliberately does neither.
  */
 export function resolveRequestTarget(url: string, table: RouteTable): ResolvedTarget {
-  const target = parseTarget(url);
+  const target = parseRequestTarget(url);
   if (target === undefined) return MALFORMED;
   const query = target.query === "" ? "" : `?${target.query}`;
   const found = table.find(target.cleaned ?? target.path);

@@ -1,9 +1,9 @@
 import { STATUS_CODES } from "node:http";
-import { type Clock, httpDate } from "../../lib/platform/index.ts";
+import { type Clock, formatHttpDate } from "../../lib/platform/index.ts";
 import type { HttpContext } from "./context.ts";
-import { gzipCached } from "./gzip.ts";
+import { compressWithCache } from "./gzip.ts";
 import { formatHeaderLines } from "./header-value.ts";
-import { LIST_CACHE_BYTES } from "./limits.ts";
+import { KV_LIST_CACHE_MAX_BYTES } from "./limits.ts";
 import { formatBody, type RouteResponse } from "./route-response.ts";
 
 /** A serialized response. A short body is included in `head`. */
@@ -57,7 +57,8 @@ export class ResponseEncoder {
     const text = formatBody(response, pretty);
     const encoded = this.#encode(response, text, zip);
     const isLong =
-      (typeof text === "string" || text instanceof Uint8Array) && text.length > LIST_CACHE_BYTES;
+      (typeof text === "string" || text instanceof Uint8Array) &&
+      text.length > KV_LIST_CACHE_MAX_BYTES;
     // Do not keep a large body in memory.
     this.#last = isLong ? undefined : { response, format, date, encoded };
     return encoded;
@@ -84,7 +85,7 @@ export class ResponseEncoder {
       body,
     });
     if (text.length === 0) return written(undefined);
-    const zipped = gzipCached(text);
+    const zipped = compressWithCache(text);
     return zipped instanceof Promise ? zipped.then(written) : written(zipped);
   }
 
@@ -131,7 +132,7 @@ class HttpDate {
     const second = Math.floor(now / 1000);
     if (second !== this.#second) {
       this.#second = second;
-      this.#text = httpDate(now);
+      this.#text = formatHttpDate(now);
     }
     return this.#text;
   }

@@ -8,7 +8,7 @@ export interface StreamBody {
 }
 
 /** The output of a live stream. */
-export interface LiveSink {
+export interface EventStreamWriter {
   /** Sends text. Returns false, and discards the text, if the client is too far behind. */
   write(text: string): boolean;
   /**
@@ -24,11 +24,11 @@ export interface LiveSink {
 }
 
 /** A response body that is produced over time, such as a log or a stream of events. */
-export interface LiveBody {
-  listen(sink: LiveSink): Disposable;
+export interface EventStreamBody {
+  listen(sink: EventStreamWriter): Disposable;
 }
 
-export type ResponseBody = undefined | string | Uint8Array | StreamBody | LiveBody;
+export type ResponseBody = undefined | string | Uint8Array | StreamBody | EventStreamBody;
 
 /** The response that a route returns. Either Koa or the fast path sends it. */
 export interface RouteResponse {
@@ -53,7 +53,10 @@ export function formatBody({ body, json }: RouteResponse, pretty: boolean): Resp
 
 export const NO_HEADERS: readonly string[] = [];
 /** Marks a response from which ACLs removed rows. */
-export const FILTERED_HEADERS: readonly string[] = ["X-Consul-Results-Filtered-By-ACLs", "true"];
+export const FILTERED_BY_ACLS_HEADERS: readonly string[] = [
+  "X-Consul-Results-Filtered-By-ACLs",
+  "true",
+];
 const JSON_TYPE = "application/json";
 const TEXT_TYPE = "text/plain; charset=utf-8";
 
@@ -86,7 +89,7 @@ export function emptyResponse(
 
 export function bytesResponse(
   contentType: string,
-  body: Uint8Array | StreamBody | LiveBody | string,
+  body: Uint8Array | StreamBody | EventStreamBody | string,
   headers: readonly string[] = NO_HEADERS,
 ): RouteResponse {
   return { status: 200, contentType, headers, body, json: false };
@@ -96,7 +99,7 @@ export function bytesResponse(
  * Returns the metadata headers of a read. Like Consul, it reports index 0 as 1, because clients
  * treat 0 as "no index".
  */
-export function metaHeaders(meta: ReadMeta): string[] {
+export function buildQueryMetaHeaders(meta: ReadMeta): string[] {
   const headers = [
     "X-Consul-Index",
     meta.index === 0 ? "1" : String(meta.index),
@@ -107,5 +110,5 @@ export function metaHeaders(meta: ReadMeta): string[] {
     "X-Consul-Query-Backend",
     "blocking-query",
   ];
-  return meta.filteredByAcls === true ? headers.concat(FILTERED_HEADERS) : headers;
+  return meta.filteredByAcls === true ? headers.concat(FILTERED_BY_ACLS_HEADERS) : headers;
 }

@@ -1,7 +1,7 @@
 import type { Logger } from "../../lib/platform/index.ts";
 import type { MaybeAsync } from "../../lib/util/later.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { Call } from "./call.ts";
+import type { HttpApiRequest } from "./call.ts";
 import type { AgentAclService, HttpConfig, HttpOptions } from "./interfaces.ts";
 import type { RouteResponse } from "./route-response.ts";
 
@@ -21,18 +21,18 @@ export type RouteContext = Pick<
 };
 
 /** The type of a parameter. A `presence` parameter is enabled when present, whatever its value. */
-export type ParameterKind = "text" | "integer" | "boolean" | "presence" | "duration";
+export type RouteParameterKind = "text" | "integer" | "boolean" | "presence" | "duration";
 
 /** A parameter that a route reads. */
-export interface Parameter {
+export interface RouteParameter {
   readonly name: string;
   readonly in: "path" | "query" | "header";
-  readonly kind: ParameterKind;
+  readonly kind: RouteParameterKind;
   readonly description: string;
 }
 
 /** How a route consumes the request body. */
-export type BodyRule =
+export type RequestBodyRule =
   /** The body is discarded. */
   | { readonly kind: "none" }
   /**
@@ -66,21 +66,25 @@ export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE" | "OPTIONS" | "*";
   readonly path: `/v1/${string}` | `/debug/${string}`;
   readonly description: string;
-  readonly parameters: readonly Parameter[];
-  readonly body: BodyRule;
+  readonly parameters: readonly RouteParameter[];
+  readonly body: RequestBodyRule;
   readonly responses: ResponseDescriptions;
   /** Handles a request. A thrown `KvorumError` is converted to a response by `errors.ts`. */
-  readonly handle: (call: Call, context: RouteContext) => MaybeAsync<RouteResponse>;
+  readonly handle: (call: HttpApiRequest, context: RouteContext) => MaybeAsync<RouteResponse>;
 }
 
-export const NO_BODY: BodyRule = { kind: "none" };
+export const NO_BODY: RequestBodyRule = { kind: "none" };
 
 /** Declares a query parameter. */
-export function queryParam(name: string, kind: ParameterKind, description: string): Parameter {
+export function queryParam(
+  name: string,
+  kind: RouteParameterKind,
+  description: string,
+): RouteParameter {
   return { name, in: "query", kind, description };
 }
 
 /** Declares the parameter at the end of a path. */
-export function pathParam(name: string, description: string): Parameter {
+export function pathParam(name: string, description: string): RouteParameter {
   return { name, in: "path", kind: "text", description };
 }

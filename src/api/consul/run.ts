@@ -2,21 +2,21 @@ import type { IncomingMessage } from "node:http";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { Later, type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
+import { type MaybeAsync, SyncFuture, toAwaitable } from "../../lib/util/later.ts";
 import { handleRoute } from "./access.ts";
-import { collectBody, drainRequestBody, expectBody } from "./body.ts";
-import type { Call } from "./call.ts";
-import { errorResponse, MethodNotAllowedError } from "./errors.ts";
+import { bufferRequestBody, checkDeclaredBodySize, drainRequestBody } from "./body.ts";
+import type { HttpApiRequest } from "./call.ts";
+import { MethodNotAllowedError, toErrorResponse } from "./errors.ts";
 import type { RequestAccessPolicy } from "./gate.ts";
 import { redactErrorTokens, redactUrlTokens } from "./redact.ts";
 import type { Route, RouteContext } from "./route.ts";
 import { emptyResponse, type RouteResponse, textResponse } from "./route-response.ts";
-import type { Endpoint } from "./table.ts";
+import type { HttpEndpoint } from "./table.ts";
 
 /** Runs a request through its endpoint and returns the response. Rejects only on a bug. */
-export async function runCall(
-  endpoint: Endpoint,
-  call: Call,
+export async function dispatchApiRequest(
+  endpoint: HttpEndpoint,
+  call: HttpApiRequest,
   request: IncomingMessage,
   context: RouteContext,
   gate: RequestAccessPolicy,
@@ -30,9 +30,9 @@ export async function runCall(
     if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
     if (route.body.kind === "collect") {
       const limits = route.body.limit(context.config);
-      if (expectBody(request, route.body, limits)) {
+      if (checkDeclaredBodySize(request, route.body, limits)) {
         call.source.sendContinue();
-        call.body = await collectBody(request, route.body, limits);
+        call.body = await bufferRequestBody(request, route.body, limits);
       }
     } else if (route.body.kind === "stream") {
       return await runStreamed(route, call, request, context);
@@ -44,12 +44,12 @@ export async function runCall(
 }
 
 /**
- * Like `runCall`, for a request whose body is already buffered and within the route's limit. Calls
+ * Like `dispatchApiRequest`, for a request whose body is already buffered and within the route's limit. Calls
  * `done` once, synchronously if possible.
  */
-export function runBufferedCall(
+export function dispatchBufferedApiRequest(
   route: Route,
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   gate: RequestAccessPolicy,
   done: (response: RouteResponse) => void,
@@ -61,14 +61,14 @@ export function runBufferedCall(
     response = handleRequestError(error, call, context);
   }
   const fail = (error: unknown): void => done(handleRequestError(error, call, context));
-  if (response instanceof Later) response.on(done, fail);
+  if (response instanceof SyncFuture) response.on(done, fail);
   else if (response instanceof Promise) void response.then(done, fail);
   else done(response);
 }
 
 function startBufferedCall(
   route: Route,
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   gate: RequestAccessPolicy,
 ): MaybeAsync<RouteResponse> {
@@ -85,7 +85,7 @@ function startBufferedCall(
  */
 async function runStreamed(
   route: Route,
-  call: Call,
+  call: HttpApiRequest,
   request: IncomingMessage,
   context: RouteContext,
 ): Promise<RouteResponse> {
@@ -97,9 +97,9 @@ async function runStreamed(
   }
 }
 
-function handleUnsupportedMethod(endpoint: Endpoint, call: Call): RouteResponse {
+function handleUnsupportedMethod(endpoint: HttpEndpoint, call: HttpApiRequest): RouteResponse {
   if (call.method === "OPTIONS") return emptyResponse(200, ["Allow", endpoint.allow]);
-  return errorResponse(new MethodNotAllowedError(call.method, endpoint.allow));
+  return toErrorResponse(new MethodNotAllowedError(call.method, endpoint.allow));
 }
 
 /**
@@ -108,12 +108,12 @@ function handleUnsupportedMethod(endpoint: Endpoint, call: Call): RouteResponse 
  */
 export function handleRequestError(
   error: unknown,
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
 ): RouteResponse {
   crashOnBug(error);
   if (error instanceof KvorumError) {
-    const response = errorResponse(error);
+    const response = toErrorResponse(error);
     const path = byteStringToUtf8(call.path);
     const fields = {
       method: call.method,
@@ -134,7 +134,7 @@ export function handleRequestError(
 }
 
 /** Returns the name of a route's latency metric in Consul's format, such as `http.GET.v1.kv._`. */
-export function getLatencyMetricName(endpoint: Endpoint, route: Route): string {
+export function getLatencyMetricName(endpoint: HttpEndpoint, route: Route): string {
   const path = endpoint.subtree ? `${endpoint.pattern}_` : endpoint.pattern;
   return `http.${route.method}${path.replaceAll("/", ".")}`;
 }

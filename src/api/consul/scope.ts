@@ -1,6 +1,6 @@
-import type { Call } from "./call.ts";
-import { badRequest } from "./errors.ts";
-import { Query } from "./query.ts";
+import type { HttpApiRequest } from "./call.ts";
+import { createBadRequestError } from "./errors.ts";
+import { QueryParams } from "./query.ts";
 import type { Route } from "./route.ts";
 
 /**
@@ -24,22 +24,24 @@ const FILTERS = ["filter", "node-meta"];
  * Throws `bad-request` if the request selects a namespace, partition or peer, asks for service mesh
  * data, or uses a filter that the route does not support.
  */
-export function rejectUnsupportedScope(route: Route, { query }: Call): void {
-  if (query === Query.NONE) return;
+export function rejectUnsupportedScope(route: Route, { query }: HttpApiRequest): void {
+  if (query === QueryParams.NONE) return;
   // Skip Engine API routes, because they define their own query parameters.
   if (route.path.startsWith("/v1/engine/")) return;
   for (const name of FILTERS) {
     if (query.get(name) !== "" && !route.parameters.some((parameter) => parameter.name === name))
-      throw badRequest(`Invalid query parameter: "${name}" - This endpoint does not support it`);
+      throw createBadRequestError(
+        `Invalid query parameter: "${name}" - This endpoint does not support it`,
+      );
   }
   if (query.has("merge-central-config"))
-    throw badRequest(
+    throw createBadRequestError(
       'Invalid query parameter: "merge-central-config" - Kvorum has no service mesh, so config entries have no effect',
     );
   for (const [name, reason] of UNSUPPORTED_SCOPES) {
     const value = query.get(name);
     const isDefault = value === "default" && (name === "ns" || name === "partition");
     if (value !== "" && !isDefault)
-      throw badRequest(`Invalid query parameter: "${name}" - ${reason}`);
+      throw createBadRequestError(`Invalid query parameter: "${name}" - ${reason}`);
   }
 }

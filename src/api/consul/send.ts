@@ -2,10 +2,10 @@ import type { ServerResponse } from "node:http";
 import type { Context } from "koa";
 import type { Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { acceptsGzip, gzipCached } from "./gzip.ts";
-import { getProbedByteCount } from "./half-open.ts";
+import { acceptsGzip, compressWithCache } from "./gzip.ts";
+import { countSentProbeBytes } from "./half-open.ts";
 import { encodeHeaderValue } from "./header-value.ts";
-import { createStreamCompressor, sendLiveBody } from "./live-response.ts";
+import { createStreamCompressor, sendEventStreamBody } from "./live-response.ts";
 import { hasPipelinedRequest } from "./pipeline.ts";
 import { formatBody, type RouteResponse, type StreamBody } from "./route-response.ts";
 
@@ -42,7 +42,7 @@ export async function setRouteResponse(
   let body = formatBody(response, pretty);
   const zip = body !== undefined && acceptsGzip(ctx.get("Accept-Encoding"));
   if (zip && (typeof body === "string" || body instanceof Uint8Array) && body.length > 0)
-    body = await gzipCached(body);
+    body = await compressWithCache(body);
   if (zip) ctx.set("Content-Encoding", "gzip");
   if (response.contentType !== "") ctx.set("Content-Type", response.contentType);
   ctx.set("Vary", "Accept-Encoding");
@@ -55,11 +55,11 @@ export async function setRouteResponse(
   // Bypass Koa for streaming responses, which must send their headers before the first chunk and
   // measure the client's backlog on the socket.
   ctx.respond = false;
-  writeHead(ctx.res, routeContext.log);
+  writeResponseHeaders(ctx.res, routeContext.log);
   // Avoid `flushHeaders`, because it would encode the header bytes as UTF-8 a second time.
   ctx.res.write(EMPTY_BODY);
   if ("chunks" in body) void sendStream(body, ctx.res, zip);
-  else sendLiveBody(body, ctx.res, zip);
+  else sendEventStreamBody(body, ctx.res, zip);
 }
 
 /** Sets a complete response. Unlike Koa's default, it has no `Content-Type` unless one was set. */
@@ -104,14 +104,14 @@ export function appendHeaders(ctx: Context, headers: readonly string[]): void {
  * Finalizes the status line and headers as Go's server does: `Connection` appears only if it
  * differs from the protocol's default, and an HTTP/1.0 request gets an HTTP/1.0 response.
  */
-export function writeHead(response: ServerResponse, log: Logger): void {
+export function writeResponseHeaders(response: ServerResponse, log: Logger): void {
   if (response.headersSent) return;
   const { socket, httpVersionMinor } = response.req;
   if (socket.readableEnded && !hasPipelinedRequest(response)) response.shouldKeepAlive = false;
   if (httpVersionMinor === 1 && response.shouldKeepAlive && !response.hasHeader("Connection"))
     response.removeHeader("Connection");
   response.writeHead(response.statusCode);
-  const bytesSent = getProbedByteCount(response);
+  const bytesSent = countSentProbeBytes(response);
   if (httpVersionMinor !== 0 && bytesSent === 0) return;
   // Node has no public API for changing the status line.
   if ("_header" in response && typeof response._header === "string") {

@@ -5,9 +5,9 @@ import {
   enableTcpKeepAlive,
   formatAddress,
   type HostPort,
-  listenAtPath,
+  listenOnUnixSocket,
   parseAddress,
-  type SocketAccess,
+  type UnixSocketPermissions,
 } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -16,27 +16,27 @@ import { CertificateExpiryMetric } from "./certificate-metric.ts";
 import {
   buildServerOptions,
   type ConnectionLimits,
-  limitResponseTime,
+  enforceWriteTimeout,
   requiresNodeHttp,
 } from "./connection-limits.ts";
 import { createHttpContext, type HttpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
-import { FastPath } from "./fast-path.ts";
+import { HttpFastPathServer } from "./fast-path.ts";
 import { formatHeaderLines } from "./header-value.ts";
 import { applyTlsOptions, type HttpsOptions, rejectPlainHttp, toHttpsTlsOptions } from "./https.ts";
 import type { HttpOptions, HttpServer } from "./interfaces.ts";
-import { CLOSE_GRACE_MS, DEFAULT_HANDSHAKE_TIMEOUT_MS } from "./limits.ts";
+import { DEFAULT_HANDSHAKE_TIMEOUT_MS, SHUTDOWN_GRACE_PERIOD_MS } from "./limits.ts";
 import { RequestSequencer } from "./pipeline.ts";
 import { resolveRequestTarget } from "./resolve.ts";
-import { writeHead } from "./send.ts";
+import { writeResponseHeaders } from "./send.ts";
 import { OpenConnections } from "./surviving-connections.ts";
-import { onClientError } from "./wire.ts";
+import { handleHttpParseError } from "./wire.ts";
 
 /**
  * Starts the HTTP API on all configured addresses. Rejects with `unavailable` if an address cannot
  * be bound.
  */
-export async function startHttp(options: HttpOptions): Promise<HttpServer> {
+export async function startHttpServer(options: HttpOptions): Promise<HttpServer> {
   const context = createHttpContext(options);
   const { clientLimits: limits } = context;
   const serve = requestHandler(context);
@@ -96,7 +96,7 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
 
 interface Listener {
   readonly server: Server | SecureServer;
-  readonly fastPath: FastPath;
+  readonly fastPath: HttpFastPathServer;
   readonly connections: OpenConnections;
 }
 
@@ -104,7 +104,7 @@ interface Listener {
  * Installs the fast path in front of node:http, so that the fast path receives new connections
  * first.
  */
-function installFastPath(server: Server | SecureServer, context: HttpContext): FastPath {
+function installFastPath(server: Server | SecureServer, context: HttpContext): HttpFastPathServer {
   const eventName = server instanceof SecureServer ? "secureConnection" : "connection";
   const accept = server.listeners(eventName);
   server.removeAllListeners(eventName);
@@ -112,7 +112,7 @@ function installFastPath(server: Server | SecureServer, context: HttpContext): F
   const handOff = (socket: Socket): void => {
     for (const listener of accept) listener.call(server, socket);
   };
-  const fastPath = new FastPath(context, handOff);
+  const fastPath = new HttpFastPathServer(context, handOff);
   server.on(eventName, (socket: Socket) => {
     // Plain HTTP sockets already allow half-open connections. For TLS sockets, this can be enabled
     // only after the handshake.
@@ -132,7 +132,7 @@ function requestHandler(
   const pipeline = new RequestSequencer(clock);
   const limits = getConnectionLimits(context);
   return (request, response) => {
-    limitResponseTime(response, limits, clock);
+    enforceWriteTimeout(response, limits, clock);
     pipeline.enqueue(request, response, () => void handle(request, response));
   };
 }
@@ -215,11 +215,14 @@ function attachHandlers<S extends Server | SecureServer>(
     // Some clients send an empty `Expect` header to disable the wait for `100 Continue`.
     if (request.headers.expect?.trim() === "") return serve(request, response);
     response.statusCode = 417;
-    writeHead(response.setHeader("Connection", "close").setHeader("Content-Length", 0), log);
+    writeResponseHeaders(
+      response.setHeader("Connection", "close").setHeader("Content-Length", 0),
+      log,
+    );
     response.end();
   });
   server.on("clientError", (error, socket) =>
-    onClientError(error, socket, (method, target) =>
+    handleHttpParseError(error, socket, (method, target) =>
       formatUnknownMethodResponse(method, target, context),
     ),
   );
@@ -257,12 +260,12 @@ function notFound(): string {
 async function listen(
   server: Server | SecureServer,
   address: string,
-  access: SocketAccess,
+  access: UnixSocketPermissions,
 ): Promise<string> {
   try {
     const path = /^unix:\/\/(.*)$/.exec(address)?.[1];
     if (path === undefined) return await listenAt(server, parseAddress(address));
-    await listenAtPath(server, path, access);
+    await listenOnUnixSocket(server, path, access);
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;
@@ -299,7 +302,7 @@ async function close(servers: readonly Listener[], { platform }: HttpOptions): P
           server.close(() => done());
           server.closeIdleConnections();
           fastPath.closeIdle();
-          const graceTimer = platform.clock.after(CLOSE_GRACE_MS, () => {
+          const graceTimer = platform.clock.after(SHUTDOWN_GRACE_PERIOD_MS, () => {
             fastPath.closeAll();
             if (!connections.hasSurvivors) return server.closeAllConnections();
             connections.destroyAllButSurvivors();

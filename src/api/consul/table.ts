@@ -2,7 +2,7 @@ import { assert } from "../../lib/util/assert.ts";
 import type { Route } from "./route.ts";
 
 /** All routes of one path. */
-export interface Endpoint {
+export interface HttpEndpoint {
   /** An exact path such as `/v1/status/leader`, or a prefix such as `/v1/kv/`. */
   readonly pattern: string;
   readonly subtree: boolean;
@@ -15,7 +15,7 @@ export interface Endpoint {
 
 /** The result of a lookup: an endpoint, a redirect that appends a slash, or no match. */
 export type RouteMatch =
-  | { readonly kind: "endpoint"; readonly endpoint: Endpoint }
+  | { readonly kind: "endpoint"; readonly endpoint: HttpEndpoint }
   | { readonly kind: "slash" }
   | undefined;
 
@@ -24,7 +24,7 @@ export type RouteMatch =
  * the longest subtree.
  */
 export class RouteTable {
-  readonly endpoints: readonly Endpoint[];
+  readonly endpoints: readonly HttpEndpoint[];
   readonly #exact = new Map<string, RouteMatch>();
   readonly #subtrees = new Map<string, RouteMatch>();
   /**
@@ -87,7 +87,7 @@ function getPattern(route: Route): string {
   return star === -1 ? route.path : route.path.slice(0, star);
 }
 
-function buildEndpoint(pattern: string, routes: readonly Route[]): Endpoint {
+function buildEndpoint(pattern: string, routes: readonly Route[]): HttpEndpoint {
   const named = routes.filter((route) => route.method !== "*" && route.method !== "OPTIONS");
   return {
     pattern,

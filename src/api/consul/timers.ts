@@ -1,6 +1,6 @@
 import type { Histogram, Metrics } from "../../lib/platform/index.ts";
 import { getLatencyMetricName } from "./run.ts";
-import type { Endpoint } from "./table.ts";
+import type { HttpEndpoint } from "./table.ts";
 
 /**
  * Latency histograms for all routes. The legacy per-route metrics, such as `http.GET.v1.kv._`, are
@@ -8,12 +8,12 @@ import type { Endpoint } from "./table.ts";
  * each of those series is registered on first use.
  */
 export class RouteLatencyMetrics {
-  readonly #byEndpoint = new Map<Endpoint, ReadonlyMap<string, Histogram>>();
+  readonly #byEndpoint = new Map<HttpEndpoint, ReadonlyMap<string, Histogram>>();
   /** Maps each route's histogram to its `api.http` series. */
   readonly #labeled = new Map<Histogram, Histogram>();
   readonly #metrics: Metrics;
 
-  constructor(endpoints: readonly Endpoint[], metrics: Metrics) {
+  constructor(endpoints: readonly HttpEndpoint[], metrics: Metrics) {
     this.#metrics = metrics;
     for (const endpoint of endpoints) {
       const timers = [...endpoint.byMethod.values()].map((route): [string, Histogram] => [
@@ -27,7 +27,7 @@ export class RouteLatencyMetrics {
     }
   }
 
-  observe(endpoint: Endpoint, method: string, ms: number): void {
+  observe(endpoint: HttpEndpoint, method: string, ms: number): void {
     const histogram = this.#byEndpoint.get(endpoint)?.get(method);
     if (histogram === undefined) return;
     histogram.observe(ms);

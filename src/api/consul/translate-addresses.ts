@@ -23,11 +23,11 @@ export function needsWanTranslation(context: RouteContext, datacenter: string): 
   );
 }
 
-export function translateNode(node: CatalogNode): CatalogNode {
+export function translateNodeAddress(node: CatalogNode): CatalogNode {
   return { ...node, address: getPreferredAddress(getNodeAddresses(node, true)) };
 }
 
-export function translateService(service: ServiceInstance): ServiceInstance {
+export function translateServiceAddress(service: ServiceInstance): ServiceInstance {
   return {
     ...service,
     address: getPreferredAddress(getServiceAddresses(service, true)),
@@ -36,16 +36,18 @@ export function translateService(service: ServiceInstance): ServiceInstance {
 }
 
 /** Translates the node and service addresses of an instance. */
-export function translateInstance<T extends ServiceWithNode | InstanceWithChecks>(instance: T): T {
+export function translateInstanceAddresses<T extends ServiceWithNode | InstanceWithChecks>(
+  instance: T,
+): T {
   return {
     ...instance,
-    node: translateNode(instance.node),
-    service: translateService(instance.service),
+    node: translateNodeAddress(instance.node),
+    service: translateServiceAddress(instance.service),
   };
 }
 
 /** Applies `translate` to each item if results from `datacenter` need translation. */
-export function translateIfRemote<T>(
+export function translateAddressesIfRemote<T>(
   context: RouteContext,
   datacenter: string,
   list: readonly T[],

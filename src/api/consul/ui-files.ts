@@ -19,13 +19,13 @@ export interface UiFile {
 let cached: UiFiles | undefined;
 
 /** Returns the built UI assets, loading them on first use. Throws `config` if they are missing. */
-export function uiFiles(): UiFiles {
+export function getUiFiles(): UiFiles {
   cached ??= loadUiFiles();
   return cached;
 }
 
-export function uiFile(name: string): UiFile | undefined {
-  return uiFiles().files.get(name);
+export function findUiFile(name: string): UiFile | undefined {
+  return getUiFiles().files.get(name);
 }
 
 function loadUiFiles(): UiFiles {

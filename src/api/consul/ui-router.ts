@@ -5,7 +5,7 @@ import type { RequestState } from "./api-router.ts";
 import type { HttpConfig } from "./interfaces.ts";
 import { renderUiPage, UI_ASSETS_PATH } from "./page.ts";
 import { setRedirect, setResponse } from "./send.ts";
-import { uiFile } from "./ui-files.ts";
+import { findUiFile } from "./ui-files.ts";
 
 const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8" };
 const PAGE_HEADERS = {
@@ -44,7 +44,7 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
 }
 
 function serveAsset(ctx: Context, name: string): void {
-  const file = uiFile(name);
+  const file = findUiFile(name);
   if (file === undefined) return setResponse(ctx, 404);
   ctx.set({
     "Content-Type": file.type,

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Call } from "./call.ts";
-import { writeOptions } from "./reads.ts";
+import type { HttpApiRequest } from "./call.ts";
+import { parseWriteOptions } from "./reads.ts";
 import type { RouteContext } from "./route.ts";
 
 const REQUIRED_LOG_VERSION = 3;
@@ -10,12 +10,12 @@ const REQUIRED_LOG_VERSION = 3;
  * newer request field, which an older server would silently drop.
  */
 export async function requireUpgradedServers(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   feature: string,
 ): Promise<void> {
   try {
-    const options = writeOptions(call, context);
+    const options = parseWriteOptions(call, context);
     if ((await context.backend.call("Status.LogVersion", { options })) >= REQUIRED_LOG_VERSION)
       return;
   } catch (error) {

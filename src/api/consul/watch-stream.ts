@@ -1,21 +1,21 @@
 import { isUtf8 } from "node:buffer";
 import type { ErrorCode } from "../../lib/util/errors.ts";
 import { quoteJson } from "../../lib/util/json.ts";
-import { Call, type CallSource } from "./call.ts";
+import { HttpApiRequest, type RequestTransportInfo } from "./call.ts";
 import { RequestAccessPolicy } from "./gate.ts";
 import {
   MAX_EVENT_BATCH_CHARS,
   MAX_RESUMABLE_WATCHES,
   STREAM_HEARTBEAT_MS,
   WATCH_ERROR_RETRY_MS,
-  WATCH_REPEAT_DELAY_MS,
+  WATCH_REQUERY_DELAY_MS,
 } from "./limits.ts";
 import { SLOW_CLIENT_EVENT } from "./live-response.ts";
-import { Query } from "./query.ts";
+import { QueryParams } from "./query.ts";
 import type { ResolvedTarget } from "./resolve.ts";
 import type { Route, RouteContext } from "./route.ts";
-import type { LiveBody, LiveSink, RouteResponse } from "./route-response.ts";
-import { runBufferedCall } from "./run.ts";
+import type { EventStreamBody, EventStreamWriter, RouteResponse } from "./route-response.ts";
+import { dispatchBufferedApiRequest } from "./run.ts";
 
 const TOO_LARGE = quoteJson(
   `Pending results on this stream exceed ${MAX_EVENT_BATCH_CHARS / 2 ** 20} MiB in total`,
@@ -47,18 +47,18 @@ export interface WatchSpec {
  * Multiplexes blocking queries on one connection as server-sent events. Events caused by the same
  * change are sent in one write.
  */
-export class WatchStream implements LiveBody {
+export class WatchStream implements EventStreamBody {
   readonly #watched: readonly WatchSpec[];
-  readonly #call: Call;
+  readonly #call: HttpApiRequest;
   readonly #context: RouteContext;
 
-  constructor(watched: readonly WatchSpec[], call: Call, context: RouteContext) {
+  constructor(watched: readonly WatchSpec[], call: HttpApiRequest, context: RouteContext) {
     this.#watched = watched;
     this.#call = call;
     this.#context = context;
   }
 
-  listen(sink: LiveSink): Disposable {
+  listen(sink: EventStreamWriter): Disposable {
     const { clock } = this.#context.platform;
     let waiting = "";
     /**
@@ -127,14 +127,14 @@ type EmitEvent = (
 interface WatchPollerOptions {
   readonly watched: WatchSpec;
   /** The request that opened the stream. All reads use its token and address. */
-  readonly call: Call;
+  readonly call: HttpApiRequest;
   readonly context: RouteContext;
   readonly gate: RequestAccessPolicy;
   readonly emit: EmitEvent;
 }
 
 /** Runs one blocking query in a loop. The route handler treats each poller as a separate client. */
-class WatchPoller implements CallSource {
+class WatchPoller implements RequestTransportInfo {
   readonly method = "GET";
   readonly url: string;
   readonly remoteAddress: string | undefined;
@@ -165,7 +165,7 @@ class WatchPoller implements CallSource {
     this.index = watched.index;
   }
 
-  get request(): CallSource["request"] {
+  get request(): RequestTransportInfo["request"] {
     return this.#options.call.source.request;
   }
 
@@ -189,10 +189,10 @@ class WatchPoller implements CallSource {
     const index = this.#retrying ? 0 : this.index;
     // The first occurrence of a parameter takes precedence, so this value overrides the client's
     // `index`.
-    const query = Query.parse(`index=${index}&${rawQuery}`) ?? Query.NONE;
-    runBufferedCall(
+    const query = QueryParams.parse(`index=${index}&${rawQuery}`) ?? QueryParams.NONE;
+    dispatchBufferedApiRequest(
       watched.route,
-      new Call({ path, rest, query }, this),
+      new HttpApiRequest({ path, rest, query }, this),
       context,
       gate,
       this.#onResponse,
@@ -223,7 +223,7 @@ class WatchPoller implements CallSource {
     this.#retrying = false;
     if (index === this.index) {
       if (wasRetrying) emit(this, "resumed", this.#formatEventData(response.status, "null"));
-      this.#pause = clock.after(WATCH_REPEAT_DELAY_MS, this.poll);
+      this.#pause = clock.after(WATCH_REQUERY_DELAY_MS, this.poll);
       return;
     }
     this.index = index;

@@ -32,7 +32,7 @@ interface ParserError extends Error {
  * but has an unrecognized method, `onUnknownMethod` builds the response, and the connection stays
  * open until the client sends more data.
  */
-export function onClientError(
+export function handleHttpParseError(
   error: ParserError,
   socket: Duplex & { readonly bytesRead?: number },
   onUnknownMethod: (method: string, target: string) => string | undefined,

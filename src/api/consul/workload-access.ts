@@ -1,7 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
 import { authorizeCaller } from "../callers/index.ts";
-import type { Call } from "./call.ts";
+import type { HttpApiRequest } from "./call.ts";
 import type { RouteContext } from "./route.ts";
 
 /**
@@ -10,7 +10,7 @@ import type { RouteContext } from "./route.ts";
  * that access to workers when `--restrict-access` is enabled.
  */
 export async function withWorkloadAccess<T>(
-  { source: { request }, token }: Call,
+  { source: { request }, token }: HttpApiRequest,
   { callers }: RouteContext,
   read: (includesWorkloads: boolean) => MaybeAsync<T>,
 ): Promise<T> {

@@ -3,7 +3,7 @@
  * to invalidate it. Only local state can be watched, so a response that uses any other data is
  * never cached.
  */
-export class AnswerSources {
+export class ResponseDependencyTracker {
   #watches: ((changed: () => void) => Disposable)[] | undefined = [];
 
   /** Records a watchable dependency. `arm` must be called in the same event-loop tick. */

@@ -1,4 +1,4 @@
-import type { Lookup, LookupResult } from "./lookups.ts";
+import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import type { DnsRecord } from "./records.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
@@ -6,10 +6,10 @@ import type { DnsIdentity, DnsSettings } from "./settings.ts";
  * A generator that builds a response. It yields lookups one at a time and is resumed with each
  * result, synchronously or asynchronously.
  */
-export type AnswerSteps<T> = Generator<Lookup, T, LookupResult>;
+export type DnsLookupGenerator<T> = Generator<CatalogLookup, T, LookupResult>;
 
 /** Inputs, other than the question, that are needed to build a response. */
-export interface AnswerContext {
+export interface DnsResponseContext {
   readonly identity: DnsIdentity;
   readonly settings: DnsSettings;
   readonly transport: "udp" | "tcp";
@@ -21,16 +21,16 @@ export interface AnswerContext {
   readonly randomInt: (below: number) => number;
 }
 
-/** An `AnswerContext` that can also follow CNAMEs. */
-export interface ResolveContext extends AnswerContext {
+/** An `DnsResponseContext` that can also follow CNAMEs. */
+export interface CnameResolveContext extends DnsResponseContext {
   /** Resolves a CNAME target: locally if it is in our domain, otherwise through the recursors. */
-  readonly follow: (name: string) => AnswerSteps<readonly DnsRecord[]>;
+  readonly follow: (name: string) => DnsLookupGenerator<readonly DnsRecord[]>;
 }
 
 /** Returns a uniformly shuffled copy of the list. */
-export function shuffled<T>(
+export function shuffleCopy<T>(
   list: readonly T[],
-  randomInt: AnswerContext["randomInt"],
+  randomInt: DnsResponseContext["randomInt"],
 ): readonly T[] {
   const copy = [...list];
   for (let at = copy.length - 1; at > 0; at--) {

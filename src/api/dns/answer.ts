@@ -1,24 +1,24 @@
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import { formatIpBytes } from "../../lib/util/ip.ts";
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { InstanceWithChecks } from "../../model/index.ts";
 import {
-  type AnswerContext,
-  type AnswerSteps,
-  type ResolveContext,
-  shuffled,
+  type CnameResolveContext,
+  type DnsLookupGenerator,
+  type DnsResponseContext,
+  shuffleCopy,
 } from "./answer-steps.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";
-import { MAX_CNAME_DEPTH, NAME_SERVERS_MAX } from "./limits.ts";
-import type { Lookup, LookupResult } from "./lookups.ts";
+import { MAX_CNAME_DEPTH, MAX_NS_RECORDS } from "./limits.ts";
+import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import { getSubdomainLabels, type ParsedQueryName, parseQueryName } from "./names.ts";
 import { buildNodeMetaRecords, buildNodeRecords } from "./node-records.ts";
-import { buildInternalQuestion, type Question } from "./question.ts";
+import { buildCnameTargetQuestion, type DnsQuestion } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
-import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
-import { buildServiceRecords, filterHealthy } from "./service-records.ts";
-import { serviceTtl } from "./settings.ts";
+import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
+import { buildServiceRecords, filterHealthyInstances } from "./service-records.ts";
+import { getServiceTtlSeconds } from "./settings.ts";
 import { truncateReply } from "./truncate.ts";
 
 /**
@@ -33,8 +33,11 @@ const NODE_TYPES: ReadonlySet<number> = new Set([
 ]);
 
 /** Builds the response to a query for a name in one of our domains. */
-export function* answerQuestion(question: Question, context: AnswerContext): AnswerSteps<Reply> {
-  const reply = emptyReply(question);
+export function* resolveDomainQuery(
+  question: DnsQuestion,
+  context: DnsResponseContext,
+): DnsLookupGenerator<DnsReply> {
+  const reply = createEmptyReply(question);
   reply.authoritative = true;
   reply.recursionAvailable = context.settings.recursors.length > 0;
   const answering = createResolveContext(context, MAX_CNAME_DEPTH);
@@ -55,13 +58,13 @@ export function* answerQuestion(question: Question, context: AnswerContext): Ans
  * Builds the response to a reverse lookup. Returns `undefined` if no node or service has the
  * address.
  */
-export function* answerReverse(
-  question: Question,
-  context: AnswerContext,
-): AnswerSteps<Reply | undefined> {
+export function* resolveReverseQuery(
+  question: DnsQuestion,
+  context: DnsResponseContext,
+): DnsLookupGenerator<DnsReply | undefined> {
   const found = yield { kind: "reverse", name: question.name.toLowerCase() };
   if (found.kind !== "reverse" || found.target === undefined) return undefined;
-  const reply = emptyReply(question);
+  const reply = createEmptyReply(question);
   reply.authoritative = true;
   reply.recursionAvailable = context.settings.recursors.length > 0;
   reply.answers = [
@@ -77,16 +80,16 @@ export function* answerReverse(
   return reply;
 }
 
-function createResolveContext(context: AnswerContext, depth: number): ResolveContext {
+function createResolveContext(context: DnsResponseContext, depth: number): CnameResolveContext {
   return {
-    ...STABLE_SHAPE,
+    ...V8_SPREAD_WORKAROUND,
     ...context,
-    *follow(name): AnswerSteps<readonly DnsRecord[]> {
+    *follow(name): DnsLookupGenerator<readonly DnsRecord[]> {
       const { domain, altDomain } = context.identity;
       if (getSubdomainLabels(name, [domain, altDomain])?.length) {
         if (depth === 0) return [];
-        const question = buildInternalQuestion(name, RECORD_TYPE.ANY);
-        const reply = emptyReply(question);
+        const question = buildCnameTargetQuestion(name, RECORD_TYPE.ANY);
+        const reply = createEmptyReply(question);
         yield* fillReply(reply, question, {
           ...createResolveContext(context, depth - 1),
           transport: "udp",
@@ -101,7 +104,11 @@ function createResolveContext(context: AnswerContext, depth: number): ResolveCon
 }
 
 /** Adds the records for the queried name to the reply. */
-function* fillReply(reply: Reply, question: Question, context: ResolveContext): AnswerSteps<void> {
+function* fillReply(
+  reply: DnsReply,
+  question: DnsQuestion,
+  context: CnameResolveContext,
+): DnsLookupGenerator<void> {
   const { domain, altDomain, datacenter } = context.identity;
   const labels = getSubdomainLabels(question.name, [domain, altDomain]) ?? [];
   const parsed = parseQueryName(labels, question.type, datacenter);
@@ -117,16 +124,16 @@ function* fillReply(reply: Reply, question: Question, context: ResolveContext): 
     case "invalid":
       return setNegativeResponse(reply, RCODE.nameError, context);
     default:
-      return unreachable(parsed);
+      return assertNever(parsed);
   }
 }
 
 function* fillNode(
-  reply: Reply,
-  question: Question,
+  reply: DnsReply,
+  question: DnsQuestion,
   parsed: Extract<ParsedQueryName, { kind: "node" }>,
-  context: ResolveContext,
-): AnswerSteps<void> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<void> {
   const { type, name } = question;
   if (!NODE_TYPES.has(type)) return;
   const found: LookupResult = yield parsed;
@@ -143,11 +150,11 @@ function* fillNode(
 }
 
 function* fillService(
-  reply: Reply,
-  question: Question,
+  reply: DnsReply,
+  question: DnsQuestion,
   parsed: Extract<ParsedQueryName, { kind: "service" }>,
-  context: ResolveContext,
-): AnswerSteps<void> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<void> {
   const { service, tag, variant, datacenter } = parsed;
   // Return NXDOMAIN for ingress lookups. They depend on ingress gateway config entries, which are
   // not supported yet.
@@ -160,28 +167,28 @@ function* fillService(
     datacenter,
   };
   if (found.kind !== "instances") return setServerFailure(reply);
-  const instances = filterHealthy(found.instances, context.settings.onlyPassing);
+  const instances = filterHealthyInstances(found.instances, context.settings.onlyPassing);
   yield* fillInstances(
     reply,
     question,
     {
-      instances: shuffled(instances, context.randomInt),
-      ttl: serviceTtl(context.settings, service),
+      instances: shuffleCopy(instances, context.randomInt),
+      ttl: getServiceTtlSeconds(context.settings, service),
     },
     context,
   );
 }
 
 function* fillQuery(
-  reply: Reply,
-  question: Question,
+  reply: DnsReply,
+  question: DnsQuestion,
   parsed: Extract<ParsedQueryName, { kind: "query" }>,
-  context: ResolveContext,
-): AnswerSteps<void> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<void> {
   const subnet = question.edns?.subnet;
   reply.isShareable = false;
   const found: LookupResult = yield {
-    ...STABLE_SHAPE,
+    ...V8_SPREAD_WORKAROUND,
     ...parsed,
     clientIp: subnet === undefined ? context.clientIp : (formatIpBytes(subnet.address) ?? ""),
   };
@@ -190,13 +197,13 @@ function* fillQuery(
   const { instances, ttl, service } = found.found;
   const seconds =
     ttl === ""
-      ? serviceTtl(context.settings, service)
+      ? getServiceTtlSeconds(context.settings, service)
       : Math.floor(durationToMs(parseDuration(ttl)) / 1000);
   yield* fillInstances(
     reply,
     question,
     {
-      instances: found.needsShuffle ? shuffled(instances, context.randomInt) : instances,
+      instances: found.needsShuffle ? shuffleCopy(instances, context.randomInt) : instances,
       ttl: seconds,
     },
     context,
@@ -210,11 +217,11 @@ interface Instances {
 }
 
 function* fillInstances(
-  reply: Reply,
-  question: Question,
+  reply: DnsReply,
+  question: DnsQuestion,
   { instances, ttl }: Instances,
-  context: ResolveContext,
-): AnswerSteps<void> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<void> {
   if (instances.length === 0) return setNegativeResponse(reply, RCODE.nameError, context);
   const records = yield* buildServiceRecords(instances, question, ttl, context);
   reply.answers = records.answers;
@@ -227,10 +234,10 @@ function* fillInstances(
 
 /** Answers with the address encoded in the name itself, regardless of the query type. */
 function fillAddress(
-  reply: Reply,
+  reply: DnsReply,
   labels: readonly string[],
   hex: string,
-  context: ResolveContext,
+  context: CnameResolveContext,
 ): void {
   const name = `${labels.join(".")}.${context.identity.domain}`;
   const size = hex.length >> 1;
@@ -248,16 +255,20 @@ function fillAddress(
 }
 
 /** Makes the reply a negative response, with an SOA record for negative caching (RFC 2308). */
-function setNegativeResponse(reply: Reply, code: Reply["code"], context: AnswerContext): void {
+function setNegativeResponse(
+  reply: DnsReply,
+  code: DnsReply["code"],
+  context: DnsResponseContext,
+): void {
   reply.code = code;
   reply.authorities = [soaRecord(context)];
 }
 
-function setServerFailure(reply: Reply): void {
+function setServerFailure(reply: DnsReply): void {
   reply.code = RCODE.serverFailure;
 }
 
-function soaRecord({ identity, settings, nowS }: AnswerContext): DnsRecord {
+function soaRecord({ identity, settings, nowS }: DnsResponseContext): DnsRecord {
   const { domain } = identity;
   const { refresh, retry, expire, minTtl } = settings.soa;
   const numbers = [nowS, refresh, retry, expire, minTtl] as const;
@@ -271,11 +282,11 @@ function soaRecord({ identity, settings, nowS }: AnswerContext): DnsRecord {
 
 /** Returns NS records for a random sample of this datacenter's servers, with glue records. */
 function* nameServers(
-  context: ResolveContext,
-): AnswerSteps<readonly [servers: readonly DnsRecord[], glue: readonly DnsRecord[]]> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<readonly [servers: readonly DnsRecord[], glue: readonly DnsRecord[]]> {
   const { domain, datacenter } = context.identity;
   const ttl = context.settings.nodeTtlS;
-  const lookup: Lookup = {
+  const lookup: CatalogLookup = {
     kind: "instances",
     service: "consul",
     tag: "",
@@ -286,8 +297,8 @@ function* nameServers(
   const servers: DnsRecord[] = [];
   const glue: DnsRecord[] = [];
   if (found.kind !== "instances") return [servers, glue];
-  for (const { node } of shuffled(
-    filterHealthy(found.instances, context.settings.onlyPassing),
+  for (const { node } of shuffleCopy(
+    filterHealthyInstances(found.instances, context.settings.onlyPassing),
     context.randomInt,
   )) {
     // Skip node names that are not valid host names, since clients could not query them.
@@ -297,7 +308,7 @@ function* nameServers(
     glue.push(
       ...(yield* buildNodeRecords(node, { name: target, type: RECORD_TYPE.ANY, ttl }, context)),
     );
-    if (servers.length === NAME_SERVERS_MAX) break;
+    if (servers.length === MAX_NS_RECORDS) break;
   }
   return [servers, glue];
 }

@@ -1,15 +1,15 @@
-import type { AnswerContext } from "./answer-steps.ts";
+import type { DnsResponseContext } from "./answer-steps.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import type { Question } from "./question.ts";
-import { addressRecord } from "./records.ts";
-import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
+import type { DnsQuestion } from "./question.ts";
+import { buildAddressRecord } from "./records.ts";
+import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
 import { truncateReply } from "./truncate.ts";
 
 /**
  * Names that resolve only for certain clients, such as service names for containers. They take
  * precedence over all other names.
  */
-export interface ClientNames {
+export interface PerClientNameResolver {
   /**
    * Returns the addresses that a name resolves to for the client at `ip`, or `undefined` if that
    * client cannot see the name.
@@ -21,13 +21,15 @@ export interface ClientNames {
  * Builds a response with the addresses in random order. The TTL is 0 because tasks are short-lived.
  * As in Docker, the response is not authoritative.
  */
-export function buildClientReply(
-  question: Question,
+export function buildPerClientDnsReply(
+  question: DnsQuestion,
   addresses: readonly string[],
-  context: AnswerContext,
-): Reply {
-  const reply = emptyReply(question);
-  const records = addresses.flatMap((address) => addressRecord(question.name, address, 0) ?? []);
+  context: DnsResponseContext,
+): DnsReply {
+  const reply = createEmptyReply(question);
+  const records = addresses.flatMap(
+    (address) => buildAddressRecord(question.name, address, 0) ?? [],
+  );
   const answers = records.filter(
     ({ type }) => question.type === type || question.type === RECORD_TYPE.ANY,
   );

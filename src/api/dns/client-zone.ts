@@ -1,8 +1,8 @@
-import type { AnswerContext } from "./answer-steps.ts";
+import type { DnsResponseContext } from "./answer-steps.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";
-import type { Question } from "./question.ts";
-import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
-import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
+import type { DnsQuestion } from "./question.ts";
+import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
+import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
 import { truncateReply } from "./truncate.ts";
 
 /**
@@ -23,7 +23,7 @@ export type ZoneRecords =
     };
 
 /** An additional zone for which the server is authoritative, such as `cluster.local`. */
-export interface ClientZone {
+export interface AuthoritativeZone {
   /** Returns a name's records, or `undefined` if the name is outside the zone. */
   find(name: string): ZoneRecords | undefined;
   /**
@@ -37,16 +37,16 @@ export interface ClientZone {
  * Engine would otherwise retry a failed query on the container's other name servers.
  */
 export async function buildZoneReply(
-  question: Question,
-  zone: ClientZone,
-  context: AnswerContext,
-): Promise<Reply> {
+  question: DnsQuestion,
+  zone: AuthoritativeZone,
+  context: DnsResponseContext,
+): Promise<DnsReply> {
   const aliases: DnsRecord[] = [];
   let name = question.name;
   let found = zone.find(name);
   // Follow the alias here, because stub resolvers do not follow CNAME records themselves.
   while (found?.kind === "alias" && aliases.length < MAX_ALIASES) {
-    aliases.push(cnameRecord(name, found.target, 0));
+    aliases.push(buildCnameRecord(name, found.target, 0));
     name = found.target;
     found = zone.find(name);
   }
@@ -56,7 +56,10 @@ export async function buildZoneReply(
   );
   for (let left = records.length; left > 1; left--)
     records.push(...records.splice(context.randomInt(left), 1));
-  const reply = emptyReply(question, found.kind === "missing" ? RCODE.nameError : RCODE.noError);
+  const reply = createEmptyReply(
+    question,
+    found.kind === "missing" ? RCODE.nameError : RCODE.noError,
+  );
   reply.authoritative = true;
   // Set the RA flag, because without it some resolvers treat an empty response as a referral.
   reply.recursionAvailable = true;
@@ -67,9 +70,9 @@ export async function buildZoneReply(
 }
 
 async function resolveExternal(
-  zone: ClientZone,
+  zone: AuthoritativeZone,
   name: string,
-  { type }: Question,
+  { type }: DnsQuestion,
 ): Promise<ZoneRecords> {
   const wantsAddress = type === RECORD_TYPE.A || type === RECORD_TYPE.AAAA;
   const version = type === RECORD_TYPE.A ? 4 : 6;
@@ -80,7 +83,7 @@ async function resolveExternal(
 function listRecords(name: string, found: ZoneRecords): readonly DnsRecord[] {
   if (found.kind !== "records") return [];
   return [
-    ...found.addresses.flatMap((address) => addressRecord(name, address, 0) ?? []),
+    ...found.addresses.flatMap((address) => buildAddressRecord(name, address, 0) ?? []),
     ...found.services.map(
       ({ target, port }): DnsRecord => ({
         name,

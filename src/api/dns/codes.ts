@@ -22,12 +22,12 @@ export const RCODE = {
   notImplemented: 4,
   refused: 5,
 } as const;
-export type ReplyCode = (typeof RCODE)[keyof typeof RCODE];
+export type DnsResponseCode = (typeof RCODE)[keyof typeof RCODE];
 
-export const OPCODE = { query: 0, notify: 4 } as const;
+export const DNS_OPCODE = { query: 0, notify: 4 } as const;
 
 /** The Internet class, used for all records in responses. */
-export const CLASS_IN = 1;
+export const DNS_CLASS_IN = 1;
 
 /** The EDNS Client Subnet option (RFC 7871). */
 export const EDNS_CLIENT_SUBNET_OPTION = 8;

@@ -1,11 +1,11 @@
-import { unreachable } from "../../lib/util/assert.ts";
-import { CLASS_IN, RECORD_TYPE } from "./codes.ts";
+import { assertNever } from "../../lib/util/assert.ts";
+import { DNS_CLASS_IN, RECORD_TYPE } from "./codes.ts";
 import { CompressionTable } from "./compression-table.ts";
-import { POINTER_MAX_OFFSET, TCP_MAX_BYTES } from "./limits.ts";
+import { MAX_COMPRESSION_POINTER_OFFSET, TCP_MAX_BYTES } from "./limits.ts";
 import type { QueryHeader } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
-import { OPT_RECORD_BYTES, type Reply } from "./reply.ts";
-import { isPlainName, toWireName } from "./wire-names.ts";
+import { type DnsReply, OPT_RECORD_BYTES } from "./reply.ts";
+import { encodeDnsName, isUnescapedDnsName } from "./wire-names.ts";
 
 const HEADER_BYTES = 12;
 /** Large enough for a maximum-size message plus the record that overflows it. */
@@ -21,14 +21,14 @@ export interface EncodedReply {
  * Encodes a reply, omitting records with invalid names. Returns `undefined` if it exceeds the
  * maximum message size.
  */
-export function encodeReply(reply: Reply, compress: boolean): Buffer | undefined {
+export function encodeReply(reply: DnsReply, compress: boolean): Buffer | undefined {
   return encodeCacheableReply(reply, compress)?.message;
 }
 
 /**
  * Like `encodeReply`, but also returns the SOA serial offsets so that a cached copy can be updated.
  */
-export function encodeCacheableReply(reply: Reply, compress: boolean): EncodedReply | undefined {
+export function encodeCacheableReply(reply: DnsReply, compress: boolean): EncodedReply | undefined {
   const { at, serials } = write(reply, compress);
   return at > TCP_MAX_BYTES
     ? undefined
@@ -39,12 +39,17 @@ export function encodeCacheableReply(reply: Reply, compress: boolean): EncodedRe
  * Returns the encoded size without EDNS. A result above 65,535 means that the message cannot be
  * sent.
  */
-export function replySize(reply: Reply, compress: boolean): number {
+export function computeEncodedReplySize(reply: DnsReply, compress: boolean): number {
   return write({ ...reply, edns: undefined }, compress).at;
 }
 
 /** Returns a cheap upper bound on the encoded size, ignoring name compression. */
-export function replySizeBound({ head, answers, authorities, additionals }: Reply): number {
+export function estimateMaxReplySize({
+  head,
+  answers,
+  authorities,
+  additionals,
+}: DnsReply): number {
   const questionLength = head.questionBytes.length;
   let bytes = HEADER_BYTES + questionLength;
   for (const records of [answers, authorities, additionals]) {
@@ -67,15 +72,15 @@ function dataBound(data: DnsRecord["data"]): number {
     case "soa":
       return 20 + nameBytes(data.server) + nameBytes(data.mailbox);
     default:
-      return unreachable(data);
+      return assertNever(data);
   }
 }
 
 function nameBytes(name: string): number {
-  return isPlainName(name) ? name.length + 2 : (toWireName(name)?.bytes.length ?? 0) + 1;
+  return isUnescapedDnsName(name) ? name.length + 2 : (encodeDnsName(name)?.bytes.length ?? 0) + 1;
 }
 
-function write(reply: Reply, compress: boolean): Writer {
+function write(reply: DnsReply, compress: boolean): Writer {
   const writer = new Writer(compress, reply.head);
   const answers = writer.records(reply.answers);
   const authorities = writer.records(reply.authorities);
@@ -86,7 +91,7 @@ function write(reply: Reply, compress: boolean): Writer {
 }
 
 function writeHeader(
-  reply: Reply,
+  reply: DnsReply,
   ...counts: readonly [answers: number, authorities: number, additionals: number]
 ): void {
   const { head } = reply;
@@ -156,7 +161,7 @@ class Writer {
   #record({ name, type, ttl, data }: DnsRecord): void {
     this.#name(name, true);
     scratch.writeUInt16BE(type, this.at);
-    scratch.writeUInt16BE(CLASS_IN, this.at + 2);
+    scratch.writeUInt16BE(DNS_CLASS_IN, this.at + 2);
     // a prepared query's TTL may overflow; keep the low 32 bits, as Consul does
     scratch.writeUInt32BE(ttl >>> 0, this.at + 4);
     const start = this.at + 10;
@@ -190,13 +195,13 @@ class Writer {
         }
         return;
       default:
-        return unreachable(data);
+        return assertNever(data);
     }
   }
 
   #name(name: string, mayPoint: boolean): void {
     if (mayPoint && name !== "" && name === this.#questionName) this.#pointer(HEADER_BYTES);
-    else if (isPlainName(name)) this.#plainName(name, mayPoint);
+    else if (isUnescapedDnsName(name)) this.#plainName(name, mayPoint);
     else this.#escapedName(name, mayPoint);
   }
 
@@ -214,7 +219,7 @@ class Writer {
   }
 
   #escapedName(name: string, mayPoint: boolean): void {
-    const wire = toWireName(name);
+    const wire = encodeDnsName(name);
     if (wire === undefined) return; // unreachable: checked by `#isWritable`
     const { bytes, suffixes: ends, offsets } = wire;
     const start = this.at;
@@ -236,7 +241,7 @@ class Writer {
     if (!this.#compress) return false;
     this.#compressionTable ??= new CompressionTable(this.#questionName, this.#question);
     const there = this.#compressionTable.find(end);
-    if (there === undefined && offset <= POINTER_MAX_OFFSET)
+    if (there === undefined && offset <= MAX_COMPRESSION_POINTER_OFFSET)
       this.#compressionTable.add(end, offset);
     if (there === undefined || !mayPoint) return false;
     this.#pointer(there);
@@ -264,11 +269,11 @@ class Writer {
       case "soa":
         return isName(data.server) && isName(data.mailbox);
       default:
-        return unreachable(data);
+        return assertNever(data);
     }
   }
 }
 
 function isName(name: string): boolean {
-  return isPlainName(name) || toWireName(name) !== undefined;
+  return isUnescapedDnsName(name) || encodeDnsName(name) !== undefined;
 }

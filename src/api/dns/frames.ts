@@ -12,7 +12,7 @@ export function frameDnsMessage(message: Uint8Array): Buffer {
  * Splits a TCP stream into messages. Buffers at most one chunk plus one incomplete message of up to
  * 64 KiB.
  */
-export class MessageReader {
+export class DnsTcpMessageReader {
   readonly #pending = new ByteCollector();
   /** Bytes needed before the next message can be complete. */
   #neededBytes = 2;

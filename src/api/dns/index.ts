@@ -1,5 +1,5 @@
-export type { ClientNames } from "./client-names.ts";
-export type { ClientZone } from "./client-zone.ts";
-export type { LocalMethod, LocalRead, LocalReads } from "./interfaces.ts";
-export { type DnsOptions, type DnsServer, startDns } from "./server.ts";
+export type { PerClientNameResolver } from "./client-names.ts";
+export type { AuthoritativeZone } from "./client-zone.ts";
+export type { DnsLocalReadResult, DnsLocalStateReader, DnsReadMethod } from "./interfaces.ts";
+export { type DnsOptions, type DnsServer, startDnsServer } from "./server.ts";
 export type { DnsIdentity, DnsSettings } from "./settings.ts";

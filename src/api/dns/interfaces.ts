@@ -1,20 +1,20 @@
 import type {
-  Backend,
   MethodName,
   MethodRequest,
   MethodResponse,
   ReadMeta,
   ReadResponse,
+  RpcBackend,
 } from "../../model/index.ts";
 
 /** The read methods used by the DNS server. */
-export type LocalMethod = Extract<
+export type DnsReadMethod = Extract<
   MethodName,
   "Catalog.Nodes" | "Catalog.NodeServices" | "Health.ServiceNodes" | "Internal.Services"
 >;
 
 /** The result of reading local state. */
-export interface LocalRead<M extends LocalMethod> {
+export interface DnsLocalReadResult<M extends DnsReadMethod> {
   readonly value: MethodResponse<M> extends ReadResponse<infer V> ? V : never;
   readonly meta: ReadMeta;
   /** Calls `changed` once when the result changes. Must be called in the same tick as the read. */
@@ -25,8 +25,8 @@ export interface LocalRead<M extends LocalMethod> {
  * Synchronous, possibly stale access to the state of the server in this process. Implemented by
  * `node`.
  */
-export interface LocalReads {
-  read<M extends LocalMethod>(method: M, request: MethodRequest<M>): LocalRead<M>;
+export interface DnsLocalStateReader {
+  read<M extends DnsReadMethod>(method: M, request: MethodRequest<M>): DnsLocalReadResult<M>;
   /**
    * Returns whether this server knows a leader, and the time since its last contact with the
    * leader.
@@ -35,13 +35,13 @@ export interface LocalReads {
   /**
    * Executes a prepared query locally. Returns `undefined` if it needs an RPC. Throws `not-found`.
    */
-  execute(request: MethodRequest<"Query.Execute">): LocalExecution | undefined;
+  execute(request: MethodRequest<"Query.Execute">): LocalPreparedQueryResult | undefined;
   /** Whether ACLs filter the results. Defaults to false. */
   readonly isGuarded?: boolean;
 }
 
 /** The result of executing a prepared query against local state. */
-export interface LocalExecution {
+export interface LocalPreparedQueryResult {
   readonly execution: MethodResponse<"Query.Execute">;
   /**
    * True if the caller must shuffle the instances. If false, they are already ordered for this
@@ -55,7 +55,7 @@ export interface LocalExecution {
  * The RPC backend. It is used when local state is unavailable or too stale, or when the query is
  * for another datacenter.
  */
-export type DnsRpcBackend = Pick<Backend, "call">;
+export type DnsRpcBackend = Pick<RpcBackend, "call">;
 
 /** The agent cache. Implemented by `node`. */
 export interface DnsAgentCache {

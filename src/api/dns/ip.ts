@@ -4,7 +4,7 @@ import { parseIpBytes as bytesOf, unmapIpv4 } from "../../lib/util/ip.ts";
  * Parses an IP address into 4 or 16 bytes, unmapping IPv4-mapped addresses. Returns `undefined` if
  * it is invalid.
  */
-export function ipBytes(ip: string): Buffer | undefined {
+export function parseIpToBytes(ip: string): Buffer | undefined {
   const bytes = bytesOf(ip);
   return bytes && unmapIpv4(bytes);
 }
@@ -14,7 +14,7 @@ export function ipBytes(ip: string): Buffer | undefined {
  * address is invalid (RFC 1035 §3.5, RFC 3596 §2.5).
  */
 export function toReverseLookupName(ip: string): string | undefined {
-  const bytes = ipBytes(ip);
+  const bytes = parseIpToBytes(ip);
   if (bytes === undefined) return undefined;
   if (bytes.length === 4) return `${[...bytes].reverse().join(".")}.in-addr.arpa`;
   return `${[...bytes.toString("hex")].reverse().join(".")}.ip6.arpa`;

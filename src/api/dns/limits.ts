@@ -20,7 +20,7 @@ export const NAME_MAX_BYTES = 255;
 export const LABEL_MAX_BYTES = 63;
 
 /** Largest offset that a compression pointer can reference (RFC 1035 §4.1.4). */
-export const POINTER_MAX_OFFSET = 0x3fff;
+export const MAX_COMPRESSION_POINTER_OFFSET = 0x3fff;
 
 /**
  * Maximum number of wire-format names to cache. This is enough for a few thousand nodes and uses a
@@ -43,7 +43,7 @@ export const MAX_CNAME_DEPTH = 3;
 export const MAX_CNAME_TARGET_RECORDS = 5;
 
 /** Maximum NS records in a response. Matches Consul. */
-export const NAME_SERVERS_MAX = 3;
+export const MAX_NS_RECORDS = 3;
 
 /** Maximum length of one string in a TXT record; longer text is split (RFC 1035 §3.3). */
 export const TXT_STRING_MAX_BYTES = 255;
@@ -58,7 +58,7 @@ export const STALE_THRESHOLD_MS = 5_000;
 export const MAX_PENDING_QUERIES = 4_096;
 
 /** Maximum open connections, at about 10 KB each. Further connections are closed immediately. */
-export const CONNECTIONS_MAX = 1_024;
+export const MAX_TCP_CONNECTIONS = 1_024;
 
 /** Time slice shared by all connections before yielding to the event loop. */
 export const TIME_SLICE_MS = 2;
@@ -67,7 +67,7 @@ export const TIME_SLICE_MS = 2;
  * The server stops reading from a connection that has more than this many unsent bytes. The limit
  * fits two maximum-size responses.
  */
-export const UNSENT_MAX_BYTES = 2 * (TCP_MAX_BYTES + 2);
+export const MAX_WRITE_BUFFER_BYTES = 2 * (TCP_MAX_BYTES + 2);
 
 /**
  * Idle timeout of a TCP connection. A connection is idle while the client neither sends a complete
@@ -84,16 +84,16 @@ export const MAX_CACHEABLE_QUERY_BYTES = 512;
 
 /**
  * Number of differently shuffled copies that are cached for each response. Each copy is reshuffled
- * after it has been served `MAX_VARIANT_USES` times.
+ * after it has been served `MAX_HITS_PER_SHUFFLED_COPY` times.
  */
-export const CACHED_VARIANTS = 8;
-export const MAX_VARIANT_USES = 64;
+export const SHUFFLED_COPIES_PER_RESPONSE = 8;
+export const MAX_HITS_PER_SHUFFLED_COPY = 64;
 
 /**
  * Size of the hash table that detects repeated queries and lookups. A query or lookup is cached
  * only if it is repeated. Each slot takes 12 bytes.
  */
-export const REPEAT_DETECTOR_SLOTS = 65_536;
+export const CACHE_ADMISSION_TABLE_SIZE = 65_536;
 
 /**
  * Cache lifetime of ACL-filtered or shuffled responses. The lifetime is short because caching

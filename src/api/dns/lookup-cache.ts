@@ -1,7 +1,7 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { MAX_CACHED_LOOKUPS, SHORT_CACHE_TTL_MS } from "./limits.ts";
 import type { LookupResult } from "./lookups.ts";
-import { RepeatDetector } from "./repeat-detector.ts";
+import { CacheAdmissionFilter } from "./repeat-detector.ts";
 
 /** A cached lookup of local state. */
 export interface CachedLookup {
@@ -21,7 +21,7 @@ interface Entry extends CachedLookup {
  */
 export class LookupCache {
   readonly #entries = new Map<string, Entry>();
-  readonly #repeats = new RepeatDetector();
+  readonly #repeats = new CacheAdmissionFilter();
 
   get(key: string, now: MonotonicMs): CachedLookup | undefined {
     const entry = this.#entries.get(key);

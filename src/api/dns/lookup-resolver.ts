@@ -1,5 +1,5 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
+import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type {
   InstanceWithChecks,
@@ -7,30 +7,30 @@ import type {
   MethodResponse,
   ReadOptions,
 } from "../../model/index.ts";
-import type { AnswerSources } from "./answer-sources.ts";
+import type { ResponseDependencyTracker } from "./answer-sources.ts";
 import type {
   DnsAgentCache,
+  DnsLocalReadResult,
+  DnsLocalStateReader,
+  DnsReadMethod,
   DnsRpcBackend,
-  LocalExecution,
-  LocalMethod,
-  LocalRead,
-  LocalReads,
+  LocalPreparedQueryResult,
 } from "./interfaces.ts";
 import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
 import { LookupCache } from "./lookup-cache.ts";
-import type { Lookup, LookupResult } from "./lookups.ts";
+import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
-import type { Recursors } from "./recursors.ts";
-import { buildReverseIndex, type ReverseIndex } from "./reverse-index.ts";
+import type { UpstreamDnsForwarder } from "./recursors.ts";
+import { buildReverseLookupIndex, type ReverseLookupIndex } from "./reverse-index.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
 export interface LookupResolverOptions {
   readonly identity: DnsIdentity;
   /** Local server state, or `undefined` on a client agent. */
-  readonly local: LocalReads | undefined;
+  readonly local: DnsLocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
-  readonly recursors: Recursors;
+  readonly recursors: UpstreamDnsForwarder;
   readonly metrics: DnsMetrics;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -41,7 +41,7 @@ export interface LookupResolverOptions {
  * changes.
  */
 interface CachedReverseIndex {
-  readonly index: ReverseIndex;
+  readonly index: ReverseLookupIndex;
   readonly createdAt: number;
   readonly listeners: Set<() => void>;
   readonly forget: () => void;
@@ -79,9 +79,9 @@ export class LookupResolver {
   }
 
   find(
-    lookup: Lookup,
+    lookup: CatalogLookup,
     settings: DnsSettings,
-    sources: AnswerSources,
+    sources: ResponseDependencyTracker,
   ): LookupResult | Promise<LookupResult> {
     return (
       this.#findLocal(lookup, settings, sources) ?? this.#findRemote(lookup, settings, sources)
@@ -93,9 +93,9 @@ export class LookupResolver {
    * stale, or if the lookup is for another datacenter.
    */
   #findLocal(
-    lookup: Lookup,
+    lookup: CatalogLookup,
     settings: DnsSettings,
-    sources: AnswerSources,
+    sources: ResponseDependencyTracker,
   ): LookupResult | undefined {
     const { local, identity, clock } = this.#options;
     if (
@@ -128,12 +128,12 @@ export class LookupResolver {
   }
 
   #executeLocalQuery(
-    lookup: Extract<Lookup, { kind: "query" }>,
-    local: LocalReads,
+    lookup: Extract<CatalogLookup, { kind: "query" }>,
+    local: DnsLocalStateReader,
     settings: DnsSettings,
-    sources: AnswerSources,
+    sources: ResponseDependencyTracker,
   ): LookupResult | undefined {
-    let run: LocalExecution | undefined;
+    let run: LocalPreparedQueryResult | undefined;
     try {
       run = local.execute(queryRequest(lookup, this.#options.identity, settings));
     } catch (error) {
@@ -160,12 +160,12 @@ export class LookupResolver {
     return found;
   }
 
-  #local<M extends LocalMethod>(
-    local: LocalReads,
+  #local<M extends DnsReadMethod>(
+    local: DnsLocalStateReader,
     method: M,
     request: MethodRequest<M>,
     { maxStaleMs }: DnsSettings,
-  ): LocalRead<M> | undefined {
+  ): DnsLocalReadResult<M> | undefined {
     const read = local.read(method, request);
     if (read.meta.lastContactMs > maxStaleMs) return undefined;
     this.#countIfStale(read.meta.lastContactMs);
@@ -175,9 +175,9 @@ export class LookupResolver {
   /** Resolves a reverse lookup from an index that is rebuilt after a node or service changes. */
   #findLocalReverse(
     name: string,
-    local: LocalReads,
+    local: DnsLocalStateReader,
     settings: DnsSettings,
-    sources: AnswerSources,
+    sources: ResponseDependencyTracker,
   ): LookupResult | undefined {
     const { lastContactMs } = local.contact();
     if (lastContactMs > settings.maxStaleMs) return undefined;
@@ -197,7 +197,7 @@ export class LookupResolver {
     return { kind: "reverse", target: index.get(name) };
   }
 
-  #buildReverseIndex(local: LocalReads, settings: DnsSettings): CachedReverseIndex {
+  #buildReverseIndex(local: DnsLocalStateReader, settings: DnsSettings): CachedReverseIndex {
     const options = buildReadOptions(this.#options.identity.datacenter, settings);
     const nodes = local.read("Catalog.Nodes", { nodeMeta: {}, near: "", options });
     const services = local.read("Internal.Services", { options });
@@ -209,7 +209,7 @@ export class LookupResolver {
     };
     const armed = [nodes.watch(forget), services.watch(forget)];
     this.#reverse = {
-      index: buildReverseIndex(nodes.value, services.value, this.#options.identity),
+      index: buildReverseLookupIndex(nodes.value, services.value, this.#options.identity),
       createdAt: this.#options.clock.now(),
       listeners,
       forget,
@@ -218,9 +218,9 @@ export class LookupResolver {
   }
 
   async #findRemote(
-    lookup: Lookup,
+    lookup: CatalogLookup,
     settings: DnsSettings,
-    sources: AnswerSources,
+    sources: ResponseDependencyTracker,
   ): Promise<LookupResult> {
     sources.markUncacheable();
     try {
@@ -237,7 +237,7 @@ export class LookupResolver {
     }
   }
 
-  async #fetch(lookup: Lookup, settings: DnsSettings): Promise<LookupResult> {
+  async #fetch(lookup: CatalogLookup, settings: DnsSettings): Promise<LookupResult> {
     const { backend, recursors } = this.#options;
     switch (lookup.kind) {
       case "elsewhere":
@@ -261,7 +261,7 @@ export class LookupResolver {
       case "reverse":
         return this.#findAddressOwner(lookup.name, settings);
       default:
-        return unreachable(lookup);
+        return assertNever(lookup);
     }
   }
 
@@ -271,16 +271,16 @@ export class LookupResolver {
     const nodes = this.#trackStaleness(
       await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options }),
     ).value;
-    const target = buildReverseIndex(nodes, [], identity).get(name);
+    const target = buildReverseLookupIndex(nodes, [], identity).get(name);
     if (target !== undefined) return { kind: "reverse", target };
     const instances = this.#trackStaleness(
       await backend.call("Internal.Services", { options }),
     ).value;
-    return { kind: "reverse", target: buildReverseIndex([], instances, identity).get(name) };
+    return { kind: "reverse", target: buildReverseLookupIndex([], instances, identity).get(name) };
   }
 
   async #instances(
-    lookup: Extract<Lookup, { kind: "instances" }>,
+    lookup: Extract<CatalogLookup, { kind: "instances" }>,
     settings: DnsSettings,
   ): Promise<readonly InstanceWithChecks[]> {
     const { backend, cache } = this.#options;
@@ -292,7 +292,7 @@ export class LookupResolver {
   }
 
   async #query(
-    lookup: Extract<Lookup, { kind: "query" }>,
+    lookup: Extract<CatalogLookup, { kind: "query" }>,
     settings: DnsSettings,
   ): Promise<LookupResult> {
     const { backend, cache, identity } = this.#options;
@@ -312,7 +312,7 @@ export class LookupResolver {
     }
   }
 
-  #trackStaleness<R extends MethodResponse<LocalMethod>>(read: R): R {
+  #trackStaleness<R extends MethodResponse<DnsReadMethod>>(read: R): R {
     this.#countIfStale(read.meta.lastContactMs);
     return read;
   }
@@ -323,7 +323,7 @@ export class LookupResolver {
 }
 
 /** Returns the empty result for a lookup in an unknown datacenter. */
-function emptyResult(lookup: Lookup): LookupResult {
+function emptyResult(lookup: CatalogLookup): LookupResult {
   switch (lookup.kind) {
     case "node":
       return { kind: "node", node: undefined };
@@ -336,13 +336,13 @@ function emptyResult(lookup: Lookup): LookupResult {
     case "elsewhere":
       return { kind: "elsewhere", records: [] };
     default:
-      return unreachable(lookup);
+      return assertNever(lookup);
   }
 }
 
 /** Wraps a read result according to the kind of lookup. */
 function toLookupResult(
-  lookup: Extract<Lookup, { kind: "node" | "instances" }>,
+  lookup: Extract<CatalogLookup, { kind: "node" | "instances" }>,
   value: NodeRead | readonly InstanceWithChecks[],
 ): LookupResult {
   if (lookup.kind === "node") return { kind: "node", node: (value as NodeRead)?.node };
@@ -355,7 +355,9 @@ type NodeRead = MethodResponse<"Catalog.NodeServices">["value"];
  * Returns the cache key of a lookup. The separator is safe because names cannot contain an
  * unescaped newline.
  */
-function getCacheKey(lookup: Extract<Lookup, { kind: "node" | "instances" | "query" }>): string {
+function getCacheKey(
+  lookup: Extract<CatalogLookup, { kind: "node" | "instances" | "query" }>,
+): string {
   switch (lookup.kind) {
     case "node":
       return `node\n${lookup.node}`;
@@ -364,12 +366,12 @@ function getCacheKey(lookup: Extract<Lookup, { kind: "node" | "instances" | "que
     case "instances":
       return `${lookup.connect ? "connect" : "service"}\n${lookup.service}\n${lookup.tag}`;
     default:
-      return unreachable(lookup);
+      return assertNever(lookup);
   }
 }
 
 function queryRequest(
-  { query, datacenter, clientIp }: Extract<Lookup, { kind: "query" }>,
+  { query, datacenter, clientIp }: Extract<CatalogLookup, { kind: "query" }>,
   identity: DnsIdentity,
   settings: DnsSettings,
 ): MethodRequest<"Query.Execute"> {
@@ -398,7 +400,7 @@ function buildReadOptions(
 }
 
 function instancesRequest(
-  lookup: Extract<Lookup, { kind: "instances" }>,
+  lookup: Extract<CatalogLookup, { kind: "instances" }>,
   settings: DnsSettings,
 ): MethodRequest<"Health.ServiceNodes"> {
   const { service, tag, connect, datacenter } = lookup;

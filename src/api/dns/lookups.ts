@@ -2,7 +2,7 @@ import type { CatalogNode, InstanceWithChecks, PreparedQueryResult } from "../..
 import type { DnsRecord } from "./records.ts";
 
 /** A request for data needed to build a response. Names are lowercase. */
-export type Lookup =
+export type CatalogLookup =
   | { readonly kind: "node"; readonly node: string; readonly datacenter: string }
   | {
       readonly kind: "instances";

@@ -1,9 +1,9 @@
 import type { CatalogNode } from "../../model/index.ts";
 import { selectNodeAddress } from "./addresses.ts";
-import type { AnswerSteps, ResolveContext } from "./answer-steps.ts";
+import type { CnameResolveContext, DnsLookupGenerator } from "./answer-steps.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import { ipBytes } from "./ip.ts";
-import { addressRecord, cnameRecord, type DnsRecord, textRecord } from "./records.ts";
+import { parseIpToBytes } from "./ip.ts";
+import { buildAddressRecord, buildCnameRecord, buildTxtRecord, type DnsRecord } from "./records.ts";
 
 /** Metadata keys with this prefix produce a TXT record with only the value (RFC 1035 §3.3.14). */
 const RAW_TXT_PREFIX = "rfc1035-";
@@ -31,14 +31,14 @@ export interface NodeRecordOptions {
 export function* buildNodeRecords(
   node: CatalogNode,
   { name, type, ttl }: NodeRecordOptions,
-  context: ResolveContext,
-): AnswerSteps<readonly DnsRecord[]> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<readonly DnsRecord[]> {
   const address = selectNodeAddress(node, type, node.datacenter, context.identity);
-  if (address !== "" && !(ipBytes(address) !== undefined)) {
+  if (address !== "" && !(parseIpToBytes(address) !== undefined)) {
     const target = stripTrailingDot(node.address);
-    return [cnameRecord(name, target, ttl), ...(yield* context.follow(target))];
+    return [buildCnameRecord(name, target, ttl), ...(yield* context.follow(target))];
   }
-  const record = addressRecord(name, address, ttl);
+  const record = buildAddressRecord(name, address, ttl);
   return record === undefined || !matchesQueryType(record, type) ? [] : [record];
 }
 
@@ -54,7 +54,7 @@ export function buildNodeMetaRecords(
   ttl: number,
 ): readonly DnsRecord[] {
   return Object.entries(meta ?? {}).map(([key, value]) =>
-    textRecord(
+    buildTxtRecord(
       name,
       key.toLowerCase().startsWith(RAW_TXT_PREFIX) ? value : `${quotedKey(key)}=${quoted(value)}`,
       ttl,

@@ -1,11 +1,11 @@
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
-  CLASS_IN,
+  DNS_CLASS_IN,
+  DNS_OPCODE,
+  type DnsResponseCode,
   EDNS_CLIENT_SUBNET_OPTION,
-  OPCODE,
   RCODE,
   RECORD_TYPE,
-  type ReplyCode,
 } from "./codes.ts";
 import { LABEL_MAX_BYTES, NAME_MAX_BYTES } from "./limits.ts";
 
@@ -19,7 +19,7 @@ export interface ClientSubnet {
 }
 
 /** The client's EDNS parameters (RFC 6891). */
-export interface Edns {
+export interface EdnsOptions {
   /** Maximum UDP response size that the client accepts, in bytes. */
   readonly size: number;
   readonly subnet: ClientSubnet | undefined;
@@ -40,16 +40,16 @@ export interface QueryHeader {
   readonly name: string;
 }
 
-export interface Question extends QueryHeader {
+export interface DnsQuestion extends QueryHeader {
   readonly type: number;
   readonly class: number;
-  readonly edns: Edns | undefined;
+  readonly edns: EdnsOptions | undefined;
 }
 
 export type DecodedQuery =
-  | { readonly kind: "question"; readonly question: Question }
+  | { readonly kind: "question"; readonly question: DnsQuestion }
   /** Respond with only this error code. */
-  | { readonly kind: "refuse"; readonly head: QueryHeader; readonly code: ReplyCode }
+  | { readonly kind: "refuse"; readonly head: QueryHeader; readonly code: DnsResponseCode }
   /** Drop the message: it is too short or is itself a response. */
   | { readonly kind: "ignore" };
 
@@ -80,7 +80,7 @@ export function decodeQuestion(bytes: Buffer): DecodedQuery {
     questionBytes: EMPTY_BYTES,
     name: "",
   };
-  if (opcode !== OPCODE.query && opcode !== OPCODE.notify)
+  if (opcode !== DNS_OPCODE.query && opcode !== DNS_OPCODE.notify)
     return { kind: "refuse", head, code: RCODE.notImplemented };
   const questions = bytes.readUInt16BE(4);
   const answers = bytes.readUInt16BE(6);
@@ -96,10 +96,10 @@ export function decodeQuestion(bytes: Buffer): DecodedQuery {
   if (rest === undefined)
     return {
       kind: "refuse",
-      head: { ...STABLE_SHAPE, ...head, questionBytes: section.bytes, name },
+      head: { ...V8_SPREAD_WORKAROUND, ...head, questionBytes: section.bytes, name },
       code: RCODE.formatError,
     };
-  const echoed = opcode === OPCODE.query ? flags & ECHOED : 0;
+  const echoed = opcode === DNS_OPCODE.query ? flags & ECHOED : 0;
   return {
     kind: "question",
     question: {
@@ -218,9 +218,9 @@ function readRest(
   bytes: Buffer,
   from: number,
   count: number,
-): { readonly edns: Edns | undefined } | undefined {
+): { readonly edns: EdnsOptions | undefined } | undefined {
   let at = from;
-  let edns: Edns | undefined;
+  let edns: EdnsOptions | undefined;
   for (let left = count; left > 0 && at < bytes.length; left--) {
     const data = skipName(bytes, at);
     if (data === undefined || data + 10 > bytes.length) return undefined;
@@ -277,15 +277,15 @@ function readSubnet(bytes: Buffer): ClientSubnet | undefined {
 }
 
 /** Builds an internal query for following a CNAME. */
-export function buildInternalQuestion(name: string, type: number): Question {
+export function buildCnameTargetQuestion(name: string, type: number): DnsQuestion {
   return {
     id: 0,
-    opcode: OPCODE.query,
+    opcode: DNS_OPCODE.query,
     echoed: RD,
     questionBytes: EMPTY_BYTES,
     name,
     type,
-    class: CLASS_IN,
+    class: DNS_CLASS_IN,
     edns: undefined,
   };
 }

@@ -1,5 +1,5 @@
 import { RECORD_TYPE } from "./codes.ts";
-import { ipBytes } from "./ip.ts";
+import { parseIpToBytes } from "./ip.ts";
 import { TXT_STRING_MAX_BYTES } from "./limits.ts";
 
 /** The RDATA of a record. Names have no trailing dot. */
@@ -37,8 +37,8 @@ export interface DnsRecord {
 }
 
 /** Builds an A or AAAA record. Returns `undefined` if `ip` is invalid. */
-export function addressRecord(name: string, ip: string, ttl: number): DnsRecord | undefined {
-  const bytes = ipBytes(ip);
+export function buildAddressRecord(name: string, ip: string, ttl: number): DnsRecord | undefined {
+  const bytes = parseIpToBytes(ip);
   if (bytes === undefined) return undefined;
   return {
     name,
@@ -48,12 +48,12 @@ export function addressRecord(name: string, ip: string, ttl: number): DnsRecord 
   };
 }
 
-export function cnameRecord(name: string, target: string, ttl: number): DnsRecord {
+export function buildCnameRecord(name: string, target: string, ttl: number): DnsRecord {
   return { name, type: RECORD_TYPE.CNAME, ttl, data: { kind: "name", target } };
 }
 
 /** Builds a TXT record, splitting long text into multiple strings. */
-export function textRecord(name: string, text: string, ttl: number): DnsRecord {
+export function buildTxtRecord(name: string, text: string, ttl: number): DnsRecord {
   const whole = Buffer.from(text);
   const chunks: Uint8Array[] = [];
   let at = 0;

@@ -6,10 +6,10 @@ import {
   parseAddress,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { frameDnsMessage, MessageReader } from "./frames.ts";
+import { DnsTcpMessageReader, frameDnsMessage } from "./frames.ts";
 import { MAX_CONCURRENT_RECURSIONS, UDP_MAX_BYTES } from "./limits.ts";
 import type { DnsMetrics } from "./metrics.ts";
-import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
+import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
 import type { DnsSettings } from "./settings.ts";
 
 type RecursorSettings = Pick<DnsSettings, "recursors" | "recursorStrategy" | "recursorTimeoutMs">;
@@ -22,7 +22,7 @@ const NAME_ERROR = 3;
  * NXDOMAIN. To resist spoofing, each query uses its own source port and a random ID. The response
  * must match the port, the ID and the question (RFC 5452).
  */
-export class Recursors {
+export class UpstreamDnsForwarder {
   readonly #platform: Pick<Platform, "network" | "clock" | "random">;
   readonly #metrics: DnsMetrics;
   readonly #logger: Logger;
@@ -169,7 +169,7 @@ export class Recursors {
         deadline = this.#platform.clock.after(timeoutMs, () =>
           reject(new Error(`no answer in ${timeoutMs} ms`)),
         );
-        const reader = new MessageReader();
+        const reader = new DnsTcpMessageReader();
         const onData = (bytes: Buffer): void => {
           reader.push(bytes);
           const message = reader.next();
@@ -239,8 +239,8 @@ function decodeRecords(answer: Buffer): readonly DnsRecord[] {
 
 function toDnsRecord(record: Answer): DnsRecord | undefined {
   if (record.type === "A" || record.type === "AAAA")
-    return addressRecord(record.name, record.data, record.ttl ?? 0);
+    return buildAddressRecord(record.name, record.data, record.ttl ?? 0);
   return record.type === "CNAME"
-    ? cnameRecord(record.name, record.data, record.ttl ?? 0)
+    ? buildCnameRecord(record.name, record.data, record.ttl ?? 0)
     : undefined;
 }

@@ -1,20 +1,20 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
-import { REPEAT_DETECTOR_SLOTS } from "./limits.ts";
+import { CACHE_ADMISSION_TABLE_SIZE } from "./limits.ts";
 
 /**
  * Detects keys that repeat within a time window, so that one-off queries are not cached. Stores
  * only hashes, in a fixed-size table. After a slot collision, a key is treated as new.
  */
-export class RepeatDetector {
-  readonly #hashes = new Uint32Array(REPEAT_DETECTOR_SLOTS);
-  readonly #seenAt = new Float64Array(REPEAT_DETECTOR_SLOTS);
+export class CacheAdmissionFilter {
+  readonly #hashes = new Uint32Array(CACHE_ADMISSION_TABLE_SIZE);
+  readonly #seenAt = new Float64Array(CACHE_ADMISSION_TABLE_SIZE);
 
   /** Records the key and returns whether it was already seen in the last `withinMs`. */
   isRepeat(key: string, now: MonotonicMs, withinMs: number): boolean {
     let hash = FNV_OFFSET;
     for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), FNV_PRIME);
     const mark = hash >>> 0;
-    const slot = ((mark ^ (mark >>> 15)) >>> 0) % REPEAT_DETECTOR_SLOTS;
+    const slot = ((mark ^ (mark >>> 15)) >>> 0) % CACHE_ADMISSION_TABLE_SIZE;
     const known = this.#hashes[slot] === mark && now - (this.#seenAt[slot] ?? 0) < withinMs;
     this.#hashes[slot] = mark;
     this.#seenAt[slot] = now;

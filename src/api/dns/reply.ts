@@ -1,11 +1,11 @@
-import { EDNS_CLIENT_SUBNET_OPTION, RCODE, RECORD_TYPE, type ReplyCode } from "./codes.ts";
-import type { Edns, QueryHeader, Question } from "./question.ts";
+import { type DnsResponseCode, EDNS_CLIENT_SUBNET_OPTION, RCODE, RECORD_TYPE } from "./codes.ts";
+import type { DnsQuestion, EdnsOptions, QueryHeader } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 
 /** A DNS response before encoding. */
-export interface Reply {
+export interface DnsReply {
   readonly head: QueryHeader;
-  code: ReplyCode;
+  code: DnsResponseCode;
   authoritative: boolean;
   recursionAvailable: boolean;
   truncated: boolean;
@@ -30,7 +30,10 @@ export interface EdnsReply {
 }
 
 /** Creates an empty, non-authoritative reply. */
-export function emptyReply(head: QueryHeader, code: ReplyCode = RCODE.noError): Reply {
+export function createEmptyReply(
+  head: QueryHeader,
+  code: DnsResponseCode = RCODE.noError,
+): DnsReply {
   return {
     head,
     code,
@@ -51,8 +54,8 @@ export function emptyReply(head: QueryHeader, code: ReplyCode = RCODE.noError): 
  * scope of the response.
  */
 export function buildEdnsReply(
-  { edns }: Pick<Question, "edns">,
-  { code, isShareable }: Pick<Reply, "code" | "isShareable">,
+  { edns }: Pick<DnsQuestion, "edns">,
+  { code, isShareable }: Pick<DnsReply, "code" | "isShareable">,
 ): EdnsReply | undefined {
   if (edns === undefined) return undefined;
   const global = isShareable || (code !== RCODE.noError && code !== RCODE.formatError);
@@ -60,14 +63,14 @@ export function buildEdnsReply(
 }
 
 /** Returns the size of the OPT record in the response to this query. */
-export function getEdnsRecordSize({ edns }: Pick<Question, "edns">): number {
+export function getEdnsRecordSize({ edns }: Pick<DnsQuestion, "edns">): number {
   return edns === undefined ? 0 : OPT_RECORD_BYTES + subnetOption(edns, true).length;
 }
 
 /** Size of an OPT record without options: root name, type, class, TTL and length. */
 export const OPT_RECORD_BYTES = 11;
 
-function subnetOption({ subnet }: Edns, global: boolean): Uint8Array {
+function subnetOption({ subnet }: EdnsOptions, global: boolean): Uint8Array {
   if (subnet === undefined) return new Uint8Array(0);
   const { family, prefix, address } = subnet;
   const shown = Math.ceil(prefix / 8);

@@ -1,13 +1,13 @@
 import type { Histogram, Logger, MonotonicMs, Platform } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import { answerQuestion, answerReverse } from "./answer.ts";
-import { AnswerSources } from "./answer-sources.ts";
-import type { AnswerContext, AnswerSteps } from "./answer-steps.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import { resolveDomainQuery, resolveReverseQuery } from "./answer.ts";
+import { ResponseDependencyTracker } from "./answer-sources.ts";
+import type { DnsLookupGenerator, DnsResponseContext } from "./answer-steps.ts";
 import { buildResponseCacheKey } from "./cache-key.ts";
-import { buildClientReply, type ClientNames } from "./client-names.ts";
-import { buildZoneReply, type ClientZone } from "./client-zone.ts";
+import { buildPerClientDnsReply, type PerClientNameResolver } from "./client-names.ts";
+import { type AuthoritativeZone, buildZoneReply } from "./client-zone.ts";
 import { RCODE } from "./codes.ts";
 import { type EncodedReply, encodeCacheableReply, encodeReply } from "./encode.ts";
 import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS, UDP_DEFAULT_BYTES } from "./limits.ts";
@@ -15,9 +15,9 @@ import type { LookupResolver } from "./lookup-resolver.ts";
 import type { LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
 import { getSubdomainLabels } from "./names.ts";
-import { decodeQuestion, type Question } from "./question.ts";
-import type { Recursors } from "./recursors.ts";
-import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
+import { type DnsQuestion, decodeQuestion } from "./question.ts";
+import type { UpstreamDnsForwarder } from "./recursors.ts";
+import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
 import { ResponseCache } from "./response-cache.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
@@ -25,9 +25,9 @@ export interface DnsResponderOptions {
   readonly identity: DnsIdentity;
   readonly settings: DnsSettings;
   readonly resolver: LookupResolver;
-  readonly recursors: Recursors;
-  readonly clientNames: ClientNames | undefined;
-  readonly clientZone?: ClientZone | undefined;
+  readonly recursors: UpstreamDnsForwarder;
+  readonly clientNames: PerClientNameResolver | undefined;
+  readonly clientZone?: AuthoritativeZone | undefined;
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly metrics: DnsMetrics;
   readonly logger: Logger;
@@ -93,7 +93,7 @@ export class DnsResponder {
     this.#options.logger.error("Failed to handle DNS query", { error: getErrorMessage(error) });
     const decoded = decodeQuestion(bytes);
     return decoded.kind === "question"
-      ? encodeReply(emptyReply(decoded.question, RCODE.serverFailure), true)
+      ? encodeReply(createEmptyReply(decoded.question, RCODE.serverFailure), true)
       : undefined;
   }
 
@@ -122,13 +122,13 @@ export class DnsResponder {
       this.#options.metrics.malformed.add(1);
       return decoded.kind === "ignore"
         ? undefined
-        : encodeReply(emptyReply(decoded.head, decoded.code), true);
+        : encodeReply(createEmptyReply(decoded.head, decoded.code), true);
     }
     return this.#answer(decoded.question, bytes, client, place);
   }
 
   #answer(
-    question: Question,
+    question: DnsQuestion,
     bytes: Buffer,
     client: DnsClientInfo,
     place: CacheSlot,
@@ -138,7 +138,7 @@ export class DnsResponder {
       this.#options.clientNames === undefined ? undefined : this.#createContext(client);
     const addresses = context && this.#options.clientNames?.find(question.name, context.clientIp);
     if (context !== undefined && addresses !== undefined)
-      return encodeReply(buildClientReply(question, addresses, context), true);
+      return encodeReply(buildPerClientDnsReply(question, addresses, context), true);
     const { clientZone } = this.#options;
     if (clientZone?.find(question.name) !== undefined)
       return buildZoneReply(question, clientZone, this.#createContext(client)).then((reply) =>
@@ -149,19 +149,19 @@ export class DnsResponder {
     if (getSubdomainLabels(question.name, ["arpa"]) !== undefined)
       return this.#reverse(question, bytes, client, place);
     if (this.#settings.recursors.length === 0)
-      return encodeReply(emptyReply(question, RCODE.refused), true);
+      return encodeReply(createEmptyReply(question, RCODE.refused), true);
     return this.#recurse(question, bytes, client);
   }
 
   #answerDomainQuery(
-    question: Question,
+    question: DnsQuestion,
     client: DnsClientInfo,
     place: CacheSlot,
   ): DnsResponseMessage | Promise<DnsResponseMessage> {
     const startedAt = this.#options.platform.clock.now();
-    const sources = new AnswerSources();
+    const sources = new ResponseDependencyTracker();
     const result = this.#run(
-      answerQuestion(question, this.#createContext(client)),
+      resolveDomainQuery(question, this.#createContext(client)),
       this.#settings,
       sources,
     );
@@ -171,15 +171,15 @@ export class DnsResponder {
   }
 
   #reverse(
-    question: Question,
+    question: DnsQuestion,
     bytes: Buffer,
     client: DnsClientInfo,
     place: CacheSlot,
   ): DnsResponseMessage | Promise<DnsResponseMessage> {
     const startedAt = this.#options.platform.clock.now();
-    const sources = new AnswerSources();
+    const sources = new ResponseDependencyTracker();
     const result = this.#run(
-      answerReverse(question, this.#createContext(client)),
+      resolveReverseQuery(question, this.#createContext(client)),
       this.#settings,
       sources,
     );
@@ -196,13 +196,13 @@ export class DnsResponder {
 
   /** Encodes the reply and caches it if it is cacheable. */
   #encodeAndCache(
-    reply: Reply,
+    reply: DnsReply,
     {
       sources,
       startedAt,
       reverse,
     }: {
-      readonly sources: AnswerSources;
+      readonly sources: ResponseDependencyTracker;
       readonly startedAt: MonotonicMs;
       readonly reverse: boolean;
     },
@@ -212,7 +212,7 @@ export class DnsResponder {
     if (written !== undefined && key !== undefined && sources.cacheable) {
       this.#cache.put(
         key,
-        { ...STABLE_SHAPE, ...written, reverse },
+        { ...V8_SPREAD_WORKAROUND, ...written, reverse },
         {
           sources,
           varies: reply.randomized,
@@ -237,11 +237,11 @@ export class DnsResponder {
     if (!this.#options.resolver.isFresh(this.#settings)) this.#cache.clear();
   }
 
-  #encodeMessage(reply: Reply, startedAt: MonotonicMs, reverse: boolean): DnsResponseMessage {
+  #encodeMessage(reply: DnsReply, startedAt: MonotonicMs, reverse: boolean): DnsResponseMessage {
     return this.#encode(reply, startedAt, reverse)?.message;
   }
 
-  #encode(reply: Reply, startedAt: MonotonicMs, reverse: boolean): EncodedReply | undefined {
+  #encode(reply: DnsReply, startedAt: MonotonicMs, reverse: boolean): EncodedReply | undefined {
     const encoded = encodeCacheableReply(reply, !this.#settings.disableCompression);
     this.#getLatencyHistogram(reverse).observe(this.#options.platform.clock.now() - startedAt);
     return encoded;
@@ -254,7 +254,7 @@ export class DnsResponder {
 
   /** Forwards the query to the recursors. Returns SERVFAIL if all of them fail. */
   async #recurse(
-    question: Question,
+    question: DnsQuestion,
     bytes: Buffer,
     client: DnsClientInfo,
   ): Promise<DnsResponseMessage> {
@@ -267,7 +267,7 @@ export class DnsResponder {
     const answer = await this.#options.recursors.forward(whole, client.transport, this.#settings);
     if (answer !== undefined)
       return client.transport === "udp" ? fitToUdp(answer, question) : answer;
-    const reply = emptyReply(question, RCODE.serverFailure);
+    const reply = createEmptyReply(question, RCODE.serverFailure);
     reply.recursionAvailable = true;
     reply.edns = buildEdnsReply(question, reply);
     return encodeReply(reply, true);
@@ -277,7 +277,7 @@ export class DnsResponder {
     return Math.floor(this.#options.platform.clock.wall() / 1000);
   }
 
-  #createContext(client: DnsClientInfo): AnswerContext {
+  #createContext(client: DnsClientInfo): DnsResponseContext {
     const { identity: place, platform } = this.#options;
     return {
       identity: place,
@@ -290,7 +290,11 @@ export class DnsResponder {
   }
 
   /** Runs a response generator, staying synchronous until a lookup returns a promise. */
-  #run<T>(steps: AnswerSteps<T>, settings: DnsSettings, sources: AnswerSources): T | Promise<T> {
+  #run<T>(
+    steps: DnsLookupGenerator<T>,
+    settings: DnsSettings,
+    sources: ResponseDependencyTracker,
+  ): T | Promise<T> {
     const { resolver } = this.#options;
     let step = steps.next();
     while (step.done !== true) {
@@ -302,10 +306,10 @@ export class DnsResponder {
   }
 
   async #wait<T>(
-    steps: AnswerSteps<T>,
+    steps: DnsLookupGenerator<T>,
     first: Promise<LookupResult>,
     settings: DnsSettings,
-    sources: AnswerSources,
+    sources: ResponseDependencyTracker,
   ): Promise<T> {
     let step = steps.next(await first);
     while (step.done !== true)
@@ -318,7 +322,7 @@ export class DnsResponder {
  * Returns a recursor's response if it fits the client's buffer. Otherwise returns only the header
  * and question with the TC bit set, so that the client retries over TCP.
  */
-function fitToUdp(answer: Buffer, { edns, questionBytes }: Question): Buffer {
+function fitToUdp(answer: Buffer, { edns, questionBytes }: DnsQuestion): Buffer {
   if (answer.length <= Math.max(UDP_DEFAULT_BYTES, edns?.size ?? 0)) return answer;
   const short = Buffer.from(answer.subarray(0, HEADER_BYTES + questionBytes.length));
   short.writeUInt16BE(short.readUInt16BE(2) | 0x0200, 2);

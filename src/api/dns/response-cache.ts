@@ -1,15 +1,15 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import type { AnswerSources } from "./answer-sources.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import type { ResponseDependencyTracker } from "./answer-sources.ts";
 import type { EncodedReply } from "./encode.ts";
 import {
-  CACHED_VARIANTS,
   MAX_CACHED_RESPONSES,
+  MAX_HITS_PER_SHUFFLED_COPY,
   MAX_RESPONSE_CACHE_BYTES,
-  MAX_VARIANT_USES,
   SHORT_CACHE_TTL_MS,
+  SHUFFLED_COPIES_PER_RESPONSE,
 } from "./limits.ts";
-import { RepeatDetector } from "./repeat-detector.ts";
+import { CacheAdmissionFilter } from "./repeat-detector.ts";
 
 export interface CachedDnsResponse extends EncodedReply {
   /** Whether the query was a reverse lookup. */
@@ -43,7 +43,7 @@ const ENTRY_BYTES = 512;
  */
 export class ResponseCache {
   readonly #entries = new Map<string, Entry>();
-  readonly #repeats = new RepeatDetector();
+  readonly #repeats = new CacheAdmissionFilter();
   #bytes = 0;
 
   get size(): number {
@@ -76,7 +76,7 @@ export class ResponseCache {
     key: string,
     answer: CachedDnsResponse,
     options: {
-      readonly sources: AnswerSources;
+      readonly sources: ResponseDependencyTracker;
       readonly varies: boolean;
       readonly now: MonotonicMs;
       readonly chance: number;
@@ -92,9 +92,9 @@ export class ResponseCache {
     const at = chance % entry.variants.length;
     const before = entry.variants[at]?.message.length ?? 0;
     entry.variants[at] = {
-      ...STABLE_SHAPE,
+      ...V8_SPREAD_WORKAROUND,
       ...answer,
-      uses: varies ? MAX_VARIANT_USES : Number.POSITIVE_INFINITY,
+      uses: varies ? MAX_HITS_PER_SHUFFLED_COPY : Number.POSITIVE_INFINITY,
     };
     entry.bytes += message.length - before;
     this.#bytes += message.length - before;
@@ -125,7 +125,7 @@ export class ResponseCache {
     const entry: Entry = {
       createdAt: now,
       ttlMs,
-      variants: Array.from({ length: varies ? CACHED_VARIANTS : 1 }),
+      variants: Array.from({ length: varies ? SHUFFLED_COPIES_PER_RESPONSE : 1 }),
       bytes,
       armed: undefined,
     };

@@ -7,13 +7,13 @@ import type { DnsIdentity } from "./settings.ts";
  * the address. If several nodes share an address, the first by node name wins. If several services
  * share an address, the first by node name and service ID wins.
  */
-export type ReverseIndex = ReadonlyMap<string, string>;
+export type ReverseLookupIndex = ReadonlyMap<string, string>;
 
-export function buildReverseIndex(
+export function buildReverseLookupIndex(
   nodes: readonly CatalogNode[],
   instances: readonly InstanceWithChecks[],
   { domain }: DnsIdentity,
-): ReverseIndex {
+): ReverseLookupIndex {
   const index = new Map<string, string>();
   const note = (address: string, target: string): void => {
     const name = toReverseLookupName(address);

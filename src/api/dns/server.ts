@@ -1,14 +1,14 @@
 import type { Network, Platform } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { ClientNames } from "./client-names.ts";
-import type { ClientZone } from "./client-zone.ts";
-import type { DnsAgentCache, DnsRpcBackend, LocalReads } from "./interfaces.ts";
+import type { PerClientNameResolver } from "./client-names.ts";
+import type { AuthoritativeZone } from "./client-zone.ts";
+import type { DnsAgentCache, DnsLocalStateReader, DnsRpcBackend } from "./interfaces.ts";
 import { LookupResolver } from "./lookup-resolver.ts";
 import { createDnsMetrics } from "./metrics.ts";
-import { Recursors } from "./recursors.ts";
+import { UpstreamDnsForwarder } from "./recursors.ts";
 import { DnsResponder } from "./responder.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
-import { type ConnectionCounts, listenDnsTcp } from "./tcp-listener.ts";
+import { listenDnsTcp, type SharedTcpListenerState } from "./tcp-listener.ts";
 import { DnsTimeSlicer } from "./time-slicer.ts";
 import { listenDnsUdp } from "./udp-listener.ts";
 
@@ -18,14 +18,14 @@ export interface DnsOptions {
   /** Addresses to listen on for both UDP and TCP, as `ip:port`. */
   readonly listenAddresses: readonly string[];
   /** Local server state, or `undefined` on a client agent. */
-  readonly local: LocalReads | undefined;
+  readonly local: DnsLocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
   readonly platform: Platform;
   /** Network to listen on, if different from the process's own. */
   readonly listenOn?: Network;
-  readonly clientNames?: ClientNames;
-  readonly clientZone?: ClientZone;
+  readonly clientNames?: PerClientNameResolver;
+  readonly clientZone?: AuthoritativeZone;
 }
 
 /** A running DNS server. */
@@ -42,11 +42,11 @@ export interface DnsServer extends AsyncDisposable {
  * Listens on UDP and TCP at each address. If an address is in use, closes all listeners and rejects
  * with `unavailable`.
  */
-export async function startDns(options: DnsOptions): Promise<DnsServer> {
+export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   const { identity, settings, listenAddresses, local, backend, cache, platform } = options;
   const logger = platform.log.logger.named("dns");
   const metrics = createDnsMetrics(platform.metrics, identity.nodeName);
-  const recursors = new Recursors(platform, metrics, logger);
+  const recursors = new UpstreamDnsForwarder(platform, metrics, logger);
   const resolver = new LookupResolver({
     identity,
     local,
@@ -76,7 +76,10 @@ export async function startDns(options: DnsOptions): Promise<DnsServer> {
   scope.defer(clearCache);
   const { clock } = platform;
   const network = options.listenOn ?? platform.network;
-  const connectionCounts: ConnectionCounts = { open: 0, timeSlicer: new DnsTimeSlicer(clock) };
+  const connectionCounts: SharedTcpListenerState = {
+    open: 0,
+    timeSlicer: new DnsTimeSlicer(clock),
+  };
   const addresses: string[] = [];
   try {
     for (const address of listenAddresses) {

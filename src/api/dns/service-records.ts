@@ -1,17 +1,17 @@
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { InstanceWithChecks } from "../../model/index.ts";
 import { selectNodeAddress, selectServiceAddress, selectServicePort } from "./addresses.ts";
-import type { AnswerSteps, ResolveContext } from "./answer-steps.ts";
+import type { CnameResolveContext, DnsLookupGenerator } from "./answer-steps.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import { ipBytes } from "./ip.ts";
+import { parseIpToBytes } from "./ip.ts";
 import { MAX_CNAME_TARGET_RECORDS } from "./limits.ts";
 import { buildNodeMetaRecords, matchesQueryType, stripTrailingDot } from "./node-records.ts";
-import type { Question } from "./question.ts";
-import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
-import { maxUsefulRecords } from "./truncate.ts";
+import type { DnsQuestion } from "./question.ts";
+import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
+import { computeRecordLimit } from "./truncate.ts";
 
 /** The records for a list of instances: answers and, for SRV, the targets' addresses. */
-export interface ServiceAnswer {
+export interface ServiceDnsRecords {
   readonly answers: readonly DnsRecord[];
   readonly additionals: readonly DnsRecord[];
 }
@@ -26,7 +26,7 @@ const NO_RECORDS: InstanceRecords = { answers: [], additionals: [] };
 /**
  * Returns the instances without critical checks. With `onlyPassing`, all checks must be passing.
  */
-export function filterHealthy(
+export function filterHealthyInstances(
   instances: readonly InstanceWithChecks[],
   onlyPassing: boolean,
 ): readonly InstanceWithChecks[] {
@@ -41,10 +41,10 @@ export function filterHealthy(
  */
 export function* buildServiceRecords(
   instances: readonly InstanceWithChecks[],
-  question: Question,
+  question: DnsQuestion,
   ttl: number,
-  context: ResolveContext,
-): AnswerSteps<ServiceAnswer> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<ServiceDnsRecords> {
   return yield* question.type === RECORD_TYPE.SRV
     ? buildSrvRecords(instances, question, ttl, context)
     : buildAddressRecords(instances, question, ttl, context);
@@ -52,12 +52,12 @@ export function* buildServiceRecords(
 
 function* buildAddressRecords(
   instances: readonly InstanceWithChecks[],
-  question: Question,
+  question: DnsQuestion,
   ttl: number,
-  context: ResolveContext,
-): AnswerSteps<ServiceAnswer> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<ServiceDnsRecords> {
   const limit = context.settings.aRecordLimit;
-  const maxRecords = maxUsefulRecords(question, context.transport);
+  const maxRecords = computeRecordLimit(question, context.transport);
   const seen = new Set<string | number>();
   const found: DnsRecord[] = [];
   let alias: readonly DnsRecord[] = [];
@@ -90,14 +90,14 @@ function getAddressKey({ data }: DnsRecord): string | number {
 
 function* buildSrvRecords(
   instances: readonly InstanceWithChecks[],
-  question: Question,
+  question: DnsQuestion,
   ttl: number,
-  context: ResolveContext,
-): AnswerSteps<ServiceAnswer> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<ServiceDnsRecords> {
   const seen = new Set<string>();
   const found: DnsRecord[] = [];
   const additionals: DnsRecord[] = [];
-  const maxRecords = maxUsefulRecords(question, context.transport);
+  const maxRecords = computeRecordLimit(question, context.transport);
   for (const instance of instances) {
     if (found.length >= maxRecords) break;
     const { node, service } = instance;
@@ -121,17 +121,17 @@ function* buildSrvRecords(
  */
 function buildDirectRecords(
   instance: InstanceWithChecks,
-  question: Question,
+  question: DnsQuestion,
   ttl: number,
-  context: ResolveContext,
+  context: CnameResolveContext,
 ): InstanceRecords | undefined {
   const { node, service } = instance;
   const own = selectServiceAddress(service, question.type, node.datacenter, context.identity);
   const outer = selectNodeAddress(node, question.type, node.datacenter, context.identity);
   if (own === "" && outer === "") return NO_RECORDS;
-  if (own !== "" && ipBytes(own) !== undefined)
+  if (own !== "" && parseIpToBytes(own) !== undefined)
     return recordsForIp(own, instance, question, ttl, context);
-  if (!(ipBytes(outer) !== undefined)) return undefined;
+  if (!(parseIpToBytes(outer) !== undefined)) return undefined;
   if (own === "")
     return outer === node.address
       ? recordsForNode(outer, instance, question, ttl, context)
@@ -146,13 +146,13 @@ function buildDirectRecords(
 function recordsForNode(
   ip: string,
   instance: InstanceWithChecks,
-  question: Question,
+  question: DnsQuestion,
   ttl: number,
-  context: ResolveContext,
+  context: CnameResolveContext,
 ): InstanceRecords {
   const { type, name } = question;
   const target = type === RECORD_TYPE.SRV ? nodeName(instance, context) : name;
-  const record = addressRecord(target, ip, ttl);
+  const record = buildAddressRecord(target, ip, ttl);
   const records = record === undefined || !matchesQueryType(record, type) ? [] : [record];
   return type === RECORD_TYPE.SRV
     ? { answers: [srv(instance, question, target, ttl, context)], additionals: records }
@@ -162,19 +162,19 @@ function recordsForNode(
 function recordsForIp(
   ip: string,
   instance: InstanceWithChecks,
-  question: Question,
+  question: DnsQuestion,
   ttl: number,
-  context: ResolveContext,
+  context: CnameResolveContext,
 ): InstanceRecords {
   const { type, name } = question;
   if (type !== RECORD_TYPE.SRV) {
-    const record = addressRecord(name, ip, ttl);
+    const record = buildAddressRecord(name, ip, ttl);
     return record === undefined || !matchesQueryType(record, type)
       ? NO_RECORDS
       : { answers: [record], additionals: [] };
   }
-  const target = `${ipBytes(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${context.identity.domain}`;
-  const record = addressRecord(target, ip, ttl);
+  const target = `${parseIpToBytes(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${context.identity.domain}`;
+  const record = buildAddressRecord(target, ip, ttl);
   return record === undefined
     ? NO_RECORDS
     : { answers: [srv(instance, question, target, ttl, context)], additionals: [record] };
@@ -183,10 +183,10 @@ function recordsForIp(
 /** Returns the records for an instance whose address is a host name. */
 function* buildAliasedRecords(
   instance: InstanceWithChecks,
-  question: Question,
+  question: DnsQuestion,
   ttl: number,
-  context: ResolveContext,
-): AnswerSteps<InstanceRecords> {
+  context: CnameResolveContext,
+): DnsLookupGenerator<InstanceRecords> {
   const { node, service } = instance;
   const { datacenter } = node;
   const target = stripTrailingDot(
@@ -198,18 +198,18 @@ function* buildAliasedRecords(
   );
   const taken = followed
     .slice(0, question.edns === undefined ? MAX_CNAME_TARGET_RECORDS : followed.length)
-    .map((record) => ({ ...STABLE_SHAPE, ...record, ttl }));
+    .map((record) => ({ ...V8_SPREAD_WORKAROUND, ...record, ttl }));
   if (question.type === RECORD_TYPE.SRV)
     return { answers: [srv(instance, question, target, ttl, context)], additionals: taken };
-  return { answers: [cnameRecord(question.name, target, ttl), ...taken], additionals: [] };
+  return { answers: [buildCnameRecord(question.name, target, ttl), ...taken], additionals: [] };
 }
 
 function srv(
   instance: InstanceWithChecks,
-  { name }: Question,
+  { name }: DnsQuestion,
   target: string,
   ttl: number,
-  context: ResolveContext,
+  context: CnameResolveContext,
 ): DnsRecord {
   const { node, service } = instance;
   const port = selectServicePort(service, node.datacenter, context.identity) & 0xffff;
@@ -243,6 +243,6 @@ function getSrvWeight({ service, checks }: InstanceWithChecks): number {
   return Math.min(0xffff, Math.max(0, weight));
 }
 
-function nodeName({ node }: InstanceWithChecks, { identity: place }: ResolveContext): string {
+function nodeName({ node }: InstanceWithChecks, { identity: place }: CnameResolveContext): string {
   return `${node.node}.node.${node.datacenter}.${place.domain}`;
 }

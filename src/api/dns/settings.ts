@@ -49,7 +49,7 @@ export interface DnsIdentity {
 }
 
 /** Returns the TTL for a service's records, in seconds. */
-export function serviceTtl(
+export function getServiceTtlSeconds(
   { serviceTtlS }: Pick<DnsSettings, "serviceTtlS">,
   service: string,
 ): number {

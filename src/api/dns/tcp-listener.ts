@@ -5,14 +5,14 @@ import {
   type Listener,
   parseAddress,
 } from "../../lib/platform/index.ts";
-import { frameDnsMessage, MessageReader } from "./frames.ts";
-import { CONNECTION_IDLE_MS, CONNECTIONS_MAX, UNSENT_MAX_BYTES } from "./limits.ts";
+import { DnsTcpMessageReader, frameDnsMessage } from "./frames.ts";
+import { CONNECTION_IDLE_MS, MAX_TCP_CONNECTIONS, MAX_WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { DnsClientInfo, DnsResponseMessage } from "./responder.ts";
 import type { DnsTimeSlicer } from "./time-slicer.ts";
-import type { ListenerOptions } from "./udp-listener.ts";
+import type { DnsListenerOptions } from "./udp-listener.ts";
 
 /** Connection state shared by all of an agent's TCP listeners. */
-export interface ConnectionCounts {
+export interface SharedTcpListenerState {
   open: number;
   readonly timeSlicer: DnsTimeSlicer;
 }
@@ -20,11 +20,14 @@ export interface ConnectionCounts {
 /** Starts a DNS listener on TCP. Supports pipelined queries (RFC 7766). */
 export function listenDnsTcp(
   address: string,
-  options: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts },
+  options: DnsListenerOptions & {
+    readonly clock: Clock;
+    readonly connectionCounts: SharedTcpListenerState;
+  },
 ): Promise<Listener> {
   return options.network.listen(address, (connection) => {
     const { connectionCounts, metrics } = options;
-    if (connectionCounts.open >= CONNECTIONS_MAX) {
+    if (connectionCounts.open >= MAX_TCP_CONNECTIONS) {
       metrics.dropped.add(1);
       connection.destroy();
       return { onData: () => {}, onClose: () => {} };
@@ -41,12 +44,12 @@ export function listenDnsTcp(
  */
 class DnsConnection implements ConnectionHandlers {
   readonly #connection: Connection;
-  readonly #options: ListenerOptions & {
+  readonly #options: DnsListenerOptions & {
     readonly clock: Clock;
-    readonly connectionCounts: ConnectionCounts;
+    readonly connectionCounts: SharedTcpListenerState;
   };
   readonly #client: DnsClientInfo;
-  readonly #reader = new MessageReader();
+  readonly #reader = new DnsTcpMessageReader();
   #working = false;
   #closed = false;
   /** Whether the client has half-closed the connection (RFC 7766 §6.2.4). */
@@ -57,9 +60,9 @@ class DnsConnection implements ConnectionHandlers {
 
   constructor(
     connection: Connection,
-    options: ListenerOptions & {
+    options: DnsListenerOptions & {
       readonly clock: Clock;
-      readonly connectionCounts: ConnectionCounts;
+      readonly connectionCounts: SharedTcpListenerState;
     },
   ) {
     this.#connection = connection;
@@ -97,7 +100,7 @@ class DnsConnection implements ConnectionHandlers {
     const { connectionCounts, responder } = this.#options;
     for (;;) {
       // Reading resumes in `onDrain`.
-      if (this.#connection.buffered > UNSENT_MAX_BYTES) return this.#connection.pause();
+      if (this.#connection.buffered > MAX_WRITE_BUFFER_BYTES) return this.#connection.pause();
       if (!connectionCounts.timeSlicer.hasTime()) return this.#resumeNextTick();
       const message = this.#reader.next();
       if (message === undefined)

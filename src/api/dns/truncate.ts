@@ -1,6 +1,6 @@
-import type { AnswerContext } from "./answer-steps.ts";
+import type { DnsResponseContext } from "./answer-steps.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import { replySize, replySizeBound } from "./encode.ts";
+import { computeEncodedReplySize, estimateMaxReplySize } from "./encode.ts";
 import {
   TCP_MAX_BYTES,
   TRUNCATION_RESERVE_BYTES,
@@ -8,9 +8,9 @@ import {
   UDP_DEFAULT_BYTES,
   UDP_MAX_BYTES,
 } from "./limits.ts";
-import type { Question } from "./question.ts";
+import type { DnsQuestion } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
-import { getEdnsRecordSize, type Reply } from "./reply.ts";
+import { type DnsReply, getEdnsRecordSize } from "./reply.ts";
 
 /**
  * Truncates a reply to the transport's size limit. Over UDP without EDNS, also limits the reply to
@@ -19,9 +19,9 @@ import { getEdnsRecordSize, type Reply } from "./reply.ts";
  * `enable_truncate` is on (RFC 2181 §9).
  */
 export function truncateReply(
-  reply: Reply,
-  question: Question,
-  context: Pick<AnswerContext, "settings" | "transport">,
+  reply: DnsReply,
+  question: DnsQuestion,
+  context: Pick<DnsResponseContext, "settings" | "transport">,
 ): void {
   const { settings, transport } = context;
   const before = reply.answers.length;
@@ -43,8 +43,8 @@ export function truncateReply(
   }
   const min = transport === "udp" ? 1 : 0;
   const length =
-    reply.answers.length > min && replySizeBound(reply) > limit.bytes
-      ? replySize(reply, compress)
+    reply.answers.length > min && estimateMaxReplySize(reply) > limit.bytes
+      ? computeEncodedReplySize(reply, compress)
       : 0;
   if (length > limit.bytes) {
     reply.authorities = [];
@@ -52,7 +52,7 @@ export function truncateReply(
     const sizeOf = (count: number): number => {
       reply.answers = all;
       keep(count);
-      return replySize(reply, compress);
+      return computeEncodedReplySize(reply, compress);
     };
     // Match Consul: a response that slightly exceeds the limit always loses at least one answer. A
     // response that far exceeds the limit may keep all answers, if dropping authority and
@@ -75,7 +75,7 @@ export function truncateReply(
  * added.
  */
 function getSizeLimit(
-  question: Question,
+  question: DnsQuestion,
   transport: "udp" | "tcp",
 ): { readonly offered: number; readonly bytes: number } {
   const spare = Math.max(TRUNCATION_RESERVE_BYTES, getEdnsRecordSize(question));
@@ -89,7 +89,7 @@ function getSizeLimit(
  * Returns the maximum number of records to build for this query: the number that could fit in the
  * response, plus one to detect truncation.
  */
-export function maxUsefulRecords(question: Question, transport: "udp" | "tcp"): number {
+export function computeRecordLimit(question: DnsQuestion, transport: "udp" | "tcp"): number {
   return Math.ceil(getSizeLimit(question, transport).bytes / MIN_RECORD_BYTES) + 1;
 }
 

@@ -6,7 +6,7 @@ import type { DnsResponder, DnsResponseMessage } from "./responder.ts";
 /** Starts a DNS listener on UDP. Drops new queries while too many are waiting for lookups. */
 export async function listenDnsUdp(
   address: string,
-  { network, responder, metrics }: ListenerOptions,
+  { network, responder, metrics }: DnsListenerOptions,
 ): Promise<DatagramSocket> {
   let pending = 0;
   const handlers: DatagramHandlers = {
@@ -29,11 +29,11 @@ export async function listenDnsUdp(
     },
     onSendFailed: () => metrics.unsent.add(1),
   };
-  const socket = await network.bindDatagrams(address, handlers, { answers: true });
+  const socket = await network.bindDatagrams(address, handlers, { repliesOnly: true });
   return socket;
 }
 
-export interface ListenerOptions {
+export interface DnsListenerOptions {
   readonly network: Network;
   readonly responder: DnsResponder;
   readonly metrics: DnsMetrics;

@@ -1,7 +1,7 @@
 import { LABEL_MAX_BYTES, MAX_CACHED_WIRE_NAMES, NAME_MAX_BYTES } from "./limits.ts";
 
 /** A name in wire format, with its suffixes for name compression. */
-export interface WireName {
+export interface EncodedDnsName {
   /** The labels, without the terminating root label. */
   readonly bytes: Uint8Array;
   /** The name and each of its suffixes, as text. */
@@ -14,7 +14,7 @@ export interface WireName {
  * Returns whether a name can be encoded by replacing dots with length bytes: unescaped ASCII,
  * labels of 1 to 63 bytes, and at most 255 bytes in total (RFC 1035 §3.1).
  */
-export function isPlainName(name: string): boolean {
+export function isUnescapedDnsName(name: string): boolean {
   if (name.length > NAME_MAX_BYTES - 2) return false;
   let length = 0;
   for (let at = 0; at < name.length; at++) {
@@ -39,13 +39,13 @@ const BACKSLASH = 0x5c;
  */
 const TEXT_MAX_LENGTH = 4 * NAME_MAX_BYTES;
 
-const cache = new Map<string, WireName | undefined>();
+const cache = new Map<string, EncodedDnsName | undefined>();
 
 /**
  * Converts a name to wire format, caching recent results. Returns `undefined` if it violates DNS
  * length limits (1 to 63 bytes per label, 255 in total), which the catalog does not enforce.
  */
-export function toWireName(name: string): WireName | undefined {
+export function encodeDnsName(name: string): EncodedDnsName | undefined {
   if (name.length > TEXT_MAX_LENGTH) return undefined;
   const cached = cache.get(name);
   if (cached !== undefined || cache.has(name)) return cached;
@@ -55,7 +55,7 @@ export function toWireName(name: string): WireName | undefined {
   return made;
 }
 
-function makeWireName(name: string): WireName | undefined {
+function makeWireName(name: string): EncodedDnsName | undefined {
   const parts: Uint8Array[] = [];
   const ends: string[] = [];
   const offsets: number[] = [];

@@ -1,7 +1,7 @@
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
 import { initSwarm } from "./init-swarm.ts";
-import type { LocalSwarm, SwarmNodeApi } from "./interfaces.ts";
-import { engineApiError, PAGE_NOT_FOUND } from "./response.ts";
+import type { LocalSwarmStatus, SwarmNodeApi } from "./interfaces.ts";
+import { createEngineApiError, PAGE_NOT_FOUND } from "./response.ts";
 
 const CLUSTER = /^\/(swarm|nodes|services|tasks|secrets|configs)(\/|$)/;
 
@@ -43,7 +43,7 @@ export async function handleClusterRequest(
       if (local.state === "locked" && `${request.method} ${request.path}` === "POST /swarm/unlock")
         return swarm.unlock(request);
       const reason = getNotManagerReason(local);
-      if (reason !== undefined) return engineApiError(503, reason);
+      if (reason !== undefined) return createEngineApiError(503, reason);
       return request.path === "/swarm/unlock" ? swarm.unlock(request) : swarm.request(request);
     }
   }
@@ -52,7 +52,11 @@ export async function handleClusterRequest(
 /**
  * Returns the error message if this node cannot serve cluster requests, or `undefined` if it can.
  */
-export function getNotManagerReason({ state, manager, error }: LocalSwarm): string | undefined {
+export function getNotManagerReason({
+  state,
+  manager,
+  error,
+}: LocalSwarmStatus): string | undefined {
   if (state === "locked")
     return 'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.';
   if (state === "inactive")

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import type { Engine } from "../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import { parseJsonBody, readRequestBody } from "./body.ts";
@@ -10,7 +10,7 @@ import { parseJsonBody, readRequestBody } from "./body.ts";
  */
 const LABEL_RESOLVERS = "io.kvorum.network.resolvers";
 
-export function isContainerCreate(method: string, path: string): boolean {
+export function isContainerCreateRequest(method: string, path: string): boolean {
   return method === "POST" && path === "/containers/create";
 }
 
@@ -19,8 +19,8 @@ export function isContainerCreate(method: string, path: string): boolean {
  * resolves only the names of local containers. A standalone container on a swarm network therefore
  * gets the same DNS servers as tasks, unless the request specifies DNS servers.
  */
-export async function readBodyWithDnsServers(
-  engine: Engine,
+export async function readBodyAndInjectDnsServers(
+  engine: DockerClient,
   request: IncomingMessage,
 ): Promise<Buffer> {
   const bytes = await readRequestBody(request);
@@ -44,7 +44,7 @@ function isMissing(list: JsonValue | undefined): boolean {
 }
 
 async function getResolvers(
-  engine: Engine,
+  engine: DockerClient,
   network: JsonValue | undefined,
 ): Promise<readonly string[]> {
   if (typeof network !== "string" || /^(|default|bridge|host|none|container:.*)$/.test(network))

@@ -1,6 +1,6 @@
 import { type ErrorCode, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { engineApiError } from "./response.ts";
+import { createEngineApiError } from "./response.ts";
 
 const STATUS: Partial<Record<ErrorCode, number>> = {
   "bad-request": 400,
@@ -18,10 +18,10 @@ const NO_LEADER =
 
 /** Converts an error to an Engine API error response. */
 export function toEngineErrorResponse(error: unknown): EngineResponse {
-  if (!(error instanceof KvorumError)) return engineApiError(500, getErrorMessage(error));
+  if (!(error instanceof KvorumError)) return createEngineApiError(500, getErrorMessage(error));
   if (error.code === "no-leader" || error.code === "not-leader")
-    return engineApiError(500, NO_LEADER);
+    return createEngineApiError(500, NO_LEADER);
   const missing =
     error.code === "permission-denied" && error.detail !== "" ? ` (missing ${error.detail})` : "";
-  return engineApiError(STATUS[error.code] ?? 500, `${error.message}${missing}`);
+  return createEngineApiError(STATUS[error.code] ?? 500, `${error.message}${missing}`);
 }

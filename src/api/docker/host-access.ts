@@ -1,9 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { authorizeCaller, type Privilege } from "../callers/index.ts";
+import { authorizeCaller, type PrivilegeLevel } from "../callers/index.ts";
 import { EventLog } from "./events/log.ts";
 import type { EngineApiContext } from "./system-routes.ts";
-import { parseEngineTarget } from "./target.ts";
+import { parseEngineRequestTarget } from "./target.ts";
 
 /**
  * The header that carries the ACL token, as in the HTTP API. To make the Docker CLI send this
@@ -18,7 +18,7 @@ export const TOKEN_HEADER = "x-consul-token";
 const CONTAINER_ACCESS_PATHS = /\/containers\/.+\/(archive|export|attach\/ws)$/;
 
 /** Privileges required by specific routes. All other routes require the `engine` privilege. */
-const PRIVILEGES: ReadonlyMap<string, readonly Privilege[]> = new Map([
+const PRIVILEGES: ReadonlyMap<string, readonly PrivilegeLevel[]> = new Map([
   ["GET /_ping", ["client"]],
   ["HEAD /_ping", ["client"]],
   ["GET /version", ["client"]],
@@ -45,7 +45,7 @@ export async function authorizeEngineCaller(
   request: IncomingMessage,
 ): Promise<void> {
   if (port.callers === undefined) return;
-  const route = `${request.method} ${parseEngineTarget(request.url ?? "/").path}`;
+  const route = `${request.method} ${parseEngineRequestTarget(request.url ?? "/").path}`;
   const token = String(request.headers[TOKEN_HEADER] ?? "");
   for (const privilege of PRIVILEGES.get(route) ?? ["engine"])
     await authorizeCaller(port.callers(), { request, token, privilege });
@@ -67,7 +67,7 @@ export async function authorizeHostAccess(
  * Returns the context for a request that reads both cluster and Docker Engine data. If the token
  * may not access the engine, the context has no engine, so only cluster data is visible.
  */
-export async function withVisibleEngine(
+export async function restrictEngineAccessByToken(
   context: EngineApiContext,
   method: string,
   path: string,
@@ -86,8 +86,10 @@ export async function withVisibleEngine(
  * Returns the context for `GET /events`, limited to the event sources that the token may read.
  * Rejects with `permission-denied` if the token may not read any source.
  */
-export async function withVisibleEvents(context: EngineApiContext): Promise<EngineApiContext> {
-  const visible = await withVisibleEngine(context, "GET", "/events");
+export async function restrictEventSourcesByToken(
+  context: EngineApiContext,
+): Promise<EngineApiContext> {
+  const visible = await restrictEngineAccessByToken(context, "GET", "/events");
   try {
     await context.port.checkSwarm?.("events");
     return visible;

@@ -5,7 +5,7 @@ import { getNotManagerReason } from "./cluster.ts";
 import { toEngineErrorResponse } from "./errors.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
-import type { NodeEngine } from "./node-engine.ts";
+import type { LocalDockerEngine } from "./node-engine.ts";
 import { getFallbackInfo } from "./without-engine.ts";
 
 /**
@@ -13,7 +13,7 @@ import { getFallbackInfo } from "./without-engine.ts";
  * inaccessible engine results in a warning instead of an error.
  */
 export async function getSystemInfo(
-  engine: NodeEngine | KvorumError | undefined,
+  engine: LocalDockerEngine | KvorumError | undefined,
   swarm: SwarmNodeApi,
   version: string,
 ): Promise<JsonObject> {
@@ -21,7 +21,9 @@ export async function getSystemInfo(
   return { ...own, Swarm };
 }
 
-async function engineInfo(engine: NodeEngine | KvorumError | undefined): Promise<JsonObject> {
+async function engineInfo(
+  engine: LocalDockerEngine | KvorumError | undefined,
+): Promise<JsonObject> {
   if (engine === undefined) return getFallbackInfo("This node has no container engine");
   if (engine instanceof KvorumError)
     return getFallbackInfo(`Cannot show the container engine: ${engine.message}`);

@@ -2,15 +2,15 @@ import type {
   ClusterEvent,
   EngineRequest,
   EngineResponse,
+  KernelNetworkState,
   LogSource,
-  ProgrammedNetwork,
+  TaskLogEvent,
   TaskLogOptions,
-  TaskLogs,
 } from "../../model/index.ts";
-import type { CallerPolicy } from "../callers/index.ts";
+import type { CallerAuthorizationPolicy } from "../callers/index.ts";
 
 /** This node's local view of the swarm, as reported by `GET /info`. */
-export interface LocalSwarm {
+export interface LocalSwarmStatus {
   /**
    * `inactive`: not in a swarm. `locked`: waiting for `swarm unlock`. `pending`: joining. `error`:
    * see the `error` field.
@@ -35,12 +35,12 @@ export interface LocalSwarm {
  * there is no response: `no-leader`, `unavailable` or `timeout`.
  */
 export interface SwarmNodeApi {
-  state(): LocalSwarm;
+  state(): LocalSwarmStatus;
   /**
    * Returns the policy that determines which callers may use this listener. If this method is
    * absent, all callers are allowed.
    */
-  callers?(): CallerPolicy;
+  callers?(): CallerAuthorizationPolicy;
   /** Returns a copy that uses `token` instead of the agent's token. Absent if ACLs are disabled. */
   withToken?(token: string): SwarmNodeApi;
   /**
@@ -76,7 +76,7 @@ export interface SwarmNodeApi {
   logs(
     of: LogSource,
     options: { readonly logOptions: TaskLogOptions; readonly signal: AbortSignal },
-  ): AsyncIterable<TaskLogs>;
+  ): AsyncIterable<TaskLogEvent>;
   /**
    * Waits until a table's index exceeds `minIndex` or `maxWaitMs` elapses, then returns the index.
    * Returns immediately if `minIndex` is 0. Called only on managers.
@@ -89,7 +89,7 @@ export interface SwarmNodeApi {
    * Returns this node's data plane state for a network. Returns `undefined` if no local container
    * uses the network or the node has no overlay networking.
    */
-  programmed?(networkId: string): Promise<ProgrammedNetwork | undefined>;
+  programmed?(networkId: string): Promise<KernelNetworkState | undefined>;
   /**
    * Registers a listener for changes to cluster objects. It is called only while this node is a
    * manager.

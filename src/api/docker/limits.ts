@@ -4,15 +4,15 @@
  */
 export const MAX_BODY_BYTES = 2 * 1024 * 1024;
 /** Maximum size of the request line and headers, which carry filters and registry credentials. */
-export const MAX_HEAD_BYTES = 64 * 1024;
+export const MAX_REQUEST_HEADER_BYTES = 64 * 1024;
 /** Timeout for receiving a request head. */
-export const HEAD_TIMEOUT_MS = 60_000;
+export const READ_HEADER_TIMEOUT_MS = 60_000;
 /** Timeout for engine ping and version requests, to which a healthy engine responds immediately. */
 export const ENGINE_PROBE_TIMEOUT_MS = 5_000;
 /** Timeout for starting a container, which may have to mount a remote volume. */
-export const START_TIMEOUT_MS = 600_000;
+export const CONTAINER_START_TIMEOUT_MS = 600_000;
 /** Grace period for in-flight requests at shutdown. */
-export const CLOSE_GRACE_MS = 1_000;
+export const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
 /**
  * The newest and oldest supported API versions, which match Docker 20.10. If the engine reports its
  * own versions, those are used instead.
@@ -27,7 +27,7 @@ export const MAX_EVENTS_BACKLOG_BYTES = 4 * 1024 * 1024;
  * Maximum number of per-task line prefixes that one log stream caches. A limit is needed because a
  * service can keep creating tasks while a client follows its logs.
  */
-export const MAX_LOG_PREFIXES = 16_384;
+export const MAX_CACHED_LOG_PREFIXES = 16_384;
 /**
  * Maximum wait time of a blocking query. The maximum and the default are the same as in the HTTP
  * API.

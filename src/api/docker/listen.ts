@@ -1,17 +1,17 @@
 import type { Server } from "node:http";
 import type { ListenOptions } from "node:net";
-import { formatAddress, listenAtPath } from "../../lib/platform/index.ts";
+import { formatAddress, listenOnUnixSocket } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 
 /**
  * Listens on `unix:///PATH` or `tcp://HOST:PORT` and returns the bound address. Rejects with
  * `unavailable` on failure.
  */
-export async function listen(server: Server, address: string): Promise<string> {
+export async function listenOnAddress(server: Server, address: string): Promise<string> {
   const path = /^unix:\/\/(.+)$/.exec(address)?.[1];
   try {
     if (path === undefined) return await open(server, parseTcpAddress(address));
-    await listenAtPath(server, path);
+    await listenOnUnixSocket(server, path);
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;

@@ -7,7 +7,7 @@ import { parseJsonBody, readRequestBody } from "./body.ts";
 import { API_VERSION } from "./limits.ts";
 import { withDataPlaneState } from "./programmed.ts";
 import { proxyToEngine } from "./proxy.ts";
-import { engineApiError, engineApiResponse } from "./response.ts";
+import { createEngineApiError, createEngineApiResponse } from "./response.ts";
 import type { EngineApiContext } from "./system-routes.ts";
 
 /**
@@ -18,7 +18,7 @@ const LABEL_NETWORK = "io.kvorum.network.id";
 
 const LABEL_PREDEFINED = "com.docker.swarm.predefined";
 
-export interface NetworkCall {
+export interface DockerNetworkRequest {
   readonly method: string;
   readonly path: string;
   readonly query: string;
@@ -43,7 +43,7 @@ export function isNetworkRequest(method: string, path: string): boolean {
  */
 export async function handleNetworkRequest(
   context: EngineApiContext,
-  call: NetworkCall,
+  call: DockerNetworkRequest,
 ): Promise<EngineResponse | undefined> {
   const { method, path } = call;
   if (context.port.state().state !== "active") return forwardToEngine(context, call);
@@ -56,7 +56,7 @@ export async function handleNetworkRequest(
 /** Proxies the request to the local engine. Without an engine, there are no local networks. */
 async function forwardToEngine(
   { engine, hidden }: EngineApiContext,
-  { request, response, method, path }: NetworkCall,
+  { request, response, method, path }: DockerNetworkRequest,
   body?: Buffer,
 ): Promise<EngineResponse | undefined> {
   if (engine !== undefined) {
@@ -65,24 +65,27 @@ async function forwardToEngine(
   }
   if (hidden !== undefined) throw hidden;
   return method === "GET" && path === "/networks"
-    ? engineApiResponse(200, [])
-    : engineApiError(
+    ? createEngineApiResponse(200, [])
+    : createEngineApiError(
         404,
         `network ${decodeURIComponent(path.slice("/networks/".length))} not found`,
       );
 }
 
-async function list(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse> {
+async function list(
+  context: EngineApiContext,
+  call: DockerNetworkRequest,
+): Promise<EngineResponse> {
   const [cluster, local] = await Promise.all([
     callCluster(context, call).catch((error: unknown) => ignoreErrorOnWorker(context, error)),
     callEngine(context, call),
   ]);
   if (local !== undefined && local.status !== 200) return local;
   const locals = toObjectList(local?.body as JsonValue);
-  if (cluster === undefined) return engineApiResponse(200, locals.map(asSwarmNetwork));
+  if (cluster === undefined) return createEngineApiResponse(200, locals.map(asSwarmNetwork));
   if (cluster.status !== 200) return cluster;
   const shown = toObjectList(cluster.body as JsonValue);
-  return engineApiResponse(200, [
+  return createEngineApiResponse(200, [
     ...(await filterVisible(context, shown)),
     ...locals.filter((network) => getSwarmNetworkId(network) === undefined),
   ]);
@@ -130,7 +133,7 @@ function isPredefined({ Labels }: JsonObject): boolean {
 
 async function create(
   context: EngineApiContext,
-  call: NetworkCall,
+  call: DockerNetworkRequest,
 ): Promise<EngineResponse | undefined> {
   const bytes = await readRequestBody(call.request);
   const body = parseJsonBody(bytes);
@@ -138,7 +141,7 @@ async function create(
   if (Driver !== "overlay" && Scope !== "swarm" && Ingress !== true)
     return forwardToEngine(context, call, bytes);
   if (!context.port.state().manager)
-    return engineApiError(
+    return createEngineApiError(
       403,
       "Cannot create a multi-host network from a worker node. Please create the network from a manager node.",
     );
@@ -152,27 +155,30 @@ async function create(
         })
       : undefined;
   if (isLocal(taken) && getBodyObject(taken)["Name"] === Name)
-    return engineApiError(409, `network with name ${Name} already exists`);
+    return createEngineApiError(409, `network with name ${Name} already exists`);
   return callCluster(context, call, body);
 }
 
-async function prune(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse> {
+async function prune(
+  context: EngineApiContext,
+  call: DockerNetworkRequest,
+): Promise<EngineResponse> {
   const local = await callEngine(context, call);
   if (local !== undefined && local.status !== 200) return local;
   const cluster = context.port.state().manager
     ? await callCluster(context, call)
-    : engineApiResponse(200, {});
+    : createEngineApiResponse(200, {});
   const deleted = [cluster, local].flatMap((response) => {
     const names = getBodyObject(response)["NetworksDeleted"];
     return isJsonArray(names) ? names : [];
   });
-  return engineApiResponse(200, { NetworksDeleted: deleted.length === 0 ? null : deleted });
+  return createEngineApiResponse(200, { NetworksDeleted: deleted.length === 0 ? null : deleted });
 }
 
 /** Handles `GET` or `DELETE` of a single swarm or local network. */
 async function handleSingleNetwork(
   context: EngineApiContext,
-  call: NetworkCall,
+  call: DockerNetworkRequest,
 ): Promise<EngineResponse | undefined> {
   const text = decodeURIComponent(call.path.slice("/networks/".length));
   const getCall = { ...call, method: "GET" };
@@ -183,7 +189,7 @@ async function handleSingleNetwork(
   ]);
   // The engine network of a removed swarm network remains until the task runner deletes it.
   if (cluster?.status === 404 && local?.status === 200 && !isLocal(local))
-    return engineApiError(404, `network ${text} not found`);
+    return createEngineApiError(404, `network ${text} not found`);
   const found = getBodyObject(cluster?.status === 200 ? cluster : undefined);
   const isExplicitMatch = scope === "swarm" || found["Id"] === text;
   const [shared] =
@@ -193,17 +199,20 @@ async function handleSingleNetwork(
   if (shared === undefined)
     return isLocal(local) || cluster === undefined || cluster.status !== 200
       ? forwardToEngine(context, call)
-      : engineApiError(404, `network ${text} not found`);
+      : createEngineApiError(404, `network ${text} not found`);
   if (isLocal(local)) {
     const [wanted, other] = [rank(getBodyObject(local), text), rank(shared, text)];
     if (wanted > other) return forwardToEngine(context, call);
     if (wanted === other)
-      return engineApiError(400, `network ${text} is ambiguous (2 matches found on name)`);
+      return createEngineApiError(400, `network ${text} is ambiguous (2 matches found on name)`);
   }
   if (call.method === "GET")
-    return engineApiResponse(200, await withLocalDetails(context, call, shared));
+    return createEngineApiResponse(200, await withLocalDetails(context, call, shared));
   if (!context.port.state().manager)
-    return engineApiError(403, `network ${text} belongs to the swarm: remove it on a manager`);
+    return createEngineApiError(
+      403,
+      `network ${text} belongs to the swarm: remove it on a manager`,
+    );
   return callCluster(context, { ...call, path: `/networks/${String(shared["Id"])}` });
 }
 
@@ -218,7 +227,7 @@ function rank({ Id, Name }: JsonObject, text: string): number {
  */
 async function withLocalDetails(
   context: EngineApiContext,
-  call: NetworkCall,
+  call: DockerNetworkRequest,
   { Peers, Services, ...shared }: JsonObject,
 ): Promise<JsonObject> {
   const local = getBodyObject(
@@ -302,7 +311,7 @@ export async function findSwarmNetwork(
 
 function callCluster(
   { port }: EngineApiContext,
-  { method, path, query, version }: NetworkCall,
+  { method, path, query, version }: DockerNetworkRequest,
   body?: JsonValue,
 ): Promise<EngineResponse> {
   return port.request({
@@ -319,7 +328,7 @@ function callCluster(
 /** Calls the local engine. Returns `undefined` if this node has none. */
 async function callEngine(
   { engine }: EngineApiContext,
-  { method, path, query }: NetworkCall,
+  { method, path, query }: DockerNetworkRequest,
 ): Promise<EngineResponse | undefined> {
   if (engine === undefined) return undefined;
   const { status, body } = await engine.client.call({

@@ -1,4 +1,8 @@
-import { Engine, type EngineAddress, parseDockerHost } from "../../lib/docker-client/index.ts";
+import {
+  DockerClient,
+  type EngineAddress,
+  parseDockerHost,
+} from "../../lib/docker-client/index.ts";
 import type { Clock } from "../../lib/platform/index.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
@@ -18,14 +22,14 @@ export interface ApiServerInfo {
 /**
  * This node's container engine. It may be unreachable, and may restart with a different version.
  */
-export class NodeEngine implements Disposable {
+export class LocalDockerEngine implements Disposable {
   readonly address: EngineAddress;
-  readonly client: Engine;
+  readonly client: DockerClient;
   #serverInfo: ApiServerInfo | undefined;
 
   constructor(host: string, clock: Clock) {
     this.address = parseDockerHost(host);
-    this.client = new Engine(this.address, clock);
+    this.client = new DockerClient(this.address, clock);
   }
 
   [Symbol.dispose](): void {

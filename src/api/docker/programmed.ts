@@ -1,5 +1,5 @@
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
-import type { EngineRequest, EngineResponse, ProgrammedNetwork } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse, KernelNetworkState } from "../../model/index.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 
 /**
@@ -8,7 +8,7 @@ import type { SwarmNodeApi } from "./interfaces.ts";
  */
 export function withDataPlaneState(
   network: JsonObject,
-  { addresses, virtualIps }: ProgrammedNetwork,
+  { addresses, virtualIps }: KernelNetworkState,
   ownAddress: string,
 ): JsonObject {
   const known = isJsonArray(network["Peers"]) ? network["Peers"].filter(isJsonObject) : [];

@@ -8,18 +8,18 @@ import { isOlderApiVersion } from "./swarm/index.ts";
 const JSON_ERRORS_VERSION = "1.24";
 
 /** Creates a response. `body` is sent as JSON, or omitted if `undefined`. */
-export const engineApiResponse = (status: number, body?: unknown): EngineResponse => ({
+export const createEngineApiResponse = (status: number, body?: unknown): EngineResponse => ({
   status,
   body,
 });
-export const engineApiError = (
+export const createEngineApiError = (
   status: number,
   message: string,
 ): EngineResponse & { readonly body: { readonly message: string } } => ({
   status,
   body: { message },
 });
-export const PAGE_NOT_FOUND = engineApiError(404, "page not found");
+export const PAGE_NOT_FOUND = createEngineApiError(404, "page not found");
 
 /**
  * Sends a response in the Docker daemon's format. `version` is the API version that the client
@@ -33,7 +33,7 @@ export function sendEngineResponse(
   if (response.destroyed || response.headersSent) return;
   // Docker's router sends "page not found" before the middleware that adds the version headers.
   const message = status >= 400 ? getErrorMessage(body) : undefined;
-  const api = message === PAGE_NOT_FOUND.body.message ? {} : apiHeaders(serverInfo);
+  const api = message === PAGE_NOT_FOUND.body.message ? {} : buildEngineApiHeaders(serverInfo);
   const plain =
     message !== undefined &&
     version !== undefined &&
@@ -55,7 +55,7 @@ function jsonLine(body: unknown): string | Buffer {
     : `${writeJson(body as JsonValue)}\n`;
 }
 
-export function apiHeaders({
+export function buildEngineApiHeaders({
   version,
   experimental,
   os,

@@ -10,28 +10,28 @@ import {
   isClusterPath,
   MEMBERSHIP_ROUTES,
 } from "./cluster.ts";
-import { isContainerCreate, readBodyWithDnsServers } from "./create-container.ts";
+import { isContainerCreateRequest, readBodyAndInjectDnsServers } from "./create-container.ts";
 import { toEngineErrorResponse } from "./errors.ts";
 import { serveEvents } from "./events/serve.ts";
 import {
   authorizeEngineCaller,
   authorizeHostAccess,
+  restrictEngineAccessByToken,
+  restrictEventSourcesByToken,
   withRequestToken,
-  withVisibleEngine,
-  withVisibleEvents,
 } from "./host-access.ts";
-import type { LocalSwarm } from "./interfaces.ts";
+import type { LocalSwarmStatus } from "./interfaces.ts";
 import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
 import { isLogsRequest, serveLogs } from "./logs/serve.ts";
 import { handleNetworkRequest, isNetworkRequest } from "./networks.ts";
-import type { ApiServerInfo, NodeEngine } from "./node-engine.ts";
+import type { ApiServerInfo, LocalDockerEngine } from "./node-engine.ts";
 import { proxyToEngine } from "./proxy.ts";
-import { apiHeaders, engineApiError, sendEngineResponse } from "./response.ts";
-import { isContainerStart, startContainer } from "./start-container.ts";
+import { buildEngineApiHeaders, createEngineApiError, sendEngineResponse } from "./response.ts";
+import { isContainerStartRequest, startContainer } from "./start-container.ts";
 import { isOlderApiVersion } from "./swarm/index.ts";
 import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
-import { type EngineRequestTarget, parseEngineTarget } from "./target.ts";
-import { hasIsTaskFilter, listContainersWithTaskFilter } from "./task-containers.ts";
+import { type EngineRequestTarget, parseEngineRequestTarget } from "./target.ts";
+import { hasTaskContainerFilter, listContainersWithTaskFilter } from "./task-containers.ts";
 import { FALLBACK_SERVER_INFO, respondWithoutEngine } from "./without-engine.ts";
 
 /** Returns whether the agent handles a request itself instead of proxying it to the engine. */
@@ -53,7 +53,7 @@ export async function serveEngineRequest(
   response: ServerResponse,
 ): Promise<void> {
   const context = withRequestToken(api, request);
-  const target = parseEngineTarget(request.url ?? "/");
+  const target = parseEngineRequestTarget(request.url ?? "/");
   const method = request.method ?? "GET";
   const info = (await context.engine?.getServerInfo()) ?? FALLBACK_SERVER_INFO;
   const sendOptions = { serverInfo: info, version: target.version };
@@ -123,7 +123,7 @@ async function audit(
 /** Handles a request for the local engine. Returns `undefined` if it was proxied. */
 async function handleEngineRequest(
   context: EngineApiContext,
-  { client, address }: NodeEngine,
+  { client, address }: LocalDockerEngine,
   {
     method,
     request,
@@ -139,15 +139,15 @@ async function handleEngineRequest(
   // otherwise block cluster commands too.
   if (target.path === "/_ping") await client.ping(ENGINE_PROBE_TIMEOUT_MS);
   else await authorizeHostAccess(context, method, target.path);
-  if (hasIsTaskFilter(method, target.path, target.query))
+  if (hasTaskContainerFilter(method, target.path, target.query))
     return listContainersWithTaskFilter(client, target.query);
-  if (isContainerStart(method, target.path)) return startContainer(context, client, target);
+  if (isContainerStartRequest(method, target.path)) return startContainer(context, client, target);
   await proxyToEngine(
     address,
     request,
     response,
-    isContainerCreate(method, target.path)
-      ? await readBodyWithDnsServers(client, request)
+    isContainerCreateRequest(method, target.path)
+      ? await readBodyAndInjectDnsServers(client, request)
       : undefined,
   );
   return undefined;
@@ -168,11 +168,14 @@ async function handleInAgent(
   const method = asGet(request.method ?? "GET");
   const version = target.version ?? info.version;
   if (path === "/events") {
-    await serveEvents(await withVisibleEvents(context), response, { query, serverInfo: info });
+    await serveEvents(await restrictEventSourcesByToken(context), response, {
+      query,
+      serverInfo: info,
+    });
     return undefined;
   }
   if (isNetworkRequest(method, path))
-    return handleNetworkRequest(await withVisibleEngine(context, method, path), {
+    return handleNetworkRequest(await restrictEngineAccessByToken(context, method, path), {
       method,
       path,
       query,
@@ -185,7 +188,7 @@ async function handleInAgent(
   const systemRoute = SYSTEM_ROUTES[`${method} ${path}`];
   if (systemRoute !== undefined)
     return systemRoute(
-      path === "/info" ? await withVisibleEngine(context, method, path) : context,
+      path === "/info" ? await restrictEngineAccessByToken(context, method, path) : context,
       { version, query },
     );
   if (MEMBERSHIP_ROUTES.includes(`${method} ${path}`))
@@ -211,12 +214,12 @@ function checkApiVersion(
 ): EngineResponse | undefined {
   if (version === undefined) return undefined;
   if (isOlderApiVersion(newest, version))
-    return engineApiError(
+    return createEngineApiError(
       400,
       `client version ${version} is too new. Maximum supported API version is ${newest}`,
     );
   if (!isOlderApiVersion(version, minVersion)) return undefined;
-  return engineApiError(
+  return createEngineApiError(
     400,
     `client version ${version} is too old. Minimum supported API version is ${minVersion}, please upgrade your client to a newer version`,
   );
@@ -226,14 +229,14 @@ function checkApiVersion(
  * Returns the value of the `Swarm` header for `/_ping`. The Docker CLI uses this header to decide
  * which commands to list.
  */
-function formatSwarmStatus({ state, manager }: LocalSwarm): string {
+function formatSwarmStatus({ state, manager }: LocalSwarmStatus): string {
   return state === "active" ? `active/${manager ? "manager" : "worker"}` : state;
 }
 
 /** Responds to `/_ping`, which clients use to negotiate the API version. */
 function sendPing(response: ServerResponse): void {
   const headers = {
-    ...apiHeaders(FALLBACK_SERVER_INFO),
+    ...buildEngineApiHeaders(FALLBACK_SERVER_INFO),
     "Cache-Control": "no-cache, no-store, must-revalidate",
     Pragma: "no-cache",
   };

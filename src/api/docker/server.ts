@@ -7,12 +7,16 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
 import { authorizeEngineCaller, authorizeHostAccess, withRequestToken } from "./host-access.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
-import { CLOSE_GRACE_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES } from "./limits.ts";
-import { listen } from "./listen.ts";
-import { NodeEngine } from "./node-engine.ts";
+import {
+  MAX_REQUEST_HEADER_BYTES,
+  READ_HEADER_TIMEOUT_MS,
+  SHUTDOWN_GRACE_PERIOD_MS,
+} from "./limits.ts";
+import { listenOnAddress } from "./listen.ts";
+import { LocalDockerEngine } from "./node-engine.ts";
 import { isHandledByAgent, serveEngineRequest } from "./serve.ts";
 import type { EngineApiContext } from "./system-routes.ts";
-import { parseEngineTarget } from "./target.ts";
+import { parseEngineRequestTarget } from "./target.ts";
 import { rejectUpgrade, serializeRequestHead, tunnelToEngine } from "./tunnel.ts";
 
 export interface EngineApiOptions {
@@ -24,15 +28,15 @@ export interface EngineApiOptions {
   readonly platform: Platform;
 }
 
-export interface EngineApi extends AsyncDisposable {
+export interface EngineApiServer extends AsyncDisposable {
   /** The bound address, with the actual port. */
   readonly address: string;
 }
 
 const SETTINGS: ServerOptions = {
-  maxHeaderSize: MAX_HEAD_BYTES,
+  maxHeaderSize: MAX_REQUEST_HEADER_BYTES,
   requireHostHeader: false,
-  headersTimeout: HEAD_TIMEOUT_MS,
+  headersTimeout: READ_HEADER_TIMEOUT_MS,
   requestTimeout: 0, // Uploading a build context can take hours.
   keepAliveTimeout: 0,
   noDelay: true,
@@ -41,17 +45,17 @@ const SETTINGS: ServerOptions = {
 /**
  * Starts the Docker Engine API server. Rejects with `config` or `unavailable` if it cannot listen.
  */
-export async function openEngineApi({
+export async function startEngineApiServer({
   api,
   engine: host,
   port,
   platform,
-}: EngineApiOptions): Promise<EngineApi> {
+}: EngineApiOptions): Promise<EngineApiServer> {
   const logger = platform.log.logger.named("engine-api");
   const engine =
     host === "" || validateDockerHost(host) !== undefined
       ? undefined
-      : new NodeEngine(host, platform.clock);
+      : new LocalDockerEngine(host, platform.clock);
   const events = new EventLog(platform.clock);
   port.onEvent((event) => events.add(event));
   const context: EngineApiContext = { engine, port, platform, logger, events };
@@ -68,7 +72,7 @@ export async function openEngineApi({
   server.on("upgrade", (request: IncomingMessage, socket: Duplex, first: Buffer) => {
     if (
       engine !== undefined &&
-      !isHandledByAgent(request.method ?? "GET", parseEngineTarget(request.url ?? "/").path)
+      !isHandledByAgent(request.method ?? "GET", parseEngineRequestTarget(request.url ?? "/").path)
     )
       void handleUpgrade(context, engine, request, { socket, first });
     else serveWithoutUpgrade(server, request, { socket, first });
@@ -81,7 +85,7 @@ export async function openEngineApi({
       );
   });
   try {
-    const address = await listen(server, api);
+    const address = await listenOnAddress(server, api);
     logger.info("Serving the Engine API", { address, ...(host === "" ? {} : { engine: host }) });
     return {
       address,
@@ -96,7 +100,7 @@ export async function openEngineApi({
 /** Authorizes an upgrade request and tunnels the connection to the engine. Never rejects. */
 async function handleUpgrade(
   context: EngineApiContext,
-  { address }: NodeEngine,
+  { address }: LocalDockerEngine,
   request: IncomingMessage,
   client: { readonly socket: Duplex; readonly first: Buffer },
 ): Promise<void> {
@@ -108,7 +112,7 @@ async function handleUpgrade(
     await authorizeHostAccess(
       withRequestToken(context, request),
       request.method ?? "GET",
-      parseEngineTarget(request.url ?? "/").path,
+      parseEngineRequestTarget(request.url ?? "/").path,
     );
     if (!client.socket.destroyed) tunnelToEngine(address, request, client);
   } catch (error) {
@@ -135,7 +139,7 @@ function serveWithoutUpgrade(
 interface CloseOptions {
   readonly server: Server;
   readonly sockets: ReadonlySet<Socket>;
-  readonly engine: NodeEngine | undefined;
+  readonly engine: LocalDockerEngine | undefined;
   readonly clock: Clock;
 }
 
@@ -147,7 +151,7 @@ async function close({ server, sockets, engine, clock }: CloseOptions): Promise<
   await new Promise<void>((done) => {
     server.close(() => done());
     server.closeIdleConnections();
-    const graceTimer = clock.after(CLOSE_GRACE_MS, () => {
+    const graceTimer = clock.after(SHUTDOWN_GRACE_PERIOD_MS, () => {
       for (const socket of sockets) socket.destroy();
     });
     server.once("close", () => graceTimer[Symbol.dispose]());

@@ -1,14 +1,14 @@
-import type { Engine } from "../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { parseWholeJson } from "../../lib/util/json-parse.ts";
+import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { START_TIMEOUT_MS } from "./limits.ts";
+import { CONTAINER_START_TIMEOUT_MS } from "./limits.ts";
 import { findSwarmNetwork } from "./networks.ts";
-import { engineApiError, engineApiResponse } from "./response.ts";
+import { createEngineApiError, createEngineApiResponse } from "./response.ts";
 import type { EngineApiContext } from "./system-routes.ts";
 import type { EngineRequestTarget } from "./target.ts";
 
-export function isContainerStart(method: string, path: string): boolean {
+export function isContainerStartRequest(method: string, path: string): boolean {
   return method === "POST" && /^\/containers\/[^/]+\/start$/.test(path);
 }
 
@@ -19,16 +19,16 @@ export function isContainerStart(method: string, path: string): boolean {
  */
 export async function startContainer(
   context: EngineApiContext,
-  engine: Engine,
+  engine: DockerClient,
   { path, query }: Pick<EngineRequestTarget, "path" | "query">,
 ): Promise<EngineResponse> {
   const response = await engine.call({
     method: "POST",
     path: query === "" ? path : `${path}?${query}`,
-    timeoutMs: START_TIMEOUT_MS,
+    timeoutMs: CONTAINER_START_TIMEOUT_MS,
   });
   const body: JsonValue | undefined =
-    response.body.length === 0 ? undefined : parseWholeJson(response.body.toString("utf8"));
+    response.body.length === 0 ? undefined : parseSingleJsonValue(response.body.toString("utf8"));
   const message = isJsonObject(body) ? String(body["message"]) : "";
   // If a local task uses the network, the engine finds the network but fails to allocate an
   // address, which produces a different message.
@@ -39,9 +39,9 @@ export async function startContainer(
     name !== undefined &&
     (denied !== undefined || (await findSwarmNetwork(context, name))?.["Attachable"] === false)
   )
-    return engineApiError(
+    return createEngineApiError(
       403,
       `Could not attach to network ${name}: rpc error: code = PermissionDenied desc = network ${name} not manually attachable.`,
     );
-  return engineApiResponse(response.status, body);
+  return createEngineApiResponse(response.status, body);
 }

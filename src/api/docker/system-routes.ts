@@ -4,14 +4,14 @@ import type { EngineResponse } from "../../model/index.ts";
 import type { EventLog } from "./events/log.ts";
 import { getSystemInfo } from "./info.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
-import type { NodeEngine } from "./node-engine.ts";
-import { engineApiResponse } from "./response.ts";
+import type { LocalDockerEngine } from "./node-engine.ts";
+import { createEngineApiResponse } from "./response.ts";
 import { getFallbackVersion } from "./without-engine.ts";
 
 /** The dependencies of Engine API request handlers. */
 export interface EngineApiContext {
   /** `undefined` if this node has no engine. */
-  readonly engine: NodeEngine | undefined;
+  readonly engine: LocalDockerEngine | undefined;
   /** The permission error that is set if this request's token may not access the engine. */
   readonly hidden?: KvorumError;
   readonly port: SwarmNodeApi;
@@ -31,9 +31,9 @@ export const SYSTEM_ROUTES: Readonly<
   Record<string, (context: EngineApiContext, requested: SystemRequest) => Promise<EngineResponse>>
 > = {
   "GET /info": async ({ engine, hidden, port }, { version }) =>
-    engineApiResponse(200, await getSystemInfo(hidden ?? engine, port, version)),
+    createEngineApiResponse(200, await getSystemInfo(hidden ?? engine, port, version)),
   "GET /version": async ({ engine }) =>
-    engineApiResponse(
+    createEngineApiResponse(
       200,
       (await engine?.version().catch(() => undefined)) ?? getFallbackVersion(),
     ),

@@ -8,7 +8,7 @@ export interface EngineRequestTarget {
   readonly query: string;
 }
 
-export function parseEngineTarget(url: string): EngineRequestTarget {
+export function parseEngineRequestTarget(url: string): EngineRequestTarget {
   const at = url.indexOf("?");
   const whole = at === -1 ? url : url.slice(0, at);
   const [, version, path = whole] = /^\/v([0-9.]+)(\/.*)$/.exec(whole) ?? [];

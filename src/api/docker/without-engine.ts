@@ -1,16 +1,16 @@
 import { arch, cpus, hostname, release, totalmem } from "node:os";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { version } from "../../model/index.ts";
+import { KVORUM_VERSION } from "../../model/index.ts";
 import { API_VERSION, MIN_API_VERSION } from "./limits.ts";
 import type { ApiServerInfo } from "./node-engine.ts";
-import { engineApiError, engineApiResponse } from "./response.ts";
+import { createEngineApiError, createEngineApiResponse } from "./response.ts";
 
 /** The server details to report when no engine is available. */
 export const FALLBACK_SERVER_INFO: ApiServerInfo = {
   version: API_VERSION,
   minVersion: MIN_API_VERSION,
-  server: `Kvorum/${version}`,
+  server: `Kvorum/${KVORUM_VERSION}`,
   os: "linux",
   experimental: false,
 };
@@ -20,7 +20,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "3
 /** Builds the `GET /version` response for a node without a reachable engine. */
 export function getFallbackVersion(): JsonObject {
   const info = {
-    Version: version,
+    Version: KVORUM_VERSION,
     ApiVersion: API_VERSION,
     MinAPIVersion: MIN_API_VERSION,
     GitCommit: "",
@@ -61,7 +61,7 @@ export function getFallbackInfo(warning: string): JsonObject {
     MemTotal: totalmem(),
     Name: hostname(),
     Labels: [],
-    ServerVersion: version,
+    ServerVersion: KVORUM_VERSION,
     DefaultRuntime: "",
     Warnings: [`WARNING: ${warning}`],
   };
@@ -89,8 +89,8 @@ const EMPTY: Readonly<Record<string, unknown>> = {
 export function respondWithoutEngine(method: string, path: string): EngineResponse {
   const body = EMPTY[path];
   if (body !== undefined && (method === "GET" || method === "HEAD"))
-    return engineApiResponse(200, body);
-  return engineApiError(
+    return createEngineApiResponse(200, body);
+  return createEngineApiError(
     503,
     'This node has no container engine. Start its agent with "-engine=unix:///var/run/docker.sock" to give it one.',
   );

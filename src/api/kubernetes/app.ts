@@ -1,6 +1,10 @@
 import Koa, { type Context } from "koa";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { REVIEW_API_VERSION, REVIEW_PLURAL, reviewAccess } from "./access-review.ts";
+import {
+  ACCESS_REVIEW_API_VERSION,
+  ACCESS_REVIEW_RESOURCE_NAME,
+  reviewAccess,
+} from "./access-review.ts";
 import { authenticate } from "./authenticate.ts";
 import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
 import { findDiscoveryDocument } from "./discovery.ts";
@@ -8,12 +12,12 @@ import type { KubernetesApiOptions } from "./interfaces.ts";
 import { MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
 import { isMetricsPath, readMetrics } from "./metrics.ts";
 import { findOpenApiDocument } from "./openapi.ts";
-import { authorizePodStream, getPodStreams } from "./pod-streams.ts";
+import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
 import { getObject, listObjects } from "./read.ts";
-import { type ApiRequest, readFlag } from "./request.ts";
-import { getApiPath, POD_STREAMS } from "./resources.ts";
-import { methodNotAllowed, parseRoute } from "./route.ts";
-import { toStatus } from "./status.ts";
+import { type ApiRequest, parseBoolQueryParam } from "./request.ts";
+import { getApiPath, POD_STREAM_SUBRESOURCES } from "./resources.ts";
+import { createMethodNotAllowedError, parseRoute } from "./route.ts";
+import { toFailureStatus } from "./status.ts";
 import { WatchServer } from "./watch.ts";
 import { createObject, patchObject, replaceObject } from "./write.ts";
 
@@ -33,7 +37,7 @@ const HANDLERS: ReadonlyMap<string, (request: ApiRequest) => Promise<object>> = 
       ] as const,
   ),
 ]);
-const REVIEW_PATH = `${getApiPath(REVIEW_API_VERSION)}/${REVIEW_PLURAL}`;
+const REVIEW_PATH = `${getApiPath(ACCESS_REVIEW_API_VERSION)}/${ACCESS_REVIEW_RESOURCE_NAME}`;
 
 export function createApp(options: KubernetesApiOptions): Koa {
   const { logger } = options;
@@ -46,7 +50,7 @@ export function createApp(options: KubernetesApiOptions): Koa {
       const body = await handle(http, { options, watches, warnings });
       if (body !== undefined) setBody(http, body);
     } catch (error) {
-      const status = toStatus(error, logger);
+      const status = toFailureStatus(error, logger);
       if (http.headerSent) http.res.destroy();
       http.respond = !http.headerSent;
       http.status = status.code;
@@ -86,25 +90,25 @@ async function handle(
   if (path === REVIEW_PATH && method === "POST") return reviewAccess(http, client);
   const document = findDiscoveryDocument(path.replace(/\/$/, "")) ?? findOpenApiDocument(path);
   if (document !== undefined) {
-    if (method !== "GET") throw methodNotAllowed();
+    if (method !== "GET") throw createMethodNotAllowedError();
     return document;
   }
   const query = new URLSearchParams(http.querystring);
   if (isMetricsPath(path))
     return readMetrics({ method, path, query, client, now: options.clock.wall() });
   const route = parseRoute(path);
-  if (POD_STREAMS.some((name) => name === route.subresource)) {
+  if (POD_STREAM_SUBRESOURCES.some((name) => name === route.subresource)) {
     const stream = await authorizePodStream(client, route, { message: http.req, query });
     http.respond = false;
     http.status = 200;
-    return getPodStreams(options).serve(stream, http.res);
+    return getPodStreamServer(options).serve(stream, http.res);
   }
   const { clock, random } = options;
   const request = { ...route, http, query, client, warnings, clock, random };
-  if (method === "GET" && readFlag(query, "watch")) return watches.serve(request);
+  if (method === "GET" && parseBoolQueryParam(query, "watch")) return watches.serve(request);
   const pathKind = route.subresource ?? (route.target.name === "" ? "collection" : "object");
   const handler = HANDLERS.get(`${pathKind} ${method}`);
-  if (handler === undefined) throw methodNotAllowed();
+  if (handler === undefined) throw createMethodNotAllowedError();
   return handler(request);
 }
 

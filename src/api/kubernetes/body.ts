@@ -3,11 +3,11 @@ import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import {
-  badRequest,
+  createBadRequestError,
+  createRequestTooLargeError,
   exceedsDepth,
   StatusError,
   type StructType,
-  tooLarge,
 } from "../../model/kubernetes/schema/index.ts";
 import { MAX_BODY_BYTES, MAX_BODY_DEPTH, MAX_LIST_ITEMS, MAX_YAML_BYTES } from "./limits.ts";
 import { decodeProtobuf } from "./protobuf.ts";
@@ -29,7 +29,7 @@ export async function readObjectBody(http: Context, type: StructType): Promise<u
   const bytes = await readBytes(http);
   if (bytes.length === 0) return {};
   const mediaType = getMediaType(http, OBJECT_TYPES);
-  if (mediaType === PROTOBUF) return checkLimits(decodeProtobuf(bytes, type));
+  if (mediaType === PROTOBUF) return checkDepthAndListLimits(decodeProtobuf(bytes, type));
   return parseDocument(bytes, mediaType);
 }
 
@@ -41,10 +41,11 @@ export async function readPatchBody(http: Context, mediaType: string): Promise<u
  * Returns the value unchanged. Throws if the value is nested too deeply or contains a list that is
  * too long.
  */
-export function checkLimits(value: unknown): unknown {
+export function checkDepthAndListLimits(value: unknown): unknown {
   if (exceedsDepth(value, MAX_BODY_DEPTH))
-    throw badRequest(`the body is nested more than ${MAX_BODY_DEPTH} levels deep`);
-  if (hasLongList(value)) throw tooLarge(`a list or map has more than ${MAX_LIST_ITEMS} items`);
+    throw createBadRequestError(`the body is nested more than ${MAX_BODY_DEPTH} levels deep`);
+  if (hasLongList(value))
+    throw createRequestTooLargeError(`a list or map has more than ${MAX_LIST_ITEMS} items`);
   return value;
 }
 
@@ -55,7 +56,7 @@ function hasLongList(value: unknown): boolean {
 }
 
 function readBytes({ req, request }: Context): Promise<Buffer> {
-  const createError = (): StatusError => tooLarge(`limit is ${MAX_BODY_BYTES}`);
+  const createError = (): StatusError => createRequestTooLargeError(`limit is ${MAX_BODY_BYTES}`);
   if (request.length > MAX_BODY_BYTES) throw createError();
   // Keep the connection open, so that the error response can be sent.
   return collectBytes(req.iterator({ destroyOnReturn: false }), MAX_BODY_BYTES, createError);
@@ -68,14 +69,15 @@ async function parseDocument(bytes: Buffer, mediaType: string): Promise<unknown>
     value = JSON.parse(text);
   } catch (error) {
     if (!mediaType.endsWith("yaml"))
-      throw badRequest(`the body is not valid JSON: ${getErrorMessage(error)}`);
+      throw createBadRequestError(`the body is not valid JSON: ${getErrorMessage(error)}`);
     value = await parseYaml(text);
   }
-  return checkLimits(value);
+  return checkDepthAndListLimits(value);
 }
 
 async function parseYaml(text: string): Promise<unknown> {
-  if (text.length > MAX_YAML_BYTES) throw tooLarge(`limit for YAML is ${MAX_YAML_BYTES}`);
+  if (text.length > MAX_YAML_BYTES)
+    throw createRequestTooLargeError(`limit for YAML is ${MAX_YAML_BYTES}`);
   const { parse } = await import("yaml");
   try {
     // Kubernetes parses YAML 1.1, in which `0400` is octal. Converting the result to JSON and back
@@ -83,6 +85,6 @@ async function parseYaml(text: string): Promise<unknown> {
     const value: unknown = parse(text, { version: "1.1", logLevel: "error", uniqueKeys: false });
     return JSON.parse(JSON.stringify(value));
   } catch (error) {
-    throw badRequest(`the body is not valid YAML: ${getErrorMessage(error)}`);
+    throw createBadRequestError(`the body is not valid YAML: ${getErrorMessage(error)}`);
   }
 }

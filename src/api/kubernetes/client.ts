@@ -1,25 +1,25 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type {
-  Backend,
   MethodRequest,
   MethodResponse,
   NodeUsage,
   ReadOptions,
   ResourceTarget,
   ResourceWriteResult,
+  RpcBackend,
   TaskUsage,
 } from "../../model/index.ts";
-import type { AnyObject } from "../../model/kubernetes/index.ts";
+import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import {
-  type Fields,
-  forbidden,
-  notFound,
+  createForbiddenError,
+  createNotFoundError,
   StatusError,
+  type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
-import { MAX_WATCH_STALENESS_MS, WATCH_POLL_MS } from "./limits.ts";
+import { MAX_WATCH_STALENESS_MS, WATCH_BOOKMARK_INTERVAL_MS } from "./limits.ts";
 
 /** An object as clients see it, with its `resourceVersion`. */
-export type VersionedObject = AnyObject & Fields;
+export type VersionedObject = AnyKubeObject & UnstructuredObject;
 
 export interface WriteOutcome {
   readonly object: VersionedObject;
@@ -31,10 +31,10 @@ export interface WriteOutcome {
  */
 export class ResourceClient {
   readonly token: string;
-  readonly #backend: Backend;
+  readonly #backend: RpcBackend;
   readonly #options: ReadOptions;
 
-  constructor(backend: Backend, token: string) {
+  constructor(backend: RpcBackend, token: string) {
     this.token = token;
     this.#backend = backend;
     this.#options = {
@@ -63,7 +63,7 @@ export class ResourceClient {
     const { value } = await explainDenial(target, "read", async () =>
       this.#backend.call("Kubernetes.List", { target, options: this.#options }),
     );
-    const objects = value.rows.map((row) => withVersion(row.object, row.modifyIndex));
+    const objects = value.rows.map((row) => withResourceVersion(row.object, row.modifyIndex));
     return { objects, index: value.index };
   }
 
@@ -73,7 +73,7 @@ export class ResourceClient {
 
   async get(target: ResourceTarget): Promise<VersionedObject> {
     const object = await this.find(target);
-    if (object === undefined) throw notFound(target);
+    if (object === undefined) throw createNotFoundError(target);
     return object;
   }
 
@@ -97,7 +97,7 @@ export class ResourceClient {
       consistency: "stale",
       maxStaleMs: MAX_WATCH_STALENESS_MS,
       minIndex: index,
-      maxWaitMs: WATCH_POLL_MS,
+      maxWaitMs: WATCH_BOOKMARK_INTERVAL_MS,
     };
     let cancel: (() => void) | undefined;
     const onAbort = (): void => cancel?.();
@@ -131,7 +131,7 @@ export class ResourceClient {
  * Sets an object's `resourceVersion` from its Raft index. The field is omitted if the index is 0,
  * as for an object created in a dry run.
  */
-export function withVersion(object: AnyObject, index: number): VersionedObject {
+export function withResourceVersion(object: AnyKubeObject, index: number): VersionedObject {
   const version = index > 0 && { resourceVersion: String(index) };
   return { ...object, metadata: { ...object.metadata, ...version } };
 }
@@ -139,7 +139,7 @@ export function withVersion(object: AnyObject, index: number): VersionedObject {
 function toOutcome(result: ResourceWriteResult): WriteOutcome {
   if (result.kind !== "failed")
     return {
-      object: withVersion(result.object, result.index),
+      object: withResourceVersion(result.object, result.index),
       isRemoved: result.kind === "deleted",
     };
   const { code, reason, message, details } = result.failure;
@@ -158,6 +158,9 @@ async function explainDenial<T>(
     const scope =
       target.namespace === "" ? "at the cluster scope" : `in the namespace "${target.namespace}"`;
     const missing = error.detail === "" ? "" : ` (missing: ${error.detail})`;
-    throw forbidden(target, `the token cannot ${access} this resource ${scope}${missing}`);
+    throw createForbiddenError(
+      target,
+      `the token cannot ${access} this resource ${scope}${missing}`,
+    );
   }
 }

@@ -1,22 +1,22 @@
 import type { ResourceDeleteOptions } from "../../model/index.ts";
-import { KINDS } from "../../model/kubernetes/index.ts";
+import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import {
-  asFields,
-  asList,
-  badRequest,
+  createBadRequestError,
   decodeObject,
-  type Fields,
-  getKindType,
-  getPath,
+  getNestedField,
+  getSchemaForKind,
   getStructType,
   StatusError,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
 import { readObjectBody } from "./body.ts";
 import type { VersionedObject } from "./client.ts";
-import { presentList } from "./read.ts";
-import { type ApiRequest, isDryRun, parseChoice, readCount } from "./request.ts";
-import { methodNotAllowed } from "./route.ts";
-import { parseSelection } from "./selection.ts";
+import { formatListResponse } from "./read.ts";
+import { type ApiRequest, isDryRun, parseEnumParam, parseUintQueryParam } from "./request.ts";
+import { createMethodNotAllowedError } from "./route.ts";
+import { parseObjectSelector } from "./selection.ts";
 import { buildSuccessStatus } from "./status.ts";
 
 interface Deletion {
@@ -32,7 +32,7 @@ export async function deleteObject(request: ApiRequest): Promise<object> {
   const options = await readDeletion(request);
   const { object, isRemoved } = await client.delete({ target, ...options, evict: false });
   if (!isRemoved) return view.present(object);
-  const { group, plural } = KINDS[target.kind];
+  const { group, plural } = RESOURCE_KINDS[target.kind];
   const details = { name: target.name, group, kind: plural, uid: object.metadata.uid };
   return buildSuccessStatus({ details });
 }
@@ -40,10 +40,10 @@ export async function deleteObject(request: ApiRequest): Promise<object> {
 export async function deleteCollection(request: ApiRequest): Promise<object> {
   const { client, query } = request;
   const { kind, namespace } = request.target;
-  if (kind === "Namespace" || (KINDS[kind].namespaced && namespace === ""))
-    throw methodNotAllowed();
+  if (kind === "Namespace" || (RESOURCE_KINDS[kind].namespaced && namespace === ""))
+    throw createMethodNotAllowedError();
   const options = await readDeletion(request);
-  const selection = parseSelection(request.target, query);
+  const selection = parseObjectSelector(request.target, query);
   const { objects, index } = await client.list(selection.target);
   const deleted: VersionedObject[] = [];
   for (const { metadata } of objects.filter(selection.matches)) {
@@ -54,16 +54,16 @@ export async function deleteCollection(request: ApiRequest): Promise<object> {
       if (!(error instanceof StatusError) || error.failure.code !== 404) throw error;
     }
   }
-  return presentList(request, deleted, String(index));
+  return formatListResponse(request, deleted, String(index));
 }
 
 export async function evictPod(request: ApiRequest): Promise<object> {
   const { client, target, http, query } = request;
-  const type = getKindType("policy/v1", "Eviction");
+  const type = getSchemaForKind("policy/v1", "Eviction");
   const eviction = decodeObject(await readObjectBody(http, type), type).value;
-  if (getPath(eviction, "metadata.name") !== target.name)
-    throw badRequest("name in URL does not match name in Eviction object");
-  const options = parseDeletion(asFields(eviction["deleteOptions"]), query);
+  if (getNestedField(eviction, "metadata.name") !== target.name)
+    throw createBadRequestError("name in URL does not match name in Eviction object");
+  const options = parseDeletion(toObjectOrEmpty(eviction["deleteOptions"]), query);
   await client.delete({ target, ...options, evict: true });
   http.status = 201;
   return buildSuccessStatus({ code: 201 });
@@ -75,14 +75,14 @@ async function readDeletion({ http, query }: ApiRequest): Promise<Deletion> {
 }
 
 /** Combines the options in the body with those in the query. */
-function parseDeletion(body: Fields, query: URLSearchParams): Deletion {
+function parseDeletion(body: UnstructuredObject, query: URLSearchParams): Deletion {
   const orphans = String(body["orphanDependents"] ?? query.get("orphanDependents")) === "true";
   const policy = body["propagationPolicy"] ?? query.get("propagationPolicy");
   const propagationPolicy = orphans
     ? "Orphan"
-    : parseChoice("propagationPolicy", policy, ["Foreground", "Background", "Orphan"]);
-  const grace = body["gracePeriodSeconds"] ?? readCount(query, "gracePeriodSeconds");
-  const { uid, resourceVersion } = asFields(body["preconditions"]);
+    : parseEnumParam("propagationPolicy", policy, ["Foreground", "Background", "Orphan"]);
+  const grace = body["gracePeriodSeconds"] ?? parseUintQueryParam(query, "gracePeriodSeconds");
+  const { uid, resourceVersion } = toObjectOrEmpty(body["preconditions"]);
   return {
     deletion: {
       ...(propagationPolicy && { propagationPolicy }),
@@ -91,6 +91,6 @@ function parseDeletion(body: Fields, query: URLSearchParams): Deletion {
       ...(typeof uid === "string" && { uid }),
       ...(typeof resourceVersion === "string" && { resourceVersion }),
     },
-    dryRun: isDryRun([...asList(body["dryRun"]), ...query.getAll("dryRun")]),
+    dryRun: isDryRun([...toArrayOrEmpty(body["dryRun"]), ...query.getAll("dryRun")]),
   };
 }

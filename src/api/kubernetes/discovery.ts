@@ -1,5 +1,9 @@
-import { KINDS, type Kind, KUBERNETES_VERSION } from "../../model/kubernetes/index.ts";
-import { REVIEW_API_VERSION, REVIEW_KIND, REVIEW_PLURAL } from "./access-review.ts";
+import { type Kind, KUBERNETES_VERSION, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import {
+  ACCESS_REVIEW_API_VERSION,
+  ACCESS_REVIEW_KIND,
+  ACCESS_REVIEW_RESOURCE_NAME,
+} from "./access-review.ts";
 import { METRICS_API_VERSION, METRICS_RESOURCES } from "./metrics.ts";
 import {
   API_VERSIONS,
@@ -69,7 +73,7 @@ export function findDiscoveryDocument(path: string): object | string | undefined
 }
 
 function buildDocuments(): Map<string, object | string> {
-  const apiVersions = [...API_VERSIONS, REVIEW_API_VERSION, METRICS_API_VERSION];
+  const apiVersions = [...API_VERSIONS, ACCESS_REVIEW_API_VERSION, METRICS_API_VERSION];
   const names = new Set(apiVersions.map((apiVersion) => splitApiVersion(apiVersion).group));
   const groups = [...names].filter(Boolean).map((name) => describeGroup(name, apiVersions));
   const [major, minor] = KUBERNETES_VERSION.slice(1).split(".");
@@ -99,15 +103,15 @@ function describeGroup(
 
 function listResources(groupVersion: string): object {
   const review = {
-    name: REVIEW_PLURAL,
-    singularName: REVIEW_KIND.toLowerCase(),
+    name: ACCESS_REVIEW_RESOURCE_NAME,
+    singularName: ACCESS_REVIEW_KIND.toLowerCase(),
     namespaced: false,
-    kind: REVIEW_KIND,
+    kind: ACCESS_REVIEW_KIND,
     verbs: ["create"],
   };
   const served = SERVED_RESOURCES.filter(({ view }) => view.apiVersion === groupVersion);
   const computed = new Map<string, readonly object[]>([
-    [REVIEW_API_VERSION, [review]],
+    [ACCESS_REVIEW_API_VERSION, [review]],
     [METRICS_API_VERSION, METRICS_RESOURCES],
   ]);
   const resources = computed.get(groupVersion) ?? served.flatMap(describeResource);
@@ -115,7 +119,7 @@ function listResources(groupVersion: string): object {
 }
 
 function describeResource({ kind, subresources }: ServedResource): readonly object[] {
-  const { plural, namespaced } = KINDS[kind];
+  const { plural, namespaced } = RESOURCE_KINDS[kind];
   const shortName = SHORT_NAMES[kind];
   const main = {
     name: plural,

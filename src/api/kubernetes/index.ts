@@ -1,3 +1,3 @@
 export type * from "./interfaces.ts";
 export { KubernetesApiServer } from "./server.ts";
-export { TaskPodStreams } from "./streams/pod-streams.ts";
+export { TaskBackedPodStreamServer } from "./streams/pod-streams.ts";

@@ -1,13 +1,13 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
-import type { Backend } from "../../model/index.ts";
+import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import type { Pod } from "../../model/kubernetes/index.ts";
 
 export interface KubernetesApiOptions {
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly logger: Logger;
   /**
    * Returns the bearer token that grants full access, or `undefined` if clients must present ACL
@@ -15,7 +15,7 @@ export interface KubernetesApiOptions {
    */
   readonly getAdminToken: () => string | undefined;
   /** If absent, the streaming subresources of pods respond with 501. */
-  readonly podStreams?: PodStreams;
+  readonly podStreams?: PodStreamServer;
 }
 
 export type PodStreamName = "log" | "exec" | "attach" | "portforward";
@@ -37,7 +37,7 @@ export interface PodStreamRequest {
  * Serves pod streams, such as logs and exec. A handler may reject with `StatusError` only before it
  * starts its response.
  */
-export interface PodStreams {
+export interface PodStreamServer {
   /** Handles a plain request, and resolves when the response has ended. */
   serve(request: PodStreamRequest, response: ServerResponse): Promise<void>;
   /** Takes over a connection that requests a protocol upgrade. */

@@ -21,8 +21,8 @@ export const MAX_PATCH_ATTEMPTS = 32;
  * Maximum number of `managedFields` entries for Update operations per object. The oldest entries
  * are dropped first.
  */
-export const MAX_UPDATE_MANAGERS = 10;
-export const MAX_MANAGER_LENGTH = 128;
+export const MAX_UPDATE_FIELD_MANAGERS = 10;
+export const MAX_FIELD_MANAGER_LENGTH = 128;
 /**
  * Maximum number of warnings and unknown fields listed in one response, and the maximum length of
  * each.
@@ -33,9 +33,9 @@ export const MAX_WARNING_LENGTH = 256;
 export const MAX_CONNECTIONS = 2_048;
 export const MAX_WATCHES = 1_024;
 /** Maximum duration of a watch. The client must then start a new watch. */
-export const MAX_WATCH_MS = 30 * 60_000;
+export const MAX_WATCH_DURATION_MS = 30 * 60_000;
 /** An idle watch checks its token again and sends a bookmark at this interval. */
-export const WATCH_POLL_MS = 60_000;
+export const WATCH_BOOKMARK_INTERVAL_MS = 60_000;
 export const WATCH_RETRY_MS = 250;
 /**
  * A server serves watches from its local state only if its last contact with the leader was within

@@ -1,15 +1,19 @@
 import type { NodeUsage, ResourceUsage, SampleTiming, TaskUsage } from "../../model/index.ts";
 import {
-  type AnyObject,
+  type AnyKubeObject,
   formatTime,
-  getOwn,
+  getOwnEntry,
   TASK_ID_ANNOTATION,
 } from "../../model/kubernetes/index.ts";
-import { asList, getPath, StatusError } from "../../model/kubernetes/schema/index.ts";
+import {
+  getNestedField,
+  StatusError,
+  toArrayOrEmpty,
+} from "../../model/kubernetes/schema/index.ts";
 import type { ResourceClient } from "./client.ts";
-import { readFlag } from "./request.ts";
-import { methodNotAllowed, parseRoute, unknownPath } from "./route.ts";
-import { parseSelection } from "./selection.ts";
+import { parseBoolQueryParam } from "./request.ts";
+import { createMethodNotAllowedError, createPathNotFoundError, parseRoute } from "./route.ts";
+import { parseObjectSelector } from "./selection.ts";
 
 const GROUP = "metrics.k8s.io";
 export const METRICS_API_VERSION = "metrics.k8s.io/v1beta1";
@@ -31,7 +35,7 @@ export interface MetricsRequest {
 }
 
 /** Returns an object's metrics without their metadata, or `undefined` if it has no recent sample. */
-type Measure = (object: AnyObject) => object | undefined;
+type Measure = (object: AnyKubeObject) => object | undefined;
 
 export function isMetricsPath(path: string): boolean {
   return path.startsWith(PREFIX);
@@ -42,9 +46,10 @@ export async function readMetrics(request: MetricsRequest): Promise<object> {
   const { method, path, query, client, now } = request;
   // Metrics have the same paths and selectors as the objects that they describe.
   const { target, subresource } = parseRoute(`/api/v1/${path.slice(PREFIX.length)}`);
-  if (subresource !== undefined || !["Node", "Pod"].includes(target.kind)) throw unknownPath();
-  if (method !== "GET" || readFlag(query, "watch")) throw methodNotAllowed();
-  const selection = parseSelection(target, query);
+  if (subresource !== undefined || !["Node", "Pod"].includes(target.kind))
+    throw createPathNotFoundError();
+  if (method !== "GET" || parseBoolQueryParam(query, "watch")) throw createMethodNotAllowedError();
+  const selection = parseObjectSelector(target, query);
   const { objects } = await client.list(selection.target);
   const measure =
     target.kind === "Node"
@@ -68,7 +73,7 @@ export async function readMetrics(request: MetricsRequest): Promise<object> {
 function measureNodes(nodes: readonly NodeUsage[], now: number): Measure {
   const samples = new Map(nodes.map(({ nodeId, usage }) => [nodeId, usage]));
   return (node) => {
-    const sample = samples.get(String(getPath(node, "status.nodeInfo.machineID")));
+    const sample = samples.get(String(getNestedField(node, "status.nodeInfo.machineID")));
     if (!sample || sample.cpuCores === null || sample.memoryBytes === null) return undefined;
     const { cpuCores, memoryBytes } = sample;
     return { ...formatTiming(sample, now), usage: formatUsage({ cpuCores, memoryBytes }) };
@@ -78,11 +83,11 @@ function measureNodes(nodes: readonly NodeUsage[], now: number): Measure {
 function measurePods(tasks: readonly TaskUsage[], now: number): Measure {
   const samples = new Map(tasks.map(({ id, usage }) => [id, usage]));
   return (pod) => {
-    const sample = samples.get(getOwn(pod.metadata.annotations, TASK_ID_ANNOTATION) ?? "");
+    const sample = samples.get(getOwnEntry(pod.metadata.annotations, TASK_ID_ANNOTATION) ?? "");
     if (!sample) return undefined;
-    const [main] = asList(getPath(pod, "spec.containers"));
+    const [main] = toArrayOrEmpty(getNestedField(pod, "spec.containers"));
     const containers = sample.containers.map((container) => ({
-      name: container.name || getPath(main, "name"),
+      name: container.name || getNestedField(main, "name"),
       usage: formatUsage(container),
     }));
     return { ...formatTiming(sample, now), containers };

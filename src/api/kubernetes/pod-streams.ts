@@ -1,12 +1,12 @@
 import type { IncomingMessage } from "node:http";
-import { findHostAccess } from "../../model/kubernetes/index.ts";
-import { forbidden, StatusError } from "../../model/kubernetes/schema/index.ts";
+import { findHostAccessSetting } from "../../model/kubernetes/index.ts";
+import { createForbiddenError, StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { ResourceClient } from "./client.ts";
-import type { KubernetesApiOptions, PodStreamRequest, PodStreams } from "./interfaces.ts";
-import { POD_STREAMS } from "./resources.ts";
-import { methodNotAllowed, type ResourceRoute } from "./route.ts";
+import type { KubernetesApiOptions, PodStreamRequest, PodStreamServer } from "./interfaces.ts";
+import { POD_STREAM_SUBRESOURCES } from "./resources.ts";
+import { createMethodNotAllowedError, type ResourceRoute } from "./route.ts";
 
-export function getPodStreams({ podStreams }: KubernetesApiOptions): PodStreams {
+export function getPodStreamServer({ podStreams }: KubernetesApiOptions): PodStreamServer {
   if (podStreams !== undefined) return podStreams;
   throw new StatusError(501, "NotImplemented", "this server does not serve the streams of pods");
 }
@@ -20,12 +20,12 @@ export async function authorizePodStream(
   { target, subresource }: ResourceRoute,
   { message, query }: { readonly message: IncomingMessage; readonly query: URLSearchParams },
 ): Promise<PodStreamRequest> {
-  const name = POD_STREAMS.find((each) => each === subresource);
-  if (name === undefined) throw methodNotAllowed();
+  const name = POD_STREAM_SUBRESOURCES.find((each) => each === subresource);
+  if (name === undefined) throw createMethodNotAllowedError();
   const pod = await client.get(target);
-  if (pod.kind !== "Pod") throw methodNotAllowed();
-  const access = findHostAccess(pod.spec) === undefined ? "write" : "host";
+  if (pod.kind !== "Pod") throw createMethodNotAllowedError();
+  const access = findHostAccessSetting(pod.spec) === undefined ? "write" : "host";
   if (name !== "log" && !(await client.isAllowed(target, access)))
-    throw forbidden(target, `${name} requires ${access} access`);
+    throw createForbiddenError(target, `${name} requires ${access} access`);
   return { name, pod, query, message, token: client.token };
 }

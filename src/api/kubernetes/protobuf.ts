@@ -2,9 +2,9 @@ import { PbfReader } from "pbf";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { formatTime } from "../../model/kubernetes/index.ts";
 import {
-  badRequest,
-  type Fields,
+  createBadRequestError,
   type StructType,
+  type UnstructuredObject,
   type ValueType,
 } from "../../model/kubernetes/schema/index.ts";
 import { MAX_LIST_ITEMS } from "./limits.ts";
@@ -21,7 +21,7 @@ type Message = ReadonlyMap<number, readonly WireValue[]>;
  * Converts a body in Kubernetes' protobuf envelope to its JSON form. Unset fields arrive as zero
  * values, which `decodeObject` drops. Throws `StatusError` with code 400.
  */
-export function decodeProtobuf(body: Buffer, type: StructType): Fields {
+export function decodeProtobuf(body: Buffer, type: StructType): UnstructuredObject {
   try {
     if (!body.subarray(0, MAGIC.length).equals(MAGIC)) throw new Error("the prefix is missing");
     const envelope = parseMessage(body.subarray(MAGIC.length));
@@ -32,7 +32,7 @@ export function decodeProtobuf(body: Buffer, type: StructType): Fields {
       ...decodeStruct(parseMessage(getLast(envelope, 2)), type),
     };
   } catch (error) {
-    throw badRequest(`the body is not valid protobuf: ${getErrorMessage(error)}`);
+    throw createBadRequestError(`the body is not valid protobuf: ${getErrorMessage(error)}`);
   }
 }
 
@@ -60,7 +60,7 @@ function readWireValue(reader: PbfReader, bytes: Buffer, wireType: number): Wire
   return bytes.subarray(reader.pos - length, reader.pos);
 }
 
-function decodeStruct(message: Message, type: StructType): Fields {
+function decodeStruct(message: Message, type: StructType): UnstructuredObject {
   const result: Record<string, unknown> = {};
   for (const [name, field] of type.fields) {
     const parent = field.protobuf

@@ -1,31 +1,33 @@
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { VersionedObject } from "./client.ts";
-import { type ApiRequest, parseChoice, readCount } from "./request.ts";
-import { parseSelection } from "./selection.ts";
+import { type ApiRequest, parseEnumParam, parseUintQueryParam } from "./request.ts";
+import { parseObjectSelector } from "./selection.ts";
 import { buildTable } from "./tables/table.ts";
 
 export async function getObject(request: ApiRequest): Promise<object> {
-  return presentObject(request, await request.client.get(request.target));
+  return formatObjectResponse(request, await request.client.get(request.target));
 }
 
 /** Lists objects. The response is never split into pages, whatever the `limit`. */
 export async function listObjects(request: ApiRequest): Promise<object> {
   const { query, client } = request;
-  const selection = parseSelection(request.target, query);
+  const selection = parseObjectSelector(request.target, query);
   const { objects, index } = await client.list(selection.target);
-  const version = readCount(query, "resourceVersion");
-  if (query.get("resourceVersionMatch") === "Exact" && version !== index) throw expired(version);
-  return presentList(request, objects.filter(selection.matches), String(index));
+  const version = parseUintQueryParam(query, "resourceVersion");
+  if (query.get("resourceVersionMatch") === "Exact" && version !== index)
+    throw createResourceExpiredError(version);
+  return formatListResponse(request, objects.filter(selection.matches), String(index));
 }
 
 /** Returns an object in the representation that the client accepts. */
-export function presentObject(request: ApiRequest, object: VersionedObject): object {
+export function formatObjectResponse(request: ApiRequest, object: VersionedObject): object {
   const format = getFormat(request);
-  if (format === "Table") return presentList(request, [object], object.metadata.resourceVersion);
+  if (format === "Table")
+    return formatListResponse(request, [object], object.metadata.resourceVersion);
   return format === undefined ? request.view.present(object) : toPartialMetadata(object);
 }
 
-export function presentList(
+export function formatListResponse(
   request: ApiRequest,
   objects: readonly VersionedObject[],
   resourceVersion: string | undefined,
@@ -39,7 +41,7 @@ export function presentList(
   }
   const envelope = { kind: format, apiVersion: "meta.k8s.io/v1", metadata };
   if (format !== "Table") return { ...envelope, items: objects.map(toPartialMetadata) };
-  const include = parseChoice("includeObject", query.get("includeObject"), [
+  const include = parseEnumParam("includeObject", query.get("includeObject"), [
     "None",
     "Metadata",
     "Object",
@@ -51,7 +53,7 @@ export function presentList(
   return { ...envelope, ...buildTable(target.kind, objects, { now: clock.wall(), embed }) };
 }
 
-export function expired(version: number | undefined): StatusError {
+export function createResourceExpiredError(version: number | undefined): StatusError {
   return new StatusError(410, "Expired", `too old resource version: ${version}`);
 }
 

@@ -1,18 +1,23 @@
 import { getApiVersion, KIND_NAMES, type Kind } from "../../model/kubernetes/index.ts";
-import { getKindType } from "../../model/kubernetes/schema/index.ts";
+import { getSchemaForKind } from "../../model/kubernetes/schema/index.ts";
 import type { PodStreamName } from "./interfaces.ts";
-import { AUTOSCALER_V1_VIEW, createIdentityView, type View } from "./views.ts";
+import { AUTOSCALER_V1_VIEW, createIdentityView, type ResourceView } from "./views.ts";
 
 /** A kind in one API version. */
 export interface ServedResource {
   readonly kind: Kind;
-  readonly view: View;
+  readonly view: ResourceView;
   readonly subresources: readonly Subresource[];
 }
 
 export type Subresource = "status" | "scale" | "eviction" | PodStreamName;
 
-export const POD_STREAMS: readonly PodStreamName[] = ["log", "exec", "attach", "portforward"];
+export const POD_STREAM_SUBRESOURCES: readonly PodStreamName[] = [
+  "log",
+  "exec",
+  "attach",
+  "portforward",
+];
 const SCALABLE_KINDS: readonly Kind[] = [
   "Deployment",
   "ReplicaSet",
@@ -45,10 +50,10 @@ export function splitApiVersion(apiVersion: string): { group: string; version: s
 }
 
 function listSubresources(kind: Kind): readonly Subresource[] {
-  const hasStatus = getKindType(getApiVersion(kind), kind).fields.has("status");
+  const hasStatus = getSchemaForKind(getApiVersion(kind), kind).fields.has("status");
   return [
     ...(hasStatus ? (["status"] as const) : []),
     ...(SCALABLE_KINDS.includes(kind) ? (["scale"] as const) : []),
-    ...(kind === "Pod" ? (["eviction", ...POD_STREAMS] as const) : []),
+    ...(kind === "Pod" ? (["eviction", ...POD_STREAM_SUBRESOURCES] as const) : []),
   ];
 }

@@ -1,14 +1,14 @@
 import type { ResourceTarget } from "../../model/index.ts";
-import { KINDS } from "../../model/kubernetes/index.ts";
+import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import { SERVED_RESOURCES, type Subresource } from "./resources.ts";
-import { SCALE_VIEW, type View } from "./views.ts";
+import { type ResourceView, SCALE_VIEW } from "./views.ts";
 
 /** The collection, object or subresource that a URL path names. */
 export interface ResourceRoute {
   readonly target: ResourceTarget;
   readonly subresource: Subresource | undefined;
-  readonly view: View;
+  readonly view: ResourceView;
 }
 
 const RESOURCE_PATH = /^\/(?:api\/(v1)|apis\/([^/]+\/[^/]+))((?:\/[^/]+){1,5})\/?$/;
@@ -22,24 +22,26 @@ export function parseRoute(path: string): ResourceRoute {
   const namespace = isNamespaced ? (segments[1] ?? "") : "";
   const [plural, name = "", child, excess] = segments.slice(isNamespaced ? 2 : 0);
   const resource = SERVED_RESOURCES.find(
-    ({ kind, view }) => view.apiVersion === (core ?? grouped) && KINDS[kind].plural === plural,
+    ({ kind, view }) =>
+      view.apiVersion === (core ?? grouped) && RESOURCE_KINDS[kind].plural === plural,
   );
   const subresource = resource?.subresources.find((each) => each === child);
-  if (resource === undefined || subresource !== child || excess !== undefined) throw unknownPath();
-  const hasValidScope = KINDS[resource.kind].namespaced
+  if (resource === undefined || subresource !== child || excess !== undefined)
+    throw createPathNotFoundError();
+  const hasValidScope = RESOURCE_KINDS[resource.kind].namespaced
     ? isNamespaced || name === ""
     : !isNamespaced;
-  if (!hasValidScope) throw unknownPath();
+  if (!hasValidScope) throw createPathNotFoundError();
   const view = subresource === "scale" ? SCALE_VIEW : resource.view;
   return { target: { kind: resource.kind, namespace, name }, subresource, view };
 }
 
-export function methodNotAllowed(): StatusError {
+export function createMethodNotAllowedError(): StatusError {
   const message = "the server does not allow this method on the requested resource";
   return new StatusError(405, "MethodNotAllowed", message);
 }
 
-export function unknownPath(): StatusError {
+export function createPathNotFoundError(): StatusError {
   // `kubectl debug` crashes on a 404 without details.
   return new StatusError(404, "NotFound", "the server could not find the requested resource", {});
 }
@@ -50,5 +52,5 @@ function decodeSegment(segment: string): string {
   } catch (error) {
     if (!(error instanceof URIError)) throw error;
   }
-  throw unknownPath();
+  throw createPathNotFoundError();
 }

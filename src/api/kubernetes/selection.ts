@@ -1,19 +1,19 @@
 import type { ResourceTarget } from "../../model/index.ts";
 import {
-  type AnyObject,
-  getOwn,
-  KINDS,
+  type AnyKubeObject,
+  getOwnEntry,
   type Kind,
   matchesSelector,
+  RESOURCE_KINDS,
   type SelectorRequirement,
 } from "../../model/kubernetes/index.ts";
-import { badRequest, getPath } from "../../model/kubernetes/schema/index.ts";
+import { createBadRequestError, getNestedField } from "../../model/kubernetes/schema/index.ts";
 
 /** The objects that a list or watch request selects. */
-export interface Selection {
+export interface ObjectSelector {
   /** The request's target, narrowed by the field selector so that the server can use its index. */
   readonly target: ResourceTarget;
-  matches(object: AnyObject): boolean;
+  matches(object: AnyKubeObject): boolean;
 }
 
 interface FieldRequirement {
@@ -73,12 +73,17 @@ const OPERATORS: Readonly<Record<string, SelectorRequirement["operator"]>> = {
 };
 
 /** Parses `labelSelector` and `fieldSelector`. Throws `StatusError` with code 400. */
-export function parseSelection(target: ResourceTarget, query: URLSearchParams): Selection {
+export function parseObjectSelector(
+  target: ResourceTarget,
+  query: URLSearchParams,
+): ObjectSelector {
   const matchExpressions = parseLabelSelector(query.get("labelSelector") ?? "");
   const fields = parseFieldSelector(target.kind, query.get("fieldSelector") ?? "");
   const findExact = (name: string): string =>
     fields.find(({ field, isEqual }) => isEqual && field === `metadata.${name}`)?.value ?? "";
-  const namespace = KINDS[target.kind].namespaced ? target.namespace || findExact("namespace") : "";
+  const namespace = RESOURCE_KINDS[target.kind].namespaced
+    ? target.namespace || findExact("namespace")
+    : "";
   return {
     target: { kind: target.kind, namespace, name: target.name || findExact("name") },
     matches: (object) =>
@@ -106,9 +111,9 @@ function parseRequirement(term: string): SelectorRequirement {
   if (existing !== undefined)
     return { key: existing, operator: negation ? "DoesNotExist" : "Exists" };
   const [, key = "", symbol = "", list = ""] = COMPARISON.exec(term) ?? MEMBERSHIP.exec(term) ?? [];
-  const operator = getOwn(OPERATORS, symbol);
+  const operator = getOwnEntry(OPERATORS, symbol);
   if (operator === undefined)
-    throw badRequest(`unable to parse requirement: ${JSON.stringify(term)}`);
+    throw createBadRequestError(`unable to parse requirement: ${JSON.stringify(term)}`);
   return { key, operator, values: list.split(",").map((value) => value.trim()) };
 }
 
@@ -116,13 +121,15 @@ function parseFieldSelector(kind: Kind, text: string): readonly FieldRequirement
   const selectable = ["metadata.name", "metadata.namespace", ...(SELECTABLE_FIELDS[kind] ?? [])];
   return (text.match(/(?:\\.|[^,])+/gs) ?? []).map((term) => {
     const [, field, operator, value = ""] = /^([^=!]*)(==?|!=)(.*)$/s.exec(term) ?? [];
-    if (field === undefined) throw badRequest(`invalid field selector: ${JSON.stringify(term)}`);
-    if (!selectable.includes(field)) throw badRequest(`field label not supported: ${field}`);
+    if (field === undefined)
+      throw createBadRequestError(`invalid field selector: ${JSON.stringify(term)}`);
+    if (!selectable.includes(field))
+      throw createBadRequestError(`field label not supported: ${field}`);
     return { field, isEqual: operator !== "!=", value: value.replace(/\\(.)/gs, "$1") };
   });
 }
 
-function readField(object: AnyObject, field: string): string {
-  const value = getPath(object, getOwn(FIELD_PATHS, field) ?? field);
-  return String(value ?? getOwn(ZERO_VALUES, field) ?? "");
+function readField(object: AnyKubeObject, field: string): string {
+  const value = getNestedField(object, getOwnEntry(FIELD_PATHS, field) ?? field);
+  return String(value ?? getOwnEntry(ZERO_VALUES, field) ?? "");
 }

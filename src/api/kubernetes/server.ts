@@ -7,9 +7,9 @@ import { createApp } from "./app.ts";
 import { authenticate } from "./authenticate.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import { HANDSHAKE_TIMEOUT_MS, MAX_CONNECTIONS, REQUEST_TIMEOUT_MS } from "./limits.ts";
-import { authorizePodStream, getPodStreams } from "./pod-streams.ts";
+import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
 import { parseRoute } from "./route.ts";
-import { toStatus } from "./status.ts";
+import { toFailureStatus } from "./status.ts";
 
 /** The HTTPS listener of the Kubernetes API. */
 export class KubernetesApiServer implements AsyncDisposable {
@@ -70,9 +70,9 @@ export class KubernetesApiServer implements AsyncDisposable {
       const [path = "", search] = (message.url ?? "").split(/\?(.*)/s);
       const query = new URLSearchParams(search);
       const stream = await authorizePodStream(client, parseRoute(path), { message, query });
-      await getPodStreams(this.#options).upgrade(stream, socket, head);
+      await getPodStreamServer(this.#options).upgrade(stream, socket, head);
     } catch (error) {
-      const status = toStatus(error, this.#options.logger);
+      const status = toFailureStatus(error, this.#options.logger);
       const body = JSON.stringify(status);
       const lines = [
         `HTTP/1.1 ${status.code} ${STATUS_CODES[status.code]}`,

@@ -22,7 +22,7 @@ const FAILURES: Partial<Record<ErrorCode, Omit<ApiFailure, "message">>> = {
 };
 
 /** Converts an error to a `Status` object. Logs an error that is neither expected nor operational. */
-export function toStatus(error: unknown, logger: Logger): ApiFailure {
+export function toFailureStatus(error: unknown, logger: Logger): ApiFailure {
   const envelope = { kind: "Status", apiVersion: "v1", metadata: {}, status: "Failure" };
   if (error instanceof StatusError) return { ...envelope, ...error.failure };
   const message = getErrorMessage(error);

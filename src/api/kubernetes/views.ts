@@ -1,100 +1,110 @@
 import { formatSelector, type LabelSelector } from "../../model/kubernetes/index.ts";
 import {
-  asFields,
-  asList,
-  type Fields,
-  getPath,
+  getNestedField,
   omitFields,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
 
 /**
  * Converts between a stored object and the representation that clients read and write, such as a
  * `Scale`.
  */
-export interface View {
+export interface ResourceView {
   readonly apiVersion: string;
   readonly kind: string;
-  present(stored: Fields): Fields;
+  present(stored: UnstructuredObject): UnstructuredObject;
   /**
    * Converts the view back to the stored object. Fields that the view does not have are copied from
    * `live`.
    */
-  store(shown: Fields, live: Fields | undefined): Fields;
+  store(shown: UnstructuredObject, live: UnstructuredObject | undefined): UnstructuredObject;
 }
 
-export function createIdentityView(apiVersion: string, kind: string): View {
+export function createIdentityView(apiVersion: string, kind: string): ResourceView {
   return { apiVersion, kind, present: (stored) => stored, store: (shown) => shown };
 }
 
-export const SCALE_VIEW: View = {
+export const SCALE_VIEW: ResourceView = {
   apiVersion: "autoscaling/v1",
   kind: "Scale",
   present(stored) {
-    const selector = asFields(getPath(stored, "spec.selector"));
+    const selector = toObjectOrEmpty(getNestedField(stored, "spec.selector"));
     const labelSelector =
       stored["kind"] === "ReplicationController" ? { matchLabels: selector } : selector;
-    const { name, namespace, uid, resourceVersion, creationTimestamp } = asFields(
+    const { name, namespace, uid, resourceVersion, creationTimestamp } = toObjectOrEmpty(
       stored["metadata"],
     );
     return {
       apiVersion: this.apiVersion,
       kind: this.kind,
       metadata: { name, namespace, uid, resourceVersion, creationTimestamp },
-      spec: { replicas: getPath(stored, "spec.replicas") },
+      spec: { replicas: getNestedField(stored, "spec.replicas") },
       status: {
-        replicas: getPath(stored, "status.replicas") ?? 0,
+        replicas: getNestedField(stored, "status.replicas") ?? 0,
         selector: formatSelector(labelSelector as LabelSelector),
       },
     };
   },
   store: (scale, live) => ({
     ...live,
-    spec: { ...asFields(live?.["spec"]), replicas: getPath(scale, "spec.replicas") ?? 0 },
+    spec: {
+      ...toObjectOrEmpty(live?.["spec"]),
+      replicas: getNestedField(scale, "spec.replicas") ?? 0,
+    },
   }),
 };
 
 /**
  * Presents a stored `autoscaling/v2` autoscaler as `autoscaling/v1`, which has only the CPU target.
  */
-export const AUTOSCALER_V1_VIEW: View = {
+export const AUTOSCALER_V1_VIEW: ResourceView = {
   apiVersion: "autoscaling/v1",
   kind: "HorizontalPodAutoscaler",
   present(stored) {
-    const cpu = asList(getPath(stored, "spec.metrics")).find(isCpuUtilization);
-    const usage = asList(getPath(stored, "status.currentMetrics")).find(isCpuMetric);
+    const cpu = toArrayOrEmpty(getNestedField(stored, "spec.metrics")).find(isCpuUtilization);
+    const usage = toArrayOrEmpty(getNestedField(stored, "status.currentMetrics")).find(isCpuMetric);
     return {
       ...stored,
       apiVersion: this.apiVersion,
       spec: {
-        ...omitFields(asFields(stored["spec"]), "metrics", "behavior"),
-        targetCPUUtilizationPercentage: getPath(cpu, "resource.target.averageUtilization"),
+        ...omitFields(toObjectOrEmpty(stored["spec"]), "metrics", "behavior"),
+        targetCPUUtilizationPercentage: getNestedField(cpu, "resource.target.averageUtilization"),
       },
       status: {
         currentReplicas: 0,
-        ...omitFields(asFields(stored["status"]), "currentMetrics", "conditions"),
-        currentCPUUtilizationPercentage: getPath(usage, "resource.current.averageUtilization"),
+        ...omitFields(toObjectOrEmpty(stored["status"]), "currentMetrics", "conditions"),
+        currentCPUUtilizationPercentage: getNestedField(
+          usage,
+          "resource.current.averageUtilization",
+        ),
       },
     };
   },
   store(shown, live) {
-    const { targetCPUUtilizationPercentage: averageUtilization, ...spec } = asFields(shown["spec"]);
+    const { targetCPUUtilizationPercentage: averageUtilization, ...spec } = toObjectOrEmpty(
+      shown["spec"],
+    );
     const resource = { name: "cpu", target: { type: "Utilization", averageUtilization } };
     const metrics = [
-      ...asList(getPath(live, "spec.metrics")).filter((metric) => !isCpuUtilization(metric)),
+      ...toArrayOrEmpty(getNestedField(live, "spec.metrics")).filter(
+        (metric) => !isCpuUtilization(metric),
+      ),
       ...(averageUtilization === undefined ? [] : [{ type: "Resource", resource }]),
     ];
     return {
       ...shown,
       apiVersion: "autoscaling/v2",
-      spec: { ...spec, metrics, behavior: getPath(live, "spec.behavior") },
+      spec: { ...spec, metrics, behavior: getNestedField(live, "spec.behavior") },
     };
   },
 };
 
 function isCpuMetric(metric: unknown): boolean {
-  return getPath(metric, "resource.name") === "cpu";
+  return getNestedField(metric, "resource.name") === "cpu";
 }
 
 function isCpuUtilization(metric: unknown): boolean {
-  return isCpuMetric(metric) && getPath(metric, "resource.target.type") === "Utilization";
+  return isCpuMetric(metric) && getNestedField(metric, "resource.target.type") === "Utilization";
 }

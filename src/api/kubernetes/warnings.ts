@@ -1,12 +1,12 @@
 import {
-  type AnyObject,
+  type AnyKubeObject,
   findPodSpec,
   findSupportedMetric,
   type HorizontalPodAutoscaler,
   isScalableKind,
   type Kind,
 } from "../../model/kubernetes/index.ts";
-import { asList, getPath } from "../../model/kubernetes/schema/index.ts";
+import { getNestedField, toArrayOrEmpty } from "../../model/kubernetes/schema/index.ts";
 
 const USE_ACLS = "access is controlled by ACL tokens";
 /**
@@ -68,7 +68,7 @@ const PROXY_ANNOTATION =
   /(^|\.)(ingress\.kubernetes\.io|cert-manager\.io|haproxy\.org|nginx\.org)\//;
 
 /** Returns a warning for each part of an object that Kvorum stores but does not act on. */
-export function listWarnings(object: AnyObject): readonly string[] {
+export function listWarnings(object: AnyKubeObject): readonly string[] {
   const consequence = INERT_KINDS[object.kind];
   if (consequence !== undefined)
     return [`Kvorum stores this ${object.kind}, but it has no effect: ${consequence}`];
@@ -96,8 +96,8 @@ function listAutoscalerWarnings({ spec }: HorizontalPodAutoscaler): readonly str
 }
 
 /** Returns the paths of the fields that are set to a value that Kvorum does not act on. */
-function listInertValues(object: AnyObject): readonly string[] {
-  if (getPath(object, "spec.internalTrafficPolicy") === "Local")
+function listInertValues(object: AnyKubeObject): readonly string[] {
+  if (getNestedField(object, "spec.internalTrafficPolicy") === "Local")
     return ["spec.internalTrafficPolicy"];
   const pod = findPodSpec(object);
   const wantsClusterDns = pod?.spec.hostNetwork && pod.spec.dnsPolicy === "ClusterFirstWithHostNet";
@@ -105,7 +105,7 @@ function listInertValues(object: AnyObject): readonly string[] {
 }
 
 /** Returns the paths of the annotations that configure other ingress controllers. */
-function listProxyAnnotations({ kind, metadata }: AnyObject): readonly string[] {
+function listProxyAnnotations({ kind, metadata }: AnyKubeObject): readonly string[] {
   const keys = kind === "Ingress" ? Object.keys(metadata.annotations ?? {}) : [];
   return keys
     .filter((key) => PROXY_ANNOTATION.test(key))
@@ -113,7 +113,7 @@ function listProxyAnnotations({ kind, metadata }: AnyObject): readonly string[] 
 }
 
 function isSet(value: unknown, [path = "", ...rest]: readonly string[]): boolean {
-  const child = getPath(value, path);
-  if (rest.length > 0) return asList(child).some((item) => isSet(item, rest));
+  const child = getNestedField(value, path);
+  if (rest.length > 0) return toArrayOrEmpty(child).some((item) => isSet(item, rest));
   return child !== undefined && child !== false;
 }

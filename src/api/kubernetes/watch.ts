@@ -1,13 +1,13 @@
 import { once } from "node:events";
-import { type Logger, pause } from "../../lib/platform/index.ts";
+import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import type { ResourceChange } from "../../model/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
-import { type VersionedObject, withVersion } from "./client.ts";
-import { MAX_WATCH_MS, MAX_WATCHES, WATCH_RETRY_MS } from "./limits.ts";
-import { expired, presentObject } from "./read.ts";
-import { type ApiRequest, readCount, readFlag } from "./request.ts";
-import { parseSelection, type Selection } from "./selection.ts";
-import { isTransient, toStatus } from "./status.ts";
+import { type VersionedObject, withResourceVersion } from "./client.ts";
+import { MAX_WATCH_DURATION_MS, MAX_WATCHES, WATCH_RETRY_MS } from "./limits.ts";
+import { createResourceExpiredError, formatObjectResponse } from "./read.ts";
+import { type ApiRequest, parseBoolQueryParam, parseUintQueryParam } from "./request.ts";
+import { type ObjectSelector, parseObjectSelector } from "./selection.ts";
+import { isTransient, toFailureStatus } from "./status.ts";
 
 interface WatchEvent {
   readonly type: "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK" | "ERROR";
@@ -53,9 +53,10 @@ export class WatchServer {
     const end = new AbortController();
     const { signal } = end;
     res.once("close", () => end.abort());
-    const timeoutMs = (readCount(query, "timeoutSeconds") ?? 0) * 1000 || MAX_WATCH_MS;
-    using _timer = clock.after(Math.min(timeoutMs, MAX_WATCH_MS), () => end.abort());
-    const selection = parseSelection(request.target, query);
+    const timeoutMs =
+      (parseUintQueryParam(query, "timeoutSeconds") ?? 0) * 1000 || MAX_WATCH_DURATION_MS;
+    using _timer = clock.after(Math.min(timeoutMs, MAX_WATCH_DURATION_MS), () => end.abort());
+    const selection = parseObjectSelector(request.target, query);
     const start = await findStart(request, selection);
     http.respond = false;
     res.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
@@ -68,49 +69,54 @@ export class WatchServer {
       }
     } catch (error) {
       if (!signal.aborted)
-        res.write(`${JSON.stringify({ type: "ERROR", object: toStatus(error, this.#logger) })}\n`);
+        res.write(
+          `${JSON.stringify({ type: "ERROR", object: toFailureStatus(error, this.#logger) })}\n`,
+        );
     }
     if (res.writableNeedDrain) res.destroy();
     else res.end();
   }
 }
 
-async function findStart({ client, query }: ApiRequest, selection: Selection): Promise<WatchStart> {
-  const version = readCount(query, "resourceVersion") ?? 0;
+async function findStart(
+  { client, query }: ApiRequest,
+  selection: ObjectSelector,
+): Promise<WatchStart> {
+  const version = parseUintQueryParam(query, "resourceVersion") ?? 0;
   const wantsObjects = query.has("sendInitialEvents")
-    ? readFlag(query, "sendInitialEvents")
+    ? parseBoolQueryParam(query, "sendInitialEvents")
     : version === 0;
   // Always list first. This rejects an unauthorized watch before the response status has been sent.
   const { objects, index } = await client.list(selection.target);
   if (wantsObjects) return { objects: objects.filter(selection.matches), index };
   // A resource version above the current index must come from an earlier cluster at this address.
-  if (version > index) throw expired(version);
+  if (version > index) throw createResourceExpiredError(version);
   return { objects: [], index: version || index };
 }
 
 async function* generateEvents(
   request: ApiRequest,
-  selection: Selection,
+  selection: ObjectSelector,
   start: WatchStart,
   signal: AbortSignal,
 ): AsyncGenerator<readonly WatchEvent[]> {
   const { client, query, clock } = request;
   let { index } = start;
   for (const object of start.objects)
-    yield [{ type: "ADDED", object: presentObject(request, object) }];
-  if (readFlag(query, "sendInitialEvents"))
+    yield [{ type: "ADDED", object: formatObjectResponse(request, object) }];
+  if (parseBoolQueryParam(query, "sendInitialEvents"))
     yield [buildBookmark(request, index, { "k8s.io/initial-events-end": "true" })];
   while (!signal.aborted) {
     try {
       const { changes, index: next } = await client.waitForChanges(selection.target, index, signal);
-      if (changes === undefined) throw expired(index);
-      if (changes.length === 0 && next > index && readFlag(query, "allowWatchBookmarks"))
+      if (changes === undefined) throw createResourceExpiredError(index);
+      if (changes.length === 0 && next > index && parseBoolQueryParam(query, "allowWatchBookmarks"))
         yield [buildBookmark(request, next)];
       index = next;
       yield changes.flatMap((change) => toEvent(request, selection, change) ?? []);
     } catch (error) {
       if (!isTransient(error)) throw error;
-      await pause(clock, WATCH_RETRY_MS, signal);
+      await sleepUnlessAborted(clock, WATCH_RETRY_MS, signal);
     }
   }
 }
@@ -118,7 +124,7 @@ async function* generateEvents(
 /** An object that starts or stops matching the selectors appears as added or deleted. */
 function toEvent(
   request: ApiRequest,
-  { matches }: Selection,
+  { matches }: ObjectSelector,
   { before, after, index }: ResourceChange,
 ): WatchEvent | undefined {
   const [previous, current] = [before, after].map((row) =>
@@ -126,7 +132,7 @@ function toEvent(
   );
   const latest = current ?? previous;
   if (latest === undefined) return undefined;
-  const object = presentObject(request, withVersion(latest, index));
+  const object = formatObjectResponse(request, withResourceVersion(latest, index));
   if (current === undefined) return { type: "DELETED", object };
   return { type: previous === undefined ? "ADDED" : "MODIFIED", object };
 }

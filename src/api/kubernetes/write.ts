@@ -1,30 +1,30 @@
 import type { ResourceTarget } from "../../model/index.ts";
-import { formatTime, getApiVersion, KINDS } from "../../model/kubernetes/index.ts";
+import { formatTime, getApiVersion, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import {
-  asFields,
-  badRequest,
-  conflict,
+  createBadRequestError,
+  createConflictError,
+  createNotFoundError,
   decodeObject,
-  type Fields,
-  getKindType,
-  getPath,
+  getNestedField,
+  getSchemaForKind,
   normalizeObject,
-  notFound,
   StatusError,
   type StructType,
+  toObjectOrEmpty,
+  type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
-import { checkLimits, getMediaType, readObjectBody, readPatchBody } from "./body.ts";
+import { checkDepthAndListLimits, getMediaType, readObjectBody, readPatchBody } from "./body.ts";
 import type { VersionedObject } from "./client.ts";
-import { MAX_MANAGER_LENGTH, MAX_PATCH_ATTEMPTS, MAX_WARNINGS } from "./limits.ts";
+import { MAX_FIELD_MANAGER_LENGTH, MAX_PATCH_ATTEMPTS, MAX_WARNINGS } from "./limits.ts";
 import { applyConfiguration } from "./merge/apply.ts";
 import { applyJsonPatch, applyMergePatch } from "./merge/json-patches.ts";
-import { type FieldManager, trackUpdate } from "./merge/managed-fields.ts";
+import { type FieldManager, recordManagedFieldsUpdate } from "./merge/managed-fields.ts";
 import { applyStrategicPatch } from "./merge/strategic.ts";
-import { type ApiRequest, isDryRun, parseChoice, readFlag } from "./request.ts";
-import { methodNotAllowed } from "./route.ts";
+import { type ApiRequest, isDryRun, parseBoolQueryParam, parseEnumParam } from "./request.ts";
+import { createMethodNotAllowedError } from "./route.ts";
 import { listWarnings } from "./warnings.ts";
 
-export const APPLY_PATCH = "application/apply-patch+yaml";
+export const APPLY_PATCH_MEDIA_TYPE = "application/apply-patch+yaml";
 const PATCHERS = {
   "application/json-patch+json": applyJsonPatch,
   "application/merge-patch+json": applyMergePatch,
@@ -32,7 +32,7 @@ const PATCHERS = {
 };
 export const PATCH_TYPES = [
   ...(Object.keys(PATCHERS) as (keyof typeof PATCHERS)[]),
-  APPLY_PATCH,
+  APPLY_PATCH_MEDIA_TYPE,
 ] as const;
 
 /**
@@ -45,13 +45,14 @@ const MAX_GENERATED_NAME_LENGTH = 63;
 
 export async function createObject(request: ApiRequest): Promise<object> {
   const { http, view, target } = request;
-  if (KINDS[target.kind].namespaced && target.namespace === "") throw methodNotAllowed();
+  if (RESOURCE_KINDS[target.kind].namespaced && target.namespace === "")
+    throw createMethodNotAllowedError();
   const input = decodeInput(request, await readObjectBody(http, getViewType(request)));
-  if (getPath(input, "metadata.resourceVersion") !== undefined)
-    throw badRequest("resourceVersion should not be set on objects to be created");
-  const name = String(getPath(input, "metadata.name") ?? generateName(request, input));
-  const named = { ...input, metadata: { ...asFields(input["metadata"]), name } };
-  const object = trackUpdate(
+  if (getNestedField(input, "metadata.resourceVersion") !== undefined)
+    throw createBadRequestError("resourceVersion should not be set on objects to be created");
+  const name = String(getNestedField(input, "metadata.name") ?? generateName(request, input));
+  const named = { ...input, metadata: { ...toObjectOrEmpty(input["metadata"]), name } };
+  const object = recordManagedFieldsUpdate(
     undefined,
     normalize(target, view.store(named, undefined)),
     getManager(request),
@@ -68,29 +69,31 @@ export async function patchObject(request: ApiRequest): Promise<object> {
   const { http, view, target, query } = request;
   const mediaType = getMediaType(http, PATCH_TYPES);
   const patch = await readPatchBody(http, mediaType);
-  if (mediaType === APPLY_PATCH) return applyObject(request, patch);
-  if (query.has("force")) throw badRequest("force may not be specified for non-apply patch");
+  if (mediaType === APPLY_PATCH_MEDIA_TYPE) return applyObject(request, patch);
+  if (query.has("force"))
+    throw createBadRequestError("force may not be specified for non-apply patch");
   return updateObject(request, (live) => {
-    if (live === undefined) throw notFound(target);
+    if (live === undefined) throw createNotFoundError(target);
     const patched = PATCHERS[mediaType](view.present(live), patch, getViewType(request));
-    return convertUpdate(request, decodeInput(request, checkLimits(patched)), live);
+    return convertUpdate(request, decodeInput(request, checkDepthAndListLimits(patched)), live);
   });
 }
 
 function applyObject(request: ApiRequest, patch: unknown): Promise<object> {
   const { view, target, query, subresource } = request;
-  if (!query.get("fieldManager")) throw badRequest("fieldManager is required for apply patch");
+  if (!query.get("fieldManager"))
+    throw createBadRequestError("fieldManager is required for apply patch");
   const input = decodeInput(request, patch, true);
   if (input["apiVersion"] === undefined || input["kind"] === undefined)
-    throw badRequest("apiVersion and kind must be set in an apply configuration");
-  if (getPath(input, "metadata.managedFields") !== undefined)
-    throw badRequest("metadata.managedFields must be nil");
+    throw createBadRequestError("apiVersion and kind must be set in an apply configuration");
+  if (getNestedField(input, "metadata.managedFields") !== undefined)
+    throw createBadRequestError("metadata.managedFields must be nil");
   const manager = getManager(request);
   const configuration = decodeObject(view.store(input, undefined), manager.type, true).value;
   return updateObject(request, (live) => {
-    if (live === undefined && subresource !== undefined) throw notFound(target);
+    if (live === undefined && subresource !== undefined) throw createNotFoundError(target);
     checkVersion(target, input, live);
-    return applyConfiguration(live, configuration, manager, readFlag(query, "force"));
+    return applyConfiguration(live, configuration, manager, parseBoolQueryParam(query, "force"));
   });
 }
 
@@ -100,7 +103,7 @@ function applyObject(request: ApiRequest, patch: unknown): Promise<object> {
  */
 async function updateObject(
   request: ApiRequest,
-  transform: (live: VersionedObject | undefined) => Fields,
+  transform: (live: VersionedObject | undefined) => UnstructuredObject,
 ): Promise<object> {
   for (let attempt = 1; ; attempt++) {
     const live = await request.client.find(request.target);
@@ -116,18 +119,22 @@ async function updateObject(
 
 function convertUpdate(
   request: ApiRequest,
-  input: Fields,
+  input: UnstructuredObject,
   live: VersionedObject | undefined,
-): Fields {
+): UnstructuredObject {
   const { target, view } = request;
-  if (live === undefined) throw notFound(target);
+  if (live === undefined) throw createNotFoundError(target);
   checkVersion(target, input, live);
-  return trackUpdate(live, normalize(target, view.store(input, live)), getManager(request));
+  return recordManagedFieldsUpdate(
+    live,
+    normalize(target, view.store(input, live)),
+    getManager(request),
+  );
 }
 
 async function store(
   request: ApiRequest,
-  object: Fields,
+  object: UnstructuredObject,
   live: VersionedObject | undefined,
 ): Promise<object> {
   const { client, target, subresource, query, http, view } = request;
@@ -147,7 +154,7 @@ async function store(
  * Decodes an object in the representation that the request uses, and checks that the object matches
  * the URL.
  */
-function decodeInput(request: ApiRequest, body: unknown, partial = false): Fields {
+function decodeInput(request: ApiRequest, body: unknown, partial = false): UnstructuredObject {
   const { view, target } = request;
   const { value, unknownFields } = decodeObject(body, getViewType(request), partial);
   const expectations = [
@@ -157,9 +164,11 @@ function decodeInput(request: ApiRequest, body: unknown, partial = false): Field
     ["metadata.name", target.name],
   ] as const;
   for (const [path, expected] of expectations) {
-    const actual = getPath(value, path) || expected;
+    const actual = getNestedField(value, path) || expected;
     if (expected !== "" && actual !== expected)
-      throw badRequest(`${path} of the object (${actual}) does not match the URL (${expected})`);
+      throw createBadRequestError(
+        `${path} of the object (${actual}) does not match the URL (${expected})`,
+      );
   }
   reportUnknownFields(request, unknownFields, partial);
   return value;
@@ -171,7 +180,7 @@ function reportUnknownFields(
   isApply: boolean,
 ): void {
   const { query, view, warnings } = request;
-  const choice = parseChoice("fieldValidation", query.get("fieldValidation"), [
+  const choice = parseEnumParam("fieldValidation", query.get("fieldValidation"), [
     "Ignore",
     "Warn",
     "Strict",
@@ -180,7 +189,7 @@ function reportUnknownFields(
     .slice(0, MAX_WARNINGS)
     .map((path) => `unknown field ${JSON.stringify(path)}`);
   if (messages.length > 0 && (choice === "Strict" || isApply))
-    throw badRequest(
+    throw createBadRequestError(
       `the request cannot be handled as a ${view.kind}: strict decoding error: ${messages.join(", ")}`,
     );
   if (choice !== "Ignore") warnings.push(...messages);
@@ -188,16 +197,16 @@ function reportUnknownFields(
 
 function checkVersion(
   target: ResourceTarget,
-  input: Fields,
+  input: UnstructuredObject,
   live: VersionedObject | undefined,
 ): void {
-  const version = getPath(input, "metadata.resourceVersion");
+  const version = getNestedField(input, "metadata.resourceVersion");
   if (version && live !== undefined && version !== live.metadata.resourceVersion)
-    throw conflict(target);
+    throw createConflictError(target);
 }
 
-function generateName({ random }: ApiRequest, input: Fields): string {
-  const prefix = getPath(input, "metadata.generateName");
+function generateName({ random }: ApiRequest, input: UnstructuredObject): string {
+  const prefix = getNestedField(input, "metadata.generateName");
   if (typeof prefix !== "string") return "";
   const suffix = Array.from({ length: SUFFIX_LENGTH }, () =>
     SUFFIX_ALPHABET.charAt(random.int(SUFFIX_ALPHABET.length)),
@@ -206,19 +215,21 @@ function generateName({ random }: ApiRequest, input: Fields): string {
 }
 
 function getManager({ query, http, target, subresource, clock }: ApiRequest): FieldManager {
-  const program = http.get("user-agent").split("/")[0]?.slice(0, MAX_MANAGER_LENGTH);
+  const program = http.get("user-agent").split("/")[0]?.slice(0, MAX_FIELD_MANAGER_LENGTH);
   const name = query.get("fieldManager") || program || "unknown";
-  if (name.length > MAX_MANAGER_LENGTH)
-    throw badRequest(`fieldManager may not be more than ${MAX_MANAGER_LENGTH} characters`);
+  if (name.length > MAX_FIELD_MANAGER_LENGTH)
+    throw createBadRequestError(
+      `fieldManager may not be more than ${MAX_FIELD_MANAGER_LENGTH} characters`,
+    );
   const apiVersion = getApiVersion(target.kind);
-  const type = getKindType(apiVersion, target.kind);
+  const type = getSchemaForKind(apiVersion, target.kind);
   return { name, subresource, apiVersion, type, time: formatTime(clock.wall()) };
 }
 
 function getViewType({ view }: ApiRequest): StructType {
-  return getKindType(view.apiVersion, view.kind);
+  return getSchemaForKind(view.apiVersion, view.kind);
 }
 
-function normalize({ kind }: ResourceTarget, object: Fields): Fields {
-  return normalizeObject(object, getKindType(getApiVersion(kind), kind));
+function normalize({ kind }: ResourceTarget, object: UnstructuredObject): UnstructuredObject {
+  return normalizeObject(object, getSchemaForKind(getApiVersion(kind), kind));
 }

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { FileError, toFileError } from "../../lib/util/file-error.ts";
-import { buildBashCompletion, buildFishCompletion, buildZshrcCompletion } from "./scripts.ts";
+import { buildBashCompletion, buildFishCompletion, buildZshrcSnippet } from "./scripts.ts";
 
 interface Shell {
   /**
@@ -25,7 +25,7 @@ const SHELLS: readonly Shell[] = [
   },
   {
     markers: [".zshrc"],
-    text: buildZshrcCompletion,
+    text: buildZshrcSnippet,
     installedPattern: /^autoload -U \+X bashcompinit && bashcompinit\ncomplete .* kvorum\n/m,
   },
   {

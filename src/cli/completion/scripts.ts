@@ -7,7 +7,7 @@ export const buildBashCompletion = (program: string): string =>
   `complete -o default -C ${quotePath(program)} kvorum\n`;
 
 /** Returns the lines to add to `.zshrc`. */
-export const buildZshrcCompletion = (program: string): string =>
+export const buildZshrcSnippet = (program: string): string =>
   `autoload -U +X bashcompinit && bashcompinit\ncomplete -o default -C ${quotePath(program)} kvorum\n`;
 
 /** Returns the `_kvorum` script for zsh's function directory. */

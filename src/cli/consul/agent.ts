@@ -4,40 +4,40 @@ import {
   AGENT_FLAGS,
   ConfigError,
   type ConfigOverride,
-  diskConfigFiles,
   type FlagValues,
   KVORUM_AGENT_FLAGS,
   loadConfig,
+  localConfigFileSystem,
   localHostInfo,
   type RuntimeConfig,
 } from "../../daemon/config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../../daemon/lifecycle/index.ts";
 import {
   buildMetricsOptions,
-  consulVersion,
+  CONSUL_VERSION,
+  KVORUM_VERSION,
   StartupAbortedError,
   type StopReason,
-  version,
 } from "../../daemon/roles/index.ts";
 import {
   createRealPlatform,
   dumpMetricsOnSignal,
   getCurrentProcessInfo,
 } from "../../lib/platform/index.ts";
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { FileError, toFileError } from "../../lib/util/file-error.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { AgentFiles } from "../agent-files.ts";
-import { formatBanner, formatDevSuggestions } from "../agent-output.ts";
+import { AgentStateFileWriter } from "../agent-files.ts";
+import { formatBanner, formatDevModeHints } from "../agent-output.ts";
 import { openAuditLog } from "../audit-log.ts";
 import type { Command, Terminal } from "../command.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
-import { withErrorPriority } from "../journald.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
+import { withJournaldErrorPriority } from "../journald.ts";
 import { LogOutput } from "../log-output.ts";
 import { SystemdNotifier } from "../service-manager.ts";
 import { ShutdownDeadline } from "../shutdown-deadline.ts";
-import { StartupSignals } from "../startup-signals.ts";
+import { StartupSignalBuffer } from "../startup-signals.ts";
 
 /** Flag definitions for the `agent` command. Also used by `validate` and the help text. */
 export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS].map(
@@ -56,10 +56,10 @@ export const agentCommand: Command = {
   help: "Starts an agent and runs until interrupted. In server mode, the agent replicates the store and takes part in leader elections.",
   flags: AGENT_FLAG_SPECS,
   formatFlagError: (message) => `==> error parsing flags: ${message}`,
-  run: (flags, terminal) => runAgent(flags, withErrorPriority(terminal)),
+  run: (flags, terminal) => runAgent(flags, withJournaldErrorPriority(terminal)),
 };
 
-async function runAgent(flags: Flags, terminal: Terminal): Promise<number> {
+async function runAgent(flags: FlagSet, terminal: Terminal): Promise<number> {
   if (flags.rest.length > 0) {
     terminal.error(`==> Unexpected extra arguments: [${flags.rest.join(" ")}]`);
     return 1;
@@ -67,7 +67,7 @@ async function runAgent(flags: Flags, terminal: Terminal): Promise<number> {
   const read = (override?: ConfigOverride): Promise<RuntimeConfig> =>
     loadConfig({
       flags: toConfigFlags(flags),
-      files: diskConfigFiles,
+      files: localConfigFileSystem,
       host: localHostInfo,
       override,
     });
@@ -116,8 +116,8 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
     deadline.start();
     manager.stopping();
   };
-  const signals = new StartupSignals(platform.signals, onStopping);
-  const files = new AgentFiles(terminal.env, platform.log.logger);
+  const signals = new StartupSignalBuffer(platform.signals, onStopping);
+  const files = new AgentStateFileWriter(terminal.env, platform.log.logger);
   let running: AgentProcess;
   try {
     const dockerHost = terminal.env["DOCKER_HOST"];
@@ -149,7 +149,9 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
     terminal.error(`==> Error starting agent: ${getErrorMessage(error)}`);
     return 1;
   }
-  terminal.print(formatBanner(running.agent, { version, compatVersion: consulVersion }));
+  terminal.print(
+    formatBanner(running.agent, { version: KVORUM_VERSION, compatVersion: CONSUL_VERSION }),
+  );
   terminal.print("==> Log data will now stream in as it occurs:\n");
   log.release();
   terminal.print("==> Kvorum agent running!");
@@ -159,7 +161,7 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   // is set.
   setFlagsFromString("--no-parallel-scavenge");
   if (config.devMode && terminal.env["npm_lifecycle_event"] === "start")
-    terminal.print(formatDevSuggestions(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
+    terminal.print(formatDevModeHints(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
   const reason = await running.stopped;
   // Ignore further signals: the remaining cleanup is brief and must not be interrupted.
   platform.signals.onSignal(() => undefined);
@@ -198,12 +200,12 @@ function getExitCode(reason: StopReason): number {
     case "not-joined":
       return 1;
     default:
-      return unreachable(reason);
+      return assertNever(reason);
   }
 }
 
 /** Converts parsed flags to the input of the configuration loader. */
-export function toConfigFlags(flags: Flags): FlagValues {
+export function toConfigFlags(flags: FlagSet): FlagValues {
   const values = new Map<string, string | number | boolean | readonly string[]>();
   for (const [name, value] of flags.values) if (typeof value !== "bigint") values.set(name, value);
   return values;

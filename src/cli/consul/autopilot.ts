@@ -3,7 +3,7 @@ import { isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
 
 const PATH = "/v1/operator/autopilot/configuration";
 const QUERY_ERROR_PREFIX = "Error querying Autopilot configuration";
@@ -133,7 +133,7 @@ export const autopilotSetConfigCommand: Command = {
     }),
 };
 
-function applyFlags(config: JsonObject, flags: Flags): JsonObject {
+function applyFlags(config: JsonObject, flags: FlagSet): JsonObject {
   const overrides = SETTINGS.flatMap(({ member, flag }): [string, JsonValue][] => {
     const value = flags.values.get(flag.name);
     if (value === undefined || typeof value === "object") return [];

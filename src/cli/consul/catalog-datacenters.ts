@@ -1,14 +1,14 @@
 import { isJsonArray } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
+import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
 
-export const catalogDatacenters: Command = {
+export const catalogDatacentersCommand: Command = {
   usage: "catalog datacenters [options]",
   help: "Lists the known datacenters, nearest first.\n\n    $ kvorum catalog datacenters",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   async run(flags, terminal) {
-    if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArguments(flags, "0"));
+    if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
     return withApiClient(
       { flags, terminal, errorPrefix: "Error listing datacenters" },
       async (client) => {

@@ -29,7 +29,7 @@ const COMMAND_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-export const catalogNodes: Command = {
+export const catalogNodesCommand: Command = {
   usage: "catalog nodes [options]",
   help: `Lists the nodes of a datacenter.
 

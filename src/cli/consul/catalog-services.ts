@@ -21,7 +21,7 @@ const COMMAND_FLAGS: readonly FlagSpec[] = [
 /** Number of spaces between the longest name and the tags. */
 const GAP = 6;
 
-export const catalogServices: Command = {
+export const catalogServicesCommand: Command = {
   usage: "catalog services [options]",
   help: "Lists the names of the services in a datacenter.\n\n    $ kvorum catalog services\n    $ kvorum catalog services -tags\n    $ kvorum catalog services -node=db-1",
   api: API,

@@ -4,8 +4,8 @@ import { parseJsonFile } from "../../lib/util/json-parse.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
-import { readStdinText, readText } from "../input.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
+import { readStdinText, readTextFile } from "../input.ts";
 import { printJson, toDisplayText, toObjectList } from "./acl/format.ts";
 
 const API_FLAGS = [...CLIENT_FLAGS, ...SERVER_FLAGS];
@@ -18,7 +18,7 @@ const CAS_FLAGS: readonly FlagSpec[] = [
 const NO_EFFECT = "Config entries have no effect, because Kvorum has no service mesh.";
 const MISSING_SELECTOR = "Must specify the -kind and -name parameters";
 
-export const configEntryWrite: Command = {
+export const configEntryWriteCommand: Command = {
   usage: "config write [options] FILE",
   help: `Stores a config entry from an HCL or JSON file, or - for standard input. ${NO_EFFECT}`,
   api: API_FLAGS,
@@ -30,7 +30,7 @@ export const configEntryWrite: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Error writing config entry" },
       async (client) => {
-        const text = await (file === "-" ? readStdinText(terminal) : readText(file));
+        const text = await (file === "-" ? readStdinText(terminal) : readTextFile(file));
         const entry = text.trimStart().startsWith("{")
           ? parseJsonFile(text)
           : mergeBlocks(parseHcl(text));
@@ -50,7 +50,7 @@ export const configEntryWrite: Command = {
   },
 };
 
-export const configEntryRead: Command = {
+export const configEntryReadCommand: Command = {
   usage: "config read -kind KIND -name NAME [options]",
   help: "Prints a config entry as JSON.",
   api: API_FLAGS,
@@ -68,7 +68,7 @@ export const configEntryRead: Command = {
   },
 };
 
-export const configEntryList: Command = {
+export const configEntryListCommand: Command = {
   usage: "config list -kind KIND [options]",
   help: 'Lists the config entries of a kind. To list the configs of services, use "kvorum config ls".',
   api: API_FLAGS,
@@ -89,7 +89,7 @@ export const configEntryList: Command = {
   },
 };
 
-export const configEntryDelete: Command = {
+export const configEntryDeleteCommand: Command = {
   usage: "config delete -kind KIND -name NAME [options]",
   help: "Deletes a config entry.",
   api: API_FLAGS,
@@ -110,12 +110,12 @@ export const configEntryDelete: Command = {
   },
 };
 
-function getEntryPath(flags: Flags): string | undefined {
+function getEntryPath(flags: FlagSet): string | undefined {
   const parts = [flags.string("kind"), flags.string("name")];
   return parts.includes("") ? undefined : `/v1/config/${parts.map(encodeURIComponent).join("/")}`;
 }
 
-function getCasQuery(flags: Flags): Record<string, string> {
+function getCasQuery(flags: FlagSet): Record<string, string> {
   return flags.bool("cas") || flags.has("modify-index")
     ? { cas: String(flags.big("modify-index") ?? 0) }
     : {};

@@ -8,13 +8,13 @@ import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts"
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
-import type { Flags } from "../flags.ts";
+import type { FlagSet } from "../flags.ts";
 import { archiveDirectory } from "./debug/archive.ts";
 import {
-  CAPTURE_TARGETS,
-  type CaptureTarget,
+  DEBUG_CAPTURE_TARGETS,
   DebugCapture,
-  isCaptureTarget,
+  type DebugCaptureTarget,
+  isDebugCaptureTarget,
 } from "./debug/capture.ts";
 
 const NS_PER_S = 1_000_000_000n;
@@ -38,7 +38,7 @@ export const debugCommand: Command = {
     {
       name: "capture",
       kind: "strings",
-      help: `Data to capture: ${CAPTURE_TARGETS.join(", ")}. Defaults to all. May be specified multiple times. Profiles (pprof) require enable_debug on the agent.`,
+      help: `Data to capture: ${DEBUG_CAPTURE_TARGETS.join(", ")}. Defaults to all. May be specified multiple times. Profiles (pprof) require enable_debug on the agent.`,
     },
     {
       name: "duration",
@@ -82,13 +82,13 @@ class CaptureValidationError extends Error {
 }
 
 interface PreparedCapture {
-  readonly targets: readonly CaptureTarget[];
+  readonly targets: readonly DebugCaptureTarget[];
   readonly agentVersion: string;
 }
 
 async function prepareCapture(
   client: Client,
-  flags: Flags,
+  flags: FlagSet,
   output: string,
   terminal: Terminal,
 ): Promise<PreparedCapture> {
@@ -115,8 +115,8 @@ async function prepareCapture(
       { cause: error },
     );
   }
-  const requested = flags.has("capture") ? flags.strings("capture") : CAPTURE_TARGETS;
-  const unknown = requested.find((target) => !isCaptureTarget(target));
+  const requested = flags.has("capture") ? flags.strings("capture") : DEBUG_CAPTURE_TARGETS;
+  const unknown = requested.find((target) => !isDebugCaptureTarget(target));
   if (unknown !== undefined) throw new CaptureValidationError(`target not found: ${unknown}`);
   const profiles = getSection(self, "DebugConfig")["EnableDebug"] === true;
   if (!profiles && requested.includes("pprof"))
@@ -125,7 +125,9 @@ async function prepareCapture(
     );
   await createOutputDirectory(output);
   return {
-    targets: requested.filter(isCaptureTarget).filter((target) => target !== "pprof" || profiles),
+    targets: requested
+      .filter(isDebugCaptureTarget)
+      .filter((target) => target !== "pprof" || profiles),
     agentVersion: String(getSection(self, "Config")["Version"] ?? ""),
   };
 }
@@ -163,7 +165,7 @@ async function record(
     targets,
     agentVersion,
   }: PreparedCapture & {
-    readonly flags: Flags;
+    readonly flags: FlagSet;
     readonly terminal: Terminal;
     readonly output: string;
   },
@@ -219,7 +221,7 @@ async function record(
   return 0;
 }
 
-function getCaptureTiming(flags: Flags): {
+function getCaptureTiming(flags: FlagSet): {
   readonly duration: Nanoseconds;
   readonly interval: Nanoseconds;
 } {

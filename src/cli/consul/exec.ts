@@ -1,4 +1,9 @@
-import { type Client, KvClient, pause, RenewingSession } from "../../api/client/index.ts";
+import {
+  type Client,
+  KvClient,
+  RenewingSession,
+  sleepUnlessAborted,
+} from "../../api/client/index.ts";
 import { durationToMs } from "../../lib/util/duration.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, writeJson } from "../../lib/util/json.ts";
@@ -6,9 +11,9 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { validateEventFilters } from "../event-filters.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
 import { failWithUsage } from "../usage-error.ts";
-import { JobProgress } from "./exec/progress.ts";
+import { ExecProgressPrinter } from "./exec/progress.ts";
 import { watchJobResults } from "./exec/results.ts";
 
 const NS_PER_MS = 1_000_000n;
@@ -88,7 +93,7 @@ interface Job {
  * Builds the job from flags and standard input. If they are invalid, prints an error and returns an
  * exit code.
  */
-async function buildJob(flags: Flags, terminal: Terminal): Promise<Job | number> {
+async function buildJob(flags: FlagSet, terminal: Terminal): Promise<Job | number> {
   const shell = flags.bool("shell", true);
   const line = flags.rest.join(" ");
   const fromInput = line === "-";
@@ -108,7 +113,7 @@ async function buildJob(flags: Flags, terminal: Terminal): Promise<Job | number>
 }
 
 interface ExecOptions {
-  readonly flags: Flags;
+  readonly flags: FlagSet;
   readonly terminal: Terminal;
   readonly job: Job;
   /** The agent that the CLI is connected to. */
@@ -154,7 +159,7 @@ class ExecRun {
     }
     this.#printVerbose("Uploaded remote execution spec");
     try {
-      await pause(
+      await sleepUnlessAborted(
         durationToMs(flags.big("wait-repl") ?? DEFAULT_REPLICATION_NS),
         this.#stop.signal,
       );
@@ -205,7 +210,7 @@ class ExecRun {
 
   async #waitForJob(jobPrefix: string): Promise<number> {
     const { terminal, flags, job } = this.#options;
-    const progress = new JobProgress({
+    const progress = new ExecProgressPrinter({
       terminal,
       verbose: flags.bool("verbose"),
       waitMs: durationToMs(job.Wait),

@@ -9,7 +9,7 @@ import {
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
-import type { Flags } from "../flags.ts";
+import type { FlagSet } from "../flags.ts";
 import { readSecretArgument } from "../input.ts";
 import { failWithUsage } from "../usage-error.ts";
 
@@ -112,7 +112,7 @@ export const keyringCommand: Command = {
 async function perform(
   client: Client,
   { flag, method, outputField }: Action,
-  { flags, terminal }: { readonly flags: Flags; readonly terminal: Terminal },
+  { flags, terminal }: { readonly flags: FlagSet; readonly terminal: Terminal },
 ): Promise<readonly JsonObject[]> {
   const relay = flags.int("relay-factor", 0);
   const query = {

@@ -1,10 +1,10 @@
 import { KvClient, type KvPair } from "../../api/client/index.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
-import type { Flags } from "../flags.ts";
+import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+import type { FlagSet } from "../flags.ts";
 
-export const kvGet: Command = {
+export const kvGetCommand: Command = {
   usage: "kv get [options] [KEY_OR_PREFIX]",
   help: `Prints the value of a key, byte for byte. It is an error if the key does not exist.
 
@@ -33,7 +33,7 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
   ],
   async run(flags, terminal) {
     const many = flags.bool("recurse") || flags.bool("keys");
-    if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArguments(flags, "1"));
+    if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArgsError(flags, "1"));
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
     if (key === "" && !many) return failCommand(terminal, "Error! Missing KEY argument");
     return withApiClient(
@@ -58,12 +58,12 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
   },
 };
 
-function printOne(pair: KvPair, flags: Flags, terminal: Terminal): void {
+function printOne(pair: KvPair, flags: FlagSet, terminal: Terminal): void {
   if (flags.bool("detailed")) printDetails(pair, flags, terminal);
   else printValue("", pair, flags, terminal);
 }
 
-function printAll(pairs: readonly KvPair[], flags: Flags, terminal: Terminal): void {
+function printAll(pairs: readonly KvPair[], flags: FlagSet, terminal: Terminal): void {
   for (const [at, pair] of pairs.entries()) {
     if (!flags.bool("detailed")) printValue(`${pair.key}:`, pair, flags, terminal);
     else {
@@ -74,7 +74,7 @@ function printAll(pairs: readonly KvPair[], flags: Flags, terminal: Terminal): v
 }
 
 /** Writes the value as raw bytes, because it may be binary. */
-function printValue(prefix: string, { value }: KvPair, flags: Flags, terminal: Terminal): void {
+function printValue(prefix: string, { value }: KvPair, flags: FlagSet, terminal: Terminal): void {
   terminal.write(
     Buffer.concat([
       Buffer.from(prefix),
@@ -84,7 +84,7 @@ function printValue(prefix: string, { value }: KvPair, flags: Flags, terminal: T
   );
 }
 
-function printDetails(pair: KvPair, flags: Flags, terminal: Terminal): void {
+function printDetails(pair: KvPair, flags: FlagSet, terminal: Terminal): void {
   const rows: readonly (readonly [string, string])[] = [
     ["CreateIndex", String(pair.createIndex)],
     ["Flags", String(pair.flags)],

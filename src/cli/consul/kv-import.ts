@@ -9,7 +9,7 @@ import { decodeBase64 } from "../base64.ts";
 import type { Command } from "../command.ts";
 import {
   failCommand,
-  formatTooManyArguments,
+  formatTooManyArgsError,
   reportCommandError,
   withApiClient,
 } from "../command-helpers.ts";
@@ -21,7 +21,7 @@ interface Entry {
   readonly value: string;
 }
 
-export const kvImport: Command = {
+export const kvImportCommand: Command = {
   usage: "kv import [options] DATA",
   help: "Imports keys from the output of kv export. DATA is a JSON string, @FILE, or - for standard input:\n\n    $ kvorum kv import @config.json",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -33,7 +33,7 @@ export const kvImport: Command = {
     const [argument] = flags.rest;
     if (argument === undefined) return failCommand(terminal, "Error! Missing DATA argument");
     if (flags.rest.length > 1)
-      return failCommand(terminal, `Error! ${formatTooManyArguments(flags, "1")}`);
+      return failCommand(terminal, `Error! ${formatTooManyArgsError(flags, "1")}`);
     let entries: readonly Entry[];
     try {
       entries = readEntries(await readTextArgument(argument, terminal));

@@ -4,11 +4,11 @@ import { FileError } from "../../lib/util/file-error.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command, Terminal } from "../command.ts";
-import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
-import type { Flags } from "../flags.ts";
+import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+import type { FlagSet } from "../flags.ts";
 import { readBytesArgument } from "../input.ts";
 
-export const kvPut: Command = {
+export const kvPutCommand: Command = {
   usage: "kv put [options] KEY [DATA]",
   help: "Writes a key. DATA is a literal value, @FILE to read a file, or - for standard input. If it is omitted, the value is empty.\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv put config/logo @logo.png\n    $ date | kvorum kv put config/changed -\n\nWith -cas, the key is written only if its ModifyIndex matches -modify-index:\n\n    $ kvorum kv put -cas -modify-index=844 config/limit 11",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -34,7 +34,7 @@ export const kvPut: Command = {
     const [key, data = ""] = flags.rest;
     if (key === undefined) return failCommand(terminal, "Error! Missing KEY argument");
     if (flags.rest.length > 2)
-      return failCommand(terminal, `Error! ${formatTooManyArguments(flags, "1 or 2")}`);
+      return failCommand(terminal, `Error! ${formatTooManyArgsError(flags, "1 or 2")}`);
     if (flags.bool("cas") && (flags.big("modify-index") ?? 0n) === 0n)
       return failCommand(terminal, "Must specify -modify-index with -cas!");
     if ((flags.bool("acquire") || flags.bool("release")) && flags.string("session") === "") {
@@ -60,12 +60,12 @@ export const kvPut: Command = {
   },
 };
 
-async function readValue(data: string, flags: Flags, terminal: Terminal): Promise<Buffer> {
+async function readValue(data: string, flags: FlagSet, terminal: Terminal): Promise<Buffer> {
   const bytes = await readBytesArgument(data, terminal);
   return flags.bool("base64") ? decodeBase64(bytes.toString("latin1")) : bytes;
 }
 
-function buildPutQuery(flags: Flags): Query {
+function buildPutQuery(flags: FlagSet): Query {
   const kvFlags = flags.big("flags") ?? 0n;
   const common: Query = kvFlags === 0n ? {} : { flags: kvFlags };
   if (flags.bool("cas")) return { ...common, cas: flags.big("modify-index") };
@@ -73,7 +73,7 @@ function buildPutQuery(flags: Flags): Query {
   return flags.bool("release") ? { ...common, release: flags.string("session") } : common;
 }
 
-function report(key: string, written: boolean, flags: Flags, terminal: Terminal): number {
+function report(key: string, written: boolean, flags: FlagSet, terminal: Terminal): number {
   const [failed, done] = flags.bool("cas")
     ? [`Error! Did not write to ${key}: CAS failed`, `Success! Data written to: ${key}`]
     : flags.bool("acquire")

@@ -3,18 +3,18 @@ import {
   type DistributedLock,
   KvClient,
   Mutex,
-  pause,
   RenewingSession,
   Semaphore,
+  sleepUnlessAborted,
 } from "../../api/client/index.ts";
 import { createTimeoutSignal } from "../../lib/platform/index.ts";
 import { waitForAbort } from "../../lib/util/aborted.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { type ChildHandle, type ChildResult, startChild } from "../child.ts";
+import { type ChildProcessHandle, type ChildProcessResult, startChildProcess } from "../child.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
 
 /** Grace period between SIGTERM and SIGKILL for the child process. Matches Consul. */
 const CHILD_GRACE_MS = 5_000;
@@ -79,7 +79,7 @@ gets SIGTERM, and SIGKILL if it still runs five seconds later.
   },
 };
 
-function validateFlags(flags: Flags): string | undefined {
+function validateFlags(flags: FlagSet): string | undefined {
   if (flags.rest.length < 2) return "Key prefix and child command must be specified";
   if (flags.int("n", 1) < 1) return "Lock holder limit must be positive";
   if ((flags.big("timeout") ?? flags.big("try") ?? 0n) < 0n) return "Timeout must be positive";
@@ -90,14 +90,14 @@ function validateFlags(flags: Flags): string | undefined {
 
 class LockRun {
   readonly #client: Client;
-  readonly #flags: Flags;
+  readonly #flags: FlagSet;
   readonly #terminal: Terminal;
   readonly #prefix: string;
   readonly #words: readonly string[];
   /** Aborted when the user interrupts the command. */
   readonly #stop = new AbortController();
 
-  constructor(client: Client, flags: Flags, terminal: Terminal) {
+  constructor(client: Client, flags: FlagSet, terminal: Terminal) {
     this.#client = client;
     this.#flags = flags;
     this.#terminal = terminal;
@@ -164,7 +164,7 @@ class LockRun {
    */
   async #runChild(holder: DistributedLock, sessionLost: AbortSignal): Promise<boolean> {
     this.#printVerbose("Starting handler");
-    const child = startChild({
+    const child = startChildProcess({
       words: this.#words,
       shell: this.#flags.bool("shell", true),
       env: { ...this.#terminal.env, CONSUL_LOCK_HELD: "true", KVORUM_LOCK_HELD: "true" },
@@ -187,13 +187,18 @@ class LockRun {
     return true;
   }
 
-  async #terminateChild(child: ChildHandle, why: "lost" | "stopped"): Promise<ChildResult> {
+  async #terminateChild(
+    child: ChildProcessHandle,
+    why: "lost" | "stopped",
+  ): Promise<ChildProcessResult> {
     this.#printVerbose(
       why === "lost" ? "Lock lost, killing child" : "Shutdown triggered, killing child",
     );
     child.kill("SIGTERM");
     const controller = new AbortController();
-    const killTimer = pause(CHILD_GRACE_MS, controller.signal).then(() => child.kill("SIGKILL"));
+    const killTimer = sleepUnlessAborted(CHILD_GRACE_MS, controller.signal).then(() =>
+      child.kill("SIGKILL"),
+    );
     const end = await child.ended;
     controller.abort();
     await killTimer;

@@ -1,10 +1,10 @@
 import type { Client } from "../../api/client/index.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
-import type { Flags } from "../flags.ts";
+import type { FlagSet } from "../flags.ts";
 
 const NODE_MAINTENANCE = "_node_maintenance";
 const SERVICE_MAINTENANCE = "_service_maintenance:";
@@ -46,7 +46,7 @@ export const maintCommand: Command = {
   },
 };
 
-async function setMaintenance(client: Client, flags: Flags, terminal: Terminal): Promise<number> {
+async function setMaintenance(client: Client, flags: FlagSet, terminal: Terminal): Promise<number> {
   const enable = flags.bool("enable");
   const service = flags.string("service");
   const target = service === "" ? "node" : "service";
@@ -69,7 +69,7 @@ async function setMaintenance(client: Client, flags: Flags, terminal: Terminal):
   terminal.print(
     service === ""
       ? `Node maintenance is now ${state}`
-      : `Service maintenance is now ${state} for ${goQuote(service)}`,
+      : `Service maintenance is now ${state} for ${quoteGoString(service)}`,
   );
   return 0;
 }

@@ -1,5 +1,5 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { LinearPattern } from "../../lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
@@ -37,12 +37,12 @@ export const membersCommand: Command = {
   ],
   run: (flags, terminal) => {
     const status = flags.string("status", ".*");
-    const pattern = LinearPattern.parse(status);
+    const pattern = Re2Pattern.parse(status);
     if (pattern === undefined)
       return Promise.resolve(
         failCommand(
           terminal,
-          `Failed to compile status regexp: ${LinearPattern.validate(status) ?? ""}`,
+          `Failed to compile status regexp: ${Re2Pattern.validate(status) ?? ""}`,
         ),
       );
     const segment = flags.string("segment", ALL_SEGMENTS);

@@ -10,7 +10,7 @@ import { Scope } from "../../lib/util/scope.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
 
-export const recoverCommand: Command = {
+export const raftRecoverCommand: Command = {
   usage: "operator raft recover -data-dir=PATH [options]",
   help: "Recovers a cluster that has permanently lost its quorum by turning one stopped server into a single-server cluster. Writes\nthat were not replicated to this server are lost. Without -yes, it only prints the plan. Afterward, join the other servers with\nempty data directories. (To recover several servers together, create raft/peers.json as described in raft/peers.info.)",
   flags: [

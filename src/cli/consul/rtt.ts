@@ -1,6 +1,6 @@
 import type { Client } from "../../api/client/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { type Coordinate, distanceSeconds } from "../../lib/util/network-coordinate.ts";
+import { type Coordinate, estimateRttSeconds } from "../../lib/util/network-coordinate.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
@@ -42,7 +42,7 @@ export const rttCommand: Command = {
               terminal,
               `Could not find a coordinate for node ${JSON.stringify(other)}`,
             );
-          const milliseconds = (distanceSeconds(a, b) * 1_000).toFixed(3);
+          const milliseconds = (estimateRttSeconds(a, b) * 1_000).toFixed(3);
           terminal.print(
             `Estimated ${first} <-> ${other} rtt: ${milliseconds} ms (using ${wan ? "WAN" : "LAN"} coordinates)`,
           );

@@ -1,4 +1,4 @@
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
@@ -36,7 +36,7 @@ export const servicesDeregisterCommand: Command = {
             // "registering" is wrong here, but matches Consul's message.
             return reportCommandError(
               error,
-              `Error registering service ${goQuote(name)}`,
+              `Error registering service ${quoteGoString(name)}`,
               terminal,
             );
           }

@@ -1,11 +1,11 @@
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
-import { parsePairFlag } from "../pairs.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
+import { parseKeyValueFlag } from "../pairs.ts";
 
 const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 const COMMAND_FLAGS: readonly FlagSpec[] = [
@@ -63,7 +63,7 @@ until "kvorum services deregister".
           } catch (error) {
             return reportCommandError(
               error,
-              `Error registering service ${goQuote(name)}`,
+              `Error registering service ${quoteGoString(name)}`,
               terminal,
             );
           }
@@ -79,10 +79,14 @@ until "kvorum services deregister".
  * Builds a service definition from flags. If a flag is invalid, prints an error and returns an exit
  * code.
  */
-function buildServiceFromFlags(flags: Flags, terminal: Terminal): readonly JsonObject[] | number {
-  const meta = parsePairFlag(flags, { flag: "meta", specs: [...API, ...COMMAND_FLAGS], terminal });
+function buildServiceFromFlags(flags: FlagSet, terminal: Terminal): readonly JsonObject[] | number {
+  const meta = parseKeyValueFlag(flags, {
+    flag: "meta",
+    specs: [...API, ...COMMAND_FLAGS],
+    terminal,
+  });
   if (typeof meta === "number") return meta;
-  const tagged = parsePairFlag(flags, {
+  const tagged = parseKeyValueFlag(flags, {
     flag: "tagged-address",
     specs: [...API, ...COMMAND_FLAGS],
     terminal,

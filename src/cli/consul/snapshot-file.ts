@@ -3,8 +3,8 @@ import { decryptBackup, readMasterKeys } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import type { Terminal } from "../command.ts";
-import { failCommand, formatTooManyArguments } from "../command-helpers.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
+import { failCommand, formatTooManyArgsError } from "../command-helpers.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
 
 export const KEY_FILE_FLAG: FlagSpec = {
   name: "key-file",
@@ -13,13 +13,13 @@ export const KEY_FILE_FLAG: FlagSpec = {
 };
 
 /** Reads a snapshot archive from its beginning, decrypting it if necessary. */
-export type OpenArchive = () => AsyncIterable<Uint8Array>;
+export type SnapshotArchiveOpener = () => AsyncIterable<Uint8Array>;
 
 /** Returns the single FILE argument, or prints a usage error and returns `undefined`. */
-export function getFileArgument(flags: Flags, terminal: Terminal): string | undefined {
+export function getFileArgument(flags: FlagSet, terminal: Terminal): string | undefined {
   if (flags.rest.length === 1) return flags.rest[0];
   terminal.error(
-    flags.rest.length === 0 ? "Missing FILE argument" : formatTooManyArguments(flags, "1"),
+    flags.rest.length === 0 ? "Missing FILE argument" : formatTooManyArgsError(flags, "1"),
   );
   return undefined;
 }
@@ -29,9 +29,9 @@ export function getFileArgument(flags: Flags, terminal: Terminal): string | unde
  * the file is a pipe. If the file cannot be read, prints the error and returns exit code 1.
  */
 export async function withSnapshotFile(
-  flags: Flags,
+  flags: FlagSet,
   terminal: Terminal,
-  run: (openArchive: OpenArchive, isRereadable: boolean) => Promise<number>,
+  run: (openArchive: SnapshotArchiveOpener, isRereadable: boolean) => Promise<number>,
 ): Promise<number> {
   const path = getFileArgument(flags, terminal);
   if (path === undefined) return 1;

@@ -1,17 +1,17 @@
 import { indentJson, writeJson } from "../../lib/util/json.ts";
-import { HEADER_TYPE } from "../../server/consul-snapshot/index.ts";
+import { SNAPSHOT_HEADER_RECORD_TYPE } from "../../server/consul-snapshot/index.ts";
 import type { ArchiveHeader } from "../../server/snapshot-archive/index.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
-import { escapeText } from "../escape.ts";
-import type { Flags } from "../flags.ts";
+import { escapeControlCharacters } from "../escape.ts";
+import type { FlagSet } from "../flags.ts";
 import { formatColumns } from "../table.ts";
 import { KEY_FILE_FLAG, withSnapshotFile } from "./snapshot-file.ts";
 import { visitSnapshotRecords } from "./snapshot-records.ts";
 
 const DEFAULT_KEY_DEPTH = 2;
 
-export const snapshotInspect: Command = {
+export const snapshotInspectCommand: Command = {
   usage: "snapshot inspect [options] FILE",
   help: "Verifies a snapshot of Kvorum or Consul and prints its metadata. For a Consul snapshot, it also counts the records and lists those that a restore would skip.",
   flags: [
@@ -40,7 +40,7 @@ export const snapshotInspect: Command = {
   },
 };
 
-export const snapshotDecode: Command = {
+export const snapshotDecodeCommand: Command = {
   usage: "snapshot decode [options] FILE",
   help: "Prints each record of a snapshot as one line of JSON. The output includes ACL tokens and other secrets.",
   flags: [KEY_FILE_FLAG],
@@ -80,13 +80,13 @@ interface Summary {
   readonly prefixes: Tally | undefined;
 }
 
-async function summarize(archive: AsyncIterable<Uint8Array>, flags: Flags): Promise<Summary> {
+async function summarize(archive: AsyncIterable<Uint8Array>, flags: FlagSet): Promise<Summary> {
   const types = new Tally();
   const wantsKeys = flags.bool("kvdetails") || flags.has("kvdepth") || flags.has("kvfilter");
   const prefixes = wantsKeys ? new Tally() : undefined;
   const [depth, filter] = [flags.int("kvdepth", DEFAULT_KEY_DEPTH), flags.string("kvfilter")];
   const visited = await visitSnapshotRecords(archive, (record) => {
-    if (record.type !== HEADER_TYPE) types.add(record.type, record.sizeBytes);
+    if (record.type !== SNAPSHOT_HEADER_RECORD_TYPE) types.add(record.type, record.sizeBytes);
     const key = wantsKeys ? record.getKey() : undefined;
     if (key?.startsWith(filter))
       prefixes?.add(key.split("/").slice(0, depth).join("/"), record.sizeBytes);
@@ -123,7 +123,7 @@ function printTables({ header, warnings, types, prefixes }: Summary, terminal: T
   if (header.stateFormat === undefined || prefixes !== undefined)
     terminal.print(formatTally("Type", types));
   if (prefixes !== undefined) terminal.print(formatTally("Key Name", prefixes));
-  for (const warning of warnings) terminal.print(escapeText(warning));
+  for (const warning of warnings) terminal.print(escapeControlCharacters(warning));
 }
 
 function formatTally(title: string, tally: Tally): string {

@@ -13,11 +13,11 @@ import {
   formatSnapshotRecord,
   getSnapshotRecordKey,
   RECORD_HEADER_BYTES,
-  RecordReader,
+  SnapshotRecordReader,
 } from "../../server/state/index.ts";
 
 /** A record of a snapshot in either format. */
-export interface VisitedRecord {
+export interface SnapshotRecordInfo {
   readonly type: string;
   readonly sizeBytes: number;
   /** Returns the key of a KV record, or `undefined` for any other record. */
@@ -25,7 +25,7 @@ export interface VisitedRecord {
   toJson(): JsonValue;
 }
 
-export interface VisitedSnapshot {
+export interface SnapshotScanResult {
   readonly header: ArchiveHeader;
   /** The warnings that a restore of the snapshot would report. */
   readonly warnings: readonly string[];
@@ -37,8 +37,8 @@ export interface VisitedSnapshot {
  */
 export async function visitSnapshotRecords(
   archive: AsyncIterable<Uint8Array>,
-  visit: (record: VisitedRecord) => void,
-): Promise<VisitedSnapshot> {
+  visit: (record: SnapshotRecordInfo) => void,
+): Promise<SnapshotScanResult> {
   let warnings: readonly string[] = [];
   const header = await streamArchiveState(archive, async (state, { stateFormat, ...meta }) => {
     checkStateFormat({ stateFormat, ...meta });
@@ -59,9 +59,9 @@ export async function visitSnapshotRecords(
 
 async function visitOwnRecords(
   state: AsyncIterable<Uint8Array>,
-  visit: (record: VisitedRecord) => void,
+  visit: (record: SnapshotRecordInfo) => void,
 ): Promise<void> {
-  const reader = new RecordReader();
+  const reader = new SnapshotRecordReader();
   for await (const chunk of state) {
     for (const record of reader.push(chunk))
       visit({

@@ -12,12 +12,12 @@ import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archiv
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
-import { escapeText } from "../escape.ts";
+import { escapeControlCharacters } from "../escape.ts";
 import { getFileArgument, KEY_FILE_FLAG, withSnapshotFile } from "./snapshot-file.ts";
 
 const FILE_NAME_PARTS = ["version", "dc", "node", "status"];
 
-export const snapshotSave: Command = {
+export const snapshotSaveCommand: Command = {
   usage: "snapshot save [options] FILE",
   help: "Saves a point-in-time snapshot of the store. The snapshot is verified before it is moved to FILE.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -82,7 +82,7 @@ async function save(client: Client, path: string, terminal: Terminal): Promise<n
   return 0;
 }
 
-export const snapshotRestore: Command = {
+export const snapshotRestoreCommand: Command = {
   usage: "snapshot restore [options] FILE",
   help: "Replaces the store with a snapshot of Kvorum or Consul. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -106,7 +106,7 @@ async function restore(
   const report = body.length === 0 ? null : parseJson(body.toString("utf8"));
   const warnings = isJsonObject(report) ? report["Warnings"] : undefined;
   for (const warning of isJsonArray(warnings) ? warnings : [])
-    terminal.print(escapeText(String(warning)));
+    terminal.print(escapeControlCharacters(String(warning)));
   terminal.print("Restored snapshot");
   return 0;
 }

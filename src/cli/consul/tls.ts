@@ -8,13 +8,13 @@ import { realClock } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import type { Command, Terminal } from "../command.ts";
-import type { Flags } from "../flags.ts";
-import { readText } from "../input.ts";
+import type { FlagSet } from "../flags.ts";
+import { readTextFile } from "../input.ts";
 
 const CA_VALIDITY_DAYS = 5 * 365;
 const CERTIFICATE_DAYS = 365;
 
-export const caCreate: Command = {
+export const caCreateCommand: Command = {
   usage: "tls ca create [options]",
   help: "Creates a CA for a cluster's agents. Writes the certificate that every agent trusts to DOMAIN-agent-ca.pem, and the signing key, which must be kept secret, to DOMAIN-agent-ca-key.pem.",
   flags: [
@@ -74,7 +74,7 @@ const KEY_USAGES: Readonly<Record<"server" | "client" | "cli", readonly Certific
   cli: [],
 };
 
-export const certCreate: Command = {
+export const certCreateCommand: Command = {
   usage: "tls cert create [options]",
   help: "Creates a certificate and key for a server, a client agent or the CLI in the current directory.",
   flags: [
@@ -141,7 +141,7 @@ export const certCreate: Command = {
     ];
     if (kind === "server") terminal.error(WARNING);
     try {
-      const ca = { certificate: await readText(caFile), key: await readText(caKeyFile) };
+      const ca = { certificate: await readTextFile(caFile), key: await readTextFile(caKeyFile) };
       terminal.print(`==> Using ${caFile} and ${caKeyFile}`);
       const { certificate, key } = await issueAgentCertificate(ca, {
         commonName: `${kind}.${datacenterDomain}`,
@@ -165,7 +165,7 @@ export const certCreate: Command = {
   },
 };
 
-function getNodeDnsNames(flags: Flags, datacenterDomain: string): readonly string[] {
+function getNodeDnsNames(flags: FlagSet, datacenterDomain: string): readonly string[] {
   const node = flags.string("node");
   return node === "" ? [] : [`${node}.server.${datacenterDomain}`];
 }

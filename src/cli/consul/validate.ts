@@ -1,7 +1,7 @@
 import {
   ConfigError,
-  diskConfigFiles,
   loadConfig,
+  localConfigFileSystem,
   localHostInfo,
 } from "../../daemon/config/index.ts";
 import { FileError } from "../../lib/util/file-error.ts";
@@ -27,7 +27,7 @@ export const validateCommand: Command = {
     try {
       const { warnings } = await loadConfig({
         flags: values,
-        files: diskConfigFiles,
+        files: localConfigFileSystem,
         host: localHostInfo,
       });
       if (flags.bool("quiet")) return 0;

@@ -1,4 +1,4 @@
-import { consulVersion, version } from "../../model/index.ts";
+import { CONSUL_VERSION, KVORUM_VERSION } from "../../model/index.ts";
 import type { Command } from "../command.ts";
 
 /** Protocol versions supported by Consul 1.8.7. */
@@ -20,7 +20,13 @@ export const versionCommand: Command = {
     if (format === "json") {
       terminal.print(
         JSON.stringify(
-          { Version: consulVersion, Revision: "", Prerelease: "", RPC: PROTOCOL, Kvorum: version },
+          {
+            Version: CONSUL_VERSION,
+            Revision: "",
+            Prerelease: "",
+            RPC: PROTOCOL,
+            Kvorum: KVORUM_VERSION,
+          },
           null,
           3,
         ),
@@ -31,8 +37,8 @@ export const versionCommand: Command = {
       terminal.error(`Invalid format: ${format}: must be pretty or json`);
       return 1;
     }
-    terminal.print(`Kvorum v${version}`);
-    terminal.print(`Compatible with Consul v${consulVersion}`);
+    terminal.print(`Kvorum v${KVORUM_VERSION}`);
+    terminal.print(`Compatible with Consul v${CONSUL_VERSION}`);
     terminal.print(
       `Protocol ${PROTOCOL.Default} spoken by default, understands ${PROTOCOL.Min} to ${PROTOCOL.Max}\n`,
     );

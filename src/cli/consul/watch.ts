@@ -4,20 +4,20 @@ import {
   parseWatchPlan,
   rejectUnknownWatchParams,
   runWatch,
-  type WatchChange,
   WatchConfigError,
-  WatchCore,
+  type WatchHandlerInput,
   WatchParameters,
   type WatchPlan,
+  WatchStateMachine,
 } from "../../agent/watch/index.ts";
-import { pause, readBlocking } from "../../api/client/index.ts";
+import { runBlockingQuery, sleepUnlessAborted } from "../../api/client/index.ts";
 import { waitForAbort } from "../../lib/util/aborted.ts";
 import { indentJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { startChild } from "../child.ts";
+import { startChildProcess } from "../child.ts";
 import { type Command, formatCommandHelp, type Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
-import { type FlagSpec, type Flags, parseFlagBoolean } from "../flags.ts";
+import { type FlagSet, type FlagSpec, parseFlagBoolean } from "../flags.ts";
 
 const FLAGS: readonly FlagSpec[] = [
   {
@@ -85,7 +85,7 @@ current state once.
         const stop = new AbortController();
         using _ = terminal.onInterrupt(() => stop.abort());
         let code = 0;
-        const core = new WatchCore({
+        const core = new WatchStateMachine({
           plan,
           digest: (text) => text,
           seen: undefined,
@@ -95,7 +95,7 @@ current state once.
           core,
           plan.question,
           {
-            ask: (question, options) => readBlocking(client, question, options),
+            ask: (question, options) => runBlockingQuery(client, question, options),
             handle: async (change, signal) => {
               const error =
                 flags.rest.length === 0
@@ -105,7 +105,7 @@ current state once.
               return error === undefined && flags.rest.length > 0;
             },
             remember: async () => undefined,
-            pause,
+            pause: sleepUnlessAborted,
             failed: ({ message }, retryInMs) =>
               terminal.error(
                 `[ERROR] watch: Watch errored: type=${plan.type} error="${message}" retry=${retryInMs / 1000}s`,
@@ -120,7 +120,7 @@ current state once.
 };
 
 /** Builds the watch plan from flags. Returns an error message if they are invalid. */
-function buildWatchPlan(flags: Flags): WatchPlan | string {
+function buildWatchPlan(flags: FlagSet): WatchPlan | string {
   const passing = flags.string("passingonly");
   const passingOnly = passing === "" ? undefined : parseFlagBoolean(passing);
   if (passing !== "" && passingOnly === undefined)
@@ -152,7 +152,7 @@ function buildWatchPlan(flags: Flags): WatchPlan | string {
   }
 }
 
-function printChange({ text }: WatchChange, terminal: Terminal): undefined {
+function printChange({ text }: WatchHandlerInput, terminal: Terminal): undefined {
   terminal.print(indentJson(text));
 }
 
@@ -161,14 +161,14 @@ function printChange({ text }: WatchChange, terminal: Terminal): undefined {
  * returns without waiting.
  */
 async function runHandler(
-  { text, index }: WatchChange,
+  { text, index }: WatchHandlerInput,
   {
     flags,
     terminal,
     signal,
-  }: { readonly flags: Flags; readonly terminal: Terminal; readonly signal: AbortSignal },
+  }: { readonly flags: FlagSet; readonly terminal: Terminal; readonly signal: AbortSignal },
 ): Promise<string | undefined> {
-  const child = startChild({
+  const child = startChildProcess({
     words: flags.rest,
     shell: flags.bool("shell", true),
     env: { ...terminal.env, CONSUL_INDEX: index, KVORUM_INDEX: index },

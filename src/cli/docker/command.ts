@@ -3,17 +3,17 @@ import { FileError } from "../../lib/util/file-error.ts";
 import { CLIENT_FLAGS, createClientFromFlags } from "../api-flags.ts";
 import type { Terminal } from "../command.ts";
 import { withEscapedOutput } from "../escape.ts";
-import { FlagError, Flags, HelpRequest, type ParsedFlags } from "../flags.ts";
+import { FlagError, FlagSet, HelpRequest, type ParsedFlags } from "../flags.ts";
 import { wrapText } from "../usage.ts";
-import { ENGINE_API_PREFIX, EngineApi, EngineResponseError } from "./engine-api.ts";
+import { ENGINE_API_PREFIX, EngineApiClient, EngineResponseError } from "./engine-api.ts";
 import { type DockerFlag, parseDockerFlags } from "./flags.ts";
 
 /** The context passed to a Docker-style command. */
 export interface DockerCommandContext {
-  readonly flags: Flags;
+  readonly flags: FlagSet;
   readonly args: readonly string[];
   readonly terminal: Terminal;
-  readonly api: EngineApi;
+  readonly api: EngineApiClient;
 }
 
 /** A command whose flags, messages and exit codes follow the Docker CLI. */
@@ -24,7 +24,7 @@ export interface DockerCommand {
   readonly flags: readonly DockerFlag[];
   /** Minimum number of positional arguments. The maximum is optional. */
   readonly minArgs: number;
-  readonly most?: number;
+  readonly maxArgs?: number;
   /**
    * Whether the arguments are a command with its own flags. If so, flag parsing stops at the first
    * argument.
@@ -77,7 +77,7 @@ export async function runDockerCommand(
     );
     return 1;
   }
-  const flags = new Flags(parsed);
+  const flags = new FlagSet(parsed);
   const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");
   using client =
     socket === ""
@@ -88,7 +88,7 @@ export async function runDockerCommand(
       flags,
       args: parsed.rest,
       terminal,
-      api: new EngineApi(client, socket === "" ? ENGINE_API_PREFIX : ""),
+      api: new EngineApiClient(client, socket === "" ? ENGINE_API_PREFIX : ""),
     });
   } catch (error) {
     if (error instanceof FlagError) {
@@ -133,16 +133,16 @@ function firstLine(text: string): string {
 }
 
 function validateArgumentCount(
-  { minArgs, most }: DockerCommand,
+  { minArgs, maxArgs }: DockerCommand,
   count: number,
 ): string | undefined {
-  if (count >= minArgs && (most === undefined || count <= most)) return undefined;
+  if (count >= minArgs && (maxArgs === undefined || count <= maxArgs)) return undefined;
   const formatCount = (number: number): string => `${number} argument${number === 1 ? "" : "s"}`;
-  if (minArgs === most)
+  if (minArgs === maxArgs)
     return minArgs === 0 ? "accepts no arguments" : `requires exactly ${formatCount(minArgs)}`;
   if (count < minArgs)
-    return most === undefined
+    return maxArgs === undefined
       ? `requires at least ${formatCount(minArgs)}`
-      : `requires at least ${minArgs} and at most ${formatCount(most)}`;
-  return `requires at most ${formatCount(most ?? 0)}`;
+      : `requires at least ${minArgs} and at most ${formatCount(maxArgs)}`;
+  return `requires at most ${formatCount(maxArgs ?? 0)}`;
 }

@@ -1,9 +1,9 @@
-import { pause } from "../../api/client/index.ts";
+import { sleepUnlessAborted } from "../../api/client/index.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { Terminal } from "../command.ts";
-import { escapeLine } from "../escape.ts";
-import type { EngineApi } from "./engine-api.ts";
-import { getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { escapeToSingleLine } from "../escape.ts";
+import type { EngineApiClient } from "./engine-api.ts";
+import { getNumberAtPath, getObjectAtPath, getStringAtPath, getValueAtPath } from "./json.ts";
 import { checkUpdateStopped } from "./update-outcome.ts";
 
 /** Label that makes a job run only on its schedule. */
@@ -29,7 +29,7 @@ interface AwaitOptions {
  * code.
  */
 export async function waitForServiceConvergence(
-  api: EngineApi,
+  api: EngineApiClient,
   id: string,
   terminal: Terminal,
   { isRollback = false, previousRun }: AwaitOptions = {},
@@ -38,7 +38,7 @@ export async function waitForServiceConvergence(
   const report = (label: string, text: string): void => {
     if (lastReported.get(label) === text) return;
     lastReported.set(label, text);
-    terminal.print(escapeLine(`${label}: ${text}`));
+    terminal.print(escapeToSingleLine(`${label}: ${text}`));
   };
   // Loaded lazily, because most commands never wait.
   const { realClock } = await import("../../lib/platform/index.ts");
@@ -50,17 +50,17 @@ export async function waitForServiceConvergence(
     // whose desired state is running.
     const blocked = tasks.find(
       (task) =>
-        isBlocked(task) && ["ready", "complete"].includes(getStringAt(task, "DesiredState")),
+        isBlocked(task) && ["ready", "complete"].includes(getStringAtPath(task, "DesiredState")),
     );
-    if (blocked !== undefined) report("pending", getStringAt(blocked, "Status.Err"));
-    if (getAtPath(service, "JobStatus") !== undefined) {
-      const isScheduled = getObjectAt(service, "Spec.Labels")[SCHEDULE_LABEL] !== undefined;
-      if (isScheduled || getNumberAt(service, "JobStatus.JobIteration.Index") === previousRun)
+    if (blocked !== undefined) report("pending", getStringAtPath(blocked, "Status.Err"));
+    if (getValueAtPath(service, "JobStatus") !== undefined) {
+      const isScheduled = getObjectAtPath(service, "Spec.Labels")[SCHEDULE_LABEL] !== undefined;
+      if (isScheduled || getNumberAtPath(service, "JobStatus.JobIteration.Index") === previousRun)
         return 0;
       const state = reportJobProgress(service, tasks, report);
       if (state === "failed") terminal.error(`job failed${formatLatestTaskError(tasks)}`);
       if (state !== "running") return state === "complete" ? 0 : 1;
-      await pause(POLL_INTERVAL_MS);
+      await sleepUnlessAborted(POLL_INTERVAL_MS);
       continue;
     }
     const end = await checkUpdateStopped(api, service, { isRollback });
@@ -70,29 +70,32 @@ export async function waitForServiceConvergence(
       return end.code;
     }
     const isRollingBack =
-      !isRollback && getStringAt(service, "UpdateStatus.State") === "rollback_started";
-    if (isRollingBack) report("rollback", getStringAt(service, "UpdateStatus.Message"));
+      !isRollback && getStringAtPath(service, "UpdateStatus.State") === "rollback_started";
+    if (isRollingBack) report("rollback", getStringAtPath(service, "UpdateStatus.Message"));
     const slots = newestBySlot(
-      tasks.filter((task) => getStringAt(task, "DesiredState") === "running"),
+      tasks.filter((task) => getStringAtPath(task, "DesiredState") === "running"),
     );
-    const isGlobal = getAtPath(service, "Spec.Mode.Global") !== undefined;
+    const isGlobal = getValueAtPath(service, "Spec.Mode.Global") !== undefined;
     const desired = isGlobal
       ? Math.max(slots.length, 1)
-      : getNumberAt(service, "Spec.Mode.Replicated.Replicas", 1);
-    const running = slots.filter((task) => getStringAt(task, "Status.State") === "running").length;
+      : getNumberAtPath(service, "Spec.Mode.Replicated.Replicas", 1);
+    const running = slots.filter(
+      (task) => getStringAtPath(task, "Status.State") === "running",
+    ).length;
     report("overall progress", `${running} out of ${desired} tasks`);
     for (const task of slots)
       report(
-        isGlobal ? getStringAt(task, "NodeID") : `${getNumberAt(task, "Slot")}/${desired}`,
+        isGlobal ? getStringAtPath(task, "NodeID") : `${getNumberAtPath(task, "Slot")}/${desired}`,
         describeTaskState(task),
       );
     const now = realClock.now();
     if (running < desired || isRollingBack) since = undefined;
     else since ??= now;
     const monitorMs =
-      getNumberAt(getAtPath(service, "Spec.UpdateConfig"), "Monitor", MONITOR_MS * 1e6) / 1e6;
+      getNumberAtPath(getValueAtPath(service, "Spec.UpdateConfig"), "Monitor", MONITOR_MS * 1e6) /
+      1e6;
     const isUpdating = ["updating", "rollback_started"].includes(
-      getStringAt(service, "UpdateStatus.State"),
+      getStringAtPath(service, "UpdateStatus.State"),
     );
     if (since !== undefined && now - since >= monitorMs && !isUpdating) {
       report("verify", "Service converged");
@@ -103,7 +106,7 @@ export async function waitForServiceConvergence(
         "verify",
         `Waiting ${Math.ceil((monitorMs - (now - since)) / 1000)} seconds to verify that tasks are stable...`,
       );
-    await pause(POLL_INTERVAL_MS);
+    await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
 }
 
@@ -112,25 +115,26 @@ export async function waitForServiceConvergence(
  * on nodes that are down.
  */
 async function listCurrentTasks(
-  api: EngineApi,
+  api: EngineApiClient,
   id: string,
   service: JsonObject,
 ): Promise<readonly JsonObject[]> {
   const tasks = await api.list("/tasks", { filters: { service: [id], "_up-to-date": ["true"] } });
   if (
-    getAtPath(service, "Spec.Mode.Global") === undefined &&
-    getAtPath(service, "Spec.Mode.GlobalJob") === undefined
+    getValueAtPath(service, "Spec.Mode.Global") === undefined &&
+    getValueAtPath(service, "Spec.Mode.GlobalJob") === undefined
   )
     return tasks;
   const nodes = await api.list("/nodes");
   const up = new Set(
     nodes
-      .filter((node) => getStringAt(node, "Status.State") !== "down")
-      .map((node) => getStringAt(node, "ID")),
+      .filter((node) => getStringAtPath(node, "Status.State") !== "down")
+      .map((node) => getStringAtPath(node, "ID")),
   );
   return tasks.filter(
     (task) =>
-      up.has(getStringAt(task, "NodeID")) || getStringAt(task, "Status.State") === "complete",
+      up.has(getStringAtPath(task, "NodeID")) ||
+      getStringAtPath(task, "Status.State") === "complete",
   );
 }
 
@@ -140,9 +144,9 @@ async function listCurrentTasks(
  */
 function formatLatestTaskError(tasks: readonly JsonObject[]): string {
   const failed = tasks
-    .filter((task) => getStringAt(task, "Status.Err") !== "")
-    .sort((a, b) => (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1));
-  return failed[0] === undefined ? "" : `: ${getStringAt(failed[0], "Status.Err")}`;
+    .filter((task) => getStringAtPath(task, "Status.Err") !== "")
+    .sort((a, b) => (getStringAtPath(a, "CreatedAt") < getStringAtPath(b, "CreatedAt") ? 1 : -1));
+  return failed[0] === undefined ? "" : `: ${getStringAtPath(failed[0], "Status.Err")}`;
 }
 
 /**
@@ -154,19 +158,19 @@ function reportJobProgress(
   tasks: readonly JsonObject[],
   report: (label: string, text: string) => void,
 ): "running" | "complete" | "failed" {
-  const run = getNumberAt(service, "JobStatus.JobIteration.Index");
-  const runTasks = tasks.filter((task) => getNumberAt(task, "JobIteration.Index") === run);
+  const run = getNumberAtPath(service, "JobStatus.JobIteration.Index");
+  const runTasks = tasks.filter((task) => getNumberAtPath(task, "JobIteration.Index") === run);
   const complete = runTasks.filter(
-    (task) => getStringAt(task, "Status.State") === "complete",
+    (task) => getStringAtPath(task, "Status.State") === "complete",
   ).length;
-  const isGlobal = getAtPath(service, "Spec.Mode.GlobalJob") !== undefined;
+  const isGlobal = getValueAtPath(service, "Spec.Mode.GlobalJob") !== undefined;
   const slots = newestBySlot(runTasks);
   const hasGivenUp = (task: JsonObject): boolean =>
-    getStringAt(task, "DesiredState") === "shutdown" &&
-    ["failed", "rejected"].includes(getStringAt(task, "Status.State"));
+    getStringAtPath(task, "DesiredState") === "shutdown" &&
+    ["failed", "rejected"].includes(getStringAtPath(task, "Status.State"));
   const desired = isGlobal
     ? Math.max(slots.length, 1)
-    : getNumberAt(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1);
+    : getNumberAtPath(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1);
   report("job progress", `${complete} out of ${desired} complete`);
   if (complete < desired)
     return complete + slots.filter(hasGivenUp).length >= desired ? "failed" : "running";
@@ -179,21 +183,27 @@ function newestBySlot(tasks: readonly JsonObject[]): readonly JsonObject[] {
   const slots = new Map<string, JsonObject>();
   for (const task of tasks) {
     const slot =
-      getNumberAt(task, "Slot") === 0
-        ? getStringAt(task, "NodeID")
-        : String(getNumberAt(task, "Slot")).padStart(9, "0");
+      getNumberAtPath(task, "Slot") === 0
+        ? getStringAtPath(task, "NodeID")
+        : String(getNumberAtPath(task, "Slot")).padStart(9, "0");
     const other = slots.get(slot);
-    if (other === undefined || getStringAt(other, "CreatedAt") < getStringAt(task, "CreatedAt"))
+    if (
+      other === undefined ||
+      getStringAtPath(other, "CreatedAt") < getStringAtPath(task, "CreatedAt")
+    )
       slots.set(slot, task);
   }
   return [...slots].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, task]) => task);
 }
 
 function isBlocked(task: JsonObject): boolean {
-  return getStringAt(task, "Status.State") === "pending" && getStringAt(task, "Status.Err") !== "";
+  return (
+    getStringAtPath(task, "Status.State") === "pending" &&
+    getStringAtPath(task, "Status.Err") !== ""
+  );
 }
 
 function describeTaskState(task: JsonObject): string {
-  const error = getStringAt(task, "Status.Err");
-  return error === "" ? getStringAt(task, "Status.State") : error;
+  const error = getStringAtPath(task, "Status.Err");
+  return error === "" ? getStringAtPath(task, "Status.State") : error;
 }

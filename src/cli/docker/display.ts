@@ -22,7 +22,7 @@ export function compareNaturally(a: string, b: string): number {
 }
 
 /** Truncates an ID to the length that Docker displays. */
-export function shortId(id: string): string {
+export function truncateId(id: string): string {
   return id.slice(0, 12);
 }
 

@@ -7,7 +7,7 @@ import {
   type JsonValue,
   writeJson,
 } from "../../lib/util/json.ts";
-import { parseWholeJson } from "../../lib/util/json-parse.ts";
+import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 
 /** Path prefix of the Engine API within the agent's HTTP API. */
 export const ENGINE_API_PREFIX = "/v1/engine";
@@ -49,7 +49,7 @@ export type EngineFilters = Readonly<Record<string, readonly string[]>>;
  * Client for the Swarm endpoints of the Docker Engine API, served by an agent. Methods reject with
  * an error that carries the response status, or with the errors of `Client`.
  */
-export class EngineApi {
+export class EngineApiClient {
   readonly client: Client;
   readonly #root: string;
 
@@ -91,7 +91,7 @@ export class EngineApi {
         `${parseErrorMessage(text)}${missing === "" ? "" : ` (missing ${missing})`}`,
       );
     }
-    return text.trim() === "" ? undefined : parseWholeJson(text);
+    return text.trim() === "" ? undefined : parseSingleJsonValue(text);
   }
 
   /** Returns the response stream regardless of its status. The caller must consume it. */
@@ -116,7 +116,7 @@ export class EngineApi {
 
 function parseErrorMessage(text: string): string {
   try {
-    const value = parseWholeJson(text);
+    const value = parseSingleJsonValue(text);
     if (isJsonObject(value) && typeof value["message"] === "string") return value["message"];
   } catch {
     // Errors from the agent's own HTTP layer are plain text.

@@ -1,5 +1,5 @@
 import { DurationError, parseDuration } from "../../lib/util/duration.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import {
   FlagError,
   type FlagSpec,
@@ -14,7 +14,7 @@ export interface DockerFlag extends FlagSpec {
   readonly short?: string;
 }
 
-export interface FlagRules {
+export interface FlagParserOptions {
   /**
    * Whether flags may follow positional arguments. False when the arguments are a command with its
    * own flags.
@@ -30,7 +30,7 @@ export interface FlagRules {
 export function parseDockerFlags(
   specs: readonly DockerFlag[],
   args: readonly string[],
-  { interspersed }: FlagRules,
+  { interspersed }: FlagParserOptions,
 ): ParsedFlags {
   const reading = new FlagParser(specs, args);
   const rest: string[] = [];
@@ -123,7 +123,7 @@ function parseValue(spec: DockerFlag, text: string): FlagValue {
         throw createInvalidFlagError(
           spec,
           text,
-          `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`,
+          `strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax`,
         );
       return truth;
     }
@@ -132,7 +132,7 @@ function parseValue(spec: DockerFlag, text: string): FlagValue {
         throw createInvalidFlagError(
           spec,
           text,
-          `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax`,
+          `strconv.ParseInt: parsing ${quoteGoString(text)}: invalid syntax`,
         );
       return Number(text);
     case "uint":
@@ -140,7 +140,7 @@ function parseValue(spec: DockerFlag, text: string): FlagValue {
         throw createInvalidFlagError(
           spec,
           text,
-          `strconv.ParseUint: parsing ${goQuote(text)}: invalid syntax`,
+          `strconv.ParseUint: parsing ${quoteGoString(text)}: invalid syntax`,
         );
       return BigInt(text);
     case "duration":
@@ -162,6 +162,6 @@ export function createInvalidFlagError(
   reason: string,
 ): FlagError {
   return new FlagError(
-    `invalid argument ${goQuote(text)} for "${short === undefined ? "" : `-${short}, `}--${name}" flag: ${reason}`,
+    `invalid argument ${quoteGoString(text)} for "${short === undefined ? "" : `-${short}, `}--${name}" flag: ${reason}`,
   );
 }

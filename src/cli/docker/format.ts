@@ -10,7 +10,7 @@ import {
   type JsonValue,
   writeJson,
 } from "../../lib/util/json.ts";
-import type { Flags } from "../flags.ts";
+import type { FlagSet } from "../flags.ts";
 import type { DockerCommandContext } from "./command.ts";
 import type { EngineFilters } from "./engine-api.ts";
 import { createInvalidFlagError, type DockerFlag } from "./flags.ts";
@@ -59,7 +59,7 @@ const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, Templat
     (text, before, after) =>
       text === "" ? "" : " ".repeat(Number(before)) + String(text) + " ".repeat(Number(after)),
   ],
-  ["truncate", (text, most) => String(text).slice(0, Number(most))],
+  ["truncate", (text, maxLength) => String(text).slice(0, Number(maxLength))],
   ["println", (...values) => `${values.map(String).join(" ")}\n`],
 ]);
 
@@ -67,7 +67,7 @@ const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, Templat
  * Parses `--filter name=value` flags, grouping values by name. Throws Docker's error for invalid
  * input.
  */
-export function parseFilterFlags(flags: Flags): EngineFilters {
+export function parseFilterFlags(flags: FlagSet): EngineFilters {
   const filters: Record<string, readonly string[]> = {};
   for (const text of flags.strings("filter")) {
     const [, name, value = ""] = /^([^=]*)=(.*)$/s.exec(text) ?? [];

@@ -1,20 +1,20 @@
-import { type CommandGroup, type LeafCommand, leafCommand } from "../tree.ts";
+import { type CommandGroup, createLeafCommand, type LeafCommand } from "../tree.ts";
 
 function alias({ synopsis, load }: LeafCommand): LeafCommand {
   return { kind: "command", synopsis, load, alias: true };
 }
 
-const serviceLs = leafCommand(
+const serviceLs = createLeafCommand(
   "List services",
-  async () => (await import("./service-list.ts")).serviceList,
+  async () => (await import("./service-list.ts")).serviceListCommand,
 );
-const servicePs = leafCommand(
+const servicePs = createLeafCommand(
   "List the tasks of one or more services",
-  async () => (await import("./service-ps.ts")).servicePs,
+  async () => (await import("./service-ps.ts")).servicePsCommand,
 );
-const serviceRm = leafCommand(
+const serviceRm = createLeafCommand(
   "Remove one or more services",
-  async () => (await import("./service-inspect.ts")).serviceRemove,
+  async () => (await import("./service-inspect.ts")).serviceRemoveCommand,
 );
 
 export const serviceCommandGroup: CommandGroup = {
@@ -23,66 +23,66 @@ export const serviceCommandGroup: CommandGroup = {
   usage: "service <subcommand> [options] [args]",
   help: "A service is a program that the cluster keeps running. Commands, options and output match the Docker CLI. For example:\n\n    $ kvorum service create --name web --replicas 3 process node examples/hello-server.js\n    $ kvorum service ps web",
   commands: {
-    create: leafCommand(
+    create: createLeafCommand(
       "Create a new service",
-      async () => (await import("./service-create.ts")).serviceCreate,
+      async () => (await import("./service-create.ts")).serviceCreateCommand,
     ),
-    exec: leafCommand(
+    exec: createLeafCommand(
       "Run a command in a running task on any node",
-      async () => (await import("./service-exec.ts")).serviceExec,
+      async () => (await import("./service-exec.ts")).serviceExecCommand,
     ),
-    inspect: leafCommand(
+    inspect: createLeafCommand(
       "Display detailed information on one or more services",
-      async () => (await import("./service-inspect.ts")).serviceInspect,
+      async () => (await import("./service-inspect.ts")).serviceInspectCommand,
     ),
     ls: serviceLs,
     list: alias(serviceLs),
-    logs: leafCommand(
+    logs: createLeafCommand(
       "Fetch the logs of a service or task",
-      async () => (await import("./service-logs.ts")).serviceLogs,
+      async () => (await import("./service-logs.ts")).serviceLogsCommand,
     ),
-    promote: leafCommand(
+    promote: createLeafCommand(
       "Resume an update that is paused after its canaries",
-      async () => (await import("./service-versions.ts")).servicePromote,
+      async () => (await import("./service-versions.ts")).servicePromoteCommand,
     ),
     ps: servicePs,
     tasks: alias(servicePs),
-    rebalance: leafCommand(
+    rebalance: createLeafCommand(
       "Move tasks to nodes with more free capacity",
-      async () => (await import("./service-versions.ts")).serviceRebalance,
+      async () => (await import("./service-versions.ts")).serviceRebalanceCommand,
     ),
-    release: leafCommand(
+    release: createLeafCommand(
       "Release a replica from the node that holds its volumes",
-      async () => (await import("./service-release.ts")).serviceRelease,
+      async () => (await import("./service-release.ts")).serviceReleaseCommand,
     ),
     rm: serviceRm,
     remove: alias(serviceRm),
-    rollback: leafCommand(
+    rollback: createLeafCommand(
       "Revert changes to a service's configuration",
-      async () => (await import("./service-update.ts")).serviceRollback,
+      async () => (await import("./service-update.ts")).serviceRollbackCommand,
     ),
-    scale: leafCommand(
+    scale: createLeafCommand(
       "Scale one or multiple replicated services",
-      async () => (await import("./service-scale.ts")).serviceScale,
+      async () => (await import("./service-scale.ts")).serviceScaleCommand,
     ),
-    update: leafCommand(
+    update: createLeafCommand(
       "Update a service",
-      async () => (await import("./service-update.ts")).serviceUpdate,
+      async () => (await import("./service-update.ts")).serviceUpdateCommand,
     ),
-    versions: leafCommand(
+    versions: createLeafCommand(
       "List the versions that a service can be rolled back to",
-      async () => (await import("./service-versions.ts")).serviceVersions,
+      async () => (await import("./service-versions.ts")).serviceVersionsCommand,
     ),
   },
 };
 
-const nodeLs = leafCommand(
+const nodeLs = createLeafCommand(
   "List nodes in the swarm",
-  async () => (await import("./nodes.ts")).nodeList,
+  async () => (await import("./nodes.ts")).nodeListCommand,
 );
-const nodeRm = leafCommand(
+const nodeRm = createLeafCommand(
   "Remove one or more nodes from the swarm",
-  async () => (await import("./nodes.ts")).nodeRemove,
+  async () => (await import("./nodes.ts")).nodeRemoveCommand,
 );
 
 export const nodeCommandGroup: CommandGroup = {
@@ -91,27 +91,30 @@ export const nodeCommandGroup: CommandGroup = {
   usage: "node <subcommand> [options] [args]",
   help: "Every agent of a cluster is a node: servers are managers, clients are workers.",
   commands: {
-    demote: leafCommand(
+    demote: createLeafCommand(
       "Demote one or more nodes from manager in the swarm",
-      async () => (await import("./nodes.ts")).nodeDemote,
+      async () => (await import("./nodes.ts")).nodeDemoteCommand,
     ),
-    inspect: leafCommand(
+    inspect: createLeafCommand(
       "Display detailed information on one or more nodes",
-      async () => (await import("./nodes.ts")).nodeInspect,
+      async () => (await import("./nodes.ts")).nodeInspectCommand,
     ),
     ls: nodeLs,
     list: alias(nodeLs),
-    promote: leafCommand(
+    promote: createLeafCommand(
       "Promote one or more nodes to manager in the swarm",
-      async () => (await import("./nodes.ts")).nodePromote,
+      async () => (await import("./nodes.ts")).nodePromoteCommand,
     ),
-    ps: leafCommand(
+    ps: createLeafCommand(
       "List tasks running on one or more nodes, defaults to current node",
-      async () => (await import("./nodes.ts")).nodePs,
+      async () => (await import("./nodes.ts")).nodePsCommand,
     ),
     rm: nodeRm,
     remove: alias(nodeRm),
-    update: leafCommand("Update a node", async () => (await import("./nodes.ts")).nodeUpdate),
+    update: createLeafCommand(
+      "Update a node",
+      async () => (await import("./nodes.ts")).nodeUpdateCommand,
+    ),
   },
 };
 
@@ -121,36 +124,48 @@ export const swarmCommandGroup: CommandGroup = {
   usage: "swarm <subcommand> [options] [args]",
   help: "Creates a cluster from a standalone agent, or joins the agent to an existing cluster. For example, on two machines:\n\n    $ kvorum swarm init --advertise-addr 10.0.0.1\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377",
   commands: {
-    ca: leafCommand(
+    ca: createLeafCommand(
       "Display and rotate the root CA",
-      async () => (await import("./swarm.ts")).swarmCa,
+      async () => (await import("./swarm.ts")).swarmCaCommand,
     ),
-    init: leafCommand("Initialize a swarm", async () => (await import("./swarm.ts")).swarmInit),
-    join: leafCommand(
+    init: createLeafCommand(
+      "Initialize a swarm",
+      async () => (await import("./swarm.ts")).swarmInitCommand,
+    ),
+    join: createLeafCommand(
       "Join a swarm as a node and/or manager",
-      async () => (await import("./swarm.ts")).swarmJoin,
+      async () => (await import("./swarm.ts")).swarmJoinCommand,
     ),
-    "join-token": leafCommand(
+    "join-token": createLeafCommand(
       "Manage join tokens",
-      async () => (await import("./swarm.ts")).swarmJoinToken,
+      async () => (await import("./swarm.ts")).swarmJoinTokenCommand,
     ),
-    leave: leafCommand("Leave the swarm", async () => (await import("./swarm.ts")).swarmLeave),
-    unlock: leafCommand("Unlock swarm", async () => (await import("./swarm.ts")).swarmUnlock),
-    "unlock-key": leafCommand(
+    leave: createLeafCommand(
+      "Leave the swarm",
+      async () => (await import("./swarm.ts")).swarmLeaveCommand,
+    ),
+    unlock: createLeafCommand(
+      "Unlock swarm",
+      async () => (await import("./swarm.ts")).swarmUnlockCommand,
+    ),
+    "unlock-key": createLeafCommand(
       "Manage the unlock key",
-      async () => (await import("./swarm.ts")).swarmUnlockKey,
+      async () => (await import("./swarm.ts")).swarmUnlockKeyCommand,
     ),
-    update: leafCommand("Update the swarm", async () => (await import("./swarm.ts")).swarmUpdate),
+    update: createLeafCommand(
+      "Update the swarm",
+      async () => (await import("./swarm.ts")).swarmUpdateCommand,
+    ),
   },
 };
 
-const secretLs = leafCommand(
+const secretLs = createLeafCommand(
   "List secrets",
-  async () => (await import("./secrets-configs.ts")).secretList,
+  async () => (await import("./secrets-configs.ts")).secretListCommand,
 );
-const secretRm = leafCommand(
+const secretRm = createLeafCommand(
   "Remove one or more secrets",
-  async () => (await import("./secrets-configs.ts")).secretRemove,
+  async () => (await import("./secrets-configs.ts")).secretRemoveCommand,
 );
 
 export const secretCommandGroup: CommandGroup = {
@@ -159,13 +174,13 @@ export const secretCommandGroup: CommandGroup = {
   usage: "secret <subcommand> [options] [args]",
   help: "Secrets are stored in the cluster and delivered only to the tasks of services that reference them.",
   commands: {
-    create: leafCommand(
+    create: createLeafCommand(
       "Create a secret from a file or STDIN as content",
-      async () => (await import("./secrets-configs.ts")).secretCreate,
+      async () => (await import("./secrets-configs.ts")).secretCreateCommand,
     ),
-    inspect: leafCommand(
+    inspect: createLeafCommand(
       "Display detailed information on one or more secrets",
-      async () => (await import("./secrets-configs.ts")).secretInspect,
+      async () => (await import("./secrets-configs.ts")).secretInspectCommand,
     ),
     ls: secretLs,
     list: alias(secretLs),
@@ -174,9 +189,9 @@ export const secretCommandGroup: CommandGroup = {
   },
 };
 
-const configRm = leafCommand(
+const configRm = createLeafCommand(
   "Remove one or more configs",
-  async () => (await import("./secrets-configs.ts")).configRemove,
+  async () => (await import("./secrets-configs.ts")).configRemoveCommand,
 );
 
 /**
@@ -189,27 +204,30 @@ export const configCommandGroup: CommandGroup = {
   usage: "config <subcommand> [options] [args]",
   help: "A config is a file that is mounted into the containers of a service. The subcommands write, read, list and delete manage Consul's config entries instead.",
   commands: {
-    create: leafCommand(
+    create: createLeafCommand(
       "Create a config from a file or STDIN",
-      async () => (await import("./secrets-configs.ts")).configCreate,
+      async () => (await import("./secrets-configs.ts")).configCreateCommand,
     ),
-    inspect: leafCommand(
+    inspect: createLeafCommand(
       "Display detailed information on one or more configs",
-      async () => (await import("./secrets-configs.ts")).configInspect,
+      async () => (await import("./secrets-configs.ts")).configInspectCommand,
     ),
-    ls: leafCommand("List configs", async () => (await import("./secrets-configs.ts")).configList),
+    ls: createLeafCommand(
+      "List configs",
+      async () => (await import("./secrets-configs.ts")).configListCommand,
+    ),
     rm: configRm,
     remove: alias(configRm),
   },
 };
 
-const networkLs = leafCommand(
+const networkLs = createLeafCommand(
   "List networks",
-  async () => (await import("./networks.ts")).networkList,
+  async () => (await import("./networks.ts")).networkListCommand,
 );
-const networkRm = leafCommand(
+const networkRm = createLeafCommand(
   "Remove one or more networks",
-  async () => (await import("./networks.ts")).networkRemove,
+  async () => (await import("./networks.ts")).networkRemoveCommand,
 );
 
 export const networkCommandGroup: CommandGroup = {
@@ -218,13 +236,13 @@ export const networkCommandGroup: CommandGroup = {
   usage: "network <subcommand> [options] [args]",
   help: "Tasks on the same network can reach each other by service name.",
   commands: {
-    create: leafCommand(
+    create: createLeafCommand(
       "Create a network",
-      async () => (await import("./networks.ts")).networkCreate,
+      async () => (await import("./networks.ts")).networkCreateCommand,
     ),
-    inspect: leafCommand(
+    inspect: createLeafCommand(
       "Display detailed information on one or more networks",
-      async () => (await import("./networks.ts")).networkInspect,
+      async () => (await import("./networks.ts")).networkInspectCommand,
     ),
     ls: networkLs,
     list: alias(networkLs),
@@ -233,14 +251,17 @@ export const networkCommandGroup: CommandGroup = {
   },
 };
 
-const stackLs = leafCommand("List stacks", async () => (await import("./stack.ts")).stackList);
-const stackUp = leafCommand(
-  "Deploy a new stack or update an existing stack",
-  async () => (await import("./stack-deploy.ts")).stackDeploy,
+const stackLs = createLeafCommand(
+  "List stacks",
+  async () => (await import("./stack.ts")).stackListCommand,
 );
-const stackRm = leafCommand(
+const stackUp = createLeafCommand(
+  "Deploy a new stack or update an existing stack",
+  async () => (await import("./stack-deploy.ts")).stackDeployCommand,
+);
+const stackRm = createLeafCommand(
   "Remove one or more stacks",
-  async () => (await import("./stack.ts")).stackRemove,
+  async () => (await import("./stack.ts")).stackRemoveCommand,
 );
 
 export const stackCommandGroup: CommandGroup = {
@@ -249,24 +270,24 @@ export const stackCommandGroup: CommandGroup = {
   usage: "stack <subcommand> [options] [args]",
   help: "A stack is a set of services that are defined in Compose files and deployed together. For example:\n\n    $ kvorum stack deploy -c compose.yaml shop\n    $ kvorum stack services shop",
   commands: {
-    config: leafCommand(
+    config: createLeafCommand(
       "Outputs the final config file, after doing merges and interpolations",
-      async () => (await import("./stack-deploy.ts")).stackConfig,
+      async () => (await import("./stack-deploy.ts")).stackConfigCommand,
     ),
     deploy: stackUp,
     up: alias(stackUp),
     ls: stackLs,
     list: alias(stackLs),
-    ps: leafCommand(
+    ps: createLeafCommand(
       "List the tasks in the stack",
-      async () => (await import("./stack.ts")).stackPs,
+      async () => (await import("./stack.ts")).stackPsCommand,
     ),
     rm: stackRm,
     remove: alias(stackRm),
     down: alias(stackRm),
-    services: leafCommand(
+    services: createLeafCommand(
       "List the services in the stack",
-      async () => (await import("./stack.ts")).stackServices,
+      async () => (await import("./stack.ts")).stackServicesCommand,
     ),
   },
 };

@@ -1,12 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { isConnectionRefused } from "../../api/client/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { ENGINE_API_PREFIX, EngineApi, isRequestRejected } from "./engine-api.ts";
-import { getStringAt } from "./json.ts";
-import { AGENT_CONFIG_FILE, type JoinCommands, prepareAgent } from "./prepare-agent.ts";
+import { ENGINE_API_PREFIX, EngineApiClient, isRequestRejected } from "./engine-api.ts";
+import { getStringAtPath } from "./json.ts";
+import { AGENT_CONFIG_FILE, type JoinCommands, writeAgentBootstrapFiles } from "./prepare-agent.ts";
 import {
   buildJoinCommand,
-  changeMembership,
+  changeSwarmMembership,
   parseAddressFlags,
   SWARM_ADDRESS_FLAGS,
 } from "./swarm.ts";
@@ -26,20 +26,20 @@ export const initCommand: DockerCommand = {
     },
   ],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const accessToken = randomUUID();
     const { api, flags, terminal } = call;
     if (!(await isRunning(call))) {
-      const commands = await prepareAgent(call, accessToken);
+      const commands = await writeAgentBootstrapFiles(call, accessToken);
       const start = `No agent runs here. ${AGENT_CONFIG_FILE} is the configuration of one that begins a new cluster. Start it:\n\n    kvorum agent -config-file=${AGENT_CONFIG_FILE}`;
       terminal.print(`${start}\n\n${formatNextSteps({ accessToken, ...commands })}`);
       return 0;
     }
     using client = api.client.withToken(accessToken);
-    const later = new EngineApi(client, ENGINE_API_PREFIX);
+    const later = new EngineApiClient(client, ENGINE_API_PREFIX);
     try {
-      await changeMembership(call, "/swarm/init", {
+      await changeSwarmMembership(call, "/swarm/init", {
         body: { ...parseAddressFlags(flags), Spec: { Labels: {} }, AccessToken: accessToken },
         later,
       });
@@ -87,10 +87,10 @@ To add a worker:
  * Reports whether the cluster may have been created despite the error. Returns false if the agent
  * rejected the request or is still not in a cluster.
  */
-async function mayHaveFormed(api: EngineApi, error: unknown): Promise<boolean> {
+async function mayHaveFormed(api: EngineApiClient, error: unknown): Promise<boolean> {
   if (isRequestRejected(error)) return false;
   const info = await api.object("/info").catch(() => ({}));
-  return getStringAt(info, "Swarm.LocalNodeState") !== "inactive";
+  return getStringAtPath(info, "Swarm.LocalNodeState") !== "inactive";
 }
 
 async function isRunning({ api }: DockerCommandContext): Promise<boolean> {

@@ -1,4 +1,4 @@
-import { parseLocalTime, parseTime, realClock } from "../../lib/platform/index.ts";
+import { parseLocalTime, parseRfc3339Time, realClock } from "../../lib/platform/index.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 
@@ -25,5 +25,5 @@ function parseDateTime(text: string): number | undefined {
   const [, date, hour = "00", minute = ":00", second = ":00", zone] = DATE_TIME.exec(text) ?? [];
   if (date === undefined) return undefined;
   const time = `${date}T${hour}${minute}${second}`;
-  return zone === undefined ? parseLocalTime(time) : parseTime(`${time}${zone}`);
+  return zone === undefined ? parseLocalTime(time) : parseRfc3339Time(`${time}${zone}`);
 }

@@ -1,19 +1,19 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { Flags } from "../flags.ts";
+import type { FlagSet } from "../flags.ts";
 import type { DockerCommand } from "./command.ts";
-import { compareNaturally, shortId } from "./display.ts";
+import { compareNaturally, truncateId } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { getAtPath, getObjectAt, getStringAt } from "./json.ts";
+import { getObjectAtPath, getStringAtPath, getValueAtPath } from "./json.ts";
 import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { omitEmpty } from "./service-spec.ts";
 import { buildIpamConfigs } from "./spec/subnets.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
 
-export const networkInspect = createInspectCommand({ kind: SWARM_OBJECT_KINDS.network });
-export const networkRemove = createRemoveCommand(SWARM_OBJECT_KINDS.network);
+export const networkInspectCommand = createInspectCommand({ kind: SWARM_OBJECT_KINDS.network });
+export const networkRemoveCommand = createRemoveCommand(SWARM_OBJECT_KINDS.network);
 
-export const networkCreate: DockerCommand = {
+export const networkCreateCommand: DockerCommand = {
   usage: "network create [OPTIONS] NETWORK",
   help: "Create a network",
   flags: [
@@ -47,19 +47,19 @@ export const networkCreate: DockerCommand = {
     },
   ],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run({ flags, args, api, terminal }) {
     const created = await api.request("POST", "/networks/create", {
       body: buildNetworkRequest(flags, args[0] ?? ""),
     });
-    terminal.print(getStringAt(created, "Id"));
-    if (getStringAt(created, "Warning") !== "")
-      terminal.error(`Warning: ${getStringAt(created, "Warning")}`);
+    terminal.print(getStringAtPath(created, "Id"));
+    if (getStringAtPath(created, "Warning") !== "")
+      terminal.error(`Warning: ${getStringAtPath(created, "Warning")}`);
     return 0;
   },
 };
 
-function buildNetworkRequest(flags: Flags, name: string): JsonObject {
+function buildNetworkRequest(flags: FlagSet, name: string): JsonObject {
   if (flags.bool("ingress") && flags.has("attachable"))
     throw new BadRequestError("ingress network cannot be attachable");
   return {
@@ -81,28 +81,28 @@ function buildNetworkRequest(flags: Flags, name: string): JsonObject {
   };
 }
 
-export const networkList: DockerCommand = {
+export const networkListCommand: DockerCommand = {
   usage: "network ls [OPTIONS]",
   help: "List networks of the cluster",
   flags: [...LIST_FLAGS, { name: "no-trunc", kind: "bool", help: "Do not truncate the output" }],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const { api, flags } = call;
     const rows = (await api.list("/networks", { filters: parseFilterFlags(flags) })).map(
       (network) => ({
         ID: flags.bool("no-trunc")
-          ? getStringAt(network, "Id")
-          : shortId(getStringAt(network, "Id")),
-        Name: getStringAt(network, "Name"),
-        Driver: getStringAt(network, "Driver"),
-        Scope: getStringAt(network, "Scope"),
-        IPv6: String(getAtPath(network, "EnableIPv6") === true),
-        Internal: String(getAtPath(network, "Internal") === true),
-        Labels: Object.entries(getObjectAt(network, "Labels"))
+          ? getStringAtPath(network, "Id")
+          : truncateId(getStringAtPath(network, "Id")),
+        Name: getStringAtPath(network, "Name"),
+        Driver: getStringAtPath(network, "Driver"),
+        Scope: getStringAtPath(network, "Scope"),
+        IPv6: String(getValueAtPath(network, "EnableIPv6") === true),
+        Internal: String(getValueAtPath(network, "Internal") === true),
+        Labels: Object.entries(getObjectAtPath(network, "Labels"))
           .map(([name, value]) => `${name}=${String(value)}`)
           .join(","),
-        CreatedAt: getStringAt(network, "Created"),
+        CreatedAt: getStringAtPath(network, "Created"),
       }),
     );
     printList(

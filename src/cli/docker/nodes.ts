@@ -3,7 +3,7 @@ import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { capitalize, compareNaturally } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { getArrayAtPath, getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import {
   createInspectCommand,
   createRemoveCommand,
@@ -17,19 +17,19 @@ import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
 /** Returns the ID of the connected node, which the argument `self` refers to. */
 async function getLocalNodeId({ api }: Pick<DockerCommandContext, "api">): Promise<string> {
-  return getStringAt(await api.object("/info"), "Swarm.NodeID");
+  return getStringAtPath(await api.object("/info"), "Swarm.NodeID");
 }
 
 async function resolveNodeName(nameOrId: string, call: DockerCommandContext): Promise<string> {
   return nameOrId === "self" ? getLocalNodeId(call) : nameOrId;
 }
 
-export const nodeList: DockerCommand = {
+export const nodeListCommand: DockerCommand = {
   usage: "node ls [OPTIONS]",
   help: "List nodes in the swarm",
   flags: LIST_FLAGS,
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const nodes = await call.api.list("/nodes", {
       filters: parseFilterFlags(call.flags),
@@ -41,24 +41,25 @@ export const nodeList: DockerCommand = {
     // The table gets an extra column if any node lacks a capability. A missing `processes`
     // capability does not count, because process tasks are disabled by default.
     const isDegraded = nodes.some((node) =>
-      getArrayAt(node, "MissingCapabilities").some(
-        (missing) => getStringAt(missing, "Name") !== "processes",
+      getArrayAtPath(node, "MissingCapabilities").some(
+        (missing) => getStringAtPath(missing, "Name") !== "processes",
       ),
     );
     const format = call.flags.string("format");
     const showsUnavailable =
       format === "" || format === "table" ? isDegraded : format.includes(".Unavailable");
     const rows = nodes.map((node) => {
-      const id = getStringAt(node, "ID");
+      const id = getStringAtPath(node, "ID");
       return {
         ID: isTable && id === self ? `${id} *` : id,
         Self: String(id === self),
-        Hostname: getStringAt(node, "Description.Hostname"),
-        Status: capitalize(getStringAt(node, "Status.State")),
-        Availability: capitalize(getStringAt(node, "Spec.Availability")),
+        Hostname: getStringAtPath(node, "Description.Hostname"),
+        Status: capitalize(getStringAtPath(node, "Status.State")),
+        Availability: capitalize(getStringAtPath(node, "Spec.Availability")),
         ManagerStatus: formatManagerStatus(node),
-        EngineVersion: getStringAt(node, "Description.Engine.EngineVersion"),
-        TLSStatus: getStringAt(node, "Description.TLSInfo.TrustRoot") === "" ? "Unknown" : "Ready",
+        EngineVersion: getStringAtPath(node, "Description.Engine.EngineVersion"),
+        TLSStatus:
+          getStringAtPath(node, "Description.TLSInfo.TrustRoot") === "" ? "Unknown" : "Ready",
         ...(showsUnavailable && { Unavailable: formatMissingCapabilities(node) }),
       };
     });
@@ -84,20 +85,20 @@ export const nodeList: DockerCommand = {
 
 /** Formats the capabilities that a node lacks. If it cannot run containers, includes the reason. */
 function formatMissingCapabilities(node: JsonObject): string {
-  const names = getArrayAt(node, "MissingCapabilities").map((missing) => {
-    const name = getStringAt(missing, "Name");
-    return name === "containers" ? `${name} (${getStringAt(missing, "Reason")})` : name;
+  const names = getArrayAtPath(node, "MissingCapabilities").map((missing) => {
+    const name = getStringAtPath(missing, "Name");
+    return name === "containers" ? `${name} (${getStringAtPath(missing, "Reason")})` : name;
   });
   return names.join(", ");
 }
 
 function formatManagerStatus(node: JsonObject): string {
-  return getObjectAt(node, "ManagerStatus")["Leader"] === true
+  return getObjectAtPath(node, "ManagerStatus")["Leader"] === true
     ? "Leader"
-    : capitalize(getStringAt(node, "ManagerStatus.Reachability"));
+    : capitalize(getStringAtPath(node, "ManagerStatus.Reachability"));
 }
 
-export const nodePs: DockerCommand = {
+export const nodePsCommand: DockerCommand = {
   usage: "node ps [OPTIONS] [NODE...]",
   help: "List tasks running on one or more nodes, defaults to current node",
   flags: TASK_LIST_FLAGS,
@@ -113,7 +114,7 @@ export const nodePs: DockerCommand = {
       await call.api.list("/tasks", {
         filters: {
           ...parseFilterFlags(call.flags),
-          node: nodes.map((node) => getStringAt(node, "ID")),
+          node: nodes.map((node) => getStringAtPath(node, "ID")),
         },
       }),
     );
@@ -121,16 +122,16 @@ export const nodePs: DockerCommand = {
   },
 };
 
-export const nodeInspect = createInspectCommand({
+export const nodeInspectCommand = createInspectCommand({
   kind: SWARM_OBJECT_KINDS.node,
   pretty: formatNodePretty,
   resolve: resolveNodeName,
 });
-export const nodeRemove = createRemoveCommand(SWARM_OBJECT_KINDS.node, [
+export const nodeRemoveCommand = createRemoveCommand(SWARM_OBJECT_KINDS.node, [
   { name: "force", short: "f", kind: "bool", help: "Force remove a node from the swarm" },
 ]);
 
-export const nodeUpdate: DockerCommand = {
+export const nodeUpdateCommand: DockerCommand = {
   usage: "node update [OPTIONS] NODE",
   help: "Update a node",
   flags: [
@@ -144,13 +145,13 @@ export const nodeUpdate: DockerCommand = {
     { name: "role", kind: "string", help: 'Role of the node ("worker"|"manager")' },
   ],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const { flags, terminal } = call;
     const [nameOrId = ""] = call.args;
     await changeNode(call, nameOrId, (spec) => {
       const labels: Record<string, string> = {
-        ...(getObjectAt(spec, "Labels") as Readonly<Record<string, string>>),
+        ...(getObjectAtPath(spec, "Labels") as Readonly<Record<string, string>>),
         ...parseKeyValuePairs(flags.strings("label-add")),
       };
       for (const name of flags.strings("label-rm")) {
@@ -170,13 +171,13 @@ export const nodeUpdate: DockerCommand = {
   },
 };
 
-export const nodePromote = roleCommand(
+export const nodePromoteCommand = roleCommand(
   "manager",
   "promote",
   "Promote one or more nodes to manager in the swarm",
   (node) => `Node ${node} promoted to a manager in the swarm.`,
 );
-export const nodeDemote = roleCommand(
+export const nodeDemoteCommand = roleCommand(
   "worker",
   "demote",
   "Demote one or more nodes from manager in the swarm",
@@ -197,8 +198,8 @@ function roleCommand(
     async run(call) {
       for (const nameOrId of call.args) {
         const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
-        if (getStringAt(node, "Spec.Role") === role) {
-          call.terminal.print(`Node ${getStringAt(node, "ID")} is already a ${role}.`);
+        if (getStringAtPath(node, "Spec.Role") === role) {
+          call.terminal.print(`Node ${getStringAtPath(node, "ID")} is already a ${role}.`);
           continue;
         }
         await changeNode(call, nameOrId, (spec) => ({ ...spec, Role: role }));
@@ -216,10 +217,10 @@ async function changeNode(
 ): Promise<void> {
   const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
   const request = {
-    query: { version: getNumberAt(node, "Version.Index") },
-    body: change(getObjectAt(node, "Spec")),
+    query: { version: getNumberAtPath(node, "Version.Index") },
+    body: change(getObjectAtPath(node, "Spec")),
   };
   await withNotFoundError(SWARM_OBJECT_KINDS.node, nameOrId, () =>
-    call.api.request("POST", `/nodes/${getStringAt(node, "ID")}/update`, request),
+    call.api.request("POST", `/nodes/${getStringAtPath(node, "ID")}/update`, request),
   );
 }

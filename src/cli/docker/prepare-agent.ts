@@ -2,14 +2,14 @@ import { writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import type { Endpoint } from "../../api/client/index.ts";
-import { diskConfigFiles, loadConfig, localHostInfo } from "../../daemon/config/index.ts";
-import { prepareCluster } from "../../daemon/lifecycle/index.ts";
+import { loadConfig, localConfigFileSystem, localHostInfo } from "../../daemon/config/index.ts";
+import { initClusterOffline } from "../../daemon/lifecycle/index.ts";
 import { createRealPlatform } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { Flags } from "../flags.ts";
+import type { FlagSet } from "../flags.ts";
 import type { DockerCommandContext } from "./command.ts";
 import { parseAddressFlags } from "./swarm.ts";
 
@@ -25,13 +25,13 @@ export const AGENT_CONFIG_FILE = "kvorum.json";
 /**
  * Writes the configuration and data that an agent needs to bootstrap a cluster on its first start.
  */
-export async function prepareAgent(
+export async function writeAgentBootstrapFiles(
   { flags, api, terminal }: DockerCommandContext,
   accessToken: string,
 ): Promise<JoinCommands> {
   const { endpoint } = api.client;
   const settings = buildAgentSettings(flags, endpoint);
-  if ((await diskConfigFiles.kind(AGENT_CONFIG_FILE)) !== "none")
+  if ((await localConfigFileSystem.kind(AGENT_CONFIG_FILE)) !== "none")
     throw new BadRequestError(
       `No agent runs at ${endpoint.origin}, and ${AGENT_CONFIG_FILE} is there already: start one with it`,
     );
@@ -41,11 +41,11 @@ export async function prepareAgent(
   });
   const config = await loadConfig({
     flags: new Map([["hcl", [JSON.stringify(settings)]]]),
-    files: diskConfigFiles,
+    files: localConfigFileSystem,
     host: localHostInfo,
   });
   const { ListenAddr: listen, AdvertiseAddr: advertise } = parseAddressFlags(flags);
-  const { joinTokens, address } = await prepareCluster({
+  const { joinTokens, address } = await initClusterOffline({
     config,
     platform,
     interfaces: localHostInfo.interfaces(),
@@ -62,7 +62,7 @@ export async function prepareAgent(
   return { server: join(joinTokens.manager), worker: join(joinTokens.worker) };
 }
 
-function buildAgentSettings(flags: Flags, endpoint: Endpoint): JsonObject {
+function buildAgentSettings(flags: FlagSet, endpoint: Endpoint): JsonObject {
   if (endpoint.kind === "unix" || !/^(127\.|localhost$|::1$)/.test(endpoint.host))
     throw new KvorumError(
       "config",

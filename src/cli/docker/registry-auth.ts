@@ -5,11 +5,11 @@ import { join } from "node:path";
 import type { Environment } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJsonFile, parseWholeJson } from "../../lib/util/json-parse.ts";
-import { readText } from "../input.ts";
+import { JsonSyntaxError, parseJsonFile, parseSingleJsonValue } from "../../lib/util/json-parse.ts";
+import { readTextFile } from "../input.ts";
 import type { DockerCommandContext } from "./command.ts";
 import type { DockerFlag } from "./flags.ts";
-import { getObjectAt, getStringAt } from "./json.ts";
+import { getObjectAtPath, getStringAtPath } from "./json.ts";
 
 /** The key under which `docker login` stores Docker Hub credentials. */
 const HUB = "https://index.docker.io/v1/";
@@ -36,7 +36,7 @@ export async function buildRegistryAuthHeaders(
   { flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">,
 ): Promise<Readonly<Record<string, string>>> {
   if (!flags.bool(REGISTRY_AUTH_FLAG.name)) return {};
-  const image = getStringAt(service, "TaskTemplate.ContainerSpec.Image");
+  const image = getStringAtPath(service, "TaskTemplate.ContainerSpec.Image");
   const auth = await findRegistryAuth(image, terminal.env);
   if (auth !== undefined) return { "x-registry-auth": auth };
   const file = getDockerConfigPath(terminal.env);
@@ -73,7 +73,7 @@ function getRegistry(image: string): string {
 async function readDockerConfig(file: string): Promise<JsonObject> {
   if (!existsSync(file)) return {};
   try {
-    const config = parseJsonFile(await readText(file));
+    const config = parseJsonFile(await readTextFile(file));
     return isJsonObject(config) ? config : {};
   } catch (error) {
     if (error instanceof JsonSyntaxError)
@@ -92,14 +92,14 @@ function findCredentials(
   if (typeof helper === "string" && helper !== "")
     return queryCredentialHelper(`docker-credential-${helper}`, registry, env);
   const [, login] =
-    Object.entries(getObjectAt(config, "auths")).find(
+    Object.entries(getObjectAtPath(config, "auths")).find(
       ([address]) => getRegistryHost(address) === getRegistryHost(registry),
     ) ?? [];
   if (!isJsonObject(login)) return undefined;
-  const [username, password = ""] = Buffer.from(getStringAt(login, "auth"), "base64")
+  const [username, password = ""] = Buffer.from(getStringAtPath(login, "auth"), "base64")
     .toString("utf8")
     .split(/:(.*)/s);
-  const identitytoken = getStringAt(login, "identitytoken");
+  const identitytoken = getStringAtPath(login, "identitytoken");
   if (identitytoken !== "") return { identitytoken };
   return username === undefined || username === "" ? undefined : { username, password };
 }
@@ -137,8 +137,11 @@ function queryCredentialHelper(
       `${program} failed for ${registry}: ${`${stdout} ${stderr}`.trim() || `exit status ${status}`}`,
     );
   }
-  const response = parseWholeJson(stdout);
+  const response = parseSingleJsonValue(stdout);
   if (!isJsonObject(response)) return undefined;
-  const [username, secret] = [getStringAt(response, "Username"), getStringAt(response, "Secret")];
+  const [username, secret] = [
+    getStringAtPath(response, "Username"),
+    getStringAtPath(response, "Secret"),
+  ];
   return username === TOKEN_USER ? { identitytoken: secret } : { username, password: secret };
 }

@@ -1,26 +1,26 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import { readBytes } from "../input.ts";
+import { readFileBytes } from "../input.ts";
 import type { DockerCommand } from "./command.ts";
 import { compareNaturally, formatHumanDuration } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { getObjectAt, getStringAt } from "./json.ts";
+import { getObjectAtPath, getStringAtPath } from "./json.ts";
 import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { formatDockerTimestamp, formatLabelLines } from "./pretty/values.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
 
-export const secretCreate = createCommand("secret");
-export const configCreate = createCommand("config");
-export const secretList = listCommand("secret");
-export const configList = listCommand("config");
-export const secretRemove = createRemoveCommand(SWARM_OBJECT_KINDS.secret);
-export const configRemove = createRemoveCommand(SWARM_OBJECT_KINDS.config);
-export const secretInspect = createInspectCommand({
+export const secretCreateCommand = createCommand("secret");
+export const configCreateCommand = createCommand("config");
+export const secretListCommand = listCommand("secret");
+export const configListCommand = listCommand("config");
+export const secretRemoveCommand = createRemoveCommand(SWARM_OBJECT_KINDS.secret);
+export const configRemoveCommand = createRemoveCommand(SWARM_OBJECT_KINDS.config);
+export const secretInspectCommand = createInspectCommand({
   kind: SWARM_OBJECT_KINDS.secret,
   pretty: prettySecret,
 });
-export const configInspect = createInspectCommand({
+export const configInspectCommand = createInspectCommand({
   kind: SWARM_OBJECT_KINDS.config,
   pretty: prettyConfig,
 });
@@ -47,7 +47,7 @@ function createCommand(kind: "secret" | "config"): DockerCommand {
       { name: "template-driver", kind: "string", help: "Template driver" },
     ],
     minArgs: isSecret ? 1 : 2,
-    most: 2,
+    maxArgs: 2,
     async run({ flags, args, api, terminal }) {
       const [name = "", file = ""] = args;
       const driver = flags.string("driver");
@@ -68,7 +68,9 @@ function createCommand(kind: "secret" | "config"): DockerCommand {
           ? { Templating: { Name: flags.string("template-driver") } }
           : {}),
       };
-      terminal.print(getStringAt(await api.request("POST", `/${kind}s/create`, { body }), "ID"));
+      terminal.print(
+        getStringAtPath(await api.request("POST", `/${kind}s/create`, { body }), "ID"),
+      );
       return 0;
     },
   };
@@ -76,7 +78,7 @@ function createCommand(kind: "secret" | "config"): DockerCommand {
 
 async function readContent(file: string, isSecret: boolean): Promise<Buffer> {
   try {
-    return await readBytes(file);
+    return await readFileBytes(file);
   } catch (error) {
     if (error instanceof FileError && isSecret)
       throw new BadRequestError(
@@ -101,19 +103,19 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
     help: `List ${kind}s`,
     flags: LIST_FLAGS,
     minArgs: 0,
-    most: 0,
+    maxArgs: 0,
     async run(call) {
       const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
       const now = realClock.wall();
       const rows = (
         await call.api.list(`/${kind}s`, { filters: parseFilterFlags(call.flags) })
       ).map((row) => ({
-        ID: getStringAt(row, "ID"),
-        Name: getStringAt(row, "Spec.Name"),
-        Driver: getStringAt(row, "Spec.Driver.Name"),
-        CreatedAt: `${formatHumanDuration(now - parseJsonTime(getStringAt(row, "CreatedAt")))} ago`,
-        UpdatedAt: `${formatHumanDuration(now - parseJsonTime(getStringAt(row, "UpdatedAt")))} ago`,
-        Labels: Object.entries(getObjectAt(row, "Spec.Labels"))
+        ID: getStringAtPath(row, "ID"),
+        Name: getStringAtPath(row, "Spec.Name"),
+        Driver: getStringAtPath(row, "Spec.Driver.Name"),
+        CreatedAt: `${formatHumanDuration(now - parseJsonTime(getStringAtPath(row, "CreatedAt")))} ago`,
+        UpdatedAt: `${formatHumanDuration(now - parseJsonTime(getStringAtPath(row, "UpdatedAt")))} ago`,
+        Labels: Object.entries(getObjectAtPath(row, "Spec.Labels"))
           .map(([name, value]) => `${name}=${String(value)}`)
           .sort()
           .join(","),
@@ -129,31 +131,31 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
 }
 
 function formatLabels(row: JsonObject): readonly string[] {
-  const labels = getObjectAt(row, "Spec.Labels");
+  const labels = getObjectAtPath(row, "Spec.Labels");
   return Object.keys(labels).length === 0 ? [] : ["Labels:", ...formatLabelLines(labels)];
 }
 
 function prettySecret(row: JsonObject): string {
   const lines = [
-    `ID:              ${getStringAt(row, "ID")}`,
-    `Name:              ${getStringAt(row, "Spec.Name")}`,
+    `ID:              ${getStringAtPath(row, "ID")}`,
+    `Name:              ${getStringAtPath(row, "Spec.Name")}`,
     ...formatLabels(row),
-    `Driver:            ${getStringAt(row, "Spec.Driver.Name")}`.trimEnd(),
-    `Created at:        ${formatDockerTimestamp(getStringAt(row, "CreatedAt"))}`,
-    `Updated at:        ${formatDockerTimestamp(getStringAt(row, "UpdatedAt"))}`,
+    `Driver:            ${getStringAtPath(row, "Spec.Driver.Name")}`.trimEnd(),
+    `Created at:        ${formatDockerTimestamp(getStringAtPath(row, "CreatedAt"))}`,
+    `Updated at:        ${formatDockerTimestamp(getStringAtPath(row, "UpdatedAt"))}`,
   ];
   return `${lines.join("\n")}\n`;
 }
 
 function prettyConfig(row: JsonObject): string {
   const lines = [
-    `ID:\t\t\t${getStringAt(row, "ID")}`,
-    `Name:\t\t\t${getStringAt(row, "Spec.Name")}`,
+    `ID:\t\t\t${getStringAtPath(row, "ID")}`,
+    `Name:\t\t\t${getStringAtPath(row, "Spec.Name")}`,
     ...formatLabels(row),
-    `Created at:            \t${formatDockerTimestamp(getStringAt(row, "CreatedAt"))}`,
-    `Updated at:            \t${formatDockerTimestamp(getStringAt(row, "UpdatedAt"))}`,
+    `Created at:            \t${formatDockerTimestamp(getStringAtPath(row, "CreatedAt"))}`,
+    `Updated at:            \t${formatDockerTimestamp(getStringAtPath(row, "UpdatedAt"))}`,
     "Data:",
-    Buffer.from(getStringAt(row, "Spec.Data"), "base64").toString("utf8"),
+    Buffer.from(getStringAtPath(row, "Spec.Data"), "base64").toString("utf8"),
   ];
   return `${lines.join("\n")}\n`;
 }

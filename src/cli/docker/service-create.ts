@@ -1,11 +1,11 @@
 import type { DockerCommand } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
-import { getArrayAt, getStringAt } from "./json.ts";
+import { getArrayAtPath, getStringAtPath } from "./json.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
 import { SERVICE_CREATE_FLAGS } from "./service-flags.ts";
 import { buildServiceSpec } from "./service-spec.ts";
 
-export const serviceCreate: DockerCommand = {
+export const serviceCreateCommand: DockerCommand = {
   usage: "service create [OPTIONS] IMAGE [COMMAND] [ARG...]",
   help: 'Create a new service: a program that the cluster keeps running with the specified number of replicas\n\nIf the image name is "process", the remaining arguments run as a plain process instead of a container. The PORT environment\nvariable contains a free port for the process to use.',
   flags: SERVICE_CREATE_FLAGS,
@@ -17,8 +17,8 @@ export const serviceCreate: DockerCommand = {
       body,
       headers: await buildRegistryAuthHeaders(body, { flags, terminal }),
     });
-    for (const warning of getArrayAt(created, "Warnings")) terminal.error(String(warning));
-    const id = getStringAt(created, "ID");
+    for (const warning of getArrayAtPath(created, "Warnings")) terminal.error(String(warning));
+    const id = getStringAtPath(created, "ID");
     terminal.print(id);
     return flags.bool("detach")
       ? 0

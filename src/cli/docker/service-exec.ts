@@ -6,11 +6,11 @@ import type { ExecAction, TaskStream } from "../../model/index.ts";
 import type { Terminal } from "../command.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { type EngineApi, EngineResponseError } from "./engine-api.ts";
-import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { type EngineApiClient, EngineResponseError } from "./engine-api.ts";
+import { getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import { openHttpStream } from "./stream-api.ts";
 
-export const serviceExec: DockerCommand = {
+export const serviceExecCommand: DockerCommand = {
   usage: "service exec [OPTIONS] SERVICE|SERVICE.SLOT|TASK COMMAND [ARG...]",
   help: "Run a command in a running task on any node",
   flags: [
@@ -66,35 +66,36 @@ function buildAction({ args, flags, terminal }: DockerCommandContext): ExecActio
 }
 
 /** Resolves a name to a task ID. For a service, selects the running task with the lowest slot. */
-async function findTask(api: EngineApi, name: string): Promise<string> {
+async function findTask(api: EngineApiClient, name: string): Promise<string> {
   const [, prefix = "", slot = ""] = /^(.+?)\.(\w+)(?:\.\w+)?$/.exec(name) ?? [];
   const service = await findObject(api, "services", name);
   const parent = service ?? (await findObject(api, "services", prefix));
   if (parent === undefined) {
     const task = await findObject(api, "tasks", name);
     if (task === undefined) throw new EngineResponseError(404, `no such task or service: ${name}`);
-    return getStringAt(task, "ID");
+    return getStringAtPath(task, "ID");
   }
-  const tasks = await api.list("/tasks", { filters: { service: [getStringAt(parent, "ID")] } });
+  const tasks = await api.list("/tasks", { filters: { service: [getStringAtPath(parent, "ID")] } });
   const isSelected = (task: JsonObject): boolean => {
-    const position = getNumberAt(task, "Slot") || getStringAt(task, "NodeID");
-    const fullName = `${prefix}.${position}.${getStringAt(task, "ID")}`;
+    const position = getNumberAtPath(task, "Slot") || getStringAtPath(task, "NodeID");
+    const fullName = `${prefix}.${position}.${getStringAtPath(task, "ID")}`;
     return service !== undefined || (String(position) === slot && fullName.startsWith(name));
   };
   const isStopping = (task: JsonObject): number =>
-    Number(getStringAt(task, "DesiredState") !== "running");
+    Number(getStringAtPath(task, "DesiredState") !== "running");
   const [task] = tasks
-    .filter((one) => getStringAt(getObjectAt(one, "Status"), "State") === "running")
+    .filter((one) => getStringAtPath(getObjectAtPath(one, "Status"), "State") === "running")
     .filter(isSelected)
     .sort(
-      (a, b) => isStopping(a) - isStopping(b) || getNumberAt(a, "Slot") - getNumberAt(b, "Slot"),
+      (a, b) =>
+        isStopping(a) - isStopping(b) || getNumberAtPath(a, "Slot") - getNumberAtPath(b, "Slot"),
     );
   if (task === undefined) throw new EngineResponseError(404, `${name} has no running task`);
-  return getStringAt(task, "ID");
+  return getStringAtPath(task, "ID");
 }
 
 async function findObject(
-  api: EngineApi,
+  api: EngineApiClient,
   kind: "services" | "tasks",
   name: string,
 ): Promise<JsonObject | undefined> {

@@ -1,8 +1,8 @@
-import { getStringAt } from "./json.ts";
+import { getStringAtPath } from "./json.ts";
 import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { formatServicePretty } from "./pretty/service.ts";
 
-export const serviceInspect = createInspectCommand({
+export const serviceInspectCommand = createInspectCommand({
   kind: SWARM_OBJECT_KINDS.service,
   query: { insertDefaults: "true" },
   pretty: async (service, { api }) => {
@@ -10,10 +10,13 @@ export const serviceInspect = createInspectCommand({
     return formatServicePretty(
       service,
       new Map(
-        networks.map((network) => [getStringAt(network, "Id"), getStringAt(network, "Name")]),
+        networks.map((network) => [
+          getStringAtPath(network, "Id"),
+          getStringAtPath(network, "Name"),
+        ]),
       ),
     );
   },
 });
 
-export const serviceRemove = createRemoveCommand(SWARM_OBJECT_KINDS.service);
+export const serviceRemoveCommand = createRemoveCommand(SWARM_OBJECT_KINDS.service);

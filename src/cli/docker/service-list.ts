@@ -1,8 +1,14 @@
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
-import { compareNaturally, shortId } from "./display.ts";
+import { compareNaturally, truncateId } from "./display.ts";
 import { LIST_FLAGS, type ListRow, parseFilterFlags, printList } from "./format.ts";
-import { getArrayAt, getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import {
+  getArrayAtPath,
+  getNumberAtPath,
+  getObjectAtPath,
+  getStringAtPath,
+  getValueAtPath,
+} from "./json.ts";
 
 const LISTING = {
   columns: {
@@ -15,12 +21,12 @@ const LISTING = {
   },
 } as const;
 
-export const serviceList: DockerCommand = {
+export const serviceListCommand: DockerCommand = {
   usage: "service ls [OPTIONS]",
   help: "List services",
   flags: LIST_FLAGS,
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     printList(
       call,
@@ -58,21 +64,21 @@ const MODES: Readonly<Record<string, string>> = {
 };
 
 function serviceRow(service: JsonObject): ListRow {
-  const [mode = "Replicated"] = Object.keys(getObjectAt(service, "Spec.Mode"));
+  const [mode = "Replicated"] = Object.keys(getObjectAtPath(service, "Spec.Mode"));
   const [running, desired, completed] = ["RunningTasks", "DesiredTasks", "CompletedTasks"].map(
-    (name) => getNumberAt(service, `ServiceStatus.${name}`),
+    (name) => getNumberAtPath(service, `ServiceStatus.${name}`),
   );
-  const maxReplicas = getNumberAt(service, "Spec.TaskTemplate.Placement.MaxReplicas");
+  const maxReplicas = getNumberAtPath(service, "Spec.TaskTemplate.Placement.MaxReplicas");
   const total =
     mode === "ReplicatedJob"
-      ? getNumberAt(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1)
+      ? getNumberAtPath(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1)
       : (desired ?? 0) + (completed ?? 0);
   return {
-    ID: shortId(getStringAt(service, "ID")),
-    Name: getStringAt(service, "Spec.Name"),
+    ID: truncateId(getStringAtPath(service, "ID")),
+    Name: getStringAtPath(service, "Spec.Name"),
     Mode: MODES[mode] ?? "",
     Replicas: `${running}/${desired}${maxReplicas > 0 ? ` (max ${maxReplicas} per node)` : ""}${mode.endsWith("Job") ? ` (${completed}/${total} completed)` : ""}`,
-    Image: getStringAt(service, "Spec.TaskTemplate.ContainerSpec.Image").replace(
+    Image: getStringAtPath(service, "Spec.TaskTemplate.ContainerSpec.Image").replace(
       /@sha256:[0-9a-f]{64}$/,
       "",
     ),
@@ -89,14 +95,16 @@ interface Port {
 /** Formats published ports as `*:8080->80/tcp`, merging consecutive ports into ranges. */
 function formatPorts(service: JsonObject): string {
   const ports = (
-    getAtPath(service, "Endpoint.Ports") === undefined ? [] : getArrayAt(service, "Endpoint.Ports")
+    getValueAtPath(service, "Endpoint.Ports") === undefined
+      ? []
+      : getArrayAtPath(service, "Endpoint.Ports")
   )
-    .filter((port) => getStringAt(port, "PublishMode") !== "host")
+    .filter((port) => getStringAtPath(port, "PublishMode") !== "host")
     .map(
       (port): Port => ({
-        published: getNumberAt(port, "PublishedPort"),
-        target: getNumberAt(port, "TargetPort"),
-        protocol: getStringAt(port, "Protocol"),
+        published: getNumberAtPath(port, "PublishedPort"),
+        target: getNumberAtPath(port, "TargetPort"),
+        protocol: getStringAtPath(port, "Protocol"),
       }),
     )
     .sort((a, b) =>

@@ -1,19 +1,19 @@
-import { FrameReader } from "../../lib/docker-client/index.ts";
+import { DockerFrameReader } from "../../lib/docker-client/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { EngineResponseError } from "./engine-api.ts";
-import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import { parseLogTime } from "./log-time.ts";
 
 /**
  * Matches the node, service and task IDs that prefix a log line. They are displayed as
  * `web.1.2ca6a8ee4a29@node-1`.
  */
-export const LOG_PREFIX =
+export const SERVICE_LOG_PREFIX_PATTERN =
   /^(\S+Z )?com\.docker\.swarm\.node\.id=[^,]*,com\.docker\.swarm\.service\.id=[^,]*,com\.docker\.swarm\.task\.id=(\S*) /;
 const STDERR_STREAM = 2;
-export const SYSTEM_ERROR_STREAM = 3;
+export const SYSTEM_ERROR_STREAM_ID = 3;
 
-export const serviceLogs: DockerCommand = {
+export const serviceLogsCommand: DockerCommand = {
   usage: "service logs [OPTIONS] SERVICE|TASK",
   help: "Fetch the logs of a service or task",
   flags: [
@@ -37,7 +37,7 @@ export const serviceLogs: DockerCommand = {
   ],
   hasRawOutput: true,
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const { args, api, flags, terminal } = call;
     const [name = ""] = args;
@@ -67,11 +67,11 @@ export const serviceLogs: DockerCommand = {
           : `status ${message.statusCode}`,
       );
     }
-    const frames = new FrameReader();
+    const frames = new DockerFrameReader();
     for await (const chunk of message) {
       for (const { stream, payload } of frames.take(chunk as Buffer)) {
         const text = payload.toString("utf8");
-        if (stream === SYSTEM_ERROR_STREAM) {
+        if (stream === SYSTEM_ERROR_STREAM_ID) {
           terminal.error(text.trimEnd());
           return 1;
         }
@@ -94,7 +94,7 @@ class LogLineFormatter {
   }
 
   async format(line: string): Promise<string> {
-    const found = LOG_PREFIX.exec(line);
+    const found = SERVICE_LOG_PREFIX_PATTERN.exec(line);
     if (found === null) return line;
     const [all, time = "", taskId = ""] = found;
     const text = line.slice(all.length);
@@ -107,12 +107,12 @@ class LogLineFormatter {
   async #resolveTaskName(taskId: string): Promise<string> {
     const { api, flags } = this.#call;
     const task = await api.object(`/tasks/${taskId}`);
-    const service = await api.object(`/services/${getStringAt(task, "ServiceID")}`);
-    const node = await api.object(`/nodes/${getStringAt(task, "NodeID")}`);
-    const slot = getNumberAt(task, "Slot") || getStringAt(task, "NodeID");
+    const service = await api.object(`/services/${getStringAtPath(task, "ServiceID")}`);
+    const node = await api.object(`/nodes/${getStringAtPath(task, "NodeID")}`);
+    const slot = getNumberAtPath(task, "Slot") || getStringAtPath(task, "NodeID");
     const id = flags.bool("no-task-ids")
       ? ""
       : `.${flags.bool("no-trunc") ? taskId : taskId.slice(0, 12)}`;
-    return `${getStringAt(getObjectAt(service, "Spec"), "Name")}.${slot}${id}@${getStringAt(getObjectAt(node, "Description"), "Hostname")}`;
+    return `${getStringAtPath(getObjectAtPath(service, "Spec"), "Name")}.${slot}${id}@${getStringAtPath(getObjectAtPath(node, "Description"), "Hostname")}`;
   }
 }

@@ -2,10 +2,10 @@ import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { parseFilterFlags } from "./format.ts";
-import { getStringAt } from "./json.ts";
+import { getStringAtPath } from "./json.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
-export const servicePs: DockerCommand = {
+export const servicePsCommand: DockerCommand = {
   usage: "service ps [OPTIONS] SERVICE [SERVICE...]",
   help: "List the tasks of one or more services",
   flags: TASK_LIST_FLAGS,
@@ -25,7 +25,7 @@ export const servicePs: DockerCommand = {
     if (found.length > 0) {
       const filters = {
         ...parseFilterFlags(flags),
-        service: found.map((service) => getStringAt(service, "ID")),
+        service: found.map((service) => getStringAtPath(service, "ID")),
       };
       await printTasks(
         call,

@@ -1,8 +1,8 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
-import { getArrayAt, getStringAt } from "./json.ts";
+import { getArrayAtPath, getStringAtPath } from "./json.ts";
 
-export const serviceRelease: DockerCommand = {
+export const serviceReleaseCommand: DockerCommand = {
   usage: "service release [OPTIONS] SERVICE[.SLOT]",
   help: `Release a replica from the node that holds its local volumes
 
@@ -21,7 +21,7 @@ the old task keeps running there until the node reconnects.
     },
   ],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run({ args: [name = ""], api, flags, terminal }) {
     const [, service = name, slot] = /^(.+)\.(\d+)$/.exec(name) ?? [];
     const query = {
@@ -31,11 +31,11 @@ the old task keeps running there until the node reconnects.
     const result = await api.request("POST", `/services/${encodeURIComponent(service)}/release`, {
       query,
     });
-    for (const entry of getArrayAt(result, "released").filter(isJsonObject)) {
+    for (const entry of getArrayAtPath(result, "released").filter(isJsonObject)) {
       const [slotName, from, to] = [
-        getStringAt(entry, "slot"),
-        getStringAt(entry, "from"),
-        getStringAt(entry, "to"),
+        getStringAtPath(entry, "slot"),
+        getStringAtPath(entry, "from"),
+        getStringAtPath(entry, "to"),
       ];
       terminal.print(
         to === "" ? `${slotName} released from ${from}` : `${slotName} bound to ${to}`,

@@ -1,12 +1,12 @@
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
 import { EngineResponseError } from "./engine-api.ts";
-import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { getArrayAtPath, getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
-import { setAtPath } from "./spec/edit.ts";
+import { setValueAtPath } from "./spec/edit.ts";
 
-export const serviceScale: DockerCommand = {
+export const serviceScaleCommand: DockerCommand = {
   usage: "service scale SERVICE=REPLICAS [SERVICE=REPLICAS...]",
   help: "Scale one or multiple replicated services",
   flags: [
@@ -54,24 +54,24 @@ async function scale(
 ): Promise<{ readonly id: string } | { readonly failure: string }> {
   if (!/^\d+$/.test(replicas))
     return {
-      failure: `invalid replicas value ${replicas}: strconv.ParseUint: parsing ${goQuote(replicas)}: invalid syntax`,
+      failure: `invalid replicas value ${replicas}: strconv.ParseUint: parsing ${quoteGoString(replicas)}: invalid syntax`,
     };
   try {
     const service = await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name);
-    const spec = getObjectAt(service, "Spec");
-    const [mode = ""] = Object.keys(getObjectAt(spec, "Mode"));
+    const spec = getObjectAtPath(service, "Spec");
+    const [mode = ""] = Object.keys(getObjectAtPath(spec, "Mode"));
     const path = {
       Replicated: "Mode.Replicated.Replicas",
       ReplicatedJob: "Mode.ReplicatedJob.TotalCompletions",
     }[mode];
     if (path === undefined)
       return { failure: "scale can only be used with replicated or replicated-job mode" };
-    const id = getStringAt(service, "ID");
+    const id = getStringAtPath(service, "ID");
     const updated = await call.api.request("POST", `/services/${id}/update`, {
-      query: { version: getNumberAt(service, "Version.Index") },
-      body: setAtPath(spec, path, Number(replicas)),
+      query: { version: getNumberAtPath(service, "Version.Index") },
+      body: setValueAtPath(spec, path, Number(replicas)),
     });
-    for (const warning of getArrayAt(updated, "Warnings")) call.terminal.error(String(warning));
+    for (const warning of getArrayAtPath(updated, "Warnings")) call.terminal.error(String(warning));
     return { id };
   } catch (error) {
     if (error instanceof EngineResponseError) return { failure: error.displayMessage };

@@ -5,8 +5,8 @@ import { withDefaultTag } from "../../lib/util/image-reference.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { normalizeCapabilities } from "../../lib/util/linux-capabilities.ts";
 import { splitShellWords } from "../../lib/util/shell-words.ts";
-import type { Flags } from "../flags.ts";
-import type { EngineApi } from "./engine-api.ts";
+import type { FlagSet } from "../flags.ts";
+import type { EngineApiClient } from "./engine-api.ts";
 import { createInvalidFlagError } from "./flags.ts";
 import { SERVICE_CREATE_FLAGS } from "./service-flags.ts";
 import { loadEnvironmentVariables } from "./spec/environment.ts";
@@ -25,7 +25,7 @@ import {
   resolveFileReferences,
   resolveNetworkAttachments,
 } from "./spec/references.ts";
-import { parseKeyValuePairs, parseNanoCpus, splitAt } from "./spec/values.ts";
+import { parseKeyValuePairs, parseNanoCpus, splitAtFirstSeparator } from "./spec/values.ts";
 
 /** Parses a flag's value, and converts any error to Docker's invalid argument error. */
 export function parseFlagValue<T>(flag: string, text: string, read: (text: string) => T): T {
@@ -65,9 +65,9 @@ function isEmpty(value: JsonValue): boolean {
 }
 
 interface ServiceSpecInput {
-  readonly flags: Flags;
+  readonly flags: FlagSet;
   readonly args: readonly string[];
-  readonly api: EngineApi;
+  readonly api: EngineApiClient;
   readonly env: Environment;
 }
 
@@ -176,7 +176,7 @@ async function buildContainerSpec({
   };
 }
 
-function buildMode(flags: Flags): JsonObject {
+function buildMode(flags: FlagSet): JsonObject {
   const mode = flags.string("mode", "replicated");
   const replicas = flags.big("replicas");
   const concurrent = flags.big("max-concurrent");
@@ -197,10 +197,10 @@ function buildMode(flags: Flags): JsonObject {
     case "replicated":
       return { Replicated: replicas === undefined ? {} : { Replicas: Number(replicas) } };
     case "replicated-job": {
-      const most = concurrent ?? replicas;
+      const maxConcurrent = concurrent ?? replicas;
       return {
         ReplicatedJob: omitEmpty({
-          MaxConcurrent: most === undefined ? undefined : Number(most),
+          MaxConcurrent: maxConcurrent === undefined ? undefined : Number(maxConcurrent),
           TotalCompletions: replicas === undefined ? undefined : Number(replicas),
         }),
       };
@@ -211,7 +211,7 @@ function buildMode(flags: Flags): JsonObject {
 }
 
 /** Applies the limit and reservation flags to the existing resource requirements. */
-export function buildResourceRequirements(flags: Flags, before: JsonObject = {}): JsonObject {
+export function buildResourceRequirements(flags: FlagSet, before: JsonObject = {}): JsonObject {
   const [limits, reservations] = [before["Limits"], before["Reservations"]] as readonly (
     | JsonObject
     | undefined
@@ -240,14 +240,14 @@ export function buildResourceRequirements(flags: Flags, before: JsonObject = {})
   return both;
 }
 
-export function buildLogDriver(flags: Flags): JsonObject | undefined {
+export function buildLogDriver(flags: FlagSet): JsonObject | undefined {
   const name = flags.string("log-driver");
   if (name === "") return undefined;
   return { Name: name, ...omitEmpty({ Options: parseKeyValuePairs(flags.strings("log-opt")) }) };
 }
 
 export function parsePlacementPreference(text: string): JsonObject {
-  const [strategy, value] = splitAt(text);
+  const [strategy, value] = splitAtFirstSeparator(text);
   if (!text.includes("="))
     throw new Error('placement preference must be of the format "<strategy>=<arg>"');
   if (strategy !== "spread")
@@ -257,7 +257,7 @@ export function parsePlacementPreference(text: string): JsonObject {
 
 /** Converts `name:address` to an `/etc/hosts` line. */
 export function parseHostEntry(text: string): string {
-  const [name, address] = splitAt(text, ":");
+  const [name, address] = splitAtFirstSeparator(text, ":");
   if (address === "" || name === "")
     throw new Error(`bad format for add-host: ${JSON.stringify(text)}`);
   return `${address} ${name}`;
@@ -270,7 +270,7 @@ const ULIMITS = new Set(
 );
 
 export function parseUlimit(text: string): JsonObject {
-  const [name, value] = splitAt(text);
+  const [name, value] = splitAtFirstSeparator(text);
   const [soft = "", hard = soft] = value.split(":");
   if (value === "") throw new Error(`invalid ulimit argument: ${text}`);
   if (!ULIMITS.has(name)) throw new Error(`invalid ulimit type: ${name}`);

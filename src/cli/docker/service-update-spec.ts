@@ -4,9 +4,9 @@ import { withDefaultTag } from "../../lib/util/image-reference.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { normalizeCapabilities } from "../../lib/util/linux-capabilities.ts";
 import { splitShellWords } from "../../lib/util/shell-words.ts";
-import type { Flags } from "../flags.ts";
-import type { EngineApi } from "./engine-api.ts";
-import { getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import type { FlagSet } from "../flags.ts";
+import type { EngineApiClient } from "./engine-api.ts";
+import { getNumberAtPath, getObjectAtPath, getStringAtPath, getValueAtPath } from "./json.ts";
 import {
   buildLogDriver,
   buildResourceRequirements,
@@ -15,7 +15,12 @@ import {
   parsePlacementPreference,
   parseUlimit,
 } from "./service-spec.ts";
-import { editSpecList, editSpecMap, type ListEdit, setAtPath } from "./spec/edit.ts";
+import {
+  editSpecList,
+  editSpecMap,
+  type SpecListEditOptions,
+  setValueAtPath,
+} from "./spec/edit.ts";
 import { loadEnvironmentVariables } from "./spec/environment.ts";
 import { parseMountFlag } from "./spec/mounts.ts";
 import {
@@ -37,8 +42,8 @@ import { parseKeyValuePairs } from "./spec/values.ts";
 const CONTAINER = "TaskTemplate.ContainerSpec";
 
 interface Change {
-  readonly flags: Flags;
-  readonly api: EngineApi;
+  readonly flags: FlagSet;
+  readonly api: EngineApiClient;
   readonly env: Environment;
 }
 
@@ -61,7 +66,11 @@ export async function applyUpdateFlags(before: JsonObject, change: Change): Prom
   }
   spec = await withReferences(spec, change);
   return flags.bool("force")
-    ? setAtPath(spec, "TaskTemplate.ForceUpdate", getNumberAt(spec, "TaskTemplate.ForceUpdate") + 1)
+    ? setValueAtPath(
+        spec,
+        "TaskTemplate.ForceUpdate",
+        getNumberAtPath(spec, "TaskTemplate.ForceUpdate") + 1,
+      )
     : spec;
 }
 
@@ -84,19 +93,19 @@ const COMMAND_FLAGS: Readonly<Record<string, string>> = {
   entrypoint: `${CONTAINER}.Command`,
 };
 
-function withSimpleFields(before: JsonObject, flags: Flags): JsonObject {
+function withSimpleFields(before: JsonObject, flags: FlagSet): JsonObject {
   let spec = before;
   for (const [name, path] of Object.entries(STRING_FLAGS))
-    if (flags.has(name)) spec = setAtPath(spec, path, flags.string(name));
+    if (flags.has(name)) spec = setValueAtPath(spec, path, flags.string(name));
   for (const [name, path] of Object.entries(BOOLEAN_FLAGS))
-    if (flags.has(name)) spec = setAtPath(spec, path, flags.bool(name));
+    if (flags.has(name)) spec = setValueAtPath(spec, path, flags.bool(name));
   for (const [name, path] of Object.entries(COMMAND_FLAGS))
     if (flags.has(name))
-      spec = setAtPath(spec, path, parseFlagValue(name, flags.string(name), splitShellWords));
+      spec = setValueAtPath(spec, path, parseFlagValue(name, flags.string(name), splitShellWords));
   if (flags.has("image"))
-    spec = setAtPath(spec, `${CONTAINER}.Image`, withDefaultTag(flags.string("image")));
+    spec = setValueAtPath(spec, `${CONTAINER}.Image`, withDefaultTag(flags.string("image")));
   if (flags.has("stop-grace-period"))
-    spec = setAtPath(
+    spec = setValueAtPath(
       spec,
       `${CONTAINER}.StopGracePeriod`,
       getDurationFlagNs(flags, "stop-grace-period"),
@@ -104,13 +113,13 @@ function withSimpleFields(before: JsonObject, flags: Flags): JsonObject {
   return spec;
 }
 
-function withPolicies(before: JsonObject, flags: Flags): JsonObject {
+function withPolicies(before: JsonObject, flags: FlagSet): JsonObject {
   const own = (path: string): JsonObject | undefined =>
-    getAtPath(before, path) === undefined ? undefined : getObjectAt(before, path);
+    getValueAtPath(before, path) === undefined ? undefined : getObjectAtPath(before, path);
   let spec = before;
   const put = (path: string, value: JsonObject | undefined): void => {
-    if (value !== undefined && value !== getAtPath(before, path))
-      spec = setAtPath(spec, path, value);
+    if (value !== undefined && value !== getValueAtPath(before, path))
+      spec = setValueAtPath(spec, path, value);
   };
   put("UpdateConfig", buildUpdateConfig(flags, "update", own("UpdateConfig")));
   put("RollbackConfig", buildUpdateConfig(flags, "rollback", own("RollbackConfig")));
@@ -123,20 +132,20 @@ function withPolicies(before: JsonObject, flags: Flags): JsonObject {
   )
     put(
       "TaskTemplate.Resources",
-      buildResourceRequirements(flags, getObjectAt(before, "TaskTemplate.Resources")),
+      buildResourceRequirements(flags, getObjectAtPath(before, "TaskTemplate.Resources")),
     );
   put("TaskTemplate.LogDriver", buildLogDriver(flags));
   return spec;
 }
 
-function withMode(before: JsonObject, flags: Flags): JsonObject {
+function withMode(before: JsonObject, flags: FlagSet): JsonObject {
   let spec = before;
   const replicas = flags.big("replicas");
-  const [mode = ""] = Object.keys(getObjectAt(before, "Mode"));
+  const [mode = ""] = Object.keys(getObjectAtPath(before, "Mode"));
   if (replicas !== undefined) {
     if (mode !== "Replicated" && mode !== "ReplicatedJob")
       throw new BadRequestError("replicas can only be used with replicated or replicated-job mode");
-    spec = setAtPath(
+    spec = setValueAtPath(
       spec,
       mode === "Replicated" ? "Mode.Replicated.Replicas" : "Mode.ReplicatedJob.TotalCompletions",
       Number(replicas),
@@ -144,11 +153,11 @@ function withMode(before: JsonObject, flags: Flags): JsonObject {
   }
   const concurrent = flags.big("max-concurrent");
   if (concurrent !== undefined && mode === "ReplicatedJob")
-    spec = setAtPath(spec, "Mode.ReplicatedJob.MaxConcurrent", Number(concurrent));
-  const most = flags.big("replicas-max-per-node");
-  return most === undefined
+    spec = setValueAtPath(spec, "Mode.ReplicatedJob.MaxConcurrent", Number(concurrent));
+  const maxReplicas = flags.big("replicas-max-per-node");
+  return maxReplicas === undefined
     ? spec
-    : setAtPath(spec, "TaskTemplate.Placement.MaxReplicas", Number(most));
+    : setValueAtPath(spec, "TaskTemplate.Placement.MaxReplicas", Number(maxReplicas));
 }
 
 const PAIRS: readonly (readonly [flag: string, path: string])[] = [
@@ -160,7 +169,7 @@ const PAIRS: readonly (readonly [flag: string, path: string])[] = [
 const asText = (item: JsonValue): string => String(item);
 const plain = (
   path: string,
-): ListEdit & { readonly read: (text: string) => readonly JsonValue[] } => ({
+): SpecListEditOptions & { readonly read: (text: string) => readonly JsonValue[] } => ({
   path,
   keyOf: asText,
   sorted: true,
@@ -168,7 +177,7 @@ const plain = (
 });
 
 const LISTS: Readonly<
-  Record<string, ListEdit & { readonly read: (text: string) => readonly JsonValue[] }>
+  Record<string, SpecListEditOptions & { readonly read: (text: string) => readonly JsonValue[] }>
 > = {
   constraint: plain("TaskTemplate.Placement.Constraints"),
   group: plain(`${CONTAINER}.Groups`),
@@ -177,7 +186,7 @@ const LISTS: Readonly<
   "dns-search": plain(`${CONTAINER}.DNSConfig.Search`),
   "placement-pref": {
     path: "TaskTemplate.Placement.Preferences",
-    keyOf: (item) => `spread=${getStringAt(item, "Spread.SpreadDescriptor")}`,
+    keyOf: (item) => `spread=${getStringAtPath(item, "Spread.SpreadDescriptor")}`,
     read: (text) => [parsePlacementPreference(text)],
   },
   host: {
@@ -191,34 +200,35 @@ const LISTS: Readonly<
   },
   mount: {
     path: `${CONTAINER}.Mounts`,
-    keyOf: (item) => getStringAt(item, "Target"),
+    keyOf: (item) => getStringAtPath(item, "Target"),
     read: (text) => [parseMountFlag(text)],
   },
   publish: {
     path: "EndpointSpec.Ports",
     keyOf: (item) =>
-      `${getNumberAt(item, "PublishedPort")}:${getNumberAt(item, "TargetPort")}/${getStringAt(item, "Protocol")}/${getStringAt(item, "PublishMode")}`,
+      `${getNumberAtPath(item, "PublishedPort")}:${getNumberAtPath(item, "TargetPort")}/${getStringAtPath(item, "Protocol")}/${getStringAtPath(item, "PublishMode")}`,
     removes: (text) => {
       const ports = parsePublishFlag(text);
       return (item) =>
         ports.some(
           ({ TargetPort, Protocol }) =>
-            getNumberAt(item, "TargetPort") === TargetPort &&
-            (getStringAt(item, "Protocol") || "tcp") === Protocol,
+            getNumberAtPath(item, "TargetPort") === TargetPort &&
+            (getStringAtPath(item, "Protocol") || "tcp") === Protocol,
         );
     },
     read: (text) => parsePublishFlag(text).map((port) => ({ ...port })),
   },
   ulimit: {
     path: `${CONTAINER}.Ulimits`,
-    keyOf: (item) => getStringAt(item, "Name"),
+    keyOf: (item) => getStringAtPath(item, "Name"),
     sorted: true,
     read: (text) => [parseUlimit(text)],
   },
   "generic-resource": {
     path: "TaskTemplate.Resources.Reservations.GenericResources",
     keyOf: (item) =>
-      getStringAt(item, "DiscreteResourceSpec.Kind") || getStringAt(item, "NamedResourceSpec.Kind"),
+      getStringAtPath(item, "DiscreteResourceSpec.Kind") ||
+      getStringAtPath(item, "NamedResourceSpec.Kind"),
     read: parseGenericResourceFlag,
   },
 };
@@ -244,8 +254,8 @@ async function withReferences(
       .map((text) => parseFlagValue(`${kind}-add`, text, parseFileReference));
     const edit = {
       path,
-      keyOf: (item: JsonValue) => getStringAt(item, "File.Name"),
-      removes: (text: string) => (item: JsonValue) => getStringAt(item, name) === text,
+      keyOf: (item: JsonValue) => getStringAtPath(item, "File.Name"),
+      removes: (text: string) => (item: JsonValue) => getStringAtPath(item, name) === text,
     };
     spec = editSpecList(spec, edit, {
       add: await resolveFileReferences(api, kind, requested),
@@ -261,23 +271,23 @@ async function withReferences(
   );
   const networks = {
     path: "TaskTemplate.Networks",
-    keyOf: (item: JsonValue) => getStringAt(item, "Target"),
+    keyOf: (item: JsonValue) => getStringAtPath(item, "Target"),
     sorted: true,
   };
   spec = editSpecList(spec, networks, {
     add: await resolveNetworkAttachments(api, requested),
-    remove: removed.map((network) => getStringAt(network, "Target")),
+    remove: removed.map((network) => getStringAtPath(network, "Target")),
   });
   return withCapabilities(spec, flags);
 }
 
 /** Applies `--cap-add` and `--cap-drop`, removing each capability from the opposite list. */
-function withCapabilities(before: JsonObject, flags: Flags): JsonObject {
+function withCapabilities(before: JsonObject, flags: FlagSet): JsonObject {
   const [add, drop] = [
     normalizeCapabilities(flags.strings("cap-add")),
     normalizeCapabilities(flags.strings("cap-drop")),
   ];
-  const edit = (path: string): ListEdit => ({ path, keyOf: asText, sorted: true });
+  const edit = (path: string): SpecListEditOptions => ({ path, keyOf: asText, sorted: true });
   const spec = editSpecList(before, edit(`${CONTAINER}.CapabilityAdd`), {
     add: add.filter((name) => !drop.includes(name)),
     remove: drop,

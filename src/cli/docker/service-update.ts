@@ -3,7 +3,7 @@ import type { JsonObject } from "../../lib/util/json.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
-import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { getArrayAtPath, getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
 import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 import { applyUpdateFlags } from "./service-update-spec.ts";
@@ -11,12 +11,12 @@ import { applyUpdateFlags } from "./service-update-spec.ts";
 /** Flags that may be combined with `--rollback`. */
 const WITH_ROLLBACK = new Set(["rollback", "detach", "quiet"]);
 
-export const serviceUpdate: DockerCommand = {
+export const serviceUpdateCommand: DockerCommand = {
   usage: "service update [OPTIONS] SERVICE",
   help: "Update a service",
   flags: SERVICE_UPDATE_FLAGS,
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const { flags, args, api, terminal } = call;
     const [name = ""] = args;
@@ -31,7 +31,7 @@ export const serviceUpdate: DockerCommand = {
     const service = await api.object(`/services/${encodeURIComponent(name)}`, {
       query: { insertDefaults: "false" },
     });
-    const spec = getObjectAt(service, "Spec");
+    const spec = getObjectAtPath(service, "Spec");
     const changed = isRollback
       ? spec
       : await applyUpdateFlags(spec, { flags, api, env: terminal.env });
@@ -44,7 +44,7 @@ export const serviceUpdate: DockerCommand = {
   },
 };
 
-export const serviceRollback: DockerCommand = {
+export const serviceRollbackCommand: DockerCommand = {
   usage: "service rollback [OPTIONS] SERVICE",
   help: `Revert changes to a service's configuration
 
@@ -63,7 +63,7 @@ The cluster keeps the last ten versions:
     },
   ],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const [name = ""] = call.args;
     const to = call.flags.string("to", "previous");
@@ -74,7 +74,12 @@ The cluster keeps the last ten versions:
     const service = await call.api.object(`/services/${encodeURIComponent(name)}`, {
       query: { insertDefaults: "false" },
     });
-    return changeService(call, { service, name, spec: getObjectAt(service, "Spec"), rollback: to });
+    return changeService(call, {
+      service,
+      name,
+      spec: getObjectAtPath(service, "Spec"),
+      rollback: to,
+    });
   },
 };
 
@@ -95,19 +100,19 @@ async function changeService(
   { flags, api, terminal }: DockerCommandContext,
   { service, name, spec, rollback }: ServiceChange,
 ): Promise<number> {
-  const id = getStringAt(service, "ID");
+  const id = getStringAtPath(service, "ID");
   const isRollback = rollback !== undefined;
   const updated = await api.request("POST", `/services/${id}/update`, {
     query: {
-      version: getNumberAt(service, "Version.Index"),
+      version: getNumberAtPath(service, "Version.Index"),
       ...(isRollback ? { rollback } : { registryAuthFrom: "spec" }),
     },
     body: spec,
     headers: isRollback ? {} : await buildRegistryAuthHeaders(spec, { flags, terminal }),
   });
-  for (const warning of getArrayAt(updated, "Warnings")) terminal.error(String(warning));
+  for (const warning of getArrayAtPath(updated, "Warnings")) terminal.error(String(warning));
   terminal.print(name);
-  const previousRun = getNumberAt(service, "JobStatus.JobIteration.Index");
+  const previousRun = getNumberAtPath(service, "JobStatus.JobIteration.Index");
   return flags.bool("detach")
     ? 0
     : waitForServiceConvergence(

@@ -2,17 +2,17 @@ import { isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
 import { formatHumanDuration } from "./display.ts";
-import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
+import { getArrayAtPath, getNumberAtPath, getStringAtPath } from "./json.ts";
 import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 import { formatDockerTable } from "./table.ts";
 
-export const serviceVersions: DockerCommand = {
+export const serviceVersionsCommand: DockerCommand = {
   usage: "service versions SERVICE",
   help: "List the versions that a service can be rolled back to, newest first",
   flags: [],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run({ args: [name = ""], api, terminal }) {
     const versions = await api.list(`/services/${encodeURIComponent(name)}/versions`);
     const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
@@ -20,13 +20,13 @@ export const serviceVersions: DockerCommand = {
     const rows = versions.map((version) => {
       const container = "Spec.TaskTemplate.ContainerSpec";
       const command = [
-        ...getArrayAt(version, `${container}.Command`),
-        ...getArrayAt(version, `${container}.Args`),
+        ...getArrayAtPath(version, `${container}.Command`),
+        ...getArrayAtPath(version, `${container}.Args`),
       ].join(" ");
       return [
-        String(getNumberAt(version, "Number")),
-        `${formatHumanDuration(now - parseJsonTime(getStringAt(version, "ReplacedAt")))} ago`,
-        getStringAt(version, `${container}.Image`),
+        String(getNumberAtPath(version, "Number")),
+        `${formatHumanDuration(now - parseJsonTime(getStringAtPath(version, "ReplacedAt")))} ago`,
+        getStringAtPath(version, `${container}.Image`),
         command,
       ];
     });
@@ -35,16 +35,16 @@ export const serviceVersions: DockerCommand = {
   },
 };
 
-export const servicePromote: DockerCommand = {
+export const servicePromoteCommand: DockerCommand = {
   usage: "service promote [OPTIONS] SERVICE",
   help: "Resume an update that is paused after its canaries, and update the remaining tasks",
   flags: SERVICE_UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const { args, api, terminal, flags } = call;
     const [name = ""] = args;
-    const id = getStringAt(await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name), "ID");
+    const id = getStringAtPath(await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name), "ID");
     await api.request("POST", `/services/${id}/promote`);
     terminal.print(name);
     return flags.bool("detach")
@@ -57,7 +57,7 @@ export const servicePromote: DockerCommand = {
   },
 };
 
-export const serviceRebalance: DockerCommand = {
+export const serviceRebalanceCommand: DockerCommand = {
   usage: "service rebalance [OPTIONS] [SERVICE...]",
   help: "Move tasks to nodes with more free capacity, for example after adding a node\n\nIf no service is specified, all services are rebalanced. Services with the label kvorum.rebalance=auto are rebalanced automatically.",
   flags: [
@@ -69,17 +69,17 @@ export const serviceRebalance: DockerCommand = {
     const plan = await api.request(isDryRun ? "GET" : "POST", "/swarm/rebalance", {
       query: { service: args },
     });
-    const moves = getArrayAt(plan, "moves").filter(isJsonObject);
+    const moves = getArrayAtPath(plan, "moves").filter(isJsonObject);
     for (const move of moves) terminal.print(formatMove(move, isDryRun));
     if (moves.length === 0) terminal.print("No task has to move");
-    for (const one of getArrayAt(plan, "fixed").filter(isJsonObject))
+    for (const one of getArrayAtPath(plan, "fixed").filter(isJsonObject))
       terminal.print(
-        `${getStringAt(one, "service")} stays as it is: ${getStringAt(one, "because")}`,
+        `${getStringAtPath(one, "service")} stays as it is: ${getStringAtPath(one, "because")}`,
       );
     return 0;
   },
 };
 
 function formatMove(move: JsonObject, isDryRun: boolean): string {
-  return `${getStringAt(move, "task")} ${isDryRun ? "would move" : "moves"} from ${getStringAt(move, "from")} to ${getStringAt(move, "to")}`;
+  return `${getStringAtPath(move, "task")} ${isDryRun ? "would move" : "moves"} from ${getStringAtPath(move, "from")} to ${getStringAtPath(move, "to")}`;
 }

@@ -10,7 +10,7 @@ const FILES: DockerFlag = {
   help: 'Path to a Compose file, or "-" to read from stdin',
 };
 
-export const stackDeploy: DockerCommand = {
+export const stackDeployCommand: DockerCommand = {
   usage: "stack deploy [OPTIONS] STACK",
   help: "Deploy a new stack or update an existing stack\n\nMultiple Compose files are merged, and later files override earlier ones.",
   flags: [
@@ -31,7 +31,7 @@ export const stackDeploy: DockerCommand = {
     REGISTRY_AUTH_FLAG,
   ],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const [name = ""] = call.args;
     if (!/\S/.test(name)) throw new BadRequestError(`invalid stack name: ${JSON.stringify(name)}`);
@@ -42,7 +42,7 @@ export const stackDeploy: DockerCommand = {
   },
 };
 
-export const stackConfig: DockerCommand = {
+export const stackConfigCommand: DockerCommand = {
   usage: "stack config [OPTIONS]",
   help: "Outputs the final config file, after doing merges and interpolations",
   flags: [
@@ -54,7 +54,7 @@ export const stackConfig: DockerCommand = {
     },
   ],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     await (await import("./compose/stack.ts")).printStackConfig(call);
     return 0;

@@ -1,10 +1,10 @@
-import { pause } from "../../api/client/index.ts";
+import { sleepUnlessAborted } from "../../api/client/index.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { compareNaturally } from "./display.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { getObjectAt, getStringAt } from "./json.ts";
+import { getObjectAtPath, getStringAtPath } from "./json.ts";
 import { printServices } from "./service-list.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
@@ -24,16 +24,16 @@ function listStackServices(
   return api.list("/services", { query: { status: "true" }, filters: buildStackFilter(stack) });
 }
 
-export const stackList: DockerCommand = {
+export const stackListCommand: DockerCommand = {
   usage: "stack ls [OPTIONS]",
   help: "List stacks",
   flags: LIST_FLAGS.filter(({ name }) => name === "format"),
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const counts = new Map<string, number>();
     for (const service of await call.api.list("/services", { filters: { label: [NAMESPACE] } })) {
-      const name = String(getObjectAt(service, "Spec.Labels")[NAMESPACE] ?? "");
+      const name = String(getObjectAtPath(service, "Spec.Labels")[NAMESPACE] ?? "");
       counts.set(name, (counts.get(name) ?? 0) + 1);
     }
     const rows = [...counts]
@@ -46,12 +46,12 @@ export const stackList: DockerCommand = {
   },
 };
 
-export const stackServices: DockerCommand = {
+export const stackServicesCommand: DockerCommand = {
   usage: "stack services [OPTIONS] STACK",
   help: "List the services in the stack",
   flags: LIST_FLAGS,
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const [stack = ""] = call.args;
     const userFilters = parseFilterFlags(call.flags);
@@ -66,12 +66,12 @@ export const stackServices: DockerCommand = {
   },
 };
 
-export const stackPs: DockerCommand = {
+export const stackPsCommand: DockerCommand = {
   usage: "stack ps [OPTIONS] STACK",
   help: "List the tasks in the stack",
   flags: TASK_LIST_FLAGS,
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const [stack = ""] = call.args;
     const services = await listStackServices(call, stack);
@@ -81,14 +81,14 @@ export const stackPs: DockerCommand = {
     }
     const filters = {
       ...parseFilterFlags(call.flags),
-      service: services.map((service) => getStringAt(service, "ID")),
+      service: services.map((service) => getStringAtPath(service, "ID")),
     };
     await printTasks(call, await call.api.list("/tasks", { filters }));
     return 0;
   },
 };
 
-export const stackRemove: DockerCommand = {
+export const stackRemoveCommand: DockerCommand = {
   usage: "stack rm [OPTIONS] STACK [STACK...]",
   help: "Remove one or more stacks",
   flags: [
@@ -116,7 +116,7 @@ export const stackRemove: DockerCommand = {
       for (const [kind, rows] of Object.entries(all)) {
         for (const row of [...rows].sort((a, b) => compareNaturally(getName(a), getName(b)))) {
           call.terminal.print(`Removing ${kind} ${getName(row)}`);
-          const id = getStringAt(row, "ID") || getStringAt(row, "Id");
+          const id = getStringAtPath(row, "ID") || getStringAtPath(row, "Id");
           try {
             await call.api.request("DELETE", `/${kind}s/${id}`);
           } catch (error) {
@@ -139,8 +139,8 @@ async function listTaskIds(
   services: readonly JsonObject[],
 ): Promise<readonly string[]> {
   if (services.length === 0) return [];
-  const filters = { service: services.map((service) => getStringAt(service, "ID")) };
-  return (await api.list("/tasks", { filters })).map((task) => getStringAt(task, "ID"));
+  const filters = { service: services.map((service) => getStringAtPath(service, "ID")) };
+  return (await api.list("/tasks", { filters })).map((task) => getStringAtPath(task, "ID"));
 }
 
 async function waitForTaskRemoval(
@@ -148,9 +148,10 @@ async function waitForTaskRemoval(
   ids: readonly string[],
 ): Promise<void> {
   const isActive = (task: JsonObject): boolean =>
-    ids.includes(getStringAt(task, "ID")) &&
-    ["starting", "running"].includes(getStringAt(task, "Status.State"));
-  while (ids.length > 0 && (await api.list("/tasks")).some(isActive)) await pause(POLL_INTERVAL_MS);
+    ids.includes(getStringAtPath(task, "ID")) &&
+    ["starting", "running"].includes(getStringAtPath(task, "Status.State"));
+  while (ids.length > 0 && (await api.list("/tasks")).some(isActive))
+    await sleepUnlessAborted(POLL_INTERVAL_MS);
 }
 
 async function listOtherResources(
@@ -166,5 +167,5 @@ async function listOtherResources(
 }
 
 function getName(row: JsonObject): string {
-  return getStringAt(row, "Spec.Name") || getStringAt(row, "Name");
+  return getStringAtPath(row, "Spec.Name") || getStringAtPath(row, "Name");
 }

@@ -1,5 +1,5 @@
 import type { Client } from "../../api/client/index.ts";
-import { flag, list, object, oneOf, text } from "../../lib/util/schema.ts";
+import { booleanSchema, expectObject, list, oneOf, stringSchema } from "../../lib/util/schema.ts";
 import {
   encodeJsonFrame,
   jsonFrameSchema,
@@ -18,9 +18,9 @@ export async function openHttpStream(client: Client, request: StreamRequest): Pr
     });
     const content = response.body.toString("utf8");
     if (response.status !== 200) throw new EngineResponseError(response.status, content.trim());
-    return object(JSON.parse(content), "response");
+    return expectObject(JSON.parse(content), "response");
   };
-  const key = text((await post("streams", request))["key"], "key");
+  const key = stringSchema((await post("streams", request))["key"], "key");
   const stream = new TaskStream({
     async send(frames) {
       const { outcome } = await post("stream/send", { key, frames: frames.map(encodeJsonFrame) });
@@ -30,10 +30,11 @@ export async function openHttpStream(client: Client, request: StreamRequest): Pr
       const { frames, isClosed } = await post("stream/receive", { key });
       return {
         frames: list(jsonFrameSchema)(frames, "frames"),
-        isClosed: flag(isClosed, "isClosed"),
+        isClosed: booleanSchema(isClosed, "isClosed"),
       };
     },
-    keepAlive: async () => flag((await post("stream/keep-alive", { key }))["isAlive"], "isAlive"),
+    keepAlive: async () =>
+      booleanSchema((await post("stream/keep-alive", { key }))["isAlive"], "isAlive"),
     close: async () => void (await post("stream/close", { key })),
   });
   await stream.waitUntilReady();

@@ -1,14 +1,24 @@
-import { isConnectionRefused, pause, TransportError } from "../../api/client/index.ts";
+import { isConnectionRefused, sleepUnlessAborted, TransportError } from "../../api/client/index.ts";
 import { formatDuration } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { Flags } from "../flags.ts";
+import type { FlagSet } from "../flags.ts";
 import { readSecretArgument, readStdinText } from "../input.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { type EngineApi, type EngineRequestOptions, EngineResponseError } from "./engine-api.ts";
+import {
+  type EngineApiClient,
+  type EngineRequestOptions,
+  EngineResponseError,
+} from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
-import { getArrayAt, getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
-import { editSpecMap, setAtPath } from "./spec/edit.ts";
+import {
+  getArrayAtPath,
+  getNumberAtPath,
+  getObjectAtPath,
+  getStringAtPath,
+  getValueAtPath,
+} from "./json.ts";
+import { editSpecMap, setValueAtPath } from "./spec/edit.ts";
 import { getDurationFlagNs } from "./spec/policies.ts";
 import { withNewUnlockKey } from "./unlock-key.ts";
 
@@ -67,7 +77,7 @@ const SETTINGS: readonly DockerFlag[] = [
   { name: "task-history-limit", kind: "int", help: "Task history retention limit (default 5)" },
 ];
 
-export const swarmInit: DockerCommand = {
+export const swarmInitCommand: DockerCommand = {
   usage: "swarm init [OPTIONS]",
   help: "Initialize a swarm",
   flags: [
@@ -96,7 +106,7 @@ export const swarmInit: DockerCommand = {
     },
   ],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const { flags, api, terminal } = call;
     const pools = flags.strings("default-addr-pool").flatMap((text) => text.split(","));
@@ -110,11 +120,11 @@ export const swarmInit: DockerCommand = {
       Spec: withSettings({ Labels: {} }, flags),
     };
     const initialize = async (fields: JsonObject): Promise<void> => {
-      await changeMembership(call, "/swarm/init", {
+      await changeSwarmMembership(call, "/swarm/init", {
         body: { ...body, Spec: { ...body.Spec, ...fields } },
       });
       try {
-        const nodeId = getStringAt(await api.object("/info"), "Swarm.NodeID");
+        const nodeId = getStringAtPath(await api.object("/info"), "Swarm.NodeID");
         terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
         await printJoin(call, "worker");
         await printJoin(call, "manager");
@@ -127,7 +137,7 @@ export const swarmInit: DockerCommand = {
   },
 };
 
-export const swarmJoin: DockerCommand = {
+export const swarmJoinCommand: DockerCommand = {
   usage: "swarm join [OPTIONS] HOST:PORT",
   help: "Join a swarm as a node and/or manager",
   flags: [
@@ -139,23 +149,23 @@ export const swarmJoin: DockerCommand = {
     },
   ],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const { flags, api, args, terminal } = call;
-    await changeMembership(call, "/swarm/join", {
+    await changeSwarmMembership(call, "/swarm/join", {
       body: {
         ...parseAddressFlags(flags),
         RemoteAddrs: [...args],
         JoinToken: await readSecretArgument(flags.string("token"), terminal),
       },
     });
-    const isManager = getAtPath(await api.object("/info"), "Swarm.ControlAvailable") === true;
+    const isManager = getValueAtPath(await api.object("/info"), "Swarm.ControlAvailable") === true;
     terminal.print(`This node joined a swarm as a ${isManager ? "manager" : "worker"}.`);
     return 0;
   },
 };
 
-export const swarmLeave: DockerCommand = {
+export const swarmLeaveCommand: DockerCommand = {
   usage: "swarm leave [OPTIONS]",
   help: "Leave the swarm",
   flags: [
@@ -167,9 +177,9 @@ export const swarmLeave: DockerCommand = {
     },
   ],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
-    await changeMembership(call, "/swarm/leave", {
+    await changeSwarmMembership(call, "/swarm/leave", {
       query: call.flags.bool("force") ? { force: "1" } : {},
     });
     call.terminal.print("Node left the swarm.");
@@ -177,7 +187,7 @@ export const swarmLeave: DockerCommand = {
   },
 };
 
-export const swarmJoinToken: DockerCommand = {
+export const swarmJoinTokenCommand: DockerCommand = {
   usage: "swarm join-token [OPTIONS] (worker|manager)",
   help: "Manage join tokens",
   flags: [
@@ -185,7 +195,7 @@ export const swarmJoinToken: DockerCommand = {
     { name: "rotate", kind: "bool", help: "Rotate join token" },
   ],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run(call) {
     const { flags, args, api, terminal } = call;
     const [role = ""] = args;
@@ -195,14 +205,14 @@ export const swarmJoinToken: DockerCommand = {
     }
     if (flags.bool("rotate")) {
       const swarm = await api.object("/swarm");
-      await update(call, swarm, getObjectAt(swarm, "Spec"), {
+      await update(call, swarm, getObjectAtPath(swarm, "Spec"), {
         [`rotate${role === "worker" ? "Worker" : "Manager"}Token`]: "true",
       });
       if (!flags.bool("quiet")) terminal.print(`Successfully rotated ${role} join token.\n`);
     }
     if (flags.bool("quiet"))
       terminal.print(
-        getStringAt(
+        getStringAtPath(
           await api.object("/swarm"),
           `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`,
         ),
@@ -212,7 +222,7 @@ export const swarmJoinToken: DockerCommand = {
   },
 };
 
-export const swarmUpdate: DockerCommand = {
+export const swarmUpdateCommand: DockerCommand = {
   usage: "swarm update [OPTIONS]",
   help: "Update the swarm",
   flags: [
@@ -224,12 +234,12 @@ export const swarmUpdate: DockerCommand = {
     },
   ],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const { flags, api, terminal } = call;
     const swarm = await api.object("/swarm");
-    const before = getAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") === true;
-    const spec = withSettings(getObjectAt(swarm, "Spec"), flags);
+    const before = getValueAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") === true;
+    const spec = withSettings(getObjectAtPath(swarm, "Spec"), flags);
     const turnsAutolockOn = flags.bool("autolock") && !before;
     const apply = async (fields: JsonObject): Promise<void> => {
       await update(call, swarm, { ...spec, ...fields }, {});
@@ -245,7 +255,7 @@ export const swarmUpdate: DockerCommand = {
   },
 };
 
-export const swarmCa: DockerCommand = {
+export const swarmCaCommand: DockerCommand = {
   usage: "swarm ca [OPTIONS]",
   help: "Display and rotate the root CA",
   flags: [
@@ -268,7 +278,7 @@ export const swarmCa: DockerCommand = {
     },
   ],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const { flags, api, terminal } = call;
     const swarm = await api.object("/swarm");
@@ -277,23 +287,27 @@ export const swarmCa: DockerCommand = {
         throw new BadRequestError(
           "`--cert-expiry` flag requires the `--rotate` flag to update the CA",
         );
-      terminal.write(getStringAt(swarm, "TLSInfo.TrustRoot"));
+      terminal.write(getStringAtPath(swarm, "TLSInfo.TrustRoot"));
       return 0;
     }
-    const spec = withSettings(getObjectAt(swarm, "Spec"), flags);
+    const spec = withSettings(getObjectAtPath(swarm, "Spec"), flags);
     await update(
       call,
       swarm,
-      setAtPath(spec, "CAConfig.ForceRotate", getNumberAt(spec, "CAConfig.ForceRotate") + 1),
+      setValueAtPath(
+        spec,
+        "CAConfig.ForceRotate",
+        getNumberAtPath(spec, "CAConfig.ForceRotate") + 1,
+      ),
       {},
     );
     if (!flags.bool("detach") && !flags.bool("quiet"))
-      terminal.write(getStringAt(await api.object("/swarm"), "TLSInfo.TrustRoot"));
+      terminal.write(getStringAtPath(await api.object("/swarm"), "TLSInfo.TrustRoot"));
     return 0;
   },
 };
 
-export const swarmUnlockKey: DockerCommand = {
+export const swarmUnlockKeyCommand: DockerCommand = {
   usage: "swarm unlock-key [OPTIONS]",
   help: "Manage the unlock key",
   flags: [
@@ -301,11 +315,11 @@ export const swarmUnlockKey: DockerCommand = {
     { name: "rotate", kind: "bool", help: "Rotate unlock key" },
   ],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const { flags, api, terminal } = call;
     const show = async (): Promise<void> => {
-      const key = getStringAt(await api.object("/swarm/unlockkey"), "UnlockKey");
+      const key = getStringAtPath(await api.object("/swarm/unlockkey"), "UnlockKey");
       if (key === "") throw new BadRequestError("no unlock key is set");
       if (flags.bool("quiet")) terminal.print(key);
       else await printUnlockKey(call);
@@ -315,13 +329,13 @@ export const swarmUnlockKey: DockerCommand = {
       return 0;
     }
     const swarm = await api.object("/swarm");
-    if (getAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true)
+    if (getValueAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true)
       throw new BadRequestError("cannot rotate because autolock is not turned on");
     await withNewUnlockKey(terminal, async (fields) => {
       await update(
         call,
         swarm,
-        { ...getObjectAt(swarm, "Spec"), ...fields },
+        { ...getObjectAtPath(swarm, "Spec"), ...fields },
         { rotateManagerUnlockKey: "true" },
       );
       if (!flags.bool("quiet")) terminal.print("Successfully rotated manager unlock key.\n");
@@ -331,27 +345,27 @@ export const swarmUnlockKey: DockerCommand = {
   },
 };
 
-export const swarmUnlock: DockerCommand = {
+export const swarmUnlockCommand: DockerCommand = {
   usage: "swarm unlock",
   help: "Unlock swarm",
   flags: [],
   minArgs: 0,
-  most: 0,
+  maxArgs: 0,
   async run(call) {
     const { api, terminal } = call;
-    const state = getStringAt(await api.object("/info"), "Swarm.LocalNodeState");
+    const state = getStringAtPath(await api.object("/info"), "Swarm.LocalNodeState");
     if (state === "inactive") throw new BadRequestError("Error: This node is not part of a swarm");
     if (state !== "locked") throw new BadRequestError("Error: swarm is not locked");
     terminal.write("Please enter unlock key: ");
     const key = (await readStdinText(terminal)).split("\n")[0] ?? "";
     terminal.print("");
-    await changeMembership(call, "/swarm/unlock", { body: { UnlockKey: key.trim() } });
+    await changeSwarmMembership(call, "/swarm/unlock", { body: { UnlockKey: key.trim() } });
     return 0;
   },
 };
 
 export function parseAddressFlags(
-  flags: Flags,
+  flags: FlagSet,
 ): Readonly<Record<"ListenAddr" | "AdvertiseAddr" | "DataPathAddr" | "Availability", string>> {
   const availability = flags.string("availability", "active").toLowerCase();
   if (!["active", "pause", "drain"].includes(availability))
@@ -371,7 +385,7 @@ function withPort(address: string): string {
   return /^(\[.*\]|[^:]*)$/.test(address) ? `${address}:2377` : address;
 }
 
-function withSettings(spec: JsonObject, flags: Flags): JsonObject {
+function withSettings(spec: JsonObject, flags: FlagSet): JsonObject {
   const settings: readonly (readonly [string, number | boolean | undefined])[] = [
     [
       "EncryptionConfig.AutoLockManagers",
@@ -396,7 +410,7 @@ function withSettings(spec: JsonObject, flags: Flags): JsonObject {
   const labels = grace === undefined ? {} : { "kvorum.restart-grace": formatDuration(grace) };
   const labelled = editSpecMap(spec, "Labels", { add: labels, remove: [] });
   return settings.reduce(
-    (all, [path, value]) => (value === undefined ? all : setAtPath(all, path, value)),
+    (all, [path, value]) => (value === undefined ? all : setValueAtPath(all, path, value)),
     labelled,
   );
 }
@@ -419,7 +433,7 @@ async function update(
   query: Readonly<Record<string, string>>,
 ): Promise<void> {
   await api.request("POST", "/swarm/update", {
-    query: { version: getNumberAt(swarm, "Version.Index"), ...query },
+    query: { version: getNumberAtPath(swarm, "Version.Index"), ...query },
     body: spec,
   });
 }
@@ -432,10 +446,10 @@ async function update(
  * polls the agent's state and prints a warning. If the request changes the ACL token, set `later`
  * to a client that uses the new token for polling.
  */
-export async function changeMembership(
+export async function changeSwarmMembership(
   { api, terminal }: DockerCommandContext,
   path: string,
-  { later = api, ...request }: EngineRequestOptions & { readonly later?: EngineApi },
+  { later = api, ...request }: EngineRequestOptions & { readonly later?: EngineApiClient },
 ): Promise<void> {
   try {
     await api.request("POST", path, request);
@@ -449,7 +463,7 @@ export async function changeMembership(
   }
 }
 
-async function waitForMembership(api: EngineApi, path: string): Promise<void> {
+async function waitForMembership(api: EngineApiClient, path: string): Promise<void> {
   const unlocks = path === "/swarm/unlock";
   // After an unlock, wait only until the state is no longer "locked". The manager may not become
   // active while other managers are still locked.
@@ -460,9 +474,9 @@ async function waitForMembership(api: EngineApi, path: string): Promise<void> {
         ? state !== "locked"
         : state === "active";
   for (let tries = 0; tries < MAX_MEMBERSHIP_POLLS; tries++) {
-    await pause(POLL_INTERVAL_MS);
+    await sleepUnlessAborted(POLL_INTERVAL_MS);
     try {
-      if (isDone(getStringAt(await api.object("/info"), "Swarm.LocalNodeState"))) return;
+      if (isDone(getStringAtPath(await api.object("/info"), "Swarm.LocalNodeState"))) return;
     } catch (error) {
       if (error instanceof TransportError) continue;
       // A locked agent does not check tokens. If the agent now rejects the token, the unlock must
@@ -487,19 +501,19 @@ async function printJoin(
 
 /** Returns the command that joins a new node to the swarm. */
 export async function buildJoinCommand(
-  api: EngineApi,
+  api: EngineApiClient,
   role: "worker" | "manager",
 ): Promise<string> {
-  const token = getStringAt(
+  const token = getStringAtPath(
     await api.object("/swarm"),
     `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`,
   );
   const { Swarm: swarm = {} } = await api.object("/info");
   const own =
-    getArrayAt(swarm, "RemoteManagers").find(
-      (manager) => getStringAt(manager, "NodeID") === getStringAt(swarm, "NodeID"),
-    ) ?? getArrayAt(swarm, "RemoteManagers")[0];
-  return `kvorum swarm join --token ${token} ${getStringAt(own, "Addr")}`;
+    getArrayAtPath(swarm, "RemoteManagers").find(
+      (manager) => getStringAtPath(manager, "NodeID") === getStringAtPath(swarm, "NodeID"),
+    ) ?? getArrayAtPath(swarm, "RemoteManagers")[0];
+  return `kvorum swarm join --token ${token} ${getStringAtPath(own, "Addr")}`;
 }
 
 /**
@@ -508,10 +522,10 @@ export async function buildJoinCommand(
  */
 async function printUnlockKey({ api, terminal }: DockerCommandContext): Promise<void> {
   const read = async (): Promise<string> =>
-    getStringAt(await api.object("/swarm/unlockkey"), "UnlockKey");
+    getStringAtPath(await api.object("/swarm/unlockkey"), "UnlockKey");
   let key = await read();
   for (let tries = 0; key === "" && tries < UNLOCK_KEY_TRIES; tries++) {
-    await pause(POLL_INTERVAL_MS);
+    await sleepUnlessAborted(POLL_INTERVAL_MS);
     key = await read();
   }
   if (key === "")

@@ -1,11 +1,11 @@
-import { escapeLine } from "../escape.ts";
+import { escapeToSingleLine } from "../escape.ts";
 
 /**
  * Formats a table as Docker does: columns are at least ten characters wide and three spaces apart,
  * and the last column is not padded.
  */
 export function formatDockerTable(rawRows: readonly (readonly string[])[]): string {
-  const rows = rawRows.map((row) => row.map(escapeLine));
+  const rows = rawRows.map((row) => row.map(escapeToSingleLine));
   const widths: number[] = [];
   for (const row of rows)
     for (const [at, cell] of row.entries())

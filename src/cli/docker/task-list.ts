@@ -4,12 +4,12 @@ import {
   capitalize,
   compareNaturally,
   formatHumanDuration,
-  shortId,
+  truncateId,
   truncateWithEllipsis,
 } from "./display.ts";
 import type { DockerFlag } from "./flags.ts";
 import { LIST_FLAGS, type ListRow, printList } from "./format.ts";
-import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
+import { getArrayAtPath, getNumberAtPath, getStringAtPath } from "./json.ts";
 
 export const TASK_LIST_FLAGS: readonly DockerFlag[] = [
   ...LIST_FLAGS,
@@ -45,7 +45,10 @@ export async function printTasks(
   const fetchNames = async (path: string, name: string): Promise<ReadonlyMap<string, string>> =>
     new Map(
       resolve
-        ? (await api.list(path)).map((row) => [getStringAt(row, "ID"), getStringAt(row, name)])
+        ? (await api.list(path)).map((row) => [
+            getStringAtPath(row, "ID"),
+            getStringAtPath(row, name),
+          ])
         : [],
     );
   const services = await fetchNames("/services", "Spec.Name");
@@ -53,14 +56,14 @@ export async function printTasks(
   const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
   const now = realClock.wall();
   const getTaskName = (task: JsonObject): string => {
-    const service = getStringAt(task, "ServiceID");
-    const slot = getNumberAt(task, "Slot");
-    return `${services.get(service) || service}.${slot === 0 ? getStringAt(task, "NodeID") : slot}`;
+    const service = getStringAtPath(task, "ServiceID");
+    const slot = getNumberAtPath(task, "Slot");
+    return `${services.get(service) || service}.${slot === 0 ? getStringAtPath(task, "NodeID") : slot}`;
   };
   const sorted = [...tasks].sort(
     (a, b) =>
       compareNaturally(getTaskName(a), getTaskName(b)) ||
-      (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1),
+      (getStringAtPath(a, "CreatedAt") < getStringAtPath(b, "CreatedAt") ? 1 : -1),
   );
   let before = "";
   const rows = sorted.map((task): ListRow => {
@@ -68,18 +71,18 @@ export async function printTasks(
     const isHistory = isTable && name === before;
     before = name;
     const [id, node, taskError] = [
-      getStringAt(task, "ID"),
-      getStringAt(task, "NodeID"),
-      getStringAt(task, "Status.Err"),
+      getStringAtPath(task, "ID"),
+      getStringAtPath(task, "NodeID"),
+      getStringAtPath(task, "Status.Err"),
     ];
-    const image = getStringAt(task, "Spec.ContainerSpec.Image");
+    const image = getStringAtPath(task, "Spec.ContainerSpec.Image");
     return {
-      ID: noTruncate ? id : shortId(id),
+      ID: noTruncate ? id : truncateId(id),
       Name: isHistory ? ` \\_ ${name}` : name,
       Image: noTruncate ? image : image.replace(/@sha256:[0-9a-f]{64}$/, ""),
       Node: hosts.get(node) || node,
-      DesiredState: capitalize(getStringAt(task, "DesiredState")),
-      CurrentState: `${capitalize(getStringAt(task, "Status.State"))} ${formatHumanDuration(now - parseJsonTime(getStringAt(task, "Status.Timestamp"))).toLowerCase()} ago`,
+      DesiredState: capitalize(getStringAtPath(task, "DesiredState")),
+      CurrentState: `${capitalize(getStringAtPath(task, "Status.State"))} ${formatHumanDuration(now - parseJsonTime(getStringAtPath(task, "Status.Timestamp"))).toLowerCase()} ago`,
       Error:
         taskError === "" ? "" : `"${noTruncate ? taskError : truncateWithEllipsis(taskError, 30)}"`,
       Ports: formatPorts(task),
@@ -89,10 +92,10 @@ export async function printTasks(
 }
 
 function formatPorts(task: JsonObject): string {
-  return getArrayAt(task, "Status.PortStatus.Ports")
+  return getArrayAtPath(task, "Status.PortStatus.Ports")
     .map(
       (port) =>
-        `*:${getNumberAt(port, "PublishedPort")}->${getNumberAt(port, "TargetPort")}/${getStringAt(port, "Protocol")}`,
+        `*:${getNumberAtPath(port, "PublishedPort")}->${getNumberAtPath(port, "TargetPort")}/${getStringAtPath(port, "Protocol")}`,
     )
     .join(",");
 }

@@ -1,9 +1,9 @@
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { EngineApi } from "./engine-api.ts";
-import { getAtPath, getObjectAt, getStringAt } from "./json.ts";
+import type { EngineApiClient } from "./engine-api.ts";
+import { getObjectAtPath, getStringAtPath, getValueAtPath } from "./json.ts";
 
 /** Result of an update that stopped before the service converged. */
-export interface StoppedUpdate {
+export interface StoppedUpdateResult {
   readonly text: string;
   readonly code: number;
 }
@@ -13,16 +13,16 @@ export interface StoppedUpdate {
  * messages match Docker's. An update that pauses after its canary tasks has not failed.
  */
 export async function checkUpdateStopped(
-  api: EngineApi,
+  api: EngineApiClient,
   service: JsonObject,
   { isRollback }: { readonly isRollback: boolean },
-): Promise<StoppedUpdate | undefined> {
-  const message = getStringAt(service, "UpdateStatus.Message");
-  switch (getStringAt(service, "UpdateStatus.State")) {
+): Promise<StoppedUpdateResult | undefined> {
+  const message = getStringAtPath(service, "UpdateStatus.Message");
+  switch (getStringAtPath(service, "UpdateStatus.State")) {
     case "paused":
       if (await awaitsPromotion(api, service))
         return {
-          text: `update: ${message}\n    $ kvorum service promote ${getStringAt(service, "Spec.Name")}`,
+          text: `update: ${message}\n    $ kvorum service promote ${getStringAtPath(service, "Spec.Name")}`,
           code: 0,
         };
       return { text: `service update paused: ${message}`, code: 1 };
@@ -39,12 +39,12 @@ export async function checkUpdateStopped(
  * Reports whether a paused update is waiting for its canary tasks to be promoted. Queries
  * `/swarm/why`, because Docker's update status has no field for the cause of a pause.
  */
-async function awaitsPromotion(api: EngineApi, service: JsonObject): Promise<boolean> {
+async function awaitsPromotion(api: EngineApiClient, service: JsonObject): Promise<boolean> {
   // Earlier versions recorded the cause of the pause only in the status message.
-  if (getStringAt(service, "UpdateStatus.Message").includes(" as canaries: ")) return true;
-  if (getObjectAt(service, "Spec.Labels")["kvorum.update.canary"] === undefined) return false;
+  if (getStringAtPath(service, "UpdateStatus.Message").includes(" as canaries: ")) return true;
+  if (getObjectAtPath(service, "Spec.Labels")["kvorum.update.canary"] === undefined) return false;
   const explanation = await api.object("/swarm/why", {
-    query: { name: getStringAt(service, "ID"), kind: "service" },
+    query: { name: getStringAtPath(service, "ID"), kind: "service" },
   });
-  return getAtPath(explanation, "awaitsPromotion") === true;
+  return getValueAtPath(explanation, "awaitsPromotion") === true;
 }

@@ -1,8 +1,8 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { escapeLine } from "../escape.ts";
+import { escapeToSingleLine } from "../escape.ts";
 import type { DockerCommand } from "./command.ts";
 import { formatHumanDuration } from "./display.ts";
-import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
+import { getArrayAtPath, getNumberAtPath, getStringAtPath } from "./json.ts";
 
 /** Maximum number of task names to list when several tasks share an explanation. */
 const MAX_MERGED_NAMES = 3;
@@ -25,29 +25,29 @@ export const whyCommand: DockerCommand = {
     },
   ],
   minArgs: 1,
-  most: 1,
+  maxArgs: 1,
   async run({ args: [name = ""], api, flags, terminal }) {
     const kind = flags.string("kind");
     const [, service = "", port] = /^(.*):(\d+)$/.exec(name) ?? [];
-    const about =
+    const subject =
       port === undefined ? { name, ...(kind === "" ? {} : { kind }) } : { name: service, port };
-    const explanation = await api.object("/swarm/why", { query: about });
+    const explanation = await api.object("/swarm/why", { query: subject });
     const { realClock } = await import("../../lib/platform/index.ts");
     const lines = formatExplanation(explanation, realClock.wall());
     if (flags.string("format") === "json")
       terminal.print(JSON.stringify(explanation, undefined, 2));
-    else for (const line of lines) terminal.print(escapeLine(line));
+    else for (const line of lines) terminal.print(escapeToSingleLine(line));
     return 0;
   },
 };
 
 function formatExplanation(explanation: JsonObject, now: number): readonly string[] {
-  const tasks = getArrayAt(explanation, "tasks").filter(isJsonObject);
-  const omitted = getNumberAt(explanation, "omitted");
+  const tasks = getArrayAtPath(explanation, "tasks").filter(isJsonObject);
+  const omitted = getNumberAtPath(explanation, "omitted");
   return [
-    `${getStringAt(explanation, "name")}: ${getStringAt(explanation, "summary")}`,
+    `${getStringAtPath(explanation, "name")}: ${getStringAtPath(explanation, "summary")}`,
     ...formatAutoscaling(explanation["autoscaling"], now),
-    ...(getStringAt(explanation, "kind") === "task"
+    ...(getStringAtPath(explanation, "kind") === "task"
       ? tasks.flatMap(formatRemedies)
       : mergeRepeats(tasks)),
     ...(omitted === 0 ? [] : [`  … and ${omitted} more`]),
@@ -56,13 +56,13 @@ function formatExplanation(explanation: JsonObject, now: number): readonly strin
 
 function formatAutoscaling(autoscaling: JsonValue | undefined, now: number): readonly string[] {
   if (!isJsonObject(autoscaling)) return [];
-  const bounds = `${getNumberAt(autoscaling, "min")} to ${getNumberAt(autoscaling, "max")}`;
-  const decision = `  Autoscaling (${bounds}): ${getStringAt(autoscaling, "summary")}`;
+  const bounds = `${getNumberAtPath(autoscaling, "min")} to ${getNumberAtPath(autoscaling, "max")}`;
+  const decision = `  Autoscaling (${bounds}): ${getStringAtPath(autoscaling, "summary")}`;
   const change = autoscaling["lastChange"];
   if (!isJsonObject(change)) return [decision];
-  const step = `from ${getNumberAt(change, "from")} to ${getNumberAt(change, "to")}`;
-  const age = formatHumanDuration(now - getNumberAt(change, "at")).toLowerCase();
-  return [decision, `    Scaled ${step}, ${age} ago: ${getStringAt(change, "reason")}`];
+  const step = `from ${getNumberAtPath(change, "from")} to ${getNumberAtPath(change, "to")}`;
+  const age = formatHumanDuration(now - getNumberAtPath(change, "at")).toLowerCase();
+  return [decision, `    Scaled ${step}, ${age} ago: ${getStringAtPath(change, "reason")}`];
 }
 
 /**
@@ -72,16 +72,16 @@ function formatAutoscaling(autoscaling: JsonValue | undefined, now: number): rea
 function mergeRepeats(tasks: readonly JsonObject[]): readonly string[] {
   const groups = new Map<string, { readonly task: JsonObject; readonly names: string[] }>();
   for (const [index, task] of tasks.entries()) {
-    const isDistinct = getStringAt(task, "state") === "running";
+    const isDistinct = getStringAtPath(task, "state") === "running";
     const key = isDistinct
       ? String(index)
-      : JSON.stringify([getStringAt(task, "text"), formatRemedies(task)]);
+      : JSON.stringify([getStringAtPath(task, "text"), formatRemedies(task)]);
     const group = groups.get(key) ?? { task, names: [] };
-    group.names.push(getStringAt(task, "name"));
+    group.names.push(getStringAtPath(task, "name"));
     groups.set(key, group);
   }
   return [...groups.values()].flatMap(({ task, names }) => [
-    `  ${summarizeNames(names)}  ${getStringAt(task, "text")}`,
+    `  ${summarizeNames(names)}  ${getStringAtPath(task, "text")}`,
     ...formatRemedies(task),
   ]);
 }
@@ -97,5 +97,5 @@ function summarizeNames(names: readonly string[]): string {
 }
 
 function formatRemedies(task: JsonValue): readonly string[] {
-  return getArrayAt(task, "remedies").map((remedy) => `    → ${String(remedy)}`);
+  return getArrayAtPath(task, "remedies").map((remedy) => `    → ${String(remedy)}`);
 }

@@ -1,8 +1,8 @@
-import type { Address } from "./core/index.ts";
-import { CONFLICT_QUERY } from "./internal-queries.ts";
+import type { GossipAddress } from "./core/index.ts";
+import { NAME_CONFLICT_QUERY_NAME } from "./internal-queries.ts";
 import type { QueryManager } from "./queries.ts";
 import { WireError } from "./wire/error.ts";
-import { decodeSerf } from "./wire/serf.ts";
+import { decodeSerfMessage } from "./wire/serf.ts";
 
 /**
  * Resolves a name conflict by querying the pool. Returns true if most of the responding members map
@@ -11,11 +11,11 @@ import { decodeSerf } from "./wire/serf.ts";
 export async function winsNameConflict(
   queries: QueryManager,
   name: string,
-  own: Address,
+  own: GossipAddress,
 ): Promise<boolean> {
   let responses = 0;
   let matching = 0;
-  using run = queries.send({ name: CONFLICT_QUERY, payload: Buffer.from(name) });
+  using run = queries.send({ name: NAME_CONFLICT_QUERY_NAME, payload: Buffer.from(name) });
   for await (const { ack, payload } of run) {
     if (ack) continue;
     const seen = parseConflictAddress(payload);
@@ -26,9 +26,9 @@ export async function winsNameConflict(
   return responses === 0 || matching >= Math.floor(responses / 2) + 1;
 }
 
-function parseConflictAddress(payload: Uint8Array): Address | undefined {
+function parseConflictAddress(payload: Uint8Array): GossipAddress | undefined {
   try {
-    const message = decodeSerf(payload);
+    const message = decodeSerfMessage(payload);
     if (message.kind !== "conflict" || message.member === undefined) return undefined;
     return { ip: message.member.addr ?? new Uint8Array(), port: message.member.port };
   } catch (error) {

@@ -1,5 +1,5 @@
-import type { Random } from "../../lib/platform/index.ts";
-import { type Coordinate, CoordinateClient, distanceSeconds } from "./core/index.ts";
+import type { RandomSource } from "../../lib/platform/index.ts";
+import { type Coordinate, CoordinateClient, estimateRttSeconds } from "./core/index.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import { WireError } from "./wire/error.ts";
 import { decodeCoordinate, encodeCoordinate } from "./wire/serf.ts";
@@ -7,12 +7,12 @@ import { decodeCoordinate, encodeCoordinate } from "./wire/serf.ts";
 const FRACTIONS = 2 ** 32;
 
 /** This node's network coordinate and the last known coordinates of its peers. */
-export class Coordinates {
+export class NetworkCoordinateCache {
   readonly #client: CoordinateClient;
   readonly #others = new Map<string, Coordinate>();
   readonly #metrics: GossipMetrics;
 
-  constructor(random: Random, metrics: GossipMetrics) {
+  constructor(random: RandomSource, metrics: GossipMetrics) {
     this.#client = new CoordinateClient(() => random.int(FRACTIONS) / FRACTIONS);
     this.#metrics = metrics;
   }
@@ -44,7 +44,7 @@ export class Coordinates {
         return this.#metrics.coordinateRejected.add(1);
       this.#others.set(name, other);
       this.#metrics.coordinateAdjustment.observe(
-        distanceSeconds(before, this.#client.coordinate) * 1000,
+        estimateRttSeconds(before, this.#client.coordinate) * 1000,
       );
     } catch (error) {
       if (!(error instanceof WireError)) throw error;

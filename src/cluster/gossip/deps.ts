@@ -1,11 +1,11 @@
 import type { Logger, Platform } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { Address } from "./core/index.ts";
+import type { GossipAddress } from "./core/index.ts";
 import type { Keyring } from "./keyring.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-log.ts";
-import type { SavedMembers, SnapshotFile } from "./snapshot.ts";
-import type { Transport } from "./transport.ts";
+import type { SerfSnapshotFile, SerfSnapshotState } from "./snapshot.ts";
+import type { GossipTransport } from "./transport.ts";
 import type { GossipSettings } from "./types.ts";
 
 /** The dependencies and restored state of a gossip pool. */
@@ -16,9 +16,9 @@ export interface GossipPoolDeps {
   readonly rateLog: GossipRateLimitedLog;
   readonly metrics: GossipMetrics;
   readonly keyring: Keyring;
-  readonly transport: Transport;
+  readonly transport: GossipTransport;
   readonly scope: Scope;
-  readonly address: Address;
-  readonly file: SnapshotFile | undefined;
-  readonly savedMembers: SavedMembers | undefined;
+  readonly address: GossipAddress;
+  readonly file: SerfSnapshotFile | undefined;
+  readonly savedMembers: SerfSnapshotState | undefined;
 }

@@ -1,7 +1,7 @@
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { winsNameConflict } from "./conflict.ts";
-import type { Coordinates } from "./coordinates.ts";
+import type { NetworkCoordinateCache } from "./coordinates.ts";
 import {
   type GossipEffect,
   type RelayMessage,
@@ -17,17 +17,23 @@ import { formatGossipAddress } from "./ip.ts";
 import type { PushPullManager } from "./join.ts";
 import { toPoolMember } from "./members.ts";
 import type { QueryManager } from "./queries.ts";
-import type { MemberEvent, NameConflict, PoolEvent, PoolQuery, SuspicionNotice } from "./types.ts";
+import type {
+  GossipUserEvent,
+  IncomingGossipQuery,
+  MemberEvent,
+  NameConflict,
+  SuspectedMemberInfo,
+} from "./types.ts";
 import { WireError } from "./wire/error.ts";
 import { encodeMessage } from "./wire/memberlist.ts";
-import { decodeSerf, encodeSerf } from "./wire/serf.ts";
+import { decodeSerfMessage, encodeSerfMessage } from "./wire/serf.ts";
 
 /** First memberlist protocol version that supports relayed messages. */
 const RELAY_VERSION = 5;
 const NO_BYTES = new Uint8Array();
 
-/** Pool components that effect handlers call back into. */
-export interface PoolInternals {
+/** The components of the gossip pool that the effect handlers use. */
+export interface GossipPoolComponents {
   readonly engine: GossipDriver;
   readonly queries: QueryManager;
   readonly pushPulls: PushPullManager;
@@ -37,23 +43,27 @@ export interface PoolInternals {
  * Performs the effects of the gossip and Serf cores: network I/O, logging, metrics and listener
  * notifications.
  */
-export class PoolEffects implements GossipDriverHooks {
+export class GossipEffectExecutor implements GossipDriverHooks {
   readonly members: EventFeed<MemberEvent>;
-  readonly events: EventFeed<PoolEvent>;
+  readonly events: EventFeed<GossipUserEvent>;
   readonly conflicts: EventFeed<NameConflict>;
-  readonly incomingQueries: EventFeed<PoolQuery>;
-  readonly suspicions: EventFeed<Omit<SuspicionNotice, "sinceMs">>;
+  readonly incomingQueries: EventFeed<IncomingGossipQuery>;
+  readonly suspicions: EventFeed<Omit<SuspectedMemberInfo, "sinceMs">>;
   /** Callbacks to invoke when each stage of a graceful leave completes. */
   readonly waiting = new Map<"left" | "leave-told", () => void>();
   readonly #deps: GossipPoolDeps;
-  readonly #coordinates: Coordinates;
-  readonly #getInternals: () => PoolInternals;
+  readonly #coordinates: NetworkCoordinateCache;
+  readonly #getInternals: () => GossipPoolComponents;
   #oldMessages = 0;
   #resolvingConflict = false;
   /** Set after losing a name conflict, which stops all gossip. */
   lostName = false;
 
-  constructor(deps: GossipPoolDeps, coordinates: Coordinates, getInternals: () => PoolInternals) {
+  constructor(
+    deps: GossipPoolDeps,
+    coordinates: NetworkCoordinateCache,
+    getInternals: () => GossipPoolComponents,
+  ) {
     this.#deps = deps;
     this.#coordinates = coordinates;
     this.#getInternals = getInternals;
@@ -192,7 +202,7 @@ export class PoolEffects implements GossipDriverHooks {
         file?.remove(member.name);
         break;
       default:
-        unreachable(change);
+        assertNever(change);
     }
     this.members.push(event);
   }
@@ -250,7 +260,7 @@ export class PoolEffects implements GossipDriverHooks {
     const { metrics, rateLog } = this.#deps;
     metrics.messagesReceived.observe(payload.length);
     try {
-      return decodeSerf(payload);
+      return decodeSerfMessage(payload);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       metrics.badMessages.add(1);
@@ -293,9 +303,9 @@ export class PoolEffects implements GossipDriverHooks {
       port: to.port,
       zone: "",
       name: toName,
-      inner: encodeSerf(message),
+      inner: encodeSerfMessage(message),
     };
-    const bytes = encodeMessage({ kind: "user", payload: encodeSerf(relay) });
+    const bytes = encodeMessage({ kind: "user", payload: encodeSerfMessage(relay) });
     for (const member of gossip.randomAlive(
       factor,
       ({ versions }) => (versions?.[1] ?? 0) >= RELAY_VERSION,
@@ -348,7 +358,7 @@ export class PoolEffects implements GossipDriverHooks {
       name: this.#deps.settings.name,
     });
     this.lostName = true;
-    // Stop gossiping. The pool's owner then sees that `stopped` is true and disposes the pool.
+    // Stop gossiping. The code that owns the pool disposes it after seeing that `stopped` is true.
     this.#getInternals().engine[Symbol.dispose]();
   }
 

@@ -9,7 +9,11 @@ import {
   type SerfEvent,
   type SerfOptions,
 } from "./core/index.ts";
-import { MAX_DRAIN_TICKS, STALL_MIN_MS, STALL_PROBE_TIMEOUT_FRACTION } from "./limits.ts";
+import {
+  MAX_UDP_BACKLOG_DRAIN_TICKS,
+  MIN_EVENT_LOOP_STALL_MS,
+  STALL_TO_PROBE_TIMEOUT_RATIO,
+} from "./limits.ts";
 
 export interface GossipDriverHooks {
   /** Performs a gossip effect. Membership changes have already been passed to Serf. */
@@ -50,8 +54,8 @@ export class GossipDriver implements Disposable {
     this.#clock = options.clock;
     this.#hooks = options.hooks;
     this.#stallMs = Math.max(
-      STALL_MIN_MS,
-      options.gossip.timing.probeTimeoutMs * STALL_PROBE_TIMEOUT_FRACTION,
+      MIN_EVENT_LOOP_STALL_MS,
+      options.gossip.timing.probeTimeoutMs * STALL_TO_PROBE_TIMEOUT_RATIO,
     );
     this.gossip = new GossipCore(
       { ...options.gossip, moreBroadcasts: (limitBytes) => this.serf.broadcasts(limitBytes) },
@@ -102,8 +106,8 @@ export class GossipDriver implements Disposable {
     if (this.#closed || this.#draining) return;
     const { intents, queries, events } = this.serf.queued;
     const gossipDue = intents + queries + events > 0 ? this.gossip.dueMs : this.gossip.quietDueMs;
-    // Clamp the due time to now, so that a skipped gossip round is not mistaken for an event-loop
-    // stall.
+    // The due time may be in the past if idle gossip rounds were skipped. Clamp it to the current
+    // time, because a late timer would be mistaken for an event-loop stall.
     const now = this.#clock.now();
     const due = Math.max(now, Math.min(gossipDue, this.serf.dueMs));
     // Also postpone the timer, so that an acknowledged probe's timeout causes no wakeup.
@@ -147,7 +151,8 @@ export class GossipDriver implements Disposable {
     const before = this.#arrived;
     this.#clock.soon(() => {
       if (this.#closed) return;
-      if (this.#arrived !== before && ticks < MAX_DRAIN_TICKS) return this.#drainSockets(ticks + 1);
+      if (this.#arrived !== before && ticks < MAX_UDP_BACKLOG_DRAIN_TICKS)
+        return this.#drainSockets(ticks + 1);
       this.#draining = false;
       this.#tick();
     });

@@ -1,4 +1,4 @@
-import { LISTENER_QUEUE_MAX } from "./limits.ts";
+import { MAX_LISTENER_QUEUE_LENGTH } from "./limits.ts";
 
 type Listener<T> = (item: T) => void | Promise<void>;
 
@@ -46,7 +46,7 @@ class Reader<T> {
 
   push(item: T): void {
     this.#waiting.push(item);
-    if (this.#waiting.length > LISTENER_QUEUE_MAX) {
+    if (this.#waiting.length > MAX_LISTENER_QUEUE_LENGTH) {
       this.#waiting.shift();
       this.#onDrop();
     }

@@ -1,14 +1,14 @@
-import { LinearPattern } from "../../lib/util/linear-pattern.ts";
-import type { Query } from "./core/index.ts";
+import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
+import type { SerfQueryMessage } from "./core/index.ts";
 import { WireError } from "./wire/error.ts";
-import { decodeFilter } from "./wire/serf.ts";
+import { decodeQueryFilter } from "./wire/serf.ts";
 
 /**
  * Returns whether all of a query's filters match a node's name and tags. A malformed filter matches
  * nothing.
  */
-export function filtersMatch(
-  filters: Query["filters"],
+export function matchesQueryFilters(
+  filters: SerfQueryMessage["filters"],
   name: string,
   tags: ReadonlyMap<string, string>,
 ): boolean {
@@ -21,10 +21,10 @@ function matches(
   tags: ReadonlyMap<string, string>,
 ): boolean {
   try {
-    const filter = decodeFilter(bytes);
+    const filter = decodeQueryFilter(bytes);
     if (filter === undefined) return false;
     if (filter.kind === "nodes") return filter.names.includes(name);
-    return LinearPattern.parse(filter.expression)?.test(tags.get(filter.tag) ?? "") ?? false;
+    return Re2Pattern.parse(filter.expression)?.test(tags.get(filter.tag) ?? "") ?? false;
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
     return false;

@@ -1,9 +1,9 @@
 export * from "./consul/index.ts";
 export {
   type Coordinate,
+  computeDefaultQueryTimeoutMs,
   DEV_TIMING,
-  defaultQueryTimeoutMs,
-  distanceSeconds,
+  estimateRttSeconds,
   type GossipTiming,
   LAN_TIMING,
   LOCAL_TIMING,
@@ -14,6 +14,6 @@ export {
 export { splitJoinAddress } from "./join.ts";
 export { decodeGossipKey, loadInitialGossipKeys, readKeyringFile } from "./keyring-file.ts";
 export { toSerfStatusCode } from "./members.ts";
-export { applyTimingOverrides, type TimingOverrides } from "./overrides.ts";
+export { applyTimingOverrides, type GossipTimingOverrides } from "./overrides.ts";
 export { startGossip } from "./start.ts";
 export type * from "./types.ts";

@@ -1,24 +1,24 @@
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { KeyResponse, MemberRecord, Query, SerfMember } from "./core/index.ts";
-import type { KeyChange, Keyring } from "./keyring.ts";
+import type { KeyResponse, MemberRecord, SerfMember, SerfQueryMessage } from "./core/index.ts";
+import type { Keyring, KeyringChangeKind } from "./keyring.ts";
 import { QUERY_RESPONSE_MAX_BYTES } from "./limits.ts";
 import { toSerfStatusCode } from "./members.ts";
 import { WireError } from "./wire/error.ts";
-import { decodeSerf, encodeSerf } from "./wire/serf.ts";
+import { decodeSerfMessage, encodeSerfMessage } from "./wire/serf.ts";
 
 /** Prefix of Serf's internal queries, which are not delivered to listeners. */
 export const INTERNAL_QUERY_PREFIX = "_serf_";
-export const CONFLICT_QUERY = "_serf_conflict";
-export const KEY_QUERIES = {
+export const NAME_CONFLICT_QUERY_NAME = "_serf_conflict";
+export const KEYRING_QUERY_NAMES = {
   install: "_serf_install-key",
   use: "_serf_use-key",
   remove: "_serf_remove-key",
   list: "_serf_list-keys",
 } as const;
-const CHANGES: ReadonlyMap<string, KeyChange> = new Map([
-  [KEY_QUERIES.install, "install"],
-  [KEY_QUERIES.use, "use"],
-  [KEY_QUERIES.remove, "remove"],
+const CHANGES: ReadonlyMap<string, KeyringChangeKind> = new Map([
+  [KEYRING_QUERY_NAMES.install, "install"],
+  [KEYRING_QUERY_NAMES.use, "use"],
+  [KEYRING_QUERY_NAMES.remove, "remove"],
 ]);
 /** Encoding overhead of a response, excluding the payload and sender name. */
 const RESPONSE_OVERHEAD_BYTES = 64;
@@ -35,7 +35,7 @@ export interface InternalQueryDeps {
  * beyond the ack.
  */
 export async function handleInternalQuery(
-  query: Query,
+  query: SerfQueryMessage,
   deps: InternalQueryDeps,
 ): Promise<Uint8Array | undefined> {
   const change = CHANGES.get(query.name);
@@ -49,12 +49,12 @@ export async function handleInternalQuery(
     );
     return encodeKeyResponse({ result: problem === undefined, message: problem ?? "" });
   }
-  if (query.name === KEY_QUERIES.list) return encodeKeyList(deps);
-  if (query.name === CONFLICT_QUERY) {
+  if (query.name === KEYRING_QUERY_NAMES.list) return encodeKeyList(deps);
+  if (query.name === NAME_CONFLICT_QUERY_NAME) {
     const name = Buffer.from(query.payload ?? []).toString("utf8");
     return name === deps.name
       ? undefined
-      : encodeSerf({ kind: "conflict", member: toMemberRecord(deps.member(name)) });
+      : encodeSerfMessage({ kind: "conflict", member: toMemberRecord(deps.member(name)) });
   }
   return undefined;
 }
@@ -62,7 +62,7 @@ export async function handleInternalQuery(
 function decodeKeyRequest(payload: Uint8Array | undefined): Uint8Array | undefined {
   if (payload === undefined) return undefined;
   try {
-    const message = decodeSerf(payload);
+    const message = decodeSerfMessage(payload);
     return message.kind === "key-request" ? message.key : undefined;
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
@@ -73,10 +73,13 @@ function decodeKeyRequest(payload: Uint8Array | undefined): Uint8Array | undefin
 function encodeKeyResponse(
   response: { readonly result: boolean; readonly message: string } & Partial<KeyResponse>,
 ): Uint8Array {
-  return encodeSerf({ keys: undefined, primaryKey: "", ...response, kind: "key-response" });
+  return encodeSerfMessage({ keys: undefined, primaryKey: "", ...response, kind: "key-response" });
 }
 
-/** Lists as many keys as fit in a response, with a message if the list is truncated. */
+/**
+ * Encodes the list of installed keys. If the keys do not all fit, truncates the list and reports
+ * the truncation in the response's message.
+ */
 function encodeKeyList({ keyring, name }: InternalQueryDeps): Uint8Array {
   if (!keyring.encrypted)
     return encodeKeyResponse({
@@ -139,7 +142,7 @@ export function decodeKeyResponse(payload: Uint8Array): KeyResponse {
     primaryKey: "",
   });
   try {
-    const response = decodeSerf(payload);
+    const response = decodeSerfMessage(payload);
     return response.kind === "key-response" ? response : failed("Invalid key response type");
   } catch (error) {
     if (!(error instanceof WireError)) throw error;

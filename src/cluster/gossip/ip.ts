@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { parseIpBytes as bytesOf, formatIpBytes as textOf, unmapIpv4 } from "../../lib/util/ip.ts";
-import type { Address } from "./core/index.ts";
+import type { GossipAddress } from "./core/index.ts";
 
 /** Formats an IP address, unmapping IPv4-mapped addresses. Returns `undefined` if it is invalid. */
 export function formatGossipIp(ip: Uint8Array): string | undefined {
@@ -14,12 +14,12 @@ export function parseGossipIp(text: string): Uint8Array | undefined {
 }
 
 /** Formats an address as `ip:port`, with brackets for IPv6. */
-export function formatGossipAddress(address: Address): string {
+export function formatGossipAddress(address: GossipAddress): string {
   const ip = formatGossipIp(address.ip) ?? "?";
   return `${ip.includes(":") ? `[${ip}]` : ip}:${address.port}`;
 }
 
-export function toGossipAddress(host: string, port: number): Address {
+export function toGossipAddress(host: string, port: number): GossipAddress {
   const ip = parseGossipIp(host);
   if (ip === undefined)
     throw new BadRequestError(`Cannot use address "${host}": it is not an IP address`);

@@ -6,20 +6,20 @@ import {
   type Network,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { Address, PushPull } from "./core/index.ts";
+import type { GossipAddress, PushPullMessage } from "./core/index.ts";
 import type { GossipDriver } from "./engine.ts";
 import { formatGossipAddress, parseGossipIp, toGossipAddress } from "./ip.ts";
-import { JOIN_CONCURRENCY, PUSH_PULLS_MAX } from "./limits.ts";
+import { JOIN_CONCURRENCY, MAX_CONCURRENT_PUSH_PULLS } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-log.ts";
-import type { Transport } from "./transport.ts";
+import type { GossipTransport } from "./transport.ts";
 import type { JoinFailure, JoinResult } from "./types.ts";
 import { WireError } from "./wire/error.ts";
-import { decodeSerf, encodeSerf } from "./wire/serf.ts";
+import { decodeSerfMessage, encodeSerfMessage } from "./wire/serf.ts";
 
 interface PushPullDeps {
   readonly engine: GossipDriver;
-  readonly transport: () => Transport;
+  readonly transport: () => GossipTransport;
   readonly clock: Clock;
   readonly network: Network;
   readonly metrics: GossipMetrics;
@@ -39,8 +39,8 @@ export class PushPullManager {
   }
 
   /**
-   * Tries to join every address; one success is sufficient. Never rejects; failures are returned in
-   * the result.
+   * Joins the pool by contacting every address. The join succeeds if at least one address responds.
+   * Failures are returned in the result, so the promise never rejects.
    */
   async join(addresses: readonly string[], ignoreOld: boolean): Promise<JoinResult> {
     const errors: JoinFailure[] = [];
@@ -71,14 +71,14 @@ export class PushPullManager {
    * Performs one push/pull. Rejects if the peer does not respond or its member list is rejected.
    */
   async exchange(
-    to: Address,
+    to: GossipAddress,
     options: { readonly join: boolean; readonly ignoreOld: boolean },
   ): Promise<void> {
     const { transport, clock, metrics, streamTimeoutMs } = this.#deps;
-    if (this.#inFlight >= PUSH_PULLS_MAX)
+    if (this.#inFlight >= MAX_CONCURRENT_PUSH_PULLS)
       throw new KvorumError(
         "too-many-requests",
-        `${PUSH_PULLS_MAX} push/pulls are already running`,
+        `${MAX_CONCURRENT_PUSH_PULLS} push/pulls are already running`,
       );
     const began = clock.now();
     this.#inFlight++;
@@ -101,18 +101,18 @@ export class PushPullManager {
     }
   }
 
-  localState(join: boolean): PushPull {
+  localState(join: boolean): PushPullMessage {
     const { gossip, serf } = this.#deps.engine;
     return {
       kind: "push-pull",
       join,
       nodes: gossip.localState(),
-      userState: encodeSerf(serf.localState()),
+      userState: encodeSerfMessage(serf.localState()),
     };
   }
 
   /** Merges a peer's state. Returns the reason for rejecting it, or `undefined` on success. */
-  merge(message: PushPull, join: boolean, ignoreOld: boolean): string | undefined {
+  merge(message: PushPullMessage, join: boolean, ignoreOld: boolean): string | undefined {
     const { engine, metrics, log } = this.#deps;
     const effects = engine.step({ kind: "merge", join, nodes: message.nodes });
     const rejection = effects.find((effect) => effect.kind === "merge-refused");
@@ -120,7 +120,7 @@ export class PushPullManager {
       return `Member "${rejection.name}" is refused: ${rejection.reason}`;
     if (message.userState.length === 0) return undefined;
     try {
-      const state = decodeSerf(message.userState);
+      const state = decodeSerfMessage(message.userState);
       if (state.kind === "state") engine.serfStep({ kind: "merge", state, ignoreOld });
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
@@ -130,7 +130,7 @@ export class PushPullManager {
     return undefined;
   }
 
-  async #targets(text: string): Promise<readonly Address[]> {
+  async #targets(text: string): Promise<readonly GossipAddress[]> {
     const { network, defaultPort } = this.#deps;
     const { host, port } = splitJoinAddress(text, defaultPort());
     const ips = parseGossipIp(host) === undefined ? await network.resolve(host) : [host];
@@ -141,7 +141,7 @@ export class PushPullManager {
 }
 
 /** Formats a join failure. Connection errors match Go's messages, as in Consul. */
-function formatJoinError(error: unknown, to: Address): string {
+function formatJoinError(error: unknown, to: GossipAddress): string {
   if (!(error instanceof ConnectError)) return getErrorMessage(error);
   return getSystemErrorCode(error.cause) === ""
     ? `dial tcp ${formatGossipAddress(to)}: i/o timeout`

@@ -1,9 +1,9 @@
 import type { GossipDriver } from "./engine.ts";
-import { decodeKeyResponse, KEY_QUERIES } from "./internal-queries.ts";
+import { decodeKeyResponse, KEYRING_QUERY_NAMES } from "./internal-queries.ts";
 import { validateGossipKey } from "./keyring.ts";
 import type { QueryManager } from "./queries.ts";
 import type { KeyQueryOptions, KeyQueryResult, KeyringOperations } from "./types.ts";
-import { encodeSerf } from "./wire/serf.ts";
+import { encodeSerfMessage } from "./wire/serf.ts";
 
 /** Manages the keyring of the whole pool through Serf key queries. */
 export class KeyManager implements KeyringOperations {
@@ -16,22 +16,22 @@ export class KeyManager implements KeyringOperations {
   }
 
   list(options?: KeyQueryOptions): Promise<KeyQueryResult> {
-    return this.#sendKeyQuery(KEY_QUERIES.list, undefined, options);
+    return this.#sendKeyQuery(KEYRING_QUERY_NAMES.list, undefined, options);
   }
 
   async install(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult> {
     validateGossipKey(key);
-    return this.#sendKeyQuery(KEY_QUERIES.install, key, options);
+    return this.#sendKeyQuery(KEYRING_QUERY_NAMES.install, key, options);
   }
 
   async use(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult> {
     validateGossipKey(key);
-    return this.#sendKeyQuery(KEY_QUERIES.use, key, options);
+    return this.#sendKeyQuery(KEYRING_QUERY_NAMES.use, key, options);
   }
 
   async remove(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult> {
     validateGossipKey(key);
-    return this.#sendKeyQuery(KEY_QUERIES.remove, key, options);
+    return this.#sendKeyQuery(KEYRING_QUERY_NAMES.remove, key, options);
   }
 
   /**
@@ -44,7 +44,7 @@ export class KeyManager implements KeyringOperations {
     options: KeyQueryOptions = {},
   ): Promise<KeyQueryResult> {
     const nodes = this.#engine.gossip.aliveCount;
-    const payload = encodeSerf({ kind: "key-request", key: key ?? new Uint8Array() });
+    const payload = encodeSerfMessage({ kind: "key-request", key: key ?? new Uint8Array() });
     const counted = { responseCount: 0, errors: 0 };
     const [messages, keys, primaryKeys] = [
       new Map<string, string>(),

@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import type { Files } from "../../lib/platform/index.ts";
+import type { FileSystem } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import { validateGossipKey } from "./keyring.ts";
@@ -9,7 +9,7 @@ import { validateGossipKey } from "./keyring.ts";
  * with `config` if it is invalid.
  */
 export async function readKeyringFile(
-  files: Files,
+  files: FileSystem,
   path: string,
 ): Promise<readonly Uint8Array[] | undefined> {
   const content = await files.read(path);
@@ -31,11 +31,11 @@ export async function readKeyringFile(
 }
 
 /**
- * Loads the keyring file or, if there is none, uses `encrypt` and saves it. Returns `undefined` if
- * encryption is off.
+ * Loads the gossip keys from the keyring file. If the file does not exist, creates it from the key
+ * in the `encrypt` setting. Returns `undefined` if encryption is off.
  */
 export async function loadInitialGossipKeys(
-  files: Files,
+  files: FileSystem,
   options: { readonly path?: string | undefined; readonly encrypt?: string | undefined },
 ): Promise<readonly Uint8Array[] | undefined> {
   const { path, encrypt } = options;

@@ -1,25 +1,25 @@
-import type { Files } from "../../lib/platform/index.ts";
-import { unreachable } from "../../lib/util/assert.ts";
+import type { FileSystem } from "../../lib/platform/index.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { EncryptionSettings } from "./types.ts";
 import type { DecryptionParams, EncryptionParams } from "./wire/envelope.ts";
 import { ENCRYPTION_OVERHEAD_BYTES, isValidGossipKey } from "./wire/seal.ts";
 
-export type KeyChange = "install" | "use" | "remove";
+export type KeyringChangeKind = "install" | "use" | "remove";
 
 /**
  * This node's gossip encryption keys, primary first. The primary key encrypts; any key may decrypt.
  */
 export class Keyring {
   readonly #settings: EncryptionSettings | undefined;
-  readonly #files: Files;
+  readonly #files: FileSystem;
   readonly #nonce: () => Uint8Array;
   #keys: readonly Uint8Array[];
   #writing: Promise<void> = Promise.resolve();
 
   constructor(
     settings: EncryptionSettings | undefined,
-    deps: { readonly files: Files; readonly nonce: () => Uint8Array },
+    deps: { readonly files: FileSystem; readonly nonce: () => Uint8Array },
   ) {
     if (settings !== undefined && settings.keys.length === 0)
       throw new BadRequestError("Cannot encrypt gossip: there is no key");
@@ -60,7 +60,7 @@ export class Keyring {
    * Applies and persists a key change. Returns an error message matching Serf's, or `undefined` on
    * success.
    */
-  async change(change: KeyChange, key: Uint8Array): Promise<string | undefined> {
+  async change(change: KeyringChangeKind, key: Uint8Array): Promise<string | undefined> {
     if (!this.encrypted) return "No keyring to modify (encryption not enabled)";
     if (!isValidGossipKey(key)) return "key size must be 16, 24 or 32 bytes";
     const existing = this.#keys.find((each) => same(each, key));
@@ -79,7 +79,7 @@ export class Keyring {
         this.#keys = others;
         break;
       default:
-        unreachable(change);
+        assertNever(change);
     }
     return this.#write();
   }

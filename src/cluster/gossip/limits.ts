@@ -2,21 +2,21 @@
  * Maximum number of concurrent inbound streams. The limit leaves room for 100 joins and 100 pings,
  * but keeps a connection flood from exhausting file descriptors.
  */
-export const STREAMS_MAX = 256;
+export const MAX_INBOUND_STREAMS = 256;
 /** Maximum concurrent push/pulls in each direction. Matches memberlist. */
-export const PUSH_PULLS_MAX = 128;
+export const MAX_CONCURRENT_PUSH_PULLS = 128;
 /** Maximum total bytes buffered for inbound streams. */
-export const STREAM_BYTES_MAX = 64 * 1024 * 1024;
+export const MAX_INBOUND_STREAM_BUFFER_BYTES = 64 * 1024 * 1024;
 /**
  * Maximum size of a user message received over TCP. The supported Serf versions never send user
  * messages over TCP.
  */
-export const STREAM_USER_BYTES_MAX = 64 * 1024;
+export const MAX_TCP_USER_MESSAGE_BYTES = 64 * 1024;
 /** Memberlist's limit for node metadata, which holds the encoded tags. */
-export const META_BYTES_MAX = 512;
+export const MAX_NODE_METADATA_BYTES = 512;
 /** Serf's default and maximum limits for an event's name plus payload. */
 export const DEFAULT_MAX_EVENT_BYTES = 512;
-export const EVENT_BYTES_LIMIT = 9216;
+export const USER_EVENT_HARD_LIMIT_BYTES = 9216;
 /** Serf's size limits for an encoded query and response. */
 export const QUERY_BYTES_MAX = 1024;
 export const QUERY_RESPONSE_MAX_BYTES = 1024;
@@ -26,50 +26,50 @@ export const RELAY_FACTOR_MAX = 5;
  * Maximum number of buffered responses per query. The limit is more than twice the member count of
  * the largest known pools.
  */
-export const QUERY_RESPONSES_MAX = 16_384;
+export const MAX_RESPONSES_PER_QUERY = 16_384;
 /** Maximum concurrent outgoing queries. */
-export const OPEN_QUERIES_MAX = 1024;
+export const MAX_CONCURRENT_QUERIES = 1024;
 /**
  * Maximum number of queued items per listener. On overflow, the oldest items are dropped and
  * counted. Listeners recover by resynchronizing periodically.
  */
-export const LISTENER_QUEUE_MAX = 4096;
+export const MAX_LISTENER_QUEUE_LENGTH = 4096;
 /**
  * Maximum number of event names that get a separate counter. Bounds metric cardinality, since names
  * come from the network.
  */
-export const COUNTED_EVENT_NAMES_MAX = 64;
+export const MAX_EVENT_METRIC_CARDINALITY = 64;
 /** Maximum log lines of one kind per window. The rest are summarized in one line. */
-export const LOG_LINES_MAX = 5;
-export const LOG_WINDOW_MS = 10_000;
+export const LOG_RATE_LIMIT_LINES = 5;
+export const LOG_RATE_LIMIT_WINDOW_MS = 10_000;
 /**
  * Maximum event-loop ticks spent draining datagrams after a stall, at about 32 datagrams per tick.
  */
-export const MAX_DRAIN_TICKS = 64;
+export const MAX_UDP_BACKLOG_DRAIN_TICKS = 64;
 /**
- * Thresholds for detecting an event-loop stall. A timer must be late by more than `STALL_MIN_MS`
- * and by more than `STALL_PROBE_TIMEOUT_FRACTION` of the probe timeout. Shorter delays cannot cause
- * false suspicions.
+ * Thresholds for detecting an event-loop stall. A late timer counts as a stall if the delay exceeds
+ * both `MIN_EVENT_LOOP_STALL_MS` and `STALL_TO_PROBE_TIMEOUT_RATIO` of the probe timeout. Shorter delays
+ * cannot cause false suspicions.
  */
-export const STALL_MIN_MS = 50;
-export const STALL_PROBE_TIMEOUT_FRACTION = 0.25;
+export const MIN_EVENT_LOOP_STALL_MS = 50;
+export const STALL_TO_PROBE_TIMEOUT_RATIO = 0.25;
 /** Maximum time to wait for a leave broadcast. Matches Serf's broadcast timeout. */
 export const BROADCAST_TIMEOUT_MS = 5_000;
 /**
- * Maximum additional wait for a leave to propagate; small pools wait less. Matches Consul's leave
- * propagate delay.
+ * Maximum time to wait after a leave broadcast, so that it can reach all members. Small pools wait
+ * less. Matches Consul's `LeavePropagateDelay`.
  */
-export const LEAVE_PROPAGATE_MS = 3_000;
+export const LEAVE_PROPAGATE_DELAY_MS = 3_000;
 /** Minimum datagram size for compression. */
 export const MIN_COMPRESSION_BYTES = 128;
 /** Maximum addresses that one join tries concurrently. */
 export const JOIN_CONCURRENCY = 16;
 /**
  * Minimum interval between Serf snapshot writes. The snapshot file is compacted when it exceeds
- * both `SNAPSHOT_COMPACT_BYTES` and `SNAPSHOT_BYTES_PER_MEMBER` times the member count.
+ * both `SNAPSHOT_COMPACT_THRESHOLD_BYTES` and `SNAPSHOT_BYTES_PER_MEMBER` times the member count.
  */
-export const SNAPSHOT_FLUSH_MS = 500;
-export const SNAPSHOT_COMPACT_BYTES = 128 * 1024;
+export const SNAPSHOT_FLUSH_INTERVAL_MS = 500;
+export const SNAPSHOT_COMPACT_THRESHOLD_BYTES = 128 * 1024;
 export const SNAPSHOT_BYTES_PER_MEMBER = 256;
 /** Maximum size of a Serf snapshot file. A larger file is treated as invalid. */
 export const SNAPSHOT_BYTES_MAX = 64 * 1024 * 1024;

@@ -1,5 +1,11 @@
 import { memoizeByObject } from "../../lib/util/memoize.ts";
-import type { Address, AliveMessage, PushPullNode, SerfMember, SerfStatus } from "./core/index.ts";
+import type {
+  AliveMessage,
+  GossipAddress,
+  PushPullNode,
+  SerfMember,
+  SerfStatus,
+} from "./core/index.ts";
 import { formatGossipIp } from "./ip.ts";
 import type { MergeCandidate, PoolMember, VersionRange } from "./types.ts";
 import { decodeTags } from "./wire/serf.ts";
@@ -34,8 +40,14 @@ export const toPoolMember = memoizeByObject((member: SerfMember): PoolMember => 
   };
 });
 
-/** Converts a node to the form that merge guards check. Port 0 means the local port. */
-export function toMergeCandidate(node: AliveMessage | PushPullNode, own: Address): MergeCandidate {
+/**
+ * Converts a gossip node record to a `MergeCandidate`. If the record's port is 0, the local node's
+ * port is used.
+ */
+export function toMergeCandidate(
+  node: AliveMessage | PushPullNode,
+  own: GossipAddress,
+): MergeCandidate {
   const name = "name" in node ? node.name : node.node;
   const gone = "state" in node && (node.state === "left" || node.state === "dead");
   return {

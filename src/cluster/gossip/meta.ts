@@ -1,13 +1,13 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { META_BYTES_MAX } from "./limits.ts";
+import { MAX_NODE_METADATA_BYTES } from "./limits.ts";
 import { encodeTags } from "./wire/serf.ts";
 
 /** Encodes tags as node metadata. Throws `bad-request` if they exceed the size limit. */
 export function encodeNodeMeta(tags: ReadonlyMap<string, string>): Uint8Array {
   const meta = encodeTags(tags);
-  if (meta.length > META_BYTES_MAX)
+  if (meta.length > MAX_NODE_METADATA_BYTES)
     throw new BadRequestError(
-      `Cannot use tags: they have ${meta.length} bytes packed, at most ${META_BYTES_MAX} are allowed`,
+      `Cannot use tags: they have ${meta.length} bytes packed, at most ${MAX_NODE_METADATA_BYTES} are allowed`,
     );
   return Uint8Array.from(meta);
 }

@@ -1,5 +1,5 @@
 import type { Counter, Gauge, Histogram, Metrics } from "../../lib/platform/index.ts";
-import { COUNTED_EVENT_NAMES_MAX } from "./limits.ts";
+import { MAX_EVENT_METRIC_CARDINALITY } from "./limits.ts";
 import type { MemberChange } from "./types.ts";
 
 /**
@@ -145,7 +145,7 @@ export class GossipMetrics {
     this.events.add(1);
     let counter = this.#eventNames.get(name);
     if (counter === undefined) {
-      if (this.#eventNames.size >= COUNTED_EVENT_NAMES_MAX) return;
+      if (this.#eventNames.size >= MAX_EVENT_METRIC_CARDINALITY) return;
       counter = this.#metrics.counter(`serf.events.${name}`, "User events received with this name");
       this.#eventNames.set(name, counter);
     }

@@ -4,7 +4,7 @@ import type { GossipTiming } from "./core/index.ts";
 /**
  * Timing parameters that `gossip_lan` and `gossip_wan` can override. `undefined` keeps the default.
  */
-export type TimingOverrides = {
+export type GossipTimingOverrides = {
   readonly [K in
     | "gossipIntervalMs"
     | "gossipNodes"
@@ -18,7 +18,7 @@ export type TimingOverrides = {
 /** Applies overrides to a timing preset. Throws `bad-request` if a value is not positive. */
 export function applyTimingOverrides(
   timing: GossipTiming,
-  overrides: TimingOverrides,
+  overrides: GossipTimingOverrides,
 ): GossipTiming {
   const defined = Object.entries(overrides).filter(([, value]) => value !== undefined);
   for (const [name, value] of defined)

@@ -1,51 +1,51 @@
-import { pause } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { getAdvertisedReconnectTimeoutMs } from "./consul/tags.ts";
-import { Coordinates } from "./coordinates.ts";
+import { NetworkCoordinateCache } from "./coordinates.ts";
 import {
-  type Address,
   type Coordinate,
   type DatagramMessage,
-  distanceSeconds,
   estimateConvergenceMs,
+  estimateRttSeconds,
+  type GossipAddress,
   type StreamMessage,
 } from "./core/index.ts";
 import type { GossipPoolDeps } from "./deps.ts";
-import { PoolEffects } from "./effects.ts";
+import { GossipEffectExecutor } from "./effects.ts";
 import { GossipDriver } from "./engine.ts";
-import { filtersMatch } from "./filters.ts";
+import { matchesQueryFilters } from "./filters.ts";
 import { formatGossipAddress } from "./ip.ts";
 import { PushPullManager } from "./join.ts";
 import { KeyManager } from "./key-manager.ts";
 import {
   BROADCAST_TIMEOUT_MS,
   DEFAULT_MAX_EVENT_BYTES,
-  LEAVE_PROPAGATE_MS,
+  LEAVE_PROPAGATE_DELAY_MS,
+  MAX_TCP_USER_MESSAGE_BYTES,
   RECONNECT_INTERVAL_MS,
-  STREAM_USER_BYTES_MAX,
 } from "./limits.ts";
 import { toMergeCandidate, toPoolMember } from "./members.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { QueryManager } from "./queries.ts";
-import { rejoin } from "./rejoin.ts";
+import { rejoinGossipPool } from "./rejoin.ts";
 import type { LamportClocks } from "./snapshot.ts";
-import { SortedMembers } from "./sorted-members.ts";
+import { SortedMemberCache } from "./sorted-members.ts";
 import { getPoolStats } from "./stats.ts";
 import type {
-  Gossip,
+  GossipService,
+  GossipUserEvent,
+  IncomingGossipQuery,
   JoinResult,
   KeyringOperations,
   MemberEvent,
   NameConflict,
-  PoolEvent,
   PoolMember,
-  PoolQuery,
   QueryOptions,
   RunningQuery,
-  SuspicionNotice,
+  SuspectedMemberInfo,
 } from "./types.ts";
 import { encodeMessage } from "./wire/memberlist.ts";
-import { decodeTags, encodeSerf } from "./wire/serf.ts";
+import { decodeTags, encodeSerfMessage } from "./wire/serf.ts";
 
 /**
  * Protocol versions advertised by Consul 1.8.7: memberlist 1 to 5 (current 2) and Serf 2 to 5
@@ -55,20 +55,20 @@ const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
 const HOUR_MS = 3_600_000;
 
 /** A gossip pool: connects the protocol cores to the transport, snapshot file and listeners. */
-export class GossipPool implements Gossip {
+export class GossipPool implements GossipService {
   readonly name: string;
   readonly address: string;
   readonly keys: KeyringOperations;
   readonly #deps: GossipPoolDeps;
-  readonly #sorted = new SortedMembers(toPoolMember);
+  readonly #sorted = new SortedMemberCache(toPoolMember);
   readonly #engine: GossipDriver;
-  readonly #coordinates: Coordinates;
+  readonly #coordinates: NetworkCoordinateCache;
   readonly #queries: QueryManager;
   readonly #pushPulls: PushPullManager;
-  readonly #effects: PoolEffects;
+  readonly #effects: GossipEffectExecutor;
   #tags: ReadonlyMap<string, string>;
   #leaving: Promise<void> | undefined;
-  readonly onSuspicion: Gossip["onSuspicion"] = (listener) =>
+  readonly onSuspicion: GossipService["onSuspicion"] = (listener) =>
     this.#effects.suspicions.listen(listener);
   #stopped = false;
 
@@ -78,8 +78,8 @@ export class GossipPool implements Gossip {
     this.name = settings.name;
     this.address = formatGossipAddress(deps.address);
     this.#tags = settings.tags;
-    this.#coordinates = new Coordinates(platform.random, metrics);
-    this.#effects = new PoolEffects(deps, this.#coordinates, () => ({
+    this.#coordinates = new NetworkCoordinateCache(platform.random, metrics);
+    this.#effects = new GossipEffectExecutor(deps, this.#coordinates, () => ({
       engine: this.#engine,
       queries: this.#queries,
       pushPulls: this.#pushPulls,
@@ -127,7 +127,9 @@ export class GossipPool implements Gossip {
     this.#engine.start();
     const { scope, savedMembers: remembered } = this.#deps;
     if (remembered !== undefined)
-      scope.spawn("rejoin", (signal) => rejoin(remembered, this.#buildRejoinDeps(), signal));
+      scope.spawn("rejoin", (signal) =>
+        rejoinGossipPool(remembered, this.#buildRejoinDeps(), signal),
+      );
   }
 
   members(): readonly PoolMember[] {
@@ -154,7 +156,7 @@ export class GossipPool implements Gossip {
     return this.member(this.name) ?? toPoolMember(none);
   }
 
-  accusations(): readonly SuspicionNotice[] {
+  accusations(): readonly SuspectedMemberInfo[] {
     return this.#engine.gossip
       .suspects()
       .map(({ name, sinceMs, accusers }) => ({ name, sinceMs, accusers }));
@@ -202,7 +204,7 @@ export class GossipPool implements Gossip {
       payload,
       coalesce: options.coalesce ?? false,
     } as const;
-    if (bytes > maxBytes || encodeSerf(message).length > maxBytes)
+    if (bytes > maxBytes || encodeSerfMessage(message).length > maxBytes)
       throw new BadRequestError(
         `Cannot fire event "${name}": it has ${bytes} bytes, at most ${maxBytes} are allowed, packing included`,
       );
@@ -219,14 +221,14 @@ export class GossipPool implements Gossip {
 
   rttSeconds(a: string, b: string = this.name): number | undefined {
     const [one, other] = [this.coordinate(a), this.coordinate(b)];
-    return one === undefined || other === undefined ? undefined : distanceSeconds(one, other);
+    return one === undefined || other === undefined ? undefined : estimateRttSeconds(one, other);
   }
 
   onMember(listener: (event: MemberEvent) => void | Promise<void>): Disposable {
     return this.#effects.members.listen(listener);
   }
 
-  onEvent(listener: (event: PoolEvent) => void | Promise<void>): Disposable {
+  onEvent(listener: (event: GossipUserEvent) => void | Promise<void>): Disposable {
     return this.#effects.events.listen(listener);
   }
 
@@ -234,7 +236,7 @@ export class GossipPool implements Gossip {
     return this.#effects.conflicts.listen(listener);
   }
 
-  onQuery(listener: (query: PoolQuery) => void | Promise<void>): Disposable {
+  onQuery(listener: (query: IncomingGossipQuery) => void | Promise<void>): Disposable {
     return this.#effects.incomingQueries.listen(listener);
   }
 
@@ -252,19 +254,19 @@ export class GossipPool implements Gossip {
   }
 
   /**
-   * Returns the last observed Lamport times, to be saved in the snapshot. Each time is the current
-   * value of its clock minus one.
+   * Returns the last observed value of each Lamport clock, to be saved in the snapshot. A clock
+   * holds the next timestamp to use, so the last observed value is one less.
    */
   clocksSeen(): LamportClocks {
     const { member, event, query } = this.#engine.serf.clocks;
     return { member: member - 1n, event: event - 1n, query: query - 1n };
   }
 
-  onDatagram(from: Address, messages: readonly DatagramMessage[]): void {
+  onDatagram(from: GossipAddress, messages: readonly DatagramMessage[]): void {
     this.#engine.step({ kind: "datagram", from, messages });
   }
 
-  onSendFailed(to: Address): void {
+  onSendFailed(to: GossipAddress): void {
     this.#engine.step({ kind: "send-failed", to });
   }
 
@@ -286,7 +288,8 @@ export class GossipPool implements Gossip {
               : undefined,
         };
       case "user":
-        if (message.payload.length <= STREAM_USER_BYTES_MAX) this.#effects.user([message.payload]);
+        if (message.payload.length <= MAX_TCP_USER_MESSAGE_BYTES)
+          this.#effects.user([message.payload]);
         return { response: undefined };
       case "ack":
       case "error":
@@ -331,9 +334,9 @@ export class GossipPool implements Gossip {
         reconnectIntervalMs: settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS,
         retransmitMult: timing.retransmitMult,
         gossipIntervalMs: timing.gossipIntervalMs,
-        wrap: (message) => encodeMessage({ kind: "user", payload: encodeSerf(message) }),
+        wrap: (message) => encodeMessage({ kind: "user", payload: encodeSerfMessage(message) }),
         decodeTags,
-        matches: (filters) => filtersMatch(filters, this.name, this.#tags),
+        matches: (filters) => matchesQueryFilters(filters, this.name, this.#tags),
         ...(remembered === undefined || remembered.clocks.member === 0n
           ? {}
           : { clocks: remembered.clocks }),
@@ -342,7 +345,7 @@ export class GossipPool implements Gossip {
     });
   }
 
-  #buildRejoinDeps(): Parameters<typeof rejoin>[1] {
+  #buildRejoinDeps(): Parameters<typeof rejoinGossipPool>[1] {
     const { log, platform, settings } = this.#deps;
     const { clock, random } = platform;
     const retryIntervalMs = settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS;
@@ -371,11 +374,11 @@ export class GossipPool implements Gossip {
     );
     await this.#broadcastAndWait("left", () => void this.#engine.step({ kind: "leave" }), false);
     const spread = Math.min(
-      LEAVE_PROPAGATE_MS,
+      LEAVE_PROPAGATE_DELAY_MS,
       estimateConvergenceMs(settings.timing, this.#engine.gossip.size),
     );
     if (!alone)
-      await pause(
+      await sleepUnlessAborted(
         this.#deps.platform.clock,
         settings.leavePropagateMs ?? spread,
         this.#deps.scope.signal,

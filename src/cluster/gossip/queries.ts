@@ -1,22 +1,22 @@
-import type { Clock, Random } from "../../lib/platform/index.ts";
+import type { Clock, RandomSource } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { defaultQueryTimeoutMs, type Query } from "./core/index.ts";
+import { computeDefaultQueryTimeoutMs, type SerfQueryMessage } from "./core/index.ts";
 import type { GossipDriver } from "./engine.ts";
 import {
-  OPEN_QUERIES_MAX,
+  MAX_CONCURRENT_QUERIES,
+  MAX_RESPONSES_PER_QUERY,
   QUERY_BYTES_MAX,
   QUERY_RESPONSE_MAX_BYTES,
-  QUERY_RESPONSES_MAX,
   RELAY_FACTOR_MAX,
 } from "./limits.ts";
-import type { PoolQueryResponse, QueryOptions, RunningQuery } from "./types.ts";
-import { encodeFilter, encodeSerf } from "./wire/serf.ts";
+import type { GossipQueryResponse, QueryOptions, RunningQuery } from "./types.ts";
+import { encodeQueryFilter, encodeSerfMessage } from "./wire/serf.ts";
 
 /** A single-use stream of a query's responses. Ends at the deadline or on disposal. */
 class QueryResponseStream implements RunningQuery {
   readonly timeoutMs: number;
   readonly #onDispose: () => void;
-  readonly #waiting: PoolQueryResponse[] = [];
+  readonly #waiting: GossipQueryResponse[] = [];
   #wake: (() => void) | undefined;
   #ended = false;
 
@@ -25,8 +25,8 @@ class QueryResponseStream implements RunningQuery {
     this.#onDispose = onDispose;
   }
 
-  push(response: PoolQueryResponse): void {
-    if (this.#ended || this.#waiting.length >= QUERY_RESPONSES_MAX) return;
+  push(response: GossipQueryResponse): void {
+    if (this.#ended || this.#waiting.length >= MAX_RESPONSES_PER_QUERY) return;
     this.#waiting.push(response);
     this.#wake?.();
   }
@@ -36,7 +36,7 @@ class QueryResponseStream implements RunningQuery {
     this.#wake?.();
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<PoolQueryResponse, void, undefined> {
+  async *[Symbol.asyncIterator](): AsyncGenerator<GossipQueryResponse, void, undefined> {
     for (;;) {
       const response = this.#waiting.shift();
       if (response !== undefined) yield response;
@@ -62,7 +62,7 @@ const NO_BYTES = new Uint8Array();
 export class QueryManager {
   readonly #engine: GossipDriver;
   readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #random: RandomSource;
   readonly #gossipIntervalMs: number;
   readonly #name: string;
   readonly #open = new Map<number, QueryResponseStream>();
@@ -70,7 +70,7 @@ export class QueryManager {
   constructor(deps: {
     readonly engine: GossipDriver;
     readonly clock: Clock;
-    readonly random: Random;
+    readonly random: RandomSource;
     readonly gossipIntervalMs: number;
     readonly name: string;
   }) {
@@ -88,21 +88,21 @@ export class QueryManager {
       throw new BadRequestError(
         `Cannot send query: relay factor ${relayFactor} is not between 0 and ${RELAY_FACTOR_MAX}`,
       );
-    if (this.#open.size >= OPEN_QUERIES_MAX)
+    if (this.#open.size >= MAX_CONCURRENT_QUERIES)
       throw new KvorumError(
         "too-many-requests",
-        `Cannot send query: ${OPEN_QUERIES_MAX} queries are already running`,
+        `Cannot send query: ${MAX_CONCURRENT_QUERIES} queries are already running`,
       );
     const timeoutMs = Math.max(
       1,
-      options.timeoutMs ?? defaultQueryTimeoutMs(this.#gossipIntervalMs, gossip.aliveCount),
+      options.timeoutMs ?? computeDefaultQueryTimeoutMs(this.#gossipIntervalMs, gossip.aliveCount),
     );
     let id = this.#random.int(ID_LIMIT);
     while (this.#open.has(id)) id = this.#random.int(ID_LIMIT);
     const filters =
       options.filters === undefined || options.filters.length === 0
         ? undefined
-        : options.filters.map(encodeFilter);
+        : options.filters.map(encodeQueryFilter);
     const request = {
       id,
       name: options.name,
@@ -112,7 +112,7 @@ export class QueryManager {
       relayFactor,
       timeoutMs,
     };
-    const bytes = encodeSerf({
+    const bytes = encodeSerfMessage({
       kind: "query",
       ltime: serf.clocks.query,
       addr: new Uint8Array(4),
@@ -154,13 +154,13 @@ export class QueryManager {
   }
 
   /** Sends a response to a received query. */
-  respond(query: Query, deadlineMs: number, payload: Uint8Array): void {
+  respond(query: SerfQueryMessage, deadlineMs: number, payload: Uint8Array): void {
     if (this.#clock.now() > deadlineMs)
       throw new KvorumError(
         "timeout",
         `Cannot respond to query "${query.name}": its deadline has passed`,
       );
-    const bytes = encodeSerf({
+    const bytes = encodeSerfMessage({
       kind: "response",
       ltime: query.ltime,
       id: query.id,

@@ -1,5 +1,5 @@
 import type { Clock, LogFields, Logger } from "../../lib/platform/index.ts";
-import { LOG_LINES_MAX, LOG_WINDOW_MS } from "./limits.ts";
+import { LOG_RATE_LIMIT_LINES, LOG_RATE_LIMIT_WINDOW_MS } from "./limits.ts";
 
 interface WindowState {
   sinceMs: number;
@@ -28,13 +28,13 @@ export class GossipRateLimitedLog {
   warn(kind: string, message: string, fields?: LogFields): void {
     const now = this.#clock.now();
     let state = this.#kinds.get(kind);
-    if (state === undefined || now - state.sinceMs >= LOG_WINDOW_MS) {
+    if (state === undefined || now - state.sinceMs >= LOG_RATE_LIMIT_WINDOW_MS) {
       if (state !== undefined && state.suppressed > 0)
         this.#log.warn("Suppressed repeated log messages", { kind, times: state.suppressed });
       state = { sinceMs: now, logged: 0, suppressed: 0 };
       this.#kinds.set(kind, state);
     }
-    if (state.logged < LOG_LINES_MAX) {
+    if (state.logged < LOG_RATE_LIMIT_LINES) {
       state.logged++;
       this.#log.warn(message, fields);
     } else state.suppressed++;

@@ -1,14 +1,19 @@
-import { type Clock, type Logger, pause, type Random } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Logger,
+  type RandomSource,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toGossipAddress } from "./ip.ts";
 import type { PushPullManager } from "./join.ts";
-import type { SavedMembers } from "./snapshot.ts";
+import type { SerfSnapshotState } from "./snapshot.ts";
 
 interface RejoinDeps {
   readonly self: string;
   readonly pushPulls: PushPullManager;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly log: Logger;
   readonly retryIntervalMs: number;
   readonly isAlone: () => boolean;
@@ -18,8 +23,8 @@ interface RejoinDeps {
  * Rejoins the pool by contacting the members saved in the snapshot, starting with those that were
  * alive. Retries until a member responds or this node learns of another live member.
  */
-export async function rejoin(
-  saved: Pick<SavedMembers, "alive" | "failed">,
+export async function rejoinGossipPool(
+  saved: Pick<SerfSnapshotState, "alive" | "failed">,
   deps: RejoinDeps,
   signal: AbortSignal,
 ): Promise<void> {
@@ -56,6 +61,6 @@ export async function rejoin(
     }
     if (candidates.length > 0) continue;
     log.warn("No known member answered, trying again", { members });
-    await pause(deps.clock, deps.retryIntervalMs, signal);
+    await sleepUnlessAborted(deps.clock, deps.retryIntervalMs, signal);
   }
 }

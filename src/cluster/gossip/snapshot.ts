@@ -1,13 +1,13 @@
 import { dirname } from "node:path";
-import type { Clock, Files, FileWriter } from "../../lib/platform/index.ts";
+import type { Clock, FileSystem, FileWriter } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { LamportTime } from "./core/index.ts";
 import {
   SNAPSHOT_BYTES_MAX,
   SNAPSHOT_BYTES_PER_MEMBER,
-  SNAPSHOT_COMPACT_BYTES,
-  SNAPSHOT_FLUSH_MS,
+  SNAPSHOT_COMPACT_THRESHOLD_BYTES,
+  SNAPSHOT_FLUSH_INTERVAL_MS,
 } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-log.ts";
@@ -22,7 +22,7 @@ export interface LamportClocks {
  * State restored from the snapshot: alive and failed members with their `ip:port`, and the last
  * observed Lamport times.
  */
-export interface SavedMembers {
+export interface SerfSnapshotState {
   readonly alive: ReadonlyMap<string, string>;
   /**
    * The members that were marked as failed. A node that restarts after a partition may know no live
@@ -33,7 +33,7 @@ export interface SavedMembers {
 }
 
 interface SnapshotFileDeps {
-  readonly files: Files;
+  readonly files: FileSystem;
   readonly clock: Clock;
   readonly metrics: GossipMetrics;
   readonly log: GossipRateLimitedLog;
@@ -43,10 +43,10 @@ interface SnapshotFileDeps {
 }
 
 /**
- * Parses a Serf snapshot, ignoring unknown lines and a torn last line. Failed members are stored in
- * lines that Serf treats as comments.
+ * Parses a Serf snapshot, ignoring unknown lines and an incomplete last line. Kvorum records failed
+ * members in `# failed:` lines, which Serf ignores as comments.
  */
-export function readSnapshot(text: string, rejoinAfterLeave: boolean): SavedMembers {
+export function parseSerfSnapshot(text: string, rejoinAfterLeave: boolean): SerfSnapshotState {
   const alive = new Map<string, string>();
   const failed = new Map<string, string>();
   let clocks: LamportClocks = { member: 0n, event: 0n, query: 0n };
@@ -77,7 +77,7 @@ function withClock(clocks: LamportClocks, line: string): LamportClocks {
  * The Serf snapshot file. Membership changes are appended to the file, which is compacted when it
  * grows large. Write errors are only logged, because the file is needed only for automatic rejoin.
  */
-export class SnapshotFile implements AsyncDisposable {
+export class SerfSnapshotFile implements AsyncDisposable {
   readonly #path: string;
   readonly #deps: SnapshotFileDeps;
   readonly #alive = new Map<string, string>();
@@ -103,13 +103,13 @@ export class SnapshotFile implements AsyncDisposable {
   static async open(
     path: string,
     deps: SnapshotFileDeps,
-  ): Promise<{ readonly file: SnapshotFile; readonly remembered: SavedMembers }> {
+  ): Promise<{ readonly file: SerfSnapshotFile; readonly remembered: SerfSnapshotState }> {
     await deps.files.makeDirectory(dirname(path));
     const size = (await deps.files.size(path)) ?? 0;
     const text =
       size > SNAPSHOT_BYTES_MAX ? "" : ((await deps.files.read(path))?.toString("utf8") ?? "");
-    const remembered = readSnapshot(text, deps.rejoinAfterLeave);
-    const file = new SnapshotFile(path, deps);
+    const remembered = parseSerfSnapshot(text, deps.rejoinAfterLeave);
+    const file = new SerfSnapshotFile(path, deps);
     for (const [name, address] of remembered.alive) file.#alive.set(name, address);
     for (const [name, address] of remembered.failed) file.#failed.set(name, address);
     return { file, remembered };
@@ -154,7 +154,7 @@ export class SnapshotFile implements AsyncDisposable {
   #append(line: string): void {
     if (this.#closed || this.#left) return;
     this.#pending.push(line);
-    this.#timer ??= this.#deps.clock.after(SNAPSHOT_FLUSH_MS, () => {
+    this.#timer ??= this.#deps.clock.after(SNAPSHOT_FLUSH_INTERVAL_MS, () => {
       this.#timer = undefined;
       this.#flush();
     });
@@ -180,7 +180,7 @@ export class SnapshotFile implements AsyncDisposable {
     const lines = this.#pending;
     this.#pending = [];
     const maxBytes = Math.max(
-      SNAPSHOT_COMPACT_BYTES,
+      SNAPSHOT_COMPACT_THRESHOLD_BYTES,
       SNAPSHOT_BYTES_PER_MEMBER * (this.#alive.size + this.#failed.size),
     );
     if (this.#writer === undefined || this.#bytes > maxBytes) {

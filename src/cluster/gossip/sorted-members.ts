@@ -6,7 +6,7 @@ interface Named {
  * Keeps members sorted by name. Converts and repositions only changed members, since few change
  * between calls in a large pool.
  */
-export class SortedMembers<Source extends Named, Member extends Named> {
+export class SortedMemberCache<Source extends Named, Member extends Named> {
   readonly #convert: (source: Source) => Member;
   #source: readonly Source[] = [];
   #sorted: readonly Member[] = [];

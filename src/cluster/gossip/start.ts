@@ -1,24 +1,27 @@
 import { type Platform, parseAddress } from "../../lib/platform/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { Address } from "./core/index.ts";
+import type { GossipAddress } from "./core/index.ts";
 import { toGossipAddress } from "./ip.ts";
 import { Keyring } from "./keyring.ts";
-import { EVENT_BYTES_LIMIT } from "./limits.ts";
+import { USER_EVENT_HARD_LIMIT_BYTES } from "./limits.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { GossipMetrics } from "./metrics.ts";
 import { GossipPool } from "./pool.ts";
 import { GossipRateLimitedLog } from "./rate-log.ts";
-import { type SavedMembers, SnapshotFile } from "./snapshot.ts";
-import { Transport } from "./transport.ts";
-import type { Gossip, GossipSettings } from "./types.ts";
+import { SerfSnapshotFile, type SerfSnapshotState } from "./snapshot.ts";
+import { GossipTransport } from "./transport.ts";
+import type { GossipService, GossipSettings } from "./types.ts";
 
 /**
  * Starts a gossip pool member and rejoins any members in its snapshot. Rejects with `bad-request`
  * for invalid settings, `unavailable` if the address is in use, or `disk` if the snapshot cannot be
  * read.
  */
-export async function startGossip(settings: GossipSettings, platform: Platform): Promise<Gossip> {
+export async function startGossip(
+  settings: GossipSettings,
+  platform: Platform,
+): Promise<GossipService> {
   checkSettings(settings);
   const log = platform.log.logger.named("gossip").named(settings.label);
   const metrics = new GossipMetrics(platform.metrics);
@@ -31,7 +34,7 @@ export async function startGossip(settings: GossipSettings, platform: Platform):
     log.error("A background task failed", { name, error: String(error) }),
   );
   let pool: GossipPool | undefined; // messages that arrive before the pool exists are dropped
-  const transport = await Transport.open(
+  const transport = await GossipTransport.open(
     settings.bind,
     {
       platform,
@@ -86,13 +89,15 @@ function openSnapshot(
     readonly platform: Platform;
     readonly metrics: GossipMetrics;
     readonly log: GossipRateLimitedLog;
-    readonly clocks: () => SavedMembers["clocks"] | undefined;
+    readonly clocks: () => SerfSnapshotState["clocks"] | undefined;
   },
-): Promise<{ readonly file: SnapshotFile; readonly remembered: SavedMembers }> | undefined {
+):
+  | Promise<{ readonly file: SerfSnapshotFile; readonly remembered: SerfSnapshotState }>
+  | undefined {
   if (settings.snapshotFile === undefined) return undefined;
   const { files, clock } = deps.platform;
   const rejoinAfterLeave = settings.rejoinAfterLeave ?? false;
-  return SnapshotFile.open(settings.snapshotFile, {
+  return SerfSnapshotFile.open(settings.snapshotFile, {
     files,
     clock,
     ...deps,
@@ -106,14 +111,14 @@ function checkSettings({ name, tags, eventBytesMax = 0 }: GossipSettings): void 
     throw new BadRequestError(
       `Cannot use member name ${JSON.stringify(name)}: it is empty or contains a newline`,
     );
-  if (eventBytesMax > EVENT_BYTES_LIMIT)
+  if (eventBytesMax > USER_EVENT_HARD_LIMIT_BYTES)
     throw new BadRequestError(
-      `Cannot allow events of ${eventBytesMax} bytes: at most ${EVENT_BYTES_LIMIT} fit a datagram`,
+      `Cannot allow events of ${eventBytesMax} bytes: at most ${USER_EVENT_HARD_LIMIT_BYTES} fit a datagram`,
     );
   encodeNodeMeta(tags);
 }
 
-function getAdvertiseAddress(settings: GossipSettings, bound: string): Address {
+function getAdvertiseAddress(settings: GossipSettings, bound: string): GossipAddress {
   const own = parseAddress(bound);
   const { host, port } = parseAddress(settings.advertise ?? bound);
   if (host === "0.0.0.0" || host === "::")

@@ -1,10 +1,10 @@
-import type { Coordinates } from "./coordinates.ts";
+import type { NetworkCoordinateCache } from "./coordinates.ts";
 import type { GossipDriver } from "./engine.ts";
 
 /** Returns pool statistics with Serf's key names. */
 export function getPoolStats(
   { gossip, serf }: GossipDriver,
-  coordinates: Coordinates,
+  coordinates: NetworkCoordinateCache,
   encrypted: boolean,
 ): Readonly<Record<string, string>> {
   const members = serf.members();

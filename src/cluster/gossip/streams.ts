@@ -2,7 +2,7 @@ import type { Connection, ConnectionHandlers, Platform } from "../../lib/platfor
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { StreamMessage } from "./core/index.ts";
 import type { Keyring } from "./keyring.ts";
-import { STREAM_BYTES_MAX, STREAMS_MAX } from "./limits.ts";
+import { MAX_INBOUND_STREAM_BUFFER_BYTES, MAX_INBOUND_STREAMS } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-log.ts";
 import { encodeStream, StreamReader, StreamRejectedError } from "./wire/envelope.ts";
@@ -56,13 +56,13 @@ export class StreamServer {
       this.#bytes -= bufferedBytes;
       bufferedBytes = 0;
     };
-    if (this.#open > STREAMS_MAX) this.#rejectOverload(connection);
+    if (this.#open > MAX_INBOUND_STREAMS) this.#rejectOverload(connection);
     return {
       onData: (bytes) => {
         if (done) return;
         bufferedBytes += bytes.length;
         this.#bytes += bytes.length;
-        if (this.#open > STREAMS_MAX || this.#bytes > STREAM_BYTES_MAX) {
+        if (this.#open > MAX_INBOUND_STREAMS || this.#bytes > MAX_INBOUND_STREAM_BUFFER_BYTES) {
           done = true;
           return this.#rejectOverload(connection);
         }

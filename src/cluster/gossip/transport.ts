@@ -5,18 +5,18 @@ import {
   parseAddress,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { Address, DatagramMessage, StreamMessage } from "./core/index.ts";
+import type { DatagramMessage, GossipAddress, StreamMessage } from "./core/index.ts";
 import { formatGossipAddress, formatGossipIp, parseGossipIp, toGossipAddress } from "./ip.ts";
 import { MAX_PORT_BIND_ATTEMPTS, MIN_COMPRESSION_BYTES } from "./limits.ts";
 import { type GossipTransportDeps, StreamServer, sendStreamRequest } from "./streams.ts";
 import { decodeDatagram, encodeDatagram } from "./wire/envelope.ts";
 
 export interface TransportHandlers {
-  onDatagram(from: Address, messages: readonly DatagramMessage[]): void;
-  onSendFailed(to: Address): void;
+  onDatagram(from: GossipAddress, messages: readonly DatagramMessage[]): void;
+  onSendFailed(to: GossipAddress): void;
   /**
-   * Handles an inbound stream's request and returns the response, if any. `after` runs once the
-   * response is written.
+   * Handles a request received over TCP and returns the response, if any. The optional `after`
+   * callback runs once the response has been written.
    */
   onStream(message: StreamMessage): {
     readonly response: StreamMessage | undefined;
@@ -27,7 +27,7 @@ export interface TransportHandlers {
 /**
  * Gossip transport over UDP and TCP on one port, including encoding, compression and encryption.
  */
-export class Transport implements AsyncDisposable {
+export class GossipTransport implements AsyncDisposable {
   /** The bound `ip:port`. */
   readonly address: string;
   readonly #deps: GossipTransportDeps;
@@ -48,7 +48,7 @@ export class Transport implements AsyncDisposable {
     bind: string,
     deps: GossipTransportDeps,
     handlers: TransportHandlers,
-  ): Promise<Transport> {
+  ): Promise<GossipTransport> {
     const { network } = deps.platform;
     const server = new StreamServer(deps, (message) => handlers.onStream(message));
     const { host, port } = parseAddress(bind);
@@ -64,7 +64,7 @@ export class Transport implements AsyncDisposable {
             handlers.onSendFailed(toGossipAddress(to.host, to.port));
           },
         });
-        return new Transport(deps, socket, listener);
+        return new GossipTransport(deps, socket, listener);
       } catch (error) {
         await listener[Symbol.asyncDispose]();
         // The ephemeral TCP port may be in use for UDP, so try another.
@@ -77,7 +77,7 @@ export class Transport implements AsyncDisposable {
    * Sends encoded messages in one datagram. Ignores invalid addresses, which can come from the
    * network.
    */
-  send(to: Address, messages: readonly Uint8Array[], crc: boolean): void {
+  send(to: GossipAddress, messages: readonly Uint8Array[], crc: boolean): void {
     const host = formatGossipIp(to.ip);
     if (host === undefined || to.port < 1 || to.port > 65_535 || messages.length === 0) return;
     const { keyring, compress, metrics } = this.#deps;
@@ -95,7 +95,7 @@ export class Transport implements AsyncDisposable {
    * Sends a request over TCP and returns the response. Rejects with `unavailable`, `timeout` or
    * `bad-request`.
    */
-  request(to: Address, message: StreamMessage, timeoutMs: number): Promise<StreamMessage> {
+  request(to: GossipAddress, message: StreamMessage, timeoutMs: number): Promise<StreamMessage> {
     return sendStreamRequest(formatGossipAddress(to), message, {
       ...this.#deps,
       timeoutMs,

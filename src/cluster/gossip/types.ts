@@ -36,7 +36,7 @@ export interface MemberEvent {
   readonly member: PoolMember;
 }
 
-export interface PoolEvent {
+export interface GossipUserEvent {
   readonly name: string;
   readonly payload: Uint8Array;
   readonly ltime: LamportTime;
@@ -44,7 +44,7 @@ export interface PoolEvent {
 }
 
 /** An incoming query, excluding Serf's internal ones. */
-export interface PoolQuery {
+export interface IncomingGossipQuery {
   readonly name: string;
   readonly payload: Uint8Array;
   readonly from: string;
@@ -58,7 +58,10 @@ export interface PoolQuery {
 /** Reported when a node claims a name that is already in use. */
 export interface NameConflict {
   readonly name: string;
-  /** The `ip:port` of the current holder and of the claimant. */
+  /**
+   * The `ip:port` of the member that already has the name. `claimant` is the `ip:port` of the node
+   * that is trying to use the same name.
+   */
   readonly holder: string;
   readonly claimant: string;
   /** True if the contested name is this node's name. */
@@ -171,11 +174,11 @@ export interface QueryOptions {
   readonly wantAcks?: boolean;
   /** Number of other members that also relay each response, 0 to 5. */
   readonly relayFactor?: number;
-  /** Defaults to `defaultQueryTimeoutMs`. */
+  /** Defaults to `computeDefaultQueryTimeoutMs`. */
   readonly timeoutMs?: number;
 }
 
-export interface PoolQueryResponse {
+export interface GossipQueryResponse {
   readonly from: string;
   /** True for an acknowledgment rather than a response. */
   readonly ack: boolean;
@@ -183,7 +186,7 @@ export interface PoolQueryResponse {
 }
 
 /** A running query. Yields responses until its deadline or disposal. */
-export interface RunningQuery extends AsyncIterable<PoolQueryResponse>, Disposable {
+export interface RunningQuery extends AsyncIterable<GossipQueryResponse>, Disposable {
   readonly timeoutMs: number;
 }
 
@@ -221,7 +224,7 @@ export interface KeyringOperations {
   remove(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult>;
 }
 
-export interface SuspicionNotice {
+export interface SuspectedMemberInfo {
   readonly name: string;
   readonly sinceMs: number;
   /** Members that reported the suspicion, in order. */
@@ -232,7 +235,7 @@ export interface SuspicionNotice {
  * This process's membership in a gossip pool. Call `leave` to depart gracefully. Disposing the
  * object stops gossip without notifying peers, so they see the node as failed.
  */
-export interface Gossip extends AsyncDisposable {
+export interface GossipService extends AsyncDisposable {
   readonly name: string;
   /** The advertised `ip:port`. */
   readonly address: string;
@@ -245,11 +248,15 @@ export interface Gossip extends AsyncDisposable {
   members(): readonly PoolMember[];
   member(name: string): PoolMember | undefined;
   localMember(): PoolMember;
-  /** Returns the currently suspected members and who suspects them. */
-  accusations(): readonly SuspicionNotice[];
   /**
-   * Joins `ip`, `ip:port`, `host` or `host:port` addresses, with an optional `name/` prefix. One
-   * success is sufficient. Never rejects.
+   * Returns the members that are suspected of having failed, each with the members that reported
+   * the suspicion.
+   */
+  accusations(): readonly SuspectedMemberInfo[];
+  /**
+   * Joins the pool through the specified addresses. Each is `ip`, `ip:port`, `host` or `host:port`,
+   * with an optional `name/` prefix. The join succeeds if at least one address responds. Never
+   * rejects.
    */
   join(
     addresses: readonly string[],
@@ -274,17 +281,17 @@ export interface Gossip extends AsyncDisposable {
   /** Returns the estimated round-trip time between two members. `b` defaults to this node. */
   rttSeconds(a: string, b?: string): number | undefined;
   /**
-   * Subscribes to member events. Events are delivered in order, awaiting each call. Listeners must
-   * not throw.
+   * Subscribes to member events. Events are delivered in order, and each listener call is awaited
+   * before the next one. Listeners must not throw.
    */
   onMember(listener: (event: MemberEvent) => void | Promise<void>): Disposable;
   /** Subscribes to new suspicions, whether raised locally or by a peer. */
   onSuspicion(
-    listener: (suspicion: Omit<SuspicionNotice, "sinceMs">) => void | Promise<void>,
+    listener: (suspicion: Omit<SuspectedMemberInfo, "sinceMs">) => void | Promise<void>,
   ): Disposable;
-  onEvent(listener: (event: PoolEvent) => void | Promise<void>): Disposable;
+  onEvent(listener: (event: GossipUserEvent) => void | Promise<void>): Disposable;
   onConflict(listener: (conflict: NameConflict) => void | Promise<void>): Disposable;
-  onQuery(listener: (query: PoolQuery) => void | Promise<void>): Disposable;
+  onQuery(listener: (query: IncomingGossipQuery) => void | Promise<void>): Disposable;
   /** Returns statistics with Serf's key names, for `Stats.serf_lan` in `agent/self`. */
   stats(): Readonly<Record<string, string>>;
   /** True after leaving, losing a name conflict or disposal. */

@@ -1,18 +1,18 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
-import { asIndex, type Index } from "../../lib/util/ids.ts";
-import type { Entry } from "./core/index.ts";
+import { asLogIndex, type LogIndex } from "../../lib/util/ids.ts";
+import type { RaftLogEntry } from "./core/index.ts";
 import type { StateMachine } from "./interfaces.ts";
-import { APPLY_CLOCK_CHECK_ENTRIES, APPLY_SLICE_MS } from "./limits.ts";
-import type { Proposal, Proposals } from "./proposals.ts";
+import { APPLY_TIME_SLICE_MS, ENTRIES_PER_DEADLINE_CHECK } from "./limits.ts";
+import type { Proposal, ProposalTracker } from "./proposals.ts";
 
 export interface ApplierOptions {
   readonly clock: Clock;
   readonly machine: StateMachine;
-  readonly proposals: Proposals;
-  readonly entryAt: (index: number) => Entry | undefined;
+  readonly proposals: ProposalTracker;
+  readonly entryAt: (index: number) => RaftLogEntry | undefined;
   /** Called after each time slice that applied entries. */
-  readonly applied: (upTo: Index, entries: number, bytes: number, tookMs: number) => void;
+  readonly applied: (upTo: LogIndex, entries: number, bytes: number, tookMs: number) => void;
   /** Called after a proposal is resolved. */
   readonly settled: (proposal: Proposal) => void;
 }
@@ -23,24 +23,27 @@ export interface ApplierOptions {
  */
 export class Applier {
   readonly #options: ApplierOptions;
-  #appliedIndex: Index;
+  #appliedIndex: LogIndex;
   #target: number;
   #scheduled = false;
   #paused = false;
   #stopped = false;
 
-  constructor(options: ApplierOptions, appliedIndex: Index) {
+  constructor(options: ApplierOptions, appliedIndex: LogIndex) {
     this.#options = options;
     this.#appliedIndex = appliedIndex;
     this.#target = appliedIndex;
   }
 
-  get appliedIndex(): Index {
+  get appliedIndex(): LogIndex {
     return this.#appliedIndex;
   }
 
-  /** Advances the commit index. The first slice is applied synchronously. */
-  commitTo(upTo: Index): void {
+  /**
+   * Advances the commit index and starts applying the newly committed entries. The first time slice
+   * runs synchronously.
+   */
+  commitTo(upTo: LogIndex): void {
     if (upTo > this.#target) this.#target = upTo;
     if (!this.#scheduled) this.#run();
   }
@@ -51,7 +54,7 @@ export class Applier {
   }
 
   /** Resumes applying after the state was restored to `index`. */
-  resumeAt(index: Index): void {
+  resumeAt(index: LogIndex): void {
     this.#paused = false;
     if (index > this.#appliedIndex) this.#appliedIndex = index;
     if (!this.#scheduled) this.#run();
@@ -92,7 +95,7 @@ export class Applier {
     const { clock, machine, proposals, entryAt } = this.#options;
     let bytes = 0;
     for (let count = 1; this.#appliedIndex < this.#target; count++) {
-      const index = asIndex(this.#appliedIndex + 1);
+      const index = asLogIndex(this.#appliedIndex + 1);
       const entry = entryAt(index);
       assert(entry !== undefined, "a committed entry is in the log until it is applied");
       let result: unknown;
@@ -106,7 +109,8 @@ export class Applier {
         done.push(proposal);
         results.push(result);
       }
-      if (count % APPLY_CLOCK_CHECK_ENTRIES === 0 && clock.now() - start >= APPLY_SLICE_MS) break;
+      if (count % ENTRIES_PER_DEADLINE_CHECK === 0 && clock.now() - start >= APPLY_TIME_SLICE_MS)
+        break;
     }
     return bytes;
   }

@@ -1,18 +1,18 @@
 import type { Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { Index, NodeId } from "../../lib/util/ids.ts";
-import type { Effect, RaftMessage } from "./core/index.ts";
+import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
+import type { RaftEffect, RaftMessage } from "./core/index.ts";
 import type { SnapshotSource, SnapshotStore } from "./interfaces.ts";
 
-export type SendChunkEffect = Effect & { readonly kind: "send-chunk" };
+export type SendChunkEffect = RaftEffect & { readonly kind: "send-chunk" };
 
-export interface ChunkSenderOptions {
+export interface SnapshotChunkSenderOptions {
   readonly snapshots: SnapshotStore;
   readonly log: Logger;
   readonly send: (to: NodeId, message: RaftMessage) => void;
   /** Called when the requested snapshot no longer exists or cannot be read. */
-  readonly missing: (to: NodeId, index: Index) => void;
+  readonly missing: (to: NodeId, index: LogIndex) => void;
   /** Called when a snapshot is unreadable and a new one should be taken. */
   readonly damaged: () => void;
 }
@@ -21,13 +21,13 @@ export interface ChunkSenderOptions {
  * Reads snapshot chunks sequentially and sends them to peers. A snapshot stays open while any peer
  * is receiving it.
  */
-export class ChunkSender {
-  readonly #options: ChunkSenderOptions;
-  readonly #open = new Map<Index, SnapshotSource>();
+export class SnapshotChunkSender {
+  readonly #options: SnapshotChunkSenderOptions;
+  readonly #open = new Map<LogIndex, SnapshotSource>();
   #queue: Promise<void> = Promise.resolve();
   #stopped = false;
 
-  constructor(options: ChunkSenderOptions) {
+  constructor(options: SnapshotChunkSenderOptions) {
     this.#options = options;
   }
 
@@ -36,7 +36,7 @@ export class ChunkSender {
   }
 
   /** Closes all open snapshots except those at `indexes`. */
-  closeAllExcept(indexes: readonly Index[]): void {
+  closeAllExcept(indexes: readonly LogIndex[]): void {
     if (this.#open.size === 0) return;
     this.#queue = this.#queue.then(async () => {
       for (const [index, source] of this.#open) {
@@ -73,7 +73,7 @@ export class ChunkSender {
     }
   }
 
-  async #source(index: Index): Promise<SnapshotSource | undefined> {
+  async #source(index: LogIndex): Promise<SnapshotSource | undefined> {
     const open = this.#open.get(index);
     if (open !== undefined) return open;
     const newest = await this.#options.snapshots.latest();

@@ -1,9 +1,9 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { Configuration, Role } from "./core/index.ts";
+import type { RaftConfiguration, RaftRole } from "./core/index.ts";
 
 /** Tracks when each peer was last heard from, for `LastContact` and server health. */
-export class ContactTracker {
+export class LastContactTracker {
   readonly #clock: Clock;
   readonly #peers = new Map<NodeId, MonotonicMs>();
   #leaderAt: MonotonicMs | undefined;
@@ -19,7 +19,7 @@ export class ContactTracker {
     if (this.#leading) this.#peers.set(from, now);
   }
 
-  role(role: Role): void {
+  role(role: RaftRole): void {
     if (this.#leading && role !== "leader") this.#leaderAt = this.#clock.now();
     this.#leading = role === "leader";
     this.#peers.clear();
@@ -30,14 +30,17 @@ export class ContactTracker {
     return this.#leaderAt === undefined ? undefined : this.#clock.now() - this.#leaderAt;
   }
 
-  /** Returns the time since this peer last responded, or `undefined` if it has not in this term. */
+  /**
+   * Returns the time since the peer last responded, or `undefined` if the peer has not responded in
+   * the current term.
+   */
   peerMs(id: NodeId): number | undefined {
     const at = this.#peers.get(id);
     return at === undefined ? undefined : this.#clock.now() - at;
   }
 
   /** Returns the time since the leader last heard from a quorum, counting itself. */
-  quorumMs(configuration: Configuration, self: NodeId): number {
+  quorumMs(configuration: RaftConfiguration, self: NodeId): number {
     const ages = configuration.servers
       .filter((server) => server.suffrage === "voter")
       .map((server) => (server.id === self ? 0 : (this.peerMs(server.id) ?? 0)))

@@ -1,22 +1,22 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { Index, NodeId } from "../../lib/util/ids.ts";
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import type { Entry, HardState, PersistEffect, RaftMessage } from "./core/index.ts";
+import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import type { HardState, PersistEffect, RaftLogEntry, RaftMessage } from "./core/index.ts";
 import type { RaftLog } from "./interfaces.ts";
 
 interface Write {
   readonly kind: "write";
   sequence: number;
   hardState: HardState | undefined;
-  truncateFrom: Index | undefined;
-  entries: readonly Entry[];
+  truncateFrom: LogIndex | undefined;
+  entries: readonly RaftLogEntry[];
   /** Whether the queue owns `entries` and may mutate it. */
   own: boolean;
 }
-type Job = Write | { readonly kind: "compact"; readonly upTo: Index };
+type Job = Write | { readonly kind: "compact"; readonly upTo: LogIndex };
 
-export interface DiskQueueOptions {
+export interface LogWriteQueueOptions {
   readonly log: RaftLog;
   readonly clock: Clock;
   readonly release: (to: NodeId, message: RaftMessage) => void;
@@ -32,8 +32,8 @@ export interface DiskQueueOptions {
  * is in progress, share one fsync. Outgoing messages that depend on a write are delayed until it
  * completes.
  */
-export class DiskQueue {
-  readonly #options: DiskQueueOptions;
+export class LogWriteQueue {
+  readonly #options: LogWriteQueueOptions;
   readonly #jobs: Job[] = [];
   #held: { readonly after: number; readonly to: NodeId; readonly message: RaftMessage }[] = [];
   #requestedSequence = 0;
@@ -42,7 +42,7 @@ export class DiskQueue {
   #pumping: Promise<void> | undefined;
   #state: "open" | "failed" | "closed" = "open";
 
-  constructor(options: DiskQueueOptions) {
+  constructor(options: LogWriteQueueOptions) {
     this.#options = options;
   }
 
@@ -64,11 +64,11 @@ export class DiskQueue {
     this.#requestedSequence = effect.sequence;
     const last = this.#jobs[this.#jobs.length - 1];
     if (last?.kind === "write") merge(last, effect);
-    else this.#jobs.push({ ...STABLE_SHAPE, ...effect, kind: "write", own: false });
+    else this.#jobs.push({ ...V8_SPREAD_WORKAROUND, ...effect, kind: "write", own: false });
     this.#kick();
   }
 
-  compact(upTo: Index): void {
+  compact(upTo: LogIndex): void {
     this.#jobs.push({ kind: "compact", upTo });
     this.#kick();
   }
@@ -81,9 +81,9 @@ export class DiskQueue {
   }
 
   /**
-   * Stops accepting work and waits for the queued writes to finish. The writes must complete
-   * because this server may already have applied their entries, which can commit on a quorum of
-   * other servers first.
+   * Stops accepting work and waits for the queued writes to finish. The writes cannot be dropped,
+   * because an entry may be committed by other servers and applied here before it reaches the local
+   * disk.
    */
   async close(): Promise<void> {
     if (this.#state === "open") this.#state = "closed";
@@ -169,7 +169,7 @@ function merge(write: Write, later: PersistEffect): void {
     write.own = false;
     return;
   }
-  const entries = write.own ? (write.entries as Entry[]) : [...write.entries];
+  const entries = write.own ? (write.entries as RaftLogEntry[]) : [...write.entries];
   for (const entry of later.entries) entries.push(entry);
   write.entries = entries;
   write.own = true;

@@ -1,35 +1,35 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asIndex, type Index, type NodeId } from "../../lib/util/ids.ts";
-import { ContactTracker } from "./contacts.ts";
+import { asLogIndex, type LogIndex, type NodeId } from "../../lib/util/ids.ts";
+import { LastContactTracker } from "./contacts.ts";
 import {
-  type Configuration,
   decodeRaftMessage,
-  type Effect,
   type MembershipChange,
+  type RaftConfiguration,
+  type RaftConfigurationServer,
+  type RaftEffect,
   type RaftEvent,
   type RaftMessage,
-  type ServerEntry,
   type SnapshotMeta,
 } from "./core/index.ts";
 import { RaftEngine, type RaftRequestOutcome } from "./engine.ts";
 import {
-  DISK_STALL_TICKS,
-  EARLY_FLUSH_PROPOSALS,
-  LOOP_STALL_TICKS,
+  DISK_STALL_THRESHOLD_TICKS,
+  EVENT_LOOP_STALL_THRESHOLD_TICKS,
   MEMBERSHIP_CHANGE_WAIT_MS,
+  PROPOSAL_FLUSH_THRESHOLD,
   TRANSFER_TIMEOUT_TICKS,
 } from "./limits.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
-import type { LeadershipView, RaftNode, RaftStatus } from "./node.ts";
+import type { LeadershipStatus, RaftNode, RaftStatus } from "./node.ts";
 import type { RaftOptions } from "./options.ts";
-import { type Proposal, Proposals } from "./proposals.ts";
-import { ReadBarriers } from "./read-barriers.ts";
+import { type Proposal, ProposalTracker } from "./proposals.ts";
+import { ReadIndexBatcher } from "./read-barriers.ts";
 import type { RestoredRaftState } from "./recover.ts";
 import { buildRaftStatus, getRaftLeader } from "./status.ts";
 import { type ElapsedTicks, Ticker } from "./ticker.ts";
 import { getTickMs } from "./timing.ts";
-import type { Trace } from "./tracer.ts";
+import type { RaftEntryTrace } from "./tracer.ts";
 import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
 import { IndexWaiters } from "./waiters.ts";
 
@@ -56,15 +56,15 @@ export class RaftDriver implements RaftNode {
   readonly #engine: RaftEngine;
   readonly #tickMs: number;
   readonly #metrics: RaftMetrics;
-  readonly #proposals = new Proposals();
-  readonly #reads: ReadBarriers;
+  readonly #proposals = new ProposalTracker();
+  readonly #reads: ReadIndexBatcher;
   readonly #waiters: IndexWaiters;
   readonly #transferWaiter: LeadershipTransferWaiter;
-  readonly #contacts: ContactTracker;
+  readonly #contacts: LastContactTracker;
   readonly #ticker: Ticker;
-  readonly #leadership = new Listeners<LeadershipView>();
-  readonly #configuration = new Listeners<Configuration>();
-  readonly traceNext = (listener: (trace: Trace) => void): Disposable =>
+  readonly #leadership = new Listeners<LeadershipStatus>();
+  readonly #configuration = new Listeners<RaftConfiguration>();
+  readonly traceNext = (listener: (trace: RaftEntryTrace) => void): Disposable =>
     this.#engine.tracer.next(listener);
   #flushDue = false;
   #slowWriteAt = 0 as MonotonicMs;
@@ -77,13 +77,13 @@ export class RaftDriver implements RaftNode {
     this.#options = options;
     this.#tickMs = getTickMs(options);
     this.#metrics = createRaftMetrics(metrics);
-    this.#contacts = new ContactTracker(clock);
+    this.#contacts = new LastContactTracker(clock);
     this.#waiters = new IndexWaiters(clock);
     this.#transferWaiter = new LeadershipTransferWaiter({
       clock,
       timeoutMs: TRANSFER_TIMEOUT_TICKS * this.#tickMs,
     });
-    this.#reads = new ReadBarriers({
+    this.#reads = new ReadIndexBatcher({
       // The callback runs only if the core rejects the read. The core reports success later with a
       // `read-ready` effect.
       requestReadIndex: (batch) => this.#step({ kind: "read", batch }, () => this.#reads.failAll()),
@@ -131,7 +131,7 @@ export class RaftDriver implements RaftNode {
     return result;
   }
 
-  readBarrier(): Promise<Index> {
+  readBarrier(): Promise<LogIndex> {
     const rejection = this.#getRejection("read");
     if (rejection !== undefined) return Promise.reject(rejection);
     this.#metrics.barrier.add(1);
@@ -147,7 +147,7 @@ export class RaftDriver implements RaftNode {
     return applier.appliedIndex >= (core.termStart ?? 0) && core.holdsLease(this.#ticker.since);
   }
 
-  async waitApplied(index: Index, timeoutMs: number): Promise<void> {
+  async waitApplied(index: LogIndex, timeoutMs: number): Promise<void> {
     await this.#untilApplied(index, timeoutMs);
   }
 
@@ -177,7 +177,7 @@ export class RaftDriver implements RaftNode {
     });
   }
 
-  async bootstrap(servers: readonly ServerEntry[]): Promise<void> {
+  async bootstrap(servers: readonly RaftConfigurationServer[]): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#submit({ kind: "bootstrap", servers }, reject, ({ last }) =>
         this.#engine.waitUntilStable(last).then(resolve, reject),
@@ -195,11 +195,11 @@ export class RaftDriver implements RaftNode {
     return buildRaftStatus(this.#options, this.#engine, this.#contacts);
   }
 
-  onLeadership(listener: (view: LeadershipView) => void): Disposable {
+  onLeadership(listener: (view: LeadershipStatus) => void): Disposable {
     return this.#leadership.add(listener);
   }
 
-  onConfiguration(listener: (configuration: Configuration) => void): Disposable {
+  onConfiguration(listener: (configuration: RaftConfiguration) => void): Disposable {
     return this.#configuration.add(listener);
   }
 
@@ -244,11 +244,11 @@ export class RaftDriver implements RaftNode {
   #tick({ elapsed, counted, lateMs }: ElapsedTicks): void {
     const { core, disk } = this.#engine;
     const now = this.#options.clock.now();
-    if (lateMs > LOOP_STALL_TICKS * this.#tickMs) this.#stalled("loop", lateMs);
+    if (lateMs > EVENT_LOOP_STALL_THRESHOLD_TICKS * this.#tickMs) this.#stalled("loop", lateMs);
     const writing = disk.startedAt;
     if (
       writing !== undefined &&
-      now - Math.max(writing, this.#slowWriteAt) > DISK_STALL_TICKS * this.#tickMs
+      now - Math.max(writing, this.#slowWriteAt) > DISK_STALL_THRESHOLD_TICKS * this.#tickMs
     ) {
       this.#slowWriteAt = now;
       this.#stalled("disk", now - writing);
@@ -283,7 +283,7 @@ export class RaftDriver implements RaftNode {
       this.#flushDue = false;
       if (
         this.#engine.disk.startedAt === undefined ||
-        this.#proposals.gathered >= EARLY_FLUSH_PROPOSALS
+        this.#proposals.gathered >= PROPOSAL_FLUSH_THRESHOLD
       )
         this.#flush();
       this.#reads.flush();
@@ -308,7 +308,7 @@ export class RaftDriver implements RaftNode {
   #submit(
     event: RaftEvent,
     refused: (error: KvorumError) => void,
-    accepted: (outcome: Effect & { readonly kind: "accepted" }) => void,
+    accepted: (outcome: RaftEffect & { readonly kind: "accepted" }) => void,
   ): void {
     if (this.#ended !== undefined) return refused(this.#ended);
     this.#step(event, (outcome) => {
@@ -324,23 +324,26 @@ export class RaftDriver implements RaftNode {
       : new KvorumError("not-leader", `Cannot ${action}: this server is not the leader`);
   }
 
-  /** Waits for any pending membership change, such as one by autopilot, to commit. */
+  /**
+   * Waits until no uncommitted membership change remains. Autopilot, for example, may have just
+   * started one.
+   */
   async #waitForPendingChange(): Promise<void> {
     const { core } = this.#engine;
     for (;;) {
-      const last = asIndex(Math.max(core.configurationIndex, core.termStart ?? 0));
+      const last = asLogIndex(Math.max(core.configurationIndex, core.termStart ?? 0));
       if (core.role !== "leader" || last <= core.commitIndex) return;
       await this.#untilApplied(last, MEMBERSHIP_CHANGE_WAIT_MS);
     }
   }
 
-  #untilApplied(index: Index, timeoutMs: number | undefined): Promise<Index> {
+  #untilApplied(index: LogIndex, timeoutMs: number | undefined): Promise<LogIndex> {
     if (this.#engine.applier.appliedIndex >= index) return Promise.resolve(index);
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
     return this.#waiters.add(index, timeoutMs);
   }
 
-  #roleChanged({ role, term, leader }: Effect & { readonly kind: "role" }): void {
+  #roleChanged({ role, term, leader }: RaftEffect & { readonly kind: "role" }): void {
     this.#metrics.states[role].add(1);
     if (role === "pre-candidate") this.#metrics.heartbeatTimeout.add(1);
     this.#options.log.info("Role", { role, term, leader });
@@ -356,7 +359,7 @@ export class RaftDriver implements RaftNode {
   #configurationChanged({
     index,
     configuration,
-  }: Effect & { readonly kind: "configuration" }): void {
+  }: RaftEffect & { readonly kind: "configuration" }): void {
     const servers = configuration.servers
       .map((server) => `${server.name}=${server.suffrage}`)
       .join(" ");

@@ -1,36 +1,36 @@
-import { unreachable } from "../../lib/util/assert.ts";
-import type { Index, NodeId } from "../../lib/util/ids.ts";
+import { assertNever } from "../../lib/util/assert.ts";
+import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
 import { Applier } from "./applier.ts";
-import { ChunkSender } from "./chunk-sender.ts";
+import { SnapshotChunkSender } from "./chunk-sender.ts";
 import { CommitNoticeCoalescer } from "./commit-coalescer.ts";
 import {
-  type Effect,
   findServer,
   RaftCore,
+  type RaftEffect,
   type RaftEvent,
   type RaftMessage,
 } from "./core/index.ts";
-import { DiskQueue } from "./disk-queue.ts";
+import { LogWriteQueue } from "./disk-queue.ts";
 import { SnapshotInstaller } from "./installer.ts";
-import { SNAPSHOT_ENTRIES, TRAILING_LOG_BYTES, TRAILING_LOG_ENTRIES } from "./limits.ts";
+import { SNAPSHOT_THRESHOLD_ENTRIES, TRAILING_LOG_BYTES, TRAILING_LOG_ENTRIES } from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
-import type { Proposals } from "./proposals.ts";
+import type { ProposalTracker } from "./proposals.ts";
 import type { RestoredRaftState } from "./recover.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { getRaftTiming, getTickMs } from "./timing.ts";
-import { Tracer } from "./tracer.ts";
+import { RaftEntryTracer } from "./tracer.ts";
 import { IndexWaiters } from "./waiters.ts";
 
-export type RaftRequestOutcome = Effect & { readonly kind: "accepted" | "refused" };
+export type RaftRequestOutcome = RaftEffect & { readonly kind: "accepted" | "refused" };
 
 /** Callbacks from the engine to the driver. */
 export interface RaftEngineHooks {
-  readonly role: (effect: Effect & { readonly kind: "role" }) => void;
-  readonly configuration: (effect: Effect & { readonly kind: "configuration" }) => void;
-  readonly readReady: (batch: number, index: Index) => void;
+  readonly role: (effect: RaftEffect & { readonly kind: "role" }) => void;
+  readonly configuration: (effect: RaftEffect & { readonly kind: "configuration" }) => void;
+  readonly readReady: (batch: number, index: LogIndex) => void;
   readonly transferFailed: (to: NodeId, reason: string) => void;
-  readonly applied: (upTo: Index) => void;
+  readonly applied: (upTo: LogIndex) => void;
   readonly persisted: () => void;
   readonly diskFailed: (error: unknown) => void;
 }
@@ -39,23 +39,23 @@ export interface RaftEngineDeps {
   readonly options: RaftOptions;
   readonly restored: RestoredRaftState;
   readonly metrics: RaftMetrics;
-  readonly proposals: Proposals;
+  readonly proposals: ProposalTracker;
   readonly hooks: RaftEngineHooks;
 }
 
 /**
- * Steps the core, one event at a time, and performs its effects in order: disk, transport, state
- * machine, snapshots.
+ * Feeds events to the Raft core one at a time, and performs the resulting effects in order. The
+ * effects use the disk, the transport, the state machine and the snapshot store.
  */
 export class RaftEngine {
   readonly core: RaftCore;
-  readonly disk: DiskQueue;
+  readonly disk: LogWriteQueue;
   readonly applier: Applier;
   readonly snapshotter: Snapshotter;
-  readonly tracer: Tracer;
+  readonly tracer: RaftEntryTracer;
   readonly #deps: RaftEngineDeps;
   readonly #commitCoalescer: CommitNoticeCoalescer;
-  readonly #sender: ChunkSender;
+  readonly #sender: SnapshotChunkSender;
   readonly #installer: SnapshotInstaller;
   readonly #stable: IndexWaiters;
   readonly #inbox: {
@@ -73,7 +73,7 @@ export class RaftEngine {
     this.#commitCoalescer = new CommitNoticeCoalescer(clock, (to, message) =>
       this.#transmit(to, message),
     );
-    this.disk = new DiskQueue({
+    this.disk = new LogWriteQueue({
       log: storage.log,
       clock,
       release: (to, message) => this.#send(to, message),
@@ -87,13 +87,13 @@ export class RaftEngine {
       },
     });
     this.applier = this.#createApplier();
-    this.tracer = new Tracer({
+    this.tracer = new RaftEntryTracer({
       clock,
       core: this.core,
       appliedIndex: () => this.applier.appliedIndex,
     });
     this.snapshotter = this.#createSnapshotter();
-    this.#sender = new ChunkSender({
+    this.#sender = new SnapshotChunkSender({
       snapshots: storage.snapshots,
       log,
       send: (to, message) => this.#send(to, message),
@@ -118,7 +118,7 @@ export class RaftEngine {
         const effects = this.core.step(next.event);
         if (this.tracer.isActive) this.tracer.observe(next.event, effects);
         for (let at = 0; at < effects.length; at++)
-          this.#perform(effects[at] as Effect, next.respond);
+          this.#perform(effects[at] as RaftEffect, next.respond);
       }
     } finally {
       this.#stepping = false;
@@ -126,7 +126,7 @@ export class RaftEngine {
   }
 
   /** Resolves when the log up to `index` is on this server's disk. */
-  async waitUntilStable(index: Index): Promise<void> {
+  async waitUntilStable(index: LogIndex): Promise<void> {
     if (this.core.stableIndex < index) await this.#stable.add(index, undefined);
   }
 
@@ -153,7 +153,10 @@ export class RaftEngine {
     ]);
   }
 
-  #perform(effect: Effect, onOutcome: ((onOutcome: RaftRequestOutcome) => void) | undefined): void {
+  #perform(
+    effect: RaftEffect,
+    onOutcome: ((onOutcome: RaftRequestOutcome) => void) | undefined,
+  ): void {
     const { hooks } = this.#deps;
     switch (effect.kind) {
       case "send":
@@ -182,7 +185,7 @@ export class RaftEngine {
       case "receive-chunk":
         return this.#installer.receive(effect);
       default:
-        return unreachable(effect);
+        return assertNever(effect);
     }
   }
 
@@ -244,7 +247,7 @@ export class RaftEngine {
       log,
       metrics,
       snapshots: storage.snapshots,
-      everyEntries: snapshotEntries ?? SNAPSHOT_ENTRIES,
+      everyEntries: snapshotEntries ?? SNAPSHOT_THRESHOLD_ENTRIES,
       appliedIndex: () => this.applier.appliedIndex,
       snapshotIndex: () => this.core.snapshotIndex,
       snapshotBytes: () => this.core.snapshotBytes,

@@ -1,13 +1,13 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { Index } from "../../lib/util/ids.ts";
-import type { Effect, SnapshotMeta } from "./core/index.ts";
+import type { LogIndex } from "../../lib/util/ids.ts";
+import type { RaftEffect, SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "./interfaces.ts";
-import { RESTORE_READ_BYTES } from "./limits.ts";
+import { SNAPSHOT_RESTORE_CHUNK_BYTES } from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
 
-export type ReceiveChunkEffect = Effect & { readonly kind: "receive-chunk" };
+export type ReceiveChunkEffect = RaftEffect & { readonly kind: "receive-chunk" };
 
 export interface SnapshotInstallerOptions {
   readonly clock: Clock;
@@ -15,16 +15,16 @@ export interface SnapshotInstallerOptions {
   readonly snapshots: SnapshotStore;
   readonly log: Logger;
   readonly metrics: RaftMetrics;
-  readonly written: (index: Index, offset: number) => void;
+  readonly written: (index: LogIndex, offset: number) => void;
   /**
    * The installer uses `appliedIndex`, `pause` and `resumeAt` to suspend the applier during a
    * restore. `resumeAt` receives the index of the restored state.
    */
-  readonly appliedIndex: () => Index;
+  readonly appliedIndex: () => LogIndex;
   readonly pause: () => void;
-  readonly resumeAt: (index: Index) => void;
+  readonly resumeAt: (index: LogIndex) => void;
   readonly installed: (meta: SnapshotMeta, sizeBytes: number) => void;
-  readonly failed: (index: Index) => void;
+  readonly failed: (index: LogIndex) => void;
 }
 
 /**
@@ -98,7 +98,7 @@ export class SnapshotInstaller {
         metrics.fsmRestore.observe(clock.now() - begun);
       }
     } catch (error) {
-      this.#options.resumeAt(0 as Index);
+      this.#options.resumeAt(0 as LogIndex);
       throw error;
     } finally {
       await source.close();
@@ -129,7 +129,7 @@ export class SnapshotInstaller {
 export function createSnapshotReader(source: SnapshotSource): () => Promise<Uint8Array> {
   let offset = 0;
   return async () => {
-    const bytes = await source.readAt(offset, RESTORE_READ_BYTES);
+    const bytes = await source.readAt(offset, SNAPSHOT_RESTORE_CHUNK_BYTES);
     offset += bytes.length;
     return bytes;
   };

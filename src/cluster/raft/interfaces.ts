@@ -1,8 +1,8 @@
-import type { Index, NodeId } from "../../lib/util/ids.ts";
-import type { Entry, HardState, SnapshotMeta } from "./core/types.ts";
+import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
+import type { HardState, RaftLogEntry, SnapshotMeta } from "./core/types.ts";
 
 /** The Raft state loaded from disk. */
-export interface StoredRaft {
+export interface PersistedRaftState {
   readonly hardState: HardState;
   /** The latest complete snapshot. */
   readonly snapshot: SnapshotMeta | undefined;
@@ -10,14 +10,14 @@ export interface StoredRaft {
    * The stored log entries, without gaps. The first index is at most the snapshot index plus one,
    * so the list may overlap the snapshot.
    */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RaftLogEntry[];
 }
 
-export interface LogWrite {
+export interface LogWriteBatch {
   readonly hardState: HardState | undefined;
   /** Remove this entry and all later ones before appending. */
-  readonly truncateFrom: Index | undefined;
-  readonly entries: readonly Entry[];
+  readonly truncateFrom: LogIndex | undefined;
+  readonly entries: readonly RaftLogEntry[];
 }
 
 /**
@@ -29,11 +29,11 @@ export interface RaftLog extends AsyncDisposable {
    * Loads the stored state. Rejects with `corrupt`, naming the file and a remedy, on a checksum
    * failure other than a torn tail.
    */
-  load(): Promise<StoredRaft>;
+  load(): Promise<PersistedRaftState>;
   /** Writes a batch atomically and resolves once it is synced. Rejects with `disk` on failure. */
-  write(batch: LogWrite): Promise<void>;
+  write(batch: LogWriteBatch): Promise<void>;
   /** Discards entries up to and including `upTo`. Does not need to sync. */
-  compact(upTo: Index): Promise<void>;
+  compact(upTo: LogIndex): Promise<void>;
 }
 
 /** A snapshot being written. It is not visible until `commit` resolves. */
@@ -83,9 +83,9 @@ export interface RaftTransport {
    */
   send(to: NodeId, address: string, message: unknown): void;
   /**
-   * Registers the handlers. Call once, before sending. `onUnreachable` is called when a connection
-   * in either direction is refused or breaks, which speeds up failover. Messages are passed
-   * unvalidated.
+   * Registers the handlers for incoming messages and unreachable servers. Call this once, before
+   * `send`. Messages reach `handler` without validation. `onUnreachable` is called when an inbound
+   * or outbound connection is refused or breaks, which speeds up failover.
    */
   receive(
     handler: (from: NodeId, message: unknown) => void,
@@ -96,15 +96,15 @@ export interface RaftTransport {
 /** The replicated state machine. The driver calls it sequentially, in log order. */
 export interface StateMachine {
   /**
-   * Applies a command synchronously and returns the result for a local proposer. Throws only on
-   * bugs.
+   * Applies a command synchronously. If this server proposed the command, the return value becomes
+   * the proposal's result. Throws only on bugs.
    */
-  apply(index: Index, data: Uint8Array): unknown;
+  apply(index: LogIndex, data: Uint8Array): unknown;
   /**
    * Called after each batch of `apply` calls and before proposals resolve, so that watches fire
    * once per batch.
    */
-  applied(upTo: Index): void;
+  applied(upTo: LogIndex): void;
   /**
    * Returns a point-in-time view of the state, which is serialized later while `apply` continues.
    */

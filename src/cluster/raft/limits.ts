@@ -4,9 +4,9 @@
  */
 export const TICK_MS = 10;
 /**
- * The heartbeat interval, rounded to whole ticks. `raftMultiplier` does not scale it. Two
- * heartbeats fit within the lease and within autopilot's default 200 ms health threshold, so a
- * shorter interval would only waste CPU time. Consul uses 50 to 100 ms.
+ * The heartbeat interval, which is rounded to whole ticks and is not scaled by `raftMultiplier`. It
+ * is short enough for two heartbeats per leader lease and per autopilot health threshold (200 ms by
+ * default). A shorter interval would only waste CPU time. Consul uses 50 to 100 ms.
  */
 export const HEARTBEAT_MS = 100;
 /**
@@ -32,8 +32,8 @@ export const COMMIT_NOTICE_DELAY_MS = 5;
  * Maximum number of proposals waiting to be appended or applied. The limit bounds the in-memory
  * log. Additional proposals are rejected with a retryable error.
  */
-export const MAX_WAITING_PROPOSALS = 16_384;
-export const MAX_WAITING_BYTES = 64 * 1024 * 1024;
+export const MAX_PENDING_PROPOSALS = 16_384;
+export const MAX_PENDING_PROPOSAL_BYTES = 64 * 1024 * 1024;
 /**
  * Maximum size of a log entry. The entry must fit in one RPC message, and the row that it creates
  * must fit in one snapshot record. Messages and records are both limited to 256 MiB.
@@ -42,24 +42,27 @@ export const MAX_ENTRY_BYTES = 128 * 1024 * 1024;
 /** Maximum proposals appended per step, so that they fit in one append message. */
 export const MAX_PROPOSAL_BATCH_SIZE = 1024;
 /** A batch of this size is flushed without waiting for the current write to finish. */
-export const EARLY_FLUSH_PROPOSALS = 256;
+export const PROPOSAL_FLUSH_THRESHOLD = 256;
 
 /** Time slice for applying entries before yielding to the event loop. */
-export const APPLY_SLICE_MS = 5;
+export const APPLY_TIME_SLICE_MS = 5;
 /** Number of entries applied between clock checks. */
-export const APPLY_CLOCK_CHECK_ENTRIES = 32;
+export const ENTRIES_PER_DEADLINE_CHECK = 32;
 
 /**
- * Entries between snapshots. Lower than Consul's 16384 because snapshots are cheap and the log is
- * in memory.
+ * Number of log entries that triggers a snapshot. It is lower than Consul's 16384 because Kvorum's
+ * snapshots are cheap and its log is held in memory.
  */
-export const SNAPSHOT_ENTRIES = 8192;
-/** A snapshot is also triggered after this many bytes of log entries. */
-export const SNAPSHOT_BYTES = 64 * 1024 * 1024;
+export const SNAPSHOT_THRESHOLD_ENTRIES = 8192;
+/**
+ * Total size of the new log entries that triggers a snapshot, even if there are fewer than
+ * `SNAPSHOT_THRESHOLD_ENTRIES`.
+ */
+export const SNAPSHOT_THRESHOLD_BYTES = 64 * 1024 * 1024;
 /**
  * Minimum log growth between snapshots, as a fraction of the last snapshot's size (thesis §5.1.2).
- * This keeps the cost per write independent of the state size. At startup, replaying that much log
- * takes about as long as loading the snapshot.
+ * A larger state is snapshotted less often, so the amortized cost per write stays constant. At this
+ * ratio, replaying the log at startup takes about as long as loading the snapshot.
  */
 export const SNAPSHOT_LOG_GROWTH_RATIO = 0.5;
 /** Memory overhead per entry, included when measuring log growth. */
@@ -73,19 +76,19 @@ export const TRAILING_LOG_BYTES = 32 * 1024 * 1024;
 /**
  * Pause between the time slices of a background snapshot. Snapshots are throttled because a burst
  * of writes makes all servers take a snapshot at peak load. Throttling stops once the log has grown
- * by `SNAPSHOT_UNTHROTTLE_BYTES`.
+ * by `SNAPSHOT_THROTTLE_CUTOFF_BYTES`.
  */
 export const SNAPSHOT_THROTTLE_MS = 50;
-export const SNAPSHOT_UNTHROTTLE_BYTES = 16 * 1024 * 1024;
+export const SNAPSHOT_THROTTLE_CUTOFF_BYTES = 16 * 1024 * 1024;
 /** Delay before retrying a failed snapshot, to avoid repeatedly writing to a full disk. */
 export const SNAPSHOT_RETRY_MS = 30_000;
 /** Read size when restoring a snapshot. */
-export const RESTORE_READ_BYTES = 256 * 1024;
+export const SNAPSHOT_RESTORE_CHUNK_BYTES = 256 * 1024;
 
 /** Event-loop delay that counts as a stall. Equals the minimum election timeout. */
-export const LOOP_STALL_TICKS = 50;
+export const EVENT_LOOP_STALL_THRESHOLD_TICKS = 50;
 /** Disk write duration that counts as a stall. Equals the maximum election timeout. */
-export const DISK_STALL_TICKS = 100;
+export const DISK_STALL_THRESHOLD_TICKS = 100;
 /**
  * Timeout for a leadership transfer. It allows for the Raft core's transfer timeout plus one
  * election.
@@ -98,4 +101,4 @@ export const TRANSFER_TIMEOUT_TICKS = 250;
 export const MEMBERSHIP_CHANGE_WAIT_MS = 5_000;
 
 /** How long a trace waits for lagging followers after its entry is applied. */
-export const TRACE_FOLLOWER_WAIT_MS = 250;
+export const TRACE_FOLLOWER_ACK_TIMEOUT_MS = 250;

@@ -1,5 +1,5 @@
 import type { Counter, Gauge, Histogram, Metrics } from "../../lib/platform/index.ts";
-import type { Role } from "./core/index.ts";
+import type { RaftRole } from "./core/index.ts";
 
 /** Raft metrics, using Consul's names where they exist. */
 export interface RaftMetrics {
@@ -11,7 +11,7 @@ export interface RaftMetrics {
   readonly dispatchLog: Histogram;
   readonly dispatchNumLogs: Gauge;
   readonly leaderLastContact: Histogram;
-  readonly states: Readonly<Record<Role, Counter>>;
+  readonly states: Readonly<Record<RaftRole, Counter>>;
   readonly heartbeatTimeout: Counter;
   readonly fsmApply: Histogram;
   readonly fsmSnapshot: Histogram;

@@ -1,27 +1,27 @@
-import type { Index, NodeId, Term } from "../../lib/util/ids.ts";
+import type { LogIndex, NodeId, Term } from "../../lib/util/ids.ts";
 import type {
-  Configuration,
   MembershipChange,
-  Role,
-  ServerEntry,
+  RaftConfiguration,
+  RaftConfigurationServer,
+  RaftRole,
   SnapshotMeta,
 } from "./core/types.ts";
-import type { Trace } from "./tracer.ts";
+import type { RaftEntryTrace } from "./tracer.ts";
 
 /** A point-in-time copy of a server's Raft status. */
 export interface RaftStatus {
   readonly id: NodeId;
-  readonly role: Role;
+  readonly role: RaftRole;
   readonly term: Term;
   readonly leader: { readonly id: NodeId; readonly address: string } | undefined;
-  readonly commitIndex: Index;
-  readonly appliedIndex: Index;
-  readonly lastLogIndex: Index;
+  readonly commitIndex: LogIndex;
+  readonly appliedIndex: LogIndex;
+  readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
-  readonly snapshotIndex: Index;
+  readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
-  readonly configuration: Configuration;
-  readonly configurationIndex: Index;
+  readonly configuration: RaftConfiguration;
+  readonly configurationIndex: LogIndex;
   /**
    * Milliseconds since this server last heard from a leader; 0 on the leader, `undefined` when it
    * never has.
@@ -38,23 +38,22 @@ export interface RaftStatus {
 
 export interface PeerStatus {
   readonly id: NodeId;
-  readonly matchIndex: Index;
+  readonly matchIndex: LogIndex;
   /** Time since the peer's last response, or `undefined` if there was none in this term. */
   readonly lastContactMs: number | undefined;
   readonly state: "probe" | "replicate" | "snapshot";
 }
 
-export interface LeadershipView {
-  readonly role: Role;
+export interface LeadershipStatus {
+  readonly role: RaftRole;
   readonly term: Term;
   readonly leader: { readonly id: NodeId; readonly address: string } | undefined;
 }
 
 /**
- * A member of a Raft group. If an operation was not performed, async methods reject with
- * `not-leader` or with `unavailable` (the node is closing or overloaded). If the outcome is
- * unknown, they reject with `leadership-lost` or `timeout`. After a storage failure, they reject
- * with `disk`.
+ * A member of a Raft group. Async methods reject with these error codes: \n`not-leader` or
+ * `unavailable` (the node is closing or overloaded): the operation was not performed.
+ * \n`leadership-lost` or `timeout`: the outcome is unknown. \n`disk`: the storage has failed.
  */
 export interface RaftNode extends AsyncDisposable {
   /**
@@ -65,14 +64,14 @@ export interface RaftNode extends AsyncDisposable {
    * Confirms leadership and resolves once everything committed before the call is applied locally
    * (ReadIndex, thesis §6.4).
    */
-  readBarrier(): Promise<Index>;
+  readBarrier(): Promise<LogIndex>;
   /**
-   * Returns whether local reads are safe without a quorum check: the lease is valid and the term's
-   * first entry is applied (thesis §6.4.1).
+   * Returns whether local reads are safe without a quorum check. This requires a valid leader
+   * lease, and the first entry of the current term must have been applied (thesis §6.4.1).
    */
   holdsLease(): boolean;
   /** Resolves once the index is applied locally, or rejects with `timeout`. */
-  waitApplied(index: Index, timeoutMs: number): Promise<void>;
+  waitApplied(index: LogIndex, timeoutMs: number): Promise<void>;
   changeMembership(change: MembershipChange): Promise<void>;
   /**
    * Transfers leadership to `to`, or to the most up-to-date voter. Resolves once the new leader is
@@ -80,14 +79,14 @@ export interface RaftNode extends AsyncDisposable {
    */
   transferLeadership(to?: NodeId): Promise<void>;
   /** Bootstraps a cluster with these servers. Rejects with `conflict` unless the log is empty. */
-  bootstrap(servers: readonly ServerEntry[]): Promise<void>;
+  bootstrap(servers: readonly RaftConfigurationServer[]): Promise<void>;
   /** Takes a snapshot, compacts the log and resolves with the snapshot metadata. */
   snapshotNow(): Promise<SnapshotMeta>;
   status(): RaftStatus;
   /** Traces the next entry that this server appends as leader, and calls the listener once. */
-  traceNext(listener: (trace: Trace) => void): Disposable;
+  traceNext(listener: (trace: RaftEntryTrace) => void): Disposable;
   /** Registers a listener that is called synchronously when the role, term or leader changes. */
-  onLeadership(listener: (view: LeadershipView) => void): Disposable;
+  onLeadership(listener: (view: LeadershipStatus) => void): Disposable;
   /** Registers a listener that is called synchronously when a configuration takes effect. */
-  onConfiguration(listener: (configuration: Configuration) => void): Disposable;
+  onConfiguration(listener: (configuration: RaftConfiguration) => void): Disposable;
 }

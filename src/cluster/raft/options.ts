@@ -1,11 +1,11 @@
-import type { Clock, Logger, Metrics, Random } from "../../lib/platform/index.ts";
+import type { Clock, Logger, Metrics, RandomSource } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { Configuration } from "./core/types.ts";
+import type { RaftConfiguration } from "./core/types.ts";
 import type { RaftStorage, RaftTransport, StateMachine } from "./interfaces.ts";
 
 /**
- * Options for a Raft node. The caller owns the storage, transport and state machine, and closes
- * them after the node.
+ * Options for a Raft node. The caller owns the storage, transport and state machine, and must close
+ * the node before closing them.
  */
 export interface RaftOptions {
   readonly id: NodeId;
@@ -13,7 +13,7 @@ export interface RaftOptions {
   readonly transport: RaftTransport;
   readonly machine: StateMachine;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly log: Logger;
   readonly metrics: Metrics;
   /**
@@ -24,7 +24,7 @@ export interface RaftOptions {
    */
   readonly raftMultiplier?: number;
   /**
-   * Entries between snapshots (Consul's `raft_snapshot_threshold`). Defaults to `SNAPSHOT_ENTRIES`.
+   * Entries between snapshots (Consul's `raft_snapshot_threshold`). Defaults to `SNAPSHOT_THRESHOLD_ENTRIES`.
    */
   readonly snapshotEntries?: number;
   /**
@@ -33,7 +33,7 @@ export interface RaftOptions {
    */
   readonly tailEntries?: number;
   /** Forces this configuration at startup, after quorum loss. See `recoverRaft`. */
-  readonly recover?: Configuration | undefined;
+  readonly recover?: RaftConfiguration | undefined;
   /**
    * Called once on a disk failure. The node has stepped down and rejects all calls with code
    * `disk`.

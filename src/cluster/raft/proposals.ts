@@ -1,11 +1,11 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Index, Term } from "../../lib/util/ids.ts";
+import type { LogIndex, Term } from "../../lib/util/ids.ts";
 import {
   MAX_ENTRY_BYTES,
+  MAX_PENDING_PROPOSAL_BYTES,
+  MAX_PENDING_PROPOSALS,
   MAX_PROPOSAL_BATCH_SIZE,
-  MAX_WAITING_BYTES,
-  MAX_WAITING_PROPOSALS,
 } from "./limits.ts";
 
 export interface Proposal {
@@ -20,9 +20,9 @@ export interface Proposal {
  * Tracks proposals as they are queued, appended to the log and resolved with the state machine's
  * result.
  */
-export class Proposals {
+export class ProposalTracker {
   #queued: Proposal[] = [];
-  readonly #appended = new Map<Index, Proposal>();
+  readonly #appended = new Map<LogIndex, Proposal>();
   #bytes = 0;
 
   get gathered(): number {
@@ -43,8 +43,8 @@ export class Proposals {
       );
     const waiting = this.#queued.length + this.#appended.size;
     if (
-      waiting >= MAX_WAITING_PROPOSALS ||
-      (waiting > 0 && this.#bytes + data.length > MAX_WAITING_BYTES)
+      waiting >= MAX_PENDING_PROPOSALS ||
+      (waiting > 0 && this.#bytes + data.length > MAX_PENDING_PROPOSAL_BYTES)
     ) {
       return Promise.reject(
         new KvorumError("unavailable", `Cannot propose: ${waiting} proposals are already waiting`),
@@ -67,11 +67,11 @@ export class Proposals {
   }
 
   /** Records that the batch was appended starting at index `first`. */
-  markAppended(batch: readonly Proposal[], first: Index, term: Term): void {
+  markAppended(batch: readonly Proposal[], first: LogIndex, term: Term): void {
     let index = first as number;
     for (const proposal of batch) {
       proposal.term = term;
-      this.#appended.set(index++ as Index, proposal);
+      this.#appended.set(index++ as LogIndex, proposal);
     }
   }
 
@@ -79,7 +79,7 @@ export class Proposals {
    * Removes and returns the proposal at `index`. If an entry from another term has overwritten that
    * index, rejects the proposal and returns `undefined`.
    */
-  applied(index: Index, term: Term): Proposal | undefined {
+  applied(index: LogIndex, term: Term): Proposal | undefined {
     if (this.#appended.size === 0) return undefined;
     const proposal = this.#appended.get(index);
     if (proposal === undefined) return undefined;

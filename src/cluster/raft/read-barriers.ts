@@ -1,31 +1,31 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Index } from "../../lib/util/ids.ts";
+import type { LogIndex } from "../../lib/util/ids.ts";
 
 interface Barrier {
-  readonly resolve: (index: Index) => void;
+  readonly resolve: (index: LogIndex) => void;
   readonly reject: (error: KvorumError) => void;
 }
 
-export interface ReadBarriersOptions {
+export interface ReadIndexBatcherOptions {
   /**
    * Requests a read index from the core. The driver later calls `ready` on success or `failAll` on
    * failure.
    */
   readonly requestReadIndex: (batch: number) => void;
-  readonly waitApplied: (index: Index) => Promise<Index>;
+  readonly waitApplied: (index: LogIndex) => Promise<LogIndex>;
 }
 
 /**
  * Batches linearizable read requests. Requests made in the same tick, or while a leadership
  * confirmation is in progress, share the next heartbeat round (thesis §6.4).
  */
-export class ReadBarriers {
-  readonly #options: ReadBarriersOptions;
+export class ReadIndexBatcher {
+  readonly #options: ReadIndexBatcherOptions;
   #queued: Barrier[] = [];
   #inFlight: Barrier[] = [];
   #batch = 0;
 
-  constructor(options: ReadBarriersOptions) {
+  constructor(options: ReadIndexBatcherOptions) {
     this.#options = options;
   }
 
@@ -33,13 +33,13 @@ export class ReadBarriers {
     return this.#queued.length;
   }
 
-  add(): Promise<Index> {
+  add(): Promise<LogIndex> {
     return new Promise((resolve, reject) => {
       this.#queued.push({ resolve, reject });
     });
   }
 
-  /** Starts a round for the queued barriers unless one is in progress. */
+  /** Sends one ReadIndex request for all queued reads, unless a request is already in progress. */
   flush(): void {
     if (this.#queued.length === 0 || this.#inFlight.length > 0) return;
     this.#inFlight = this.#queued;
@@ -47,7 +47,7 @@ export class ReadBarriers {
     this.#options.requestReadIndex(++this.#batch);
   }
 
-  ready(batch: number, index: Index): void {
+  ready(batch: number, index: LogIndex): void {
     if (batch !== this.#batch) return;
     const barriers = this.#inFlight;
     this.#inFlight = [];

@@ -1,17 +1,17 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { asIndex, asTerm, type Index } from "../../lib/util/ids.ts";
+import { asLogIndex, asTerm, type LogIndex } from "../../lib/util/ids.ts";
 import {
   buildRaftConfiguration,
-  type Configuration,
-  type Entry,
-  entriesConsistentWithSnapshot,
+  dropEntriesIfSnapshotConflicts,
+  type RaftConfiguration,
+  type RaftLogEntry,
   type SnapshotMeta,
   validateRaftConfiguration,
 } from "./core/index.ts";
 import { createSnapshotReader } from "./installer.ts";
-import type { RaftStorage, StateMachine, StoredRaft } from "./interfaces.ts";
-import { APPLY_CLOCK_CHECK_ENTRIES, APPLY_SLICE_MS } from "./limits.ts";
+import type { PersistedRaftState, RaftStorage, StateMachine } from "./interfaces.ts";
+import { APPLY_TIME_SLICE_MS, ENTRIES_PER_DEADLINE_CHECK } from "./limits.ts";
 import { yieldToEventLoop } from "./yield.ts";
 
 export interface RestoreOptions {
@@ -22,9 +22,9 @@ export interface RestoreOptions {
 
 /** A server's startup state: the stored data, with the state machine restored to `appliedIndex`. */
 export interface RestoredRaftState {
-  readonly stored: StoredRaft;
+  readonly stored: PersistedRaftState;
   readonly snapshotBytes: number;
-  readonly appliedIndex: Index;
+  readonly appliedIndex: LogIndex;
 }
 
 /**
@@ -37,15 +37,15 @@ export async function restoreRaft({
 }: RestoreOptions): Promise<RestoredRaftState> {
   const loaded = await storage.log.load();
   const { snapshot } = loaded;
-  const entries = entriesConsistentWithSnapshot(loaded.entries, snapshot);
-  const stored: StoredRaft = { ...loaded, entries };
-  if (snapshot === undefined) return { stored, snapshotBytes: 0, appliedIndex: asIndex(0) };
+  const entries = dropEntriesIfSnapshotConflicts(loaded.entries, snapshot);
+  const stored: PersistedRaftState = { ...loaded, entries };
+  if (snapshot === undefined) return { stored, snapshotBytes: 0, appliedIndex: asLogIndex(0) };
   if (entries.length < loaded.entries.length) {
     const last = loaded.entries[loaded.entries.length - 1];
     if (last !== undefined && last.index > snapshot.index) {
       await storage.log.write({
         hardState: undefined,
-        truncateFrom: asIndex(snapshot.index + 1),
+        truncateFrom: asLogIndex(snapshot.index + 1),
         entries: [],
       });
     }
@@ -77,7 +77,7 @@ export async function restoreRaft({
  * invalid.
  */
 export async function recoverRaft(
-  options: RestoreOptions & { readonly configuration: Configuration },
+  options: RestoreOptions & { readonly configuration: RaftConfiguration },
 ): Promise<RestoredRaftState> {
   const { storage, machine } = options;
   const problem = validateRaftConfiguration(options.configuration.servers);
@@ -99,8 +99,8 @@ export async function recoverRaft(
 
 /** Returns the metadata of the recovery snapshot, or `undefined` if there is no stored state. */
 export function buildRecoverySnapshotMeta(
-  stored: StoredRaft,
-  configuration: Configuration,
+  stored: PersistedRaftState,
+  configuration: RaftConfiguration,
 ): SnapshotMeta | undefined {
   const last = stored.entries[stored.entries.length - 1] ?? stored.snapshot;
   if (last === undefined) return undefined;
@@ -115,13 +115,14 @@ export function buildRecoverySnapshotMeta(
 
 async function applyAll(
   { machine, clock }: RestoreOptions,
-  entries: readonly Entry[],
-  after: Index,
+  entries: readonly RaftLogEntry[],
+  after: LogIndex,
 ): Promise<void> {
   let start = clock.now();
   for (const [at, entry] of entries.entries()) {
     if (entry.kind === "command" && entry.index > after) machine.apply(entry.index, entry.data);
-    if (at % APPLY_CLOCK_CHECK_ENTRIES !== 0 || clock.now() - start < APPLY_SLICE_MS) continue;
+    if (at % ENTRIES_PER_DEADLINE_CHECK !== 0 || clock.now() - start < APPLY_TIME_SLICE_MS)
+      continue;
     await yieldToEventLoop(clock);
     start = clock.now();
   }

@@ -1,17 +1,22 @@
-import { type Clock, type Logger, type MonotonicMs, pause } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Logger,
+  type MonotonicMs,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { Index } from "../../lib/util/ids.ts";
+import type { LogIndex } from "../../lib/util/ids.ts";
 import type { SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./interfaces.ts";
 import {
-  APPLY_SLICE_MS,
+  APPLY_TIME_SLICE_MS,
   ENTRY_OVERHEAD_BYTES,
-  SNAPSHOT_BYTES,
   SNAPSHOT_LOG_GROWTH_RATIO,
   SNAPSHOT_RETRY_MS,
+  SNAPSHOT_THRESHOLD_BYTES,
+  SNAPSHOT_THROTTLE_CUTOFF_BYTES,
   SNAPSHOT_THROTTLE_MS,
-  SNAPSHOT_UNTHROTTLE_BYTES,
 } from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import { yieldToEventLoop } from "./yield.ts";
@@ -23,17 +28,17 @@ export interface SnapshotterOptions {
   readonly log: Logger;
   readonly metrics: RaftMetrics;
   readonly everyEntries: number;
-  readonly appliedIndex: () => Index;
-  readonly snapshotIndex: () => Index;
+  readonly appliedIndex: () => LogIndex;
+  readonly snapshotIndex: () => LogIndex;
   /** Returns the size of the latest snapshot, or 0 if there is none. */
   readonly snapshotBytes: () => number;
   /** Returns the snapshot metadata at `index`, or `undefined` if no snapshot can be taken there. */
-  readonly metaAt: (index: Index) => SnapshotMeta | undefined;
+  readonly metaAt: (index: LogIndex) => SnapshotMeta | undefined;
   /**
    * Resolves once the local log is persisted up to `index`. A snapshot must never be ahead of the
    * stored log.
    */
-  readonly stable: (index: Index) => Promise<void>;
+  readonly stable: (index: LogIndex) => Promise<void>;
   /** Called once the snapshot is stored, to compact the log. */
   readonly saved: (meta: SnapshotMeta, sizeBytes: number) => void;
 }
@@ -62,7 +67,7 @@ export class Snapshotter {
     const entries = appliedIndex() - snapshotIndex();
     if (this.#bytes + entries * ENTRY_OVERHEAD_BYTES < snapshotBytes() * SNAPSHOT_LOG_GROWTH_RATIO)
       return;
-    const due = entries >= everyEntries || this.#bytes >= SNAPSHOT_BYTES;
+    const due = entries >= everyEntries || this.#bytes >= SNAPSHOT_THRESHOLD_BYTES;
     if (!due || this.#running !== undefined || clock.now() < this.#notBefore) return;
     this.take().catch(() => {}); // `#run` logs the error, and a later call retries
     this.#awaited = false;
@@ -144,7 +149,7 @@ export class Snapshotter {
     }
   }
 
-  async #copy(view: StateSnapshot, sink: SnapshotSink, index: Index): Promise<number> {
+  async #copy(view: StateSnapshot, sink: SnapshotSink, index: LogIndex): Promise<number> {
     const { clock, appliedIndex } = this.#options;
     let sizeBytes = 0;
     let sliceStart = clock.now();
@@ -152,11 +157,11 @@ export class Snapshotter {
       if (this.#stopped) throw new KvorumError("unavailable", "Cannot take a snapshot: closing");
       sizeBytes += chunk.length;
       await sink.write(chunk);
-      if (clock.now() - sliceStart < APPLY_SLICE_MS) continue;
+      if (clock.now() - sliceStart < APPLY_TIME_SLICE_MS) continue;
       const grown = this.#bytes + (appliedIndex() - index) * ENTRY_OVERHEAD_BYTES;
-      await (this.#awaited || grown >= SNAPSHOT_UNTHROTTLE_BYTES
+      await (this.#awaited || grown >= SNAPSHOT_THROTTLE_CUTOFF_BYTES
         ? yieldToEventLoop(clock)
-        : pause(clock, SNAPSHOT_THROTTLE_MS));
+        : sleepUnlessAborted(clock, SNAPSHOT_THROTTLE_MS));
       sliceStart = clock.now();
     }
     return sizeBytes;

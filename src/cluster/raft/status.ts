@@ -1,4 +1,4 @@
-import type { ContactTracker } from "./contacts.ts";
+import type { LastContactTracker } from "./contacts.ts";
 import { findServer, type RaftCore } from "./core/index.ts";
 import type { RaftEngine } from "./engine.ts";
 import type { RaftStatus } from "./node.ts";
@@ -16,7 +16,7 @@ export function getRaftLeader(core: RaftCore): RaftStatus["leader"] {
 export function buildRaftStatus(
   options: RaftOptions,
   { core, applier }: RaftEngine,
-  contacts: ContactTracker,
+  contacts: LastContactTracker,
 ): RaftStatus {
   return {
     id: options.id,

@@ -5,7 +5,7 @@ import { TIMER_MARGIN_MS } from "./limits.ts";
 export interface ElapsedTicks {
   /** Whole ticks elapsed, at least 1. */
   readonly elapsed: number;
-  /** The number of elapsed ticks, excluding those that passed because the timer fired late. */
+  /** The number of elapsed ticks, minus the time by which the timer was late. */
   readonly counted: number;
   /** How late the callback is. */
   readonly lateMs: number;

@@ -1,11 +1,11 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
-import type { Index, NodeId, Term } from "../../lib/util/ids.ts";
-import type { Effect, RaftCore, RaftEvent } from "./core/index.ts";
-import { TRACE_FOLLOWER_WAIT_MS } from "./limits.ts";
+import type { LogIndex, NodeId, Term } from "../../lib/util/ids.ts";
+import type { RaftCore, RaftEffect, RaftEvent } from "./core/index.ts";
+import { TRACE_FOLLOWER_ACK_TIMEOUT_MS } from "./limits.ts";
 
 /** Timing of one entry on the leader, in milliseconds since it was appended. */
-export interface Trace {
-  readonly index: Index;
+export interface RaftEntryTrace {
+  readonly index: LogIndex;
   readonly term: Term;
   readonly bytes: number;
   /** Number of entries in its batch. */
@@ -20,7 +20,7 @@ export interface Trace {
 
 interface Traced {
   readonly startedAt: MonotonicMs;
-  readonly index: Index;
+  readonly index: LogIndex;
   readonly term: Term;
   readonly bytes: number;
   readonly batch: number;
@@ -31,18 +31,18 @@ interface Traced {
 }
 
 /** Traces one entry at a time, on request. When inactive, it costs one flag check per event. */
-export class Tracer {
+export class RaftEntryTracer {
   readonly #clock: Clock;
   readonly #core: RaftCore;
-  readonly #appliedIndex: () => Index;
-  #listeners: ((trace: Trace) => void)[] = [];
+  readonly #appliedIndex: () => LogIndex;
+  #listeners: ((trace: RaftEntryTrace) => void)[] = [];
   #traced: Traced | undefined;
 
   constructor({
     clock,
     core,
     appliedIndex,
-  }: { readonly clock: Clock; readonly core: RaftCore; readonly appliedIndex: () => Index }) {
+  }: { readonly clock: Clock; readonly core: RaftCore; readonly appliedIndex: () => LogIndex }) {
     this.#clock = clock;
     this.#core = core;
     this.#appliedIndex = appliedIndex;
@@ -53,7 +53,7 @@ export class Tracer {
   }
 
   /** Calls the listener once with the trace of the next appended entry. */
-  next(listener: (trace: Trace) => void): Disposable {
+  next(listener: (trace: RaftEntryTrace) => void): Disposable {
     this.#listeners.push(listener);
     return {
       [Symbol.dispose]: () => {
@@ -63,7 +63,7 @@ export class Tracer {
   }
 
   /** Observes an event and its effects. */
-  observe(event: RaftEvent, effects: readonly Effect[]): void {
+  observe(event: RaftEvent, effects: readonly RaftEffect[]): void {
     if (event.kind === "propose") this.#begin(event.commands, effects);
     this.progressed();
   }
@@ -88,11 +88,11 @@ export class Tracer {
     const { committedMs, appliedMs } = traced;
     if (committedMs === undefined || appliedMs === undefined) return;
     const isComplete = traced.syncedMs !== undefined && followers.length >= peers.length;
-    if (isComplete || ms - appliedMs > TRACE_FOLLOWER_WAIT_MS)
+    if (isComplete || ms - appliedMs > TRACE_FOLLOWER_ACK_TIMEOUT_MS)
       this.#end({ ...traced, syncedMs: traced.syncedMs, committedMs, appliedMs });
   }
 
-  #begin(commands: readonly Uint8Array[], effects: readonly Effect[]): void {
+  #begin(commands: readonly Uint8Array[], effects: readonly RaftEffect[]): void {
     const accepted = effects.find((effect) => effect.kind === "accepted");
     if (this.#traced !== undefined || accepted === undefined) return;
     const { first: index, term } = accepted;
@@ -106,7 +106,16 @@ export class Tracer {
     };
   }
 
-  #end({ index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs }: Trace): void {
+  #end({
+    index,
+    term,
+    bytes,
+    batch,
+    syncedMs,
+    followers,
+    committedMs,
+    appliedMs,
+  }: RaftEntryTrace): void {
     const listeners = this.#listeners;
     this.#listeners = [];
     this.#traced = undefined;

@@ -1,7 +1,7 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { Role } from "./core/index.ts";
+import type { RaftRole } from "./core/index.ts";
 
 interface Waiting {
   readonly resolve: () => void;
@@ -30,7 +30,7 @@ export class LeadershipTransferWaiter {
     });
   }
 
-  role(self: NodeId, role: Role, leader: NodeId | undefined): void {
+  role(self: NodeId, role: RaftRole, leader: NodeId | undefined): void {
     if (role === "leader") this.fail(new KvorumError("timeout", "This server was elected again"));
     else if (leader !== undefined && leader !== self) this.#end((waiting) => waiting.resolve());
   }

@@ -1,10 +1,10 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Index } from "../../lib/util/ids.ts";
+import type { LogIndex } from "../../lib/util/ids.ts";
 
 interface Waiter {
-  readonly index: Index;
-  readonly resolve: (index: Index) => void;
+  readonly index: LogIndex;
+  readonly resolve: (index: LogIndex) => void;
   readonly reject: (error: KvorumError) => void;
   timer: Disposable | undefined;
 }
@@ -19,7 +19,7 @@ export class IndexWaiters {
   }
 
   /** Waits for `index`. Rejects with `timeout` after `timeoutMs`, if set. */
-  add(index: Index, timeoutMs: number | undefined): Promise<Index> {
+  add(index: LogIndex, timeoutMs: number | undefined): Promise<LogIndex> {
     return new Promise((resolve, reject) => {
       const waiter: Waiter = { index, resolve, reject, timer: undefined };
       this.#waiting.add(waiter);
@@ -31,7 +31,7 @@ export class IndexWaiters {
     });
   }
 
-  applied(upTo: Index): void {
+  applied(upTo: LogIndex): void {
     if (this.#waiting.size === 0) return;
     for (const waiter of this.#waiting)
       if (waiter.index <= upTo) this.#end(waiter, () => waiter.resolve(waiter.index));

@@ -1,12 +1,12 @@
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
-import type { MethodName, Streams } from "../../model/index.ts";
-import type { Deadline, Deadlines } from "./deadlines.ts";
+import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
+import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
-import type { Outbox } from "./outbox.ts";
+import type { RpcSendQueue } from "./outbox.ts";
 import { decodeError } from "./remote-error.ts";
-import type { SIGN_CERTIFICATE } from "./signing.ts";
+import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
 import { IncomingStream, OutgoingStream } from "./stream.ts";
 
 interface PendingCall {
@@ -28,15 +28,15 @@ export interface CallOptions {
 
 /** Tracks the outgoing calls and streams of one connection. */
 export class OutgoingCalls {
-  readonly #outbox: Outbox;
-  readonly #deadlines: Deadlines;
+  readonly #outbox: RpcSendQueue;
+  readonly #deadlines: DeadlineScheduler;
   readonly #calls = new Map<number, PendingCall>();
   readonly #downloads = new Map<number, Download>();
   readonly #uploads = new Map<number, OutgoingStream>();
   #nextId = 0;
   #closed = false;
 
-  constructor(outbox: Outbox, deadlines: Deadlines) {
+  constructor(outbox: RpcSendQueue, deadlines: DeadlineScheduler) {
     this.#outbox = outbox;
     this.#deadlines = deadlines;
   }
@@ -50,7 +50,7 @@ export class OutgoingCalls {
    * peer's size limit.
    */
   call(
-    method: MethodName | typeof SIGN_CERTIFICATE,
+    method: MethodName | typeof SIGN_CERTIFICATE_METHOD,
     request: unknown,
     options: CallOptions,
   ): Promise<unknown> {
@@ -71,17 +71,20 @@ export class OutgoingCalls {
    * sending.
    */
   download(
-    request: Streams["Snapshot.Save"]["request"],
-  ): Promise<Streams["Snapshot.Save"]["response"]> {
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
       const body = new IncomingStream({
         grant: (bytes) => this.#outbox.urgent(FRAME_KIND.creditDown, encodeMsgpack([id, bytes])),
         abandon: () => this.#cancel(id),
       });
-      // Like any response, the metadata is trusted without validation.
+      // The metadata is not validated, because responses from servers are trusted.
       const started = (meta: unknown): void =>
-        resolve({ meta: meta as Streams["Snapshot.Save"]["response"]["meta"], chunks: body });
+        resolve({
+          meta: meta as StreamingRpcMethods["Snapshot.Save"]["response"]["meta"],
+          chunks: body,
+        });
       this.#downloads.set(id, { resolve: started, reject, body, deadline: undefined });
       this.#outbox.bulk(FRAME_KIND.open, encodeMsgpack([id, "Snapshot.Save", request]));
     });
@@ -182,7 +185,7 @@ export class OutgoingCalls {
 }
 
 /** Returns why a new call cannot be sent now, or `undefined` if it can. */
-export function getOverloadReason(calls: OutgoingCalls, outbox: Outbox): string | undefined {
+export function getOverloadReason(calls: OutgoingCalls, outbox: RpcSendQueue): string | undefined {
   if (calls.size >= limits.MAX_CALLS_IN_FLIGHT) return "Too many calls in flight";
   if (outbox.bulkBytes > limits.MAX_QUEUED_CALL_BYTES) return "Too many bytes queued";
   return undefined;

@@ -12,7 +12,7 @@ export interface Deadline extends HeapItem {
  * Schedules many deadlines on a single timer using a heap, so that thousands of blocking queries do
  * not need a timer each. No deadline fires early.
  */
-export class Deadlines implements Disposable {
+export class DeadlineScheduler implements Disposable {
   readonly #clock: Clock;
   readonly #heap = new Heap<Deadline>((a, b) => a.at < b.at);
   #timer: Disposable | undefined;

@@ -1,26 +1,26 @@
 import type { Connection, Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import * as limits from "./limits.ts";
-import type { Link } from "./link.ts";
+import type { RpcConnection } from "./link.ts";
 import type { DialTarget } from "./link-host.ts";
 
 interface PendingDial {
-  readonly opened: (link: Link) => void;
+  readonly opened: (link: RpcConnection) => void;
   readonly failed: (error: Error) => void;
 }
 
 /** Opens outgoing connections and resolves each dial once its handshake completes. */
 export class Dialer {
   readonly #network: Platform["network"];
-  readonly #link: (connection: Connection, to: DialTarget) => Link;
+  readonly #link: (connection: Connection, to: DialTarget) => RpcConnection;
   /** Connections whose handshake is still pending. */
-  readonly #waiting = new Map<Link, PendingDial>();
+  readonly #waiting = new Map<RpcConnection, PendingDial>();
   /** Pending dials that several calls share, keyed by purpose and address. */
-  readonly #shared = new Map<string, Promise<Link>>();
+  readonly #shared = new Map<string, Promise<RpcConnection>>();
 
   constructor(
     network: Platform["network"],
-    link: (connection: Connection, to: DialTarget) => Link,
+    link: (connection: Connection, to: DialTarget) => RpcConnection,
   ) {
     this.#network = network;
     this.#link = link;
@@ -30,7 +30,7 @@ export class Dialer {
    * Dials a server, sharing one connection between concurrent callers. Rejects if the server is in
    * a different datacenter than requested.
    */
-  shared(to: DialTarget): Promise<Link> {
+  shared(to: DialTarget): Promise<RpcConnection> {
     const key = `${to.purpose} ${to.address}`;
     let link = this.#shared.get(key);
     if (link === undefined) {
@@ -40,10 +40,10 @@ export class Dialer {
     return link;
   }
 
-  async dial(to: DialTarget): Promise<Link> {
+  async dial(to: DialTarget): Promise<RpcConnection> {
     let opened: PendingDial["opened"] = () => undefined;
     let failed: PendingDial["failed"] = () => undefined;
-    const handshake = new Promise<Link>((resolve, reject) => {
+    const handshake = new Promise<RpcConnection>((resolve, reject) => {
       opened = resolve;
       failed = reject;
     });
@@ -63,12 +63,12 @@ export class Dialer {
   }
 
   /** Handles a successful handshake. */
-  opened(link: Link): void {
+  opened(link: RpcConnection): void {
     this.#waiting.get(link)?.opened(link);
     this.#waiting.delete(link);
   }
 
-  closed(link: Link, error: Error | undefined): void {
+  closed(link: RpcConnection, error: Error | undefined): void {
     const waiting = this.#waiting.get(link);
     this.#waiting.delete(link);
     waiting?.failed(
@@ -79,7 +79,7 @@ export class Dialer {
     );
   }
 
-  async #dialDatacenter(to: DialTarget): Promise<Link> {
+  async #dialDatacenter(to: DialTarget): Promise<RpcConnection> {
     const link = await this.dial(to);
     const { datacenter } = to;
     if (link.hello?.datacenter === datacenter) return link;

@@ -4,7 +4,7 @@ import { FRAME_KIND } from "./frames.ts";
 import type { IncomingCalls } from "./serving.ts";
 
 /** The recipients of a connection's frames: its outgoing and incoming calls. */
-export interface FrameTargets {
+export interface FrameHandlers {
   readonly calls: OutgoingCalls;
   readonly serving: IncomingCalls;
 }
@@ -14,7 +14,7 @@ export interface FrameTargets {
  * malformed.
  */
 export function dispatchFrame(
-  { calls, serving }: FrameTargets,
+  { calls, serving }: FrameHandlers,
   kind: number,
   fields: readonly unknown[],
 ): boolean {
@@ -54,7 +54,7 @@ export function dispatchFrame(
 
 /** Routes a stream data frame, which consists of the stream ID followed by the bytes. */
 export function dispatchDataFrame(
-  { calls, serving }: FrameTargets,
+  { calls, serving }: FrameHandlers,
   kind: number,
   body: Buffer,
 ): void {
@@ -65,7 +65,7 @@ export function dispatchDataFrame(
   else calls.data(id, body.subarray(4));
 }
 
-export function asList(value: unknown): readonly unknown[] {
+export function expectFrameArray(value: unknown): readonly unknown[] {
   if (!Array.isArray(value)) throw new KvorumError("corrupt", "Cannot read frame: not a list");
   return value as readonly unknown[];
 }

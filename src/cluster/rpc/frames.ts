@@ -3,8 +3,8 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import {
   MAX_FRAME_BYTES,
-  MAX_PARTIAL_BYTES,
   MAX_PARTIAL_MESSAGES,
+  MAX_REASSEMBLY_BUFFER_BYTES,
   MAX_RPC_MESSAGE_BYTES,
 } from "./limits.ts";
 
@@ -66,7 +66,7 @@ export function fitsInFrame(bodyBytes: number): boolean {
  * Encodes one part of a message that is too large for a frame. `id` distinguishes interleaved
  * messages. The first part's bytes start with the frame kind.
  */
-export function encodePartFrame(part: {
+export function encodeFragmentFrame(part: {
   readonly id: number;
   readonly last: boolean;
   readonly bytes: Uint8Array;
@@ -155,7 +155,7 @@ export class FrameReader {
     const message = this.#parts.get(id) ?? new ByteCollector();
     message.add(chunk);
     this.#partialBytes += chunk.byteLength;
-    if (message.size > MAX_RPC_MESSAGE_BYTES || this.#partialBytes > MAX_PARTIAL_BYTES)
+    if (message.size > MAX_RPC_MESSAGE_BYTES || this.#partialBytes > MAX_REASSEMBLY_BUFFER_BYTES)
       throw new KvorumError(
         "too-large",
         `Cannot join parts: more than ${MAX_RPC_MESSAGE_BYTES} bytes`,

@@ -15,7 +15,7 @@ export const RPC_PROTOCOL_VERSION = 1;
 export type ConnectionPurpose = "cluster" | "client" | "datacenter";
 
 /** The handshake message, which both ends send first to identify themselves. */
-export interface Hello {
+export interface HelloMessage {
   readonly purpose: ConnectionPurpose;
   readonly id: NodeId;
   readonly name: string;
@@ -46,7 +46,7 @@ export function rejectConsulProtocol(first: Uint8Array): void {
   );
 }
 
-export function encodeHello(hello: Hello): Buffer {
+export function encodeHello(hello: HelloMessage): Buffer {
   return encodeMsgpack({ magic: MAGIC, version: RPC_PROTOCOL_VERSION, ...hello });
 }
 
@@ -54,7 +54,7 @@ export function encodeHello(hello: Hello): Buffer {
  * Decodes a hello. Throws `corrupt` if it is malformed, or `unavailable` if its protocol version
  * differs.
  */
-export function decodeHello(bytes: Uint8Array): Hello {
+export function decodeHello(bytes: Uint8Array): HelloMessage {
   const value = decodeMsgpack(bytes);
   if (typeof value !== "object" || value === null) throw invalidHelloError();
   const {
@@ -89,8 +89,8 @@ export function decodeHello(bytes: Uint8Array): Hello {
  * connection.
  */
 export function validatePeerHello(
-  self: Pick<Hello, "id" | "datacenter">,
-  other: Hello,
+  self: Pick<HelloMessage, "id" | "datacenter">,
+  other: HelloMessage,
   dialed: ConnectionPurpose | undefined,
 ): string | undefined {
   if (other.id === self.id) return `Node id "${other.id}" is my own`;

@@ -1,8 +1,8 @@
 export { AddressBook, type AddressSource } from "./address-book.ts";
-export { type Deadline, Deadlines } from "./deadlines.ts";
-export type { ConnectionPurpose, Hello } from "./hello.ts";
+export { type Deadline, DeadlineScheduler } from "./deadlines.ts";
+export type { ConnectionPurpose, HelloMessage } from "./hello.ts";
 export type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
 export { ConnectionLostError } from "./remote-error.ts";
-export { Rpc } from "./rpc.ts";
-export type { PeerGuard, RpcPeer, RpcSecurity } from "./security.ts";
+export { RpcTransport } from "./rpc.ts";
+export type { PeerAuthorizer, RpcPeer, RpcTlsConfig } from "./security.ts";
 export type { CertificateSigner, SignedCertificate, SigningRequest } from "./signing.ts";

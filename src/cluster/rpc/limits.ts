@@ -8,8 +8,8 @@ export const HELLO_TIMEOUT_MS = 5_000;
  */
 export const RPC_CONNECT_TIMEOUT_MS = 2_000;
 /**
- * Maximum frame size. Larger messages are split into several frames, so that they delay a Raft
- * message by at most one frame.
+ * Maximum frame size. Larger messages are split into several frames, so that a Raft message never
+ * waits behind more than one frame of a large message.
  */
 export const MAX_FRAME_BYTES = 64 * 1024;
 /**
@@ -18,10 +18,10 @@ export const MAX_FRAME_BYTES = 64 * 1024;
  */
 export const MAX_RPC_MESSAGE_BYTES = 256 * 1024 * 1024;
 /** Maximum total size of the incomplete messages on one connection. */
-export const MAX_PARTIAL_BYTES = 512 * 1024 * 1024;
+export const MAX_REASSEMBLY_BUFFER_BYTES = 512 * 1024 * 1024;
 /**
  * Maximum number of incomplete messages on one connection. A well-behaved peer sends full-size
- * parts and reaches `MAX_PARTIAL_BYTES` first, so this limit only guards against tiny parts.
+ * parts and reaches `MAX_REASSEMBLY_BUFFER_BYTES` first, so this limit only guards against tiny parts.
  */
 export const MAX_PARTIAL_MESSAGES = 8_192;
 /**
@@ -49,24 +49,25 @@ export const MAX_RAFT_MESSAGES_WHILE_DIALING = 64;
  */
 export const STREAM_WINDOW_BYTES = 1024 * 1024;
 /**
- * Initial and maximum reconnect backoff. The delay doubles, and up to half of it is random jitter.
+ * Initial and maximum reconnect backoff. The delay doubles after each failure, with up to 50%
+ * jitter.
  */
 export const MIN_DIAL_BACKOFF_MS = 25;
 export const MAX_DIAL_BACKOFF_MS = 1_000;
 /** Idle time after which a connection is pinged. */
-export const PING_AFTER_MS = 2_000;
+export const IDLE_PING_INTERVAL_MS = 2_000;
 /** Idle time after which the peer is considered dead and the connection is closed. */
-export const PEER_SILENCE_TIMEOUT_MS = 8_000;
+export const PEER_IDLE_TIMEOUT_MS = 8_000;
 /** Maximum number of servers in the address book. A cluster has a few dozen at most. */
 export const MAX_ADDRESS_BOOK_ENTRIES = 256;
 /**
- * Maximum number of open connections, including those without a handshake. Each client agent has
- * one connection to one server.
+ * Maximum number of open connections, including those that have not completed the handshake. Each
+ * client agent uses only one connection.
  */
 export const MAX_RPC_CONNECTIONS = 8_192;
 /**
  * Rate limits for logging protocol errors. Each host is logged at most once per interval, and at
- * most `MAX_PROTOCOL_ERROR_HOSTS` hosts are tracked.
+ * most `PROTOCOL_ERROR_LOG_MAX_HOSTS` hosts are tracked.
  */
 export const PROTOCOL_ERROR_LOG_INTERVAL_MS = 60_000;
-export const MAX_PROTOCOL_ERROR_HOSTS = 256;
+export const PROTOCOL_ERROR_LOG_MAX_HOSTS = 256;

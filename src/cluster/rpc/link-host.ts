@@ -1,10 +1,10 @@
 import type { Clock, Logger, TlsPeer } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { Backend } from "../../model/index.ts";
-import type { Deadlines } from "./deadlines.ts";
-import type { ConnectionPurpose, Hello } from "./hello.ts";
+import type { RpcBackend } from "../../model/index.ts";
+import type { DeadlineScheduler } from "./deadlines.ts";
+import type { ConnectionPurpose, HelloMessage } from "./hello.ts";
 import type { RpcMetrics } from "./metrics.ts";
-import type { RpcSecurity } from "./security.ts";
+import type { RpcTlsConfig } from "./security.ts";
 
 /** The target of an outgoing connection. */
 export interface DialTarget {
@@ -14,27 +14,27 @@ export interface DialTarget {
 }
 
 /** The services that a link needs from its owner. */
-export interface LinkHost<L> {
+export interface RpcConnectionOwner<L> {
   readonly clock: Clock;
-  readonly deadlines: Deadlines;
+  readonly deadlines: DeadlineScheduler;
   readonly logger: Logger;
-  readonly meters: RpcMetrics;
+  readonly metrics: RpcMetrics;
   /** The handshake timeout. */
   readonly helloTimeoutMs: number;
-  self(purpose: ConnectionPurpose): Hello;
+  self(purpose: ConnectionPurpose): HelloMessage;
   /**
    * Returns the backend that handles this link's calls, or `undefined` while the server is
    * starting.
    */
-  handler(link: L): Backend | undefined;
+  handler(link: L): RpcBackend | undefined;
   /** Returns the reason to reject the peer, or `undefined` to accept it. */
-  refuse(hello: Hello, link: L): string | undefined;
+  refuse(hello: HelloMessage, link: L): string | undefined;
   sign(request: unknown, caller: TlsPeer | undefined): Promise<unknown>;
-  opened(link: L, hello: Hello): void;
+  opened(link: L, hello: HelloMessage): void;
   /** Called exactly once, as the last callback. */
   closed(link: L, error: Error | undefined): void;
   /** The current TLS settings. */
-  readonly security: RpcSecurity;
+  readonly security: RpcTlsConfig;
   /** Called when TLS negotiation fails. The connection is being closed. */
   insecure(remote: string, reason: string): void;
   /**
@@ -43,5 +43,5 @@ export interface LinkHost<L> {
    */
   unreadable(remote: string, reason: string): void;
   raft(from: NodeId, message: unknown): void;
-  book(entries: unknown): void;
+  onAddressBook(entries: unknown): void;
 }

@@ -1,11 +1,14 @@
 import type { ConnectionPurpose } from "./hello.ts";
 import * as limits from "./limits.ts";
-import type { Link } from "./link.ts";
+import type { RpcConnection } from "./link.ts";
 import type { RpcMetrics } from "./metrics.ts";
 
-/** Limits incoming connections per host, so that one host cannot exhaust the capacity. */
+/**
+ * Limits incoming connections per host, so that one host cannot use up the server's connection
+ * limit.
+ */
 class HostConnectionLimiter {
-  readonly #byHost = new Map<string, Set<Link>>();
+  readonly #byHost = new Map<string, Set<RpcConnection>>();
   #max: number;
 
   /** A `max` of 0 means no limit. */
@@ -18,14 +21,14 @@ class HostConnectionLimiter {
   }
 
   /** Counts a connection until it is closed. Returns false if it exceeds the limit. */
-  opened(link: Link): boolean {
+  opened(link: RpcConnection): boolean {
     const host = getRemoteHost(link);
     const open = this.#byHost.get(host) ?? new Set();
     this.#byHost.set(host, open.add(link));
     return this.#max === 0 || open.size <= this.#max;
   }
 
-  closed(link: Link): void {
+  closed(link: RpcConnection): void {
     const host = getRemoteHost(link);
     const open = this.#byHost.get(host);
     open?.delete(link);
@@ -33,13 +36,13 @@ class HostConnectionLimiter {
   }
 }
 
-function getRemoteHost({ remote }: Link): string {
+function getRemoteHost({ remote }: RpcConnection): string {
   return remote.slice(0, remote.lastIndexOf(":"));
 }
 
 /** Tracks the open incoming and outgoing connections and enforces the connection limits. */
-export class LinkTable {
-  readonly #links = new Set<Link>();
+export class RpcConnectionTable {
+  readonly #links = new Set<RpcConnection>();
   readonly #hosts: HostConnectionLimiter;
   readonly #metrics: RpcMetrics;
 
@@ -50,12 +53,12 @@ export class LinkTable {
   }
 
   /** Returns a snapshot of the open connections. */
-  all(): Link[] {
+  all(): RpcConnection[] {
     return [...this.#links];
   }
 
   /** Returns a usable connection to this address, if any. */
-  find(address: string, purpose: ConnectionPurpose): Link | undefined {
+  find(address: string, purpose: ConnectionPurpose): RpcConnection | undefined {
     for (const link of this.#links)
       if (
         link.usable &&
@@ -67,12 +70,12 @@ export class LinkTable {
     return undefined;
   }
 
-  dialed(link: Link): void {
+  dialed(link: RpcConnection): void {
     this.#links.add(link);
   }
 
   /** Adds an incoming connection. Returns the limit that it exceeds, if any. */
-  accepted(link: Link): "host" | "all" | undefined {
+  accepted(link: RpcConnection): "host" | "all" | undefined {
     this.#metrics.acceptConn.add(1);
     this.#links.add(link);
     if (!this.#hosts.opened(link)) {
@@ -82,7 +85,7 @@ export class LinkTable {
     return this.#links.size > limits.MAX_RPC_CONNECTIONS ? "all" : undefined;
   }
 
-  closed(link: Link): void {
+  closed(link: RpcConnection): void {
     this.#links.delete(link);
     this.#hosts.closed(link);
     this.updateGauges();

@@ -2,27 +2,32 @@ import type { Connection, ConnectionHandlers, TlsPeer } from "../../lib/platform
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
-import type { MethodName, Streams } from "../../model/index.ts";
+import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
 import { type CallOptions, getOverloadReason, OutgoingCalls } from "./calls.ts";
 import type { Deadline } from "./deadlines.ts";
-import { asList, dispatchDataFrame, dispatchFrame, type FrameTargets } from "./dispatch.ts";
+import {
+  dispatchDataFrame,
+  dispatchFrame,
+  expectFrameArray,
+  type FrameHandlers,
+} from "./dispatch.ts";
 import { FRAME_KIND, FrameReader } from "./frames.ts";
 import {
   type ConnectionPurpose,
   decodeHello,
   encodeHello,
-  type Hello,
+  type HelloMessage,
   rejectConsulProtocol,
 } from "./hello.ts";
 import * as limits from "./limits.ts";
-import type { DialTarget, LinkHost } from "./link-host.ts";
-import { Outbox } from "./outbox.ts";
+import type { DialTarget, RpcConnectionOwner } from "./link-host.ts";
+import { RpcSendQueue } from "./outbox.ts";
 import { ConnectionLostError } from "./remote-error.ts";
 import { ReplyReader } from "./replies.ts";
 import { ConnectionDrainer } from "./retirement.ts";
 import { getServerCertificateName, TLS_REQUIRED_MESSAGE, verifyServerPeer } from "./security.ts";
 import { IncomingCalls } from "./serving.ts";
-import type { SIGN_CERTIFICATE } from "./signing.ts";
+import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
 
 /**
  * First byte of a TLS connection (RFC 8446 §5.1). Plaintext connections start with the hello's
@@ -38,20 +43,20 @@ const TLS_HANDSHAKE = 0x16;
  * and with `timeout` if no response arrives in time. If the connection breaks during a call, the
  * call rejects with `leadership-lost` and the message `EOF`.
  */
-export class Link {
+export class RpcConnection {
   /** The dial target, or `undefined` for an incoming connection. */
   readonly dialed: DialTarget | undefined;
   readonly remote: string;
-  readonly #host: LinkHost<Link>;
+  readonly #host: RpcConnectionOwner<RpcConnection>;
   readonly #connection: Connection;
-  readonly #outbox: Outbox;
+  readonly #outbox: RpcSendQueue;
   readonly #reader: FrameReader;
   readonly #calls: OutgoingCalls;
   readonly #serving: IncomingCalls;
-  readonly #frameTargets: FrameTargets;
+  readonly #frameTargets: FrameHandlers;
   readonly #retirement: ConnectionDrainer;
   readonly #replies = new ReplyReader();
-  #hello: Hello | undefined;
+  #hello: HelloMessage | undefined;
   #receivedData = false;
   #securing = false;
   #peer: TlsPeer | undefined;
@@ -61,21 +66,25 @@ export class Link {
   #closed = false;
   #reason: Error | undefined;
 
-  constructor(host: LinkHost<Link>, connection: Connection, dialed: DialTarget | undefined) {
-    const { meters, logger } = host;
+  constructor(
+    host: RpcConnectionOwner<RpcConnection>,
+    connection: Connection,
+    dialed: DialTarget | undefined,
+  ) {
+    const { metrics: meters, logger } = host;
     const { remote } = connection;
     this.#host = host;
     this.#connection = connection;
     this.dialed = dialed;
     this.remote = remote;
-    this.#outbox = new Outbox(connection);
+    this.#outbox = new RpcSendQueue(connection);
     this.#reader = new FrameReader(limits.MAX_HELLO_BYTES, (kind, body) =>
       this.#onFrame(kind, body),
     );
     this.#calls = new OutgoingCalls(this.#outbox, host.deadlines);
     this.#serving = new IncomingCalls({
       outbox: this.#outbox,
-      meters,
+      metrics: meters,
       logger,
       remote,
       handler: () => host.handler(this),
@@ -105,7 +114,7 @@ export class Link {
   };
 
   /** The peer's hello, or `undefined` before the handshake. */
-  get hello(): Hello | undefined {
+  get hello(): HelloMessage | undefined {
     return this.#hello;
   }
 
@@ -145,7 +154,9 @@ export class Link {
     this.#retirement.begin();
   }
 
-  /** Restricts the peer to certificate requests. Other calls fail with `reason`. */
+  /**
+   * Allows the peer to send only certificate signing requests. All other calls fail with `reason`.
+   */
   restrict(reason: string): void {
     this.#restriction = reason;
   }
@@ -157,12 +168,12 @@ export class Link {
     return true;
   }
 
-  sendBook(entries: unknown): void {
+  sendAddressBook(entries: unknown): void {
     this.#outbox.urgent(FRAME_KIND.book, encodeMsgpack(entries));
   }
 
   call(
-    method: MethodName | typeof SIGN_CERTIFICATE,
+    method: MethodName | typeof SIGN_CERTIFICATE_METHOD,
     request: unknown,
     options: CallOptions,
   ): Promise<unknown> {
@@ -174,8 +185,8 @@ export class Link {
 
   /** See `OutgoingCalls.download`. */
   download(
-    request: Streams["Snapshot.Save"]["request"],
-  ): Promise<Streams["Snapshot.Save"]["response"]> {
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     const refused = this.#getSendError();
     return refused === undefined ? this.#calls.download(request) : Promise.reject(refused);
   }
@@ -252,15 +263,15 @@ export class Link {
       if (!this.#receivedData) rejectConsulProtocol(bytes);
       this.#receivedData = true;
       this.#reader.push(bytes);
-      // A complete plaintext hello was already rejected above. If only part of the hello has
-      // arrived, reject the connection without waiting for the rest.
+      // Reject a plaintext connection if TLS is required, even though only part of the hello
+      // message has arrived. A complete hello would already have been rejected while it was parsed.
       if (this.#isUnwantedPlaintext()) {
         this.#rejectPeer(TLS_REQUIRED_MESSAGE);
         this.#host.unreadable(this.remote, TLS_REQUIRED_MESSAGE);
       }
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      this.#host.meters.requestError.add(1);
+      this.#host.metrics.requestError.add(1);
       this.#host.unreadable(this.remote, error.message);
       this.fail(error);
     }
@@ -298,7 +309,7 @@ export class Link {
 
   #handleHandshake(kind: number, body: Buffer): void {
     if (kind === FRAME_KIND.refuse) {
-      const [text] = asList(decodeMsgpack(body));
+      const [text] = expectFrameArray(decodeMsgpack(body));
       const reason = `Refused by ${this.remote}: ${String(text).slice(0, 200)}`;
       this.#host.unreadable(this.remote, reason);
       this.fail(new KvorumError("unavailable", reason));
@@ -323,9 +334,9 @@ export class Link {
   /** Detects a dead peer by pinging an idle connection and closing it if it stays silent. */
   #watchSilence(): void {
     if (this.#watch !== undefined) this.#host.deadlines.cancel(this.#watch);
-    this.#watch = this.#host.deadlines.add(limits.PING_AFTER_MS, () => {
+    this.#watch = this.#host.deadlines.add(limits.IDLE_PING_INTERVAL_MS, () => {
       const silentMs = this.#host.clock.now() - this.#lastReceivedAt;
-      if (silentMs >= limits.PEER_SILENCE_TIMEOUT_MS)
+      if (silentMs >= limits.PEER_IDLE_TIMEOUT_MS)
         this.fail(
           new KvorumError(
             "unavailable",
@@ -334,7 +345,7 @@ export class Link {
         );
       else {
         this.#retirement.poll();
-        if (silentMs >= limits.PING_AFTER_MS)
+        if (silentMs >= limits.IDLE_PING_INTERVAL_MS)
           this.#outbox.urgent(FRAME_KIND.ping, encodeMsgpack([]));
         this.#watchSilence();
       }
@@ -342,7 +353,7 @@ export class Link {
   }
 
   #onControlFrame(kind: number, body: unknown): void {
-    const fields = asList(body);
+    const fields = expectFrameArray(body);
     if (kind === FRAME_KIND.ping) this.#outbox.urgent(FRAME_KIND.pong, encodeMsgpack([]));
     else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
     else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();
@@ -354,7 +365,7 @@ export class Link {
   }
 
   #onAddressBook(entries: readonly unknown[]): void {
-    if (this.purpose === "cluster") this.#host.book(entries);
+    if (this.purpose === "cluster") this.#host.onAddressBook(entries);
   }
 
   #onClose(error: Error | undefined): void {

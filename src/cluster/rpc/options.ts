@@ -1,6 +1,6 @@
 import type { Platform } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { RpcSecurity } from "./security.ts";
+import type { RpcTlsConfig } from "./security.ts";
 
 export interface RpcOptions {
   readonly platform: Pick<Platform, "clock" | "random" | "network" | "log" | "metrics">;
@@ -21,7 +21,7 @@ export interface RpcOptions {
   /** The handshake timeout (`limits.rpc_handshake_timeout`). Uses the default if 0 or absent. */
   readonly helloTimeoutMs?: number;
   /** TLS settings. Defaults to plaintext. */
-  readonly security?: RpcSecurity;
+  readonly security?: RpcTlsConfig;
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Connection } from "../../lib/platform/index.ts";
-import { encodeFrame, encodePartFrame, fitsInFrame } from "./frames.ts";
+import { encodeFragmentFrame, encodeFrame, fitsInFrame } from "./frames.ts";
 import { MAX_FRAME_BYTES } from "./limits.ts";
 
 const PART_BYTES = MAX_FRAME_BYTES - 16;
@@ -8,7 +8,10 @@ const COALESCE_BYTES = 64 * 1024;
 
 interface BulkMessage {
   readonly id: number;
-  /** A complete frame, or the kind and body of a message that is sent in parts. */
+  /**
+   * If `whole` is true, a complete frame. Otherwise, the frame kind and body of a message that must
+   * be split into parts.
+   */
   readonly bytes: Buffer;
   readonly whole: boolean;
   offset: number;
@@ -18,7 +21,7 @@ interface BulkMessage {
  * The send queue of one connection. Raft and control frames go first. Large requests and responses
  * are sent round-robin, one part at a time, so that they do not delay Raft or small responses.
  */
-export class Outbox {
+export class RpcSendQueue {
   readonly #connection: Connection;
   #urgent: Buffer[] = [];
   #bulk: BulkMessage[] = [];
@@ -115,7 +118,10 @@ export class Outbox {
     }
   }
 
-  /** Dequeues about `budget` bytes of requests and responses, one part of each message in turn. */
+  /**
+   * Dequeues about `budget` bytes of requests and responses. Takes one frame from each message in
+   * round-robin order.
+   */
   #takeBulk(into: Buffer[], budget: number): number {
     let taken = 0;
     let at = 0;
@@ -146,7 +152,7 @@ function withKind(kind: number, body: Uint8Array): Buffer {
 
 function encodeNextPart(message: BulkMessage): Buffer {
   const end = Math.min(message.bytes.byteLength, message.offset + PART_BYTES);
-  const part = encodePartFrame({
+  const part = encodeFragmentFrame({
     id: message.id,
     last: end === message.bytes.byteLength,
     bytes: message.bytes.subarray(message.offset, end),

@@ -1,13 +1,13 @@
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import * as limits from "./limits.ts";
-import type { Link } from "./link.ts";
+import type { RpcConnection } from "./link.ts";
 
 /** The services that a peer needs from the RPC layer. */
-export interface PeerHost {
+export interface PeerDependencies {
   addresses(id: NodeId): readonly string[];
   /** Resolves when the handshake has completed. */
-  dial(address: string): Promise<Link>;
+  dial(address: string): Promise<RpcConnection>;
   after(ms: number, run: () => void): Disposable;
   /** Returns a random integer from 0 to `below` - 1. */
   random(below: number): number;
@@ -18,11 +18,11 @@ export interface PeerHost {
 /** Manages the connections to one other server, and dials it on demand. */
 export class Peer {
   readonly id: NodeId;
-  readonly #host: PeerHost;
-  readonly #links: Link[] = [];
+  readonly #host: PeerDependencies;
+  readonly #links: RpcConnection[] = [];
   #queue: Uint8Array[] = [];
   #waiting: {
-    readonly resolve: (link: Link) => void;
+    readonly resolve: (link: RpcConnection) => void;
     readonly reject: (error: KvorumError) => void;
   }[] = [];
   #dialing = false;
@@ -32,7 +32,7 @@ export class Peer {
   #lastError = "not tried yet";
   #closed = false;
 
-  constructor(id: NodeId, host: PeerHost) {
+  constructor(id: NodeId, host: PeerDependencies) {
     this.id = id;
     this.#host = host;
   }
@@ -41,11 +41,11 @@ export class Peer {
    * The connection in use. The oldest open one is preferred, because messages are ordered only
    * within a connection.
    */
-  get link(): Link | undefined {
+  get link(): RpcConnection | undefined {
     return this.#links.find((link) => link.usable) ?? this.#links.find((link) => !link.closed);
   }
 
-  attach(link: Link): void {
+  attach(link: RpcConnection): void {
     this.#links.push(link);
     this.#failures = 0;
     this.#backoff?.[Symbol.dispose]();
@@ -56,7 +56,7 @@ export class Peer {
   }
 
   /** Removes a closed connection. If it was the last one, reports the peer as unreachable. */
-  detach(link: Link): void {
+  detach(link: RpcConnection): void {
     const at = this.#links.indexOf(link);
     if (at < 0) return;
     this.#links.splice(at, 1);
@@ -81,7 +81,7 @@ export class Peer {
    * Returns a connection, dialing if necessary. Rejects with `unavailable` if the dial fails, or
    * immediately during backoff.
    */
-  connected(): Promise<Link> {
+  connected(): Promise<RpcConnection> {
     const link = this.link;
     if (link !== undefined) return Promise.resolve(link);
     this.#dial();

@@ -1,19 +1,19 @@
 import type { NodeId } from "../../lib/util/ids.ts";
 import { AddressBook } from "./address-book.ts";
-import type { Hello } from "./hello.ts";
-import type { Link } from "./link.ts";
-import { Peer, type PeerHost } from "./peer.ts";
+import type { HelloMessage } from "./hello.ts";
+import type { RpcConnection } from "./link.ts";
+import { Peer, type PeerDependencies } from "./peer.ts";
 
 /** Tracks the addresses of and connections to the other servers of this cluster. */
-export class Peers {
-  readonly book = new AddressBook();
+export class PeerRegistry {
+  readonly addressBook = new AddressBook();
   readonly #self: NodeId;
-  readonly #host: PeerHost;
+  readonly #host: PeerDependencies;
   readonly #peers = new Map<NodeId, Peer>();
 
-  constructor(self: NodeId, host: Omit<PeerHost, "addresses">) {
+  constructor(self: NodeId, host: Omit<PeerDependencies, "addresses">) {
     this.#self = self;
-    this.#host = { ...host, addresses: (id) => this.book.addresses(id) };
+    this.#host = { ...host, addresses: (id) => this.addressBook.addresses(id) };
   }
 
   find(id: NodeId): Peer | undefined {
@@ -22,20 +22,20 @@ export class Peers {
 
   /** Records a server's address from the Raft configuration and returns its peer. */
   configured(id: NodeId, address: string): Peer {
-    this.book.record(id, address, "configured");
+    this.addressBook.record(id, address, "configured");
     return this.#getOrCreatePeer(id);
   }
 
   /** Records a server's address from gossip, and redials immediately if it is new. */
   located(id: NodeId, address: string): void {
-    const known = this.book.addresses(id).includes(address);
-    this.book.record(id, address, "member");
+    const known = this.addressBook.addresses(id).includes(address);
+    this.addressBook.record(id, address, "member");
     if (!known) this.#peers.get(id)?.redialNow();
   }
 
   /** Records the addresses relayed by another server. */
   handleRelayedAddresses(entries: unknown): void {
-    for (const id of this.book.mergeRelayed(entries))
+    for (const id of this.addressBook.mergeRelayed(entries))
       if (id !== this.#self) this.#peers.get(id)?.redialNow();
   }
 
@@ -43,21 +43,21 @@ export class Peers {
    * Registers a connection with the server at its other end. Returns true if that server announced
    * an address for the first time or announced a different address.
    */
-  attach(link: Link, { id, address }: Hello): boolean {
-    const moved = this.book.announced(id) !== address;
-    this.book.record(id, address, "announced");
+  attach(link: RpcConnection, { id, address }: HelloMessage): boolean {
+    const moved = this.addressBook.announced(id) !== address;
+    this.addressBook.record(id, address, "announced");
     this.#getOrCreatePeer(id).attach(link);
     return moved;
   }
 
-  detach(link: Link, id: NodeId): void {
+  detach(link: RpcConnection, id: NodeId): void {
     const peer = this.#peers.get(id);
     peer?.detach(link);
     // Forget a disconnected peer that is not a known member of this cluster.
-    if (peer?.link !== undefined || this.book.configured(id)) return;
+    if (peer?.link !== undefined || this.addressBook.configured(id)) return;
     peer?.close();
     this.#peers.delete(id);
-    this.book.forget(id);
+    this.addressBook.forget(id);
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { MAX_PROTOCOL_ERROR_HOSTS, PROTOCOL_ERROR_LOG_INTERVAL_MS } from "./limits.ts";
+import { PROTOCOL_ERROR_LOG_INTERVAL_MS, PROTOCOL_ERROR_LOG_MAX_HOSTS } from "./limits.ts";
 
 /**
  * Logs connections from peers that use another protocol, such as Consul agents in the same gossip
@@ -23,7 +23,7 @@ export class ProtocolErrorLog {
       PROTOCOL_ERROR_LOG_INTERVAL_MS
     )
       return;
-    if (this.#lastLoggedAt.size >= MAX_PROTOCOL_ERROR_HOSTS) this.#lastLoggedAt.clear();
+    if (this.#lastLoggedAt.size >= PROTOCOL_ERROR_LOG_MAX_HOSTS) this.#lastLoggedAt.clear();
     this.#lastLoggedAt.set(host, now);
     this.#logger.warn("Connection closed", { remote, error: reason });
   }

@@ -49,8 +49,8 @@ export class ReplyReader {
 }
 
 /**
- * Reports whether a response is the result of a state store read. Only those responses are
- * guaranteed to be immutable.
+ * Reports whether a response is the result of a state store read. Only such responses are immutable
+ * and therefore safe to cache.
  */
 function isStateRead(value: unknown): boolean {
   return typeof value === "object" && value !== null && "meta" in value;

@@ -1,21 +1,28 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { list, optional, record, type Schema, SchemaError, text } from "../../lib/util/schema.ts";
+import {
+  list,
+  optional,
+  record,
+  type Schema,
+  SchemaError,
+  stringSchema,
+} from "../../lib/util/schema.ts";
 import {
   type MethodName,
   type MethodRequest,
   RPC_METHODS,
   readOptionsSchema,
-  type Streams,
+  type StreamingRpcMethods,
   writeOptionsSchema,
 } from "../../model/index.ts";
 
-export function isMethod(name: unknown): name is MethodName {
+export function isRpcMethodName(name: unknown): name is MethodName {
   return typeof name === "string" && Object.hasOwn(RPC_METHODS, name);
 }
 
 /**
- * Validates a request and throws `bad-request` if it is invalid. Everything that reaches the Raft
- * log must be well-formed, regardless of the sender.
+ * Validates a request and throws `bad-request` if it is invalid. Requests from trusted peers are
+ * validated too, because malformed data must never reach the Raft log.
  */
 export function decodeRequest<M extends MethodName>(method: M, value: unknown): MethodRequest<M> {
   const schema: Schema<MethodRequest<MethodName>> = RPC_METHODS[method].request;
@@ -34,14 +41,19 @@ function decode<T>(what: string, schema: Schema<T>, value: unknown): T {
 }
 
 type StreamRequest =
-  | { readonly name: "Snapshot.Save"; readonly request: Streams["Snapshot.Save"]["request"] }
+  | {
+      readonly name: "Snapshot.Save";
+      readonly request: StreamingRpcMethods["Snapshot.Save"]["request"];
+    }
   | {
       readonly name: "Snapshot.Restore";
-      readonly request: Omit<Streams["Snapshot.Restore"]["request"], "body">;
+      readonly request: Omit<StreamingRpcMethods["Snapshot.Restore"]["request"], "body">;
     };
 
-const save = record<Streams["Snapshot.Save"]["request"]>({ options: readOptionsSchema });
-const restore = record<Omit<Streams["Snapshot.Restore"]["request"], "body">>({
+const save = record<StreamingRpcMethods["Snapshot.Save"]["request"]>({
+  options: readOptionsSchema,
+});
+const restore = record<Omit<StreamingRpcMethods["Snapshot.Restore"]["request"], "body">>({
   options: writeOptionsSchema,
 });
 
@@ -57,7 +69,12 @@ export function decodeStreamRequest(name: unknown, value: unknown): StreamReques
   throw new BadRequestError(`Unknown stream "${String(name).slice(0, 100)}"`);
 }
 
-/** Decodes the result of a restore. Older servers send none. */
-export const restoreResponse = optional(
-  record<NonNullable<Streams["Snapshot.Restore"]["response"]>>({ warnings: list(text) }),
+/**
+ * Decodes the response to a snapshot restore. The response is empty if the server runs an older
+ * version.
+ */
+export const snapshotRestoreResponseSchema = optional(
+  record<NonNullable<StreamingRpcMethods["Snapshot.Restore"]["response"]>>({
+    warnings: list(stringSchema),
+  }),
 );

@@ -1,5 +1,5 @@
 /** The link operations needed to close a connection gracefully. */
-export interface DrainableLink {
+export interface DrainableConnection {
   /** Returns the number of pending outgoing calls. */
   readonly callsInFlight: () => number;
   /** Notifies the peer that this end will send no more calls. */
@@ -14,12 +14,12 @@ export interface DrainableLink {
  * unused.
  */
 export class ConnectionDrainer {
-  readonly #link: DrainableLink;
+  readonly #link: DrainableConnection;
   #started = false;
   #sentRetire = false;
   #receivedRetire = false;
 
-  constructor(link: DrainableLink) {
+  constructor(link: DrainableConnection) {
     this.#link = link;
   }
 

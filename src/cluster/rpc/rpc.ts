@@ -5,39 +5,39 @@ import type { NodeId } from "../../lib/util/ids.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import {
-  type Backend,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
   RPC_METHODS,
-  type Streams,
+  type RpcBackend,
+  type StreamingRpcMethods,
 } from "../../model/index.ts";
 import type { AddressBook } from "./address-book.ts";
-import { Deadlines } from "./deadlines.ts";
+import { DeadlineScheduler } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
-import { type ConnectionPurpose, type Hello, validatePeerHello } from "./hello.ts";
+import { type ConnectionPurpose, type HelloMessage, validatePeerHello } from "./hello.ts";
 import * as limits from "./limits.ts";
-import { Link } from "./link.ts";
-import type { LinkHost } from "./link-host.ts";
-import { LinkTable } from "./link-table.ts";
+import { RpcConnection } from "./link.ts";
+import type { RpcConnectionOwner } from "./link-host.ts";
+import { RpcConnectionTable } from "./link-table.ts";
 import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
-import { Peers } from "./peers.ts";
+import { PeerRegistry } from "./peers.ts";
 import { ProtocolErrorLog } from "./protocol-error-log.ts";
-import { restoreResponse } from "./requests.ts";
+import { snapshotRestoreResponseSchema } from "./requests.ts";
 import {
   mayRequestCertificate,
-  type PeerGuard,
-  PLAINTEXT_SECURITY,
+  type PeerAuthorizer,
+  PLAINTEXT_RPC_CONFIG,
   type RpcPeer,
-  type RpcSecurity,
+  type RpcTlsConfig,
   verifyIncomingPeer,
 } from "./security.ts";
 import {
+  CERTIFICATE_SIGN_TIMEOUT_MS,
   type CertificateSigner,
   decodeSigningRequest,
-  SIGN_CERTIFICATE,
-  SIGN_TIMEOUT_MS,
+  SIGN_CERTIFICATE_METHOD,
   type SignedCertificate,
   type SigningRequest,
 } from "./signing.ts";
@@ -46,27 +46,27 @@ import {
  * The RPC transport. Carries calls in both directions and Raft messages (it implements
  * `RaftTransport`) over a single connection per pair of servers, regardless of which one dialed.
  *
- * See `Link` for the errors that calls reject with.
+ * See `RpcConnection` for the errors that calls reject with.
  */
-export class Rpc implements AsyncDisposable {
+export class RpcTransport implements AsyncDisposable {
   readonly #options: RpcOptions;
   readonly #scope = new Scope();
   readonly #logger: Logger;
   readonly #metrics: RpcMetrics;
   readonly #protocolErrors: ProtocolErrorLog;
-  readonly #deadlines: Deadlines;
-  readonly #peers: Peers;
-  readonly #links: LinkTable;
+  readonly #deadlines: DeadlineScheduler;
+  readonly #peers: PeerRegistry;
+  readonly #links: RpcConnectionTable;
   readonly #dialer: Dialer;
-  readonly #host: LinkHost<Link>;
+  readonly #host: RpcConnectionOwner<RpcConnection>;
   #address = "";
-  #security: RpcSecurity;
+  #security: RpcTlsConfig;
   #signer: CertificateSigner = () =>
     Promise.reject(new KvorumError("permission-denied", "No certificates are given here"));
   #encoded: { readonly message: unknown; readonly bytes: Uint8Array } | undefined;
-  #handler: Backend | undefined;
-  #externalHandler: Backend | undefined;
-  #guard: PeerGuard | undefined;
+  #handler: RpcBackend | undefined;
+  #externalHandler: RpcBackend | undefined;
+  #guard: PeerAuthorizer | undefined;
   #raft:
     | {
         readonly handler: (from: NodeId, message: unknown) => void;
@@ -80,14 +80,14 @@ export class Rpc implements AsyncDisposable {
     this.#logger = platform.log.logger.named("rpc");
     this.#metrics = createRpcMetrics(platform.metrics);
     this.#protocolErrors = new ProtocolErrorLog(platform.clock, this.#logger);
-    this.#deadlines = new Deadlines(platform.clock);
-    this.#links = new LinkTable(options.maxConnectionsPerHost ?? 0, this.#metrics);
+    this.#deadlines = new DeadlineScheduler(platform.clock);
+    this.#links = new RpcConnectionTable(options.maxConnectionsPerHost ?? 0, this.#metrics);
     this.#dialer = new Dialer(platform.network, (connection, to) => {
-      const link = new Link(this.#host, connection, to);
+      const link = new RpcConnection(this.#host, connection, to);
       this.#links.dialed(link);
       return link;
     });
-    this.#peers = new Peers(options.id, {
+    this.#peers = new PeerRegistry(options.id, {
       dial: (address) =>
         this.#dialer.dial({ address, purpose: this.#purpose, datacenter: options.datacenter }),
       after: (ms, run) => platform.clock.after(ms, run),
@@ -95,8 +95,8 @@ export class Rpc implements AsyncDisposable {
       unreachable: (id) => this.#raft?.onUnreachable(id),
       dropped: () => this.#metrics.raftDropped.add(1),
     });
-    this.#security = options.security ?? PLAINTEXT_SECURITY;
-    const security = (): RpcSecurity => this.#security;
+    this.#security = options.security ?? PLAINTEXT_RPC_CONFIG;
+    const security = (): RpcTlsConfig => this.#security;
     this.#host = {
       get security() {
         return security();
@@ -106,7 +106,7 @@ export class Rpc implements AsyncDisposable {
       clock: platform.clock,
       deadlines: this.#deadlines,
       logger: this.#logger,
-      meters: this.#metrics,
+      metrics: this.#metrics,
       self: (purpose) => ({ ...this.self, purpose }),
       handler: (link) => this.#getHandler(link),
       refuse: (hello, link) => this.#validatePeer(hello, link),
@@ -118,13 +118,13 @@ export class Rpc implements AsyncDisposable {
         this.#metrics.raftHandoff.add(1);
         this.#raft?.handler(from, message);
       },
-      book: (entries) => this.#peers.handleRelayedAddresses(entries),
+      onAddressBook: (entries) => this.#peers.handleRelayedAddresses(entries),
     };
   }
 
   /** Starts the transport. Rejects with `unavailable` if the address is in use or not local. */
-  static async start(options: RpcOptions): Promise<Rpc> {
-    const rpc = new Rpc(options);
+  static async start(options: RpcOptions): Promise<RpcTransport> {
+    const rpc = new RpcTransport(options);
     rpc.#open(
       options.bind === ""
         ? undefined
@@ -140,7 +140,7 @@ export class Rpc implements AsyncDisposable {
     return this.#address;
   }
 
-  get self(): Hello {
+  get self(): HelloMessage {
     const { id, name, datacenter } = this.#options;
     return { purpose: this.#purpose, id, name, datacenter, address: this.#address };
   }
@@ -149,12 +149,12 @@ export class Rpc implements AsyncDisposable {
     return this.#options.bind === "" ? "client" : "cluster";
   }
 
-  get book(): AddressBook {
-    return this.#peers.book;
+  get addressBook(): AddressBook {
+    return this.#peers.addressBook;
   }
 
   /** The deadline scheduler for this server's calls. Other components may share it. */
-  get deadlines(): Deadlines {
+  get deadlines(): DeadlineScheduler {
     return this.#deadlines;
   }
 
@@ -163,13 +163,13 @@ export class Rpc implements AsyncDisposable {
    * clients and other datacenters. Calls that arrive before this method is called fail with
    * `no-leader`.
    */
-  serve(handler: Backend, externalHandler: Backend = handler): void {
+  serve(handler: RpcBackend, externalHandler: RpcBackend = handler): void {
     this.#handler = handler;
     this.#externalHandler = externalHandler;
   }
 
-  /** Sets the `PeerGuard` that authorizes all subsequent handshakes and calls. */
-  guard(guard: PeerGuard): void {
+  /** Sets the `PeerAuthorizer` that authorizes all subsequent handshakes and calls. */
+  guard(guard: PeerAuthorizer): void {
     this.#guard = guard;
   }
 
@@ -180,7 +180,7 @@ export class Rpc implements AsyncDisposable {
         link.fail(new KvorumError("unavailable", reason));
   }
 
-  #getHandler({ purpose, hello, peer }: Link): Backend | undefined {
+  #getHandler({ purpose, hello, peer }: RpcConnection): RpcBackend | undefined {
     if (purpose === "cluster") return this.#handler;
     if (
       this.#externalHandler === undefined ||
@@ -253,17 +253,20 @@ export class Rpc implements AsyncDisposable {
 
   async saveSnapshot(
     to: RpcTarget,
-    request: Streams["Snapshot.Save"]["request"],
-  ): Promise<Streams["Snapshot.Save"]["response"]> {
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     return (await this.#getLink(to)).download(request);
   }
 
   async restoreSnapshot(
     to: RpcTarget,
-    request: Streams["Snapshot.Restore"]["request"],
-  ): Promise<Streams["Snapshot.Restore"]["response"]> {
+    request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     const { body, ...rest } = request;
-    return restoreResponse(await (await this.#getLink(to)).upload(rest, body), "response");
+    return snapshotRestoreResponseSchema(
+      await (await this.#getLink(to)).upload(rest, body),
+      "response",
+    );
   }
 
   /**
@@ -289,14 +292,14 @@ export class Rpc implements AsyncDisposable {
       agentId: this.#options.id,
       ...(introduction === undefined ? {} : { introduction }),
     } satisfies SigningRequest;
-    return (await link.call(SIGN_CERTIFICATE, signingRequest, {
-      timeoutMs: SIGN_TIMEOUT_MS,
+    return (await link.call(SIGN_CERTIFICATE_METHOD, signingRequest, {
+      timeoutMs: CERTIFICATE_SIGN_TIMEOUT_MS,
       onCancel: undefined,
     })) as SignedCertificate;
   }
 
   /** Connects to an address and returns the server's hello. */
-  async greet(address: string): Promise<Hello> {
+  async greet(address: string): Promise<HelloMessage> {
     const hello = (await this.#getLink({ address })).hello;
     if (hello === undefined)
       throw new KvorumError("unavailable", `Cannot reach server at ${address}`);
@@ -322,7 +325,7 @@ export class Rpc implements AsyncDisposable {
     });
   }
 
-  #getLink(to: RpcTarget): Promise<Link> {
+  #getLink(to: RpcTarget): Promise<RpcConnection> {
     if (this.#scope.closed)
       return Promise.reject(new KvorumError("unavailable", "Server is closing"));
     if ("id" in to) return this.#peers.configured(to.id, to.address).connected();
@@ -345,17 +348,18 @@ export class Rpc implements AsyncDisposable {
    * Applies new TLS settings and opens a replacement for each open connection. Each old connection
    * closes once its pending calls have completed.
    */
-  secure(security: RpcSecurity): void {
+  secure(security: RpcTlsConfig): void {
     this.#security = security;
     for (const link of this.#links.all())
       if (link.hello !== undefined && link.usable) this.#replace(link, link.hello);
   }
 
-  #replace(link: Link, hello: Hello): void {
+  #replace(link: RpcConnection, hello: HelloMessage): void {
     const address = link.dialed?.address ?? (link.purpose === "cluster" ? hello.address : "");
     if (address === "") {
-      // This server has no address at which to dial the peer. If the connection violates the new
-      // TLS settings, close it gracefully so that the peer reconnects.
+      // This server cannot open a replacement connection, because it has no address for the peer.
+      // If the existing connection violates the new TLS settings, close it gracefully so that the
+      // peer reconnects.
       if (verifyIncomingPeer(this.#security, link.peer, hello) !== undefined) link.retire();
       return;
     }
@@ -377,7 +381,7 @@ export class Rpc implements AsyncDisposable {
   }
 
   #accept(connection: Connection): ConnectionHandlers {
-    const link = new Link(this.#host, connection, undefined);
+    const link = new RpcConnection(this.#host, connection, undefined);
     const full = this.#links.accepted(link);
     if (full === "host") {
       this.#protocolErrors.report(connection.remote, "rpc_max_conns_per_client exceeded");
@@ -387,7 +391,7 @@ export class Rpc implements AsyncDisposable {
     return link.handlers;
   }
 
-  #validatePeer(hello: Hello, link: Link): string | undefined {
+  #validatePeer(hello: HelloMessage, link: RpcConnection): string | undefined {
     const helloError = validatePeerHello(this.#options, hello, link.dialed?.purpose);
     if (helloError !== undefined) return helloError;
     const tlsError =
@@ -401,7 +405,7 @@ export class Rpc implements AsyncDisposable {
     return tlsError;
   }
 
-  #opened(link: Link, hello: Hello): void {
+  #opened(link: RpcConnection, hello: HelloMessage): void {
     this.#links.updateGauges();
     if (link.purpose !== "cluster") {
       this.#dialer.opened(link);
@@ -409,7 +413,7 @@ export class Rpc implements AsyncDisposable {
     }
     const moved = this.#peers.attach(link, hello);
     this.#dialer.opened(link);
-    link.sendBook(this.#peers.book.listAnnounced());
+    link.sendAddressBook(this.#peers.addressBook.listAnnounced());
     // Relay a new or changed address immediately, so that any two servers can find each other
     // through a third.
     if (moved)
@@ -420,10 +424,10 @@ export class Rpc implements AsyncDisposable {
           other.purpose === "cluster" &&
           !other.closed
         )
-          other.sendBook([[hello.id, hello.address]]);
+          other.sendAddressBook([[hello.id, hello.address]]);
   }
 
-  #closed(link: Link, error: Error | undefined): void {
+  #closed(link: RpcConnection, error: Error | undefined): void {
     this.#links.closed(link);
     this.#dialer.closed(link, error);
     if (link.hello !== undefined && link.purpose === "cluster")

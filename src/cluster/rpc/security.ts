@@ -1,11 +1,11 @@
 import type { TlsContext, TlsPeer } from "../../lib/platform/index.ts";
-import type { Backend } from "../../model/index.ts";
-import type { Hello } from "./hello.ts";
+import type { RpcBackend } from "../../model/index.ts";
+import type { HelloMessage } from "./hello.ts";
 
 /**
  * The TLS settings for RPC connections. They follow Consul's `verify_incoming` and related options.
  */
-export interface RpcSecurity {
+export interface RpcTlsConfig {
   /** The certificates and CAs, or `undefined` if none are configured and TLS is unavailable. */
   readonly context: TlsContext | undefined;
   /** Whether incoming connections must use TLS with a trusted certificate. */
@@ -25,7 +25,7 @@ export interface RpcSecurity {
   readonly givesCertificates: boolean;
 }
 
-export const PLAINTEXT_SECURITY: RpcSecurity = {
+export const PLAINTEXT_RPC_CONFIG: RpcTlsConfig = {
   context: undefined,
   verifyIncoming: false,
   verifyOutgoing: false,
@@ -35,13 +35,13 @@ export const PLAINTEXT_SECURITY: RpcSecurity = {
 };
 
 /** Returns the DNS name in the certificates of a datacenter's servers. */
-export function getServerCertificateName({ domain }: RpcSecurity, datacenter: string): string {
+export function getServerCertificateName({ domain }: RpcTlsConfig, datacenter: string): string {
   return `server.${datacenter}.${domain.replace(/\.$/, "")}`;
 }
 
 /** Verifies a server's certificate. Returns the reason to reject it, or `undefined`. */
 export function verifyServerPeer(
-  security: RpcSecurity,
+  security: RpcTlsConfig,
   peer: TlsPeer,
   datacenter: string,
 ): string | undefined {
@@ -59,9 +59,9 @@ export const TLS_REQUIRED_MESSAGE = "TLS is required here (verify_incoming)";
  * `undefined` for plaintext.
  */
 export function verifyIncomingPeer(
-  security: RpcSecurity,
+  security: RpcTlsConfig,
   peer: TlsPeer | undefined,
-  { purpose, datacenter }: Hello,
+  { purpose, datacenter }: HelloMessage,
 ): string | undefined {
   if (!security.verifyIncoming) return undefined;
   if (peer === undefined) return TLS_REQUIRED_MESSAGE;
@@ -78,24 +78,24 @@ function formatRejection({ name }: TlsPeer, reason: string): string {
 
 /** Reports whether a peer that failed verification may stay connected to request a certificate. */
 export function mayRequestCertificate(
-  { givesCertificates }: RpcSecurity,
+  { givesCertificates }: RpcTlsConfig,
   peer: TlsPeer | undefined,
-  { purpose }: Hello,
+  { purpose }: HelloMessage,
 ): boolean {
   return givesCertificates && purpose === "client" && peer?.name === "";
 }
 
 /** The other end of a connection that has completed its handshake. */
 export interface RpcPeer {
-  readonly hello: Hello;
+  readonly hello: HelloMessage;
   /** The peer's TLS identity, or `undefined` on a plaintext connection. */
   readonly certificate: TlsPeer | undefined;
 }
 
 /** Applies cluster-level authorization to peers that have passed TLS verification. */
-export interface PeerGuard {
+export interface PeerAuthorizer {
   /** Returns why the connection must be closed at the handshake, or `undefined` to accept it. */
   reject(peer: RpcPeer): string | undefined;
-  /** Returns the backend that handles a call from an agent that is not a server. */
-  restrict(backend: Backend, peer: RpcPeer): Backend;
+  /** Wraps `backend` with the authorization checks that apply to calls from a client agent. */
+  restrict(backend: RpcBackend, peer: RpcPeer): RpcBackend;
 }

@@ -1,29 +1,32 @@
 import type { Logger } from "../../lib/platform/index.ts";
-import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
+import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import type { Backend, Streams } from "../../model/index.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import type { RpcBackend, StreamingRpcMethods } from "../../model/index.ts";
 import { encodeDataFrame, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
 import type { RpcMetrics } from "./metrics.ts";
-import type { Outbox } from "./outbox.ts";
+import type { RpcSendQueue } from "./outbox.ts";
 import { encodeError } from "./remote-error.ts";
 import { ReplyWriter } from "./replies.ts";
-import { decodeRequest, decodeStreamRequest, isMethod } from "./requests.ts";
-import { SIGN_CERTIFICATE } from "./signing.ts";
+import { decodeRequest, decodeStreamRequest, isRpcMethodName } from "./requests.ts";
+import { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
 import { IncomingStream, OutgoingStream } from "./stream.ts";
 
 export interface IncomingCallsOptions {
-  readonly outbox: Outbox;
-  readonly meters: RpcMetrics;
+  readonly outbox: RpcSendQueue;
+  readonly metrics: RpcMetrics;
   readonly logger: Logger;
   /** The peer's address, for logging. */
   readonly remote: string;
   /** Returns the backend that handles calls, or `undefined` while the server is starting. */
-  readonly handler: () => Backend | undefined;
-  /** Returns why the peer may only request a certificate, or `undefined` if it is unrestricted. */
+  readonly handler: () => RpcBackend | undefined;
+  /**
+   * If the peer may only send certificate signing requests, returns the reason. Otherwise returns
+   * `undefined`.
+   */
   readonly restriction: () => string | undefined;
   readonly sign: (request: unknown) => Promise<unknown>;
   /** Closes the connection. */
@@ -44,13 +47,13 @@ export class IncomingCalls {
   }
 
   call(id: number, method: unknown, request: unknown): void {
-    if (method === SIGN_CERTIFICATE) {
+    if (method === SIGN_CERTIFICATE_METHOD) {
       this.#sign(id, request);
       return;
     }
     const handler = this.#admit(id);
     if (handler === undefined) return;
-    if (!isMethod(method)) {
+    if (!isRpcMethodName(method)) {
       this.#fail(
         id,
         new KvorumError("not-found", `Unknown method "${String(method).slice(0, 100)}"`),
@@ -61,7 +64,7 @@ export class IncomingCalls {
     try {
       decoded = decodeRequest(method, request);
     } catch (error) {
-      this.#options.meters.requestError.add(1);
+      this.#options.metrics.requestError.add(1);
       this.#fail(id, error);
       return;
     }
@@ -90,7 +93,7 @@ export class IncomingCalls {
     try {
       decoded = decodeStreamRequest(name, request);
     } catch (error) {
-      this.#options.meters.requestError.add(1);
+      this.#options.metrics.requestError.add(1);
       this.#fail(id, error);
       return;
     }
@@ -101,7 +104,7 @@ export class IncomingCalls {
       case "Snapshot.Restore":
         return this.#receive(id, handler, decoded.request);
       default:
-        return unreachable(decoded);
+        return assertNever(decoded);
     }
   }
 
@@ -135,8 +138,8 @@ export class IncomingCalls {
     this.#cancels.clear();
   }
 
-  #admit(id: number): Backend | undefined {
-    this.#options.meters.request.add(1);
+  #admit(id: number): RpcBackend | undefined {
+    this.#options.metrics.request.add(1);
     const handler = this.#options.handler();
     const restriction = this.#options.restriction();
     if (restriction !== undefined) this.#fail(id, new KvorumError("unavailable", restriction));
@@ -171,14 +174,14 @@ export class IncomingCalls {
   #logUnexpectedError(error: unknown): void {
     if (error instanceof KvorumError) return;
     crashOnBug(error);
-    this.#options.meters.requestError.add(1);
+    this.#options.metrics.requestError.add(1);
     this.#options.logger.error("Call failed because of a bug in Kvorum", {
       remote: this.#options.remote,
       error: error instanceof Error ? error.stack : String(error),
     });
   }
 
-  #send(id: number, saving: Promise<Streams["Snapshot.Save"]["response"]>): void {
+  #send(id: number, saving: Promise<StreamingRpcMethods["Snapshot.Save"]["response"]>): void {
     const out = new OutgoingStream();
     this.#downloads.set(id, out);
     this.#stream(id, out, saving)
@@ -193,7 +196,7 @@ export class IncomingCalls {
   async #stream(
     id: number,
     out: OutgoingStream,
-    saving: Promise<Streams["Snapshot.Save"]["response"]>,
+    saving: Promise<StreamingRpcMethods["Snapshot.Save"]["response"]>,
   ): Promise<void> {
     const { meta, chunks } = await saving;
     const { outbox } = this.#options;
@@ -213,8 +216,8 @@ export class IncomingCalls {
 
   #receive(
     id: number,
-    handler: Backend,
-    request: Omit<Streams["Snapshot.Restore"]["request"], "body">,
+    handler: RpcBackend,
+    request: Omit<StreamingRpcMethods["Snapshot.Restore"]["request"], "body">,
   ): void {
     const body = new IncomingStream({
       grant: (bytes) => {
@@ -227,7 +230,7 @@ export class IncomingCalls {
     });
     this.#uploads.set(id, body);
     handler
-      .restoreSnapshot({ ...STABLE_SHAPE, ...request, body })
+      .restoreSnapshot({ ...V8_SPREAD_WORKAROUND, ...request, body })
       .then(
         (response) => this.#respond(id, response),
         (error: unknown) => this.#fail(id, error),
@@ -238,5 +241,6 @@ export class IncomingCalls {
 }
 
 function noop(): void {
-  // Used for calls that cannot be cancelled and for errors that were already reported.
+  // This no-op is the cancel function of calls that cannot be cancelled. It also discards errors
+  // that were already reported.
 }

@@ -2,11 +2,11 @@ import type { TlsPeer } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 /**
- * The RPC method that signs agent certificates. It is the only method outside the shared method
- * table, because it depends on the connection's TLS identity and cannot be forwarded.
+ * The RPC method that signs agent certificates. Unlike other methods, it is not listed in
+ * `RPC_METHODS`, because it depends on the connection's TLS identity and cannot be forwarded.
  */
-export const SIGN_CERTIFICATE = "Certificate.Sign";
-export const SIGN_TIMEOUT_MS = 10_000;
+export const SIGN_CERTIFICATE_METHOD = "Certificate.Sign";
+export const CERTIFICATE_SIGN_TIMEOUT_MS = 10_000;
 
 /** A request for an agent certificate. */
 export interface SigningRequest {

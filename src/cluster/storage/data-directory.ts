@@ -4,20 +4,20 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { CorruptError } from "./errors.ts";
-import { FormatFile } from "./format.ts";
+import { FormatVersionFile } from "./format.ts";
 
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
 /**
- * Directories that hold keys, tokens and stored values. An earlier version left them
- * world-readable.
+ * Directories that only the owner may read, because they hold keys, tokens and stored values. An
+ * earlier version of Kvorum created them world-readable.
  */
 const PRIVATE_DIRECTORIES = ["raft", "serf", "services", "checks"];
 
 /** Matches snapshot uploads left behind by a server that was killed during a restore. */
 const STALE_UPLOAD_PATTERN = /^restore-[0-9a-f-]{36}$/;
 
-/** A data directory that this process has locked until it is disposed. */
+/** A data directory that is locked by this process. Disposing the object releases the lock. */
 export interface DataDirectory extends AsyncDisposable {
   readonly path: string;
   /**
@@ -30,7 +30,7 @@ export interface DataDirectory extends AsyncDisposable {
 
 export interface DataDirectoryOptions {
   readonly platform: Pick<Platform, "files" | "random">;
-  readonly folder: string;
+  readonly directory: string;
   /** Required to open an encrypted data directory. */
   readonly encryption?: DataEncryption | undefined;
 }
@@ -41,20 +41,20 @@ export interface DataDirectoryOptions {
  * is unreadable; and with `config` if it is encrypted and there is no key.
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
-  const { platform, folder, encryption } = options;
-  await platform.files.makeDirectory(folder);
-  const lock = await platform.files.lock(folder);
+  const { platform, directory, encryption } = options;
+  await platform.files.makeDirectory(directory);
+  const lock = await platform.files.lock(directory);
   let owned: AsyncDisposable | undefined;
   try {
     const { isNew } = await checkFormat(options);
-    const uploads = (await platform.files.list(folder)).filter((name) =>
+    const uploads = (await platform.files.list(directory)).filter((name) =>
       STALE_UPLOAD_PATTERN.test(name),
     );
     await applyAfterStartup(encryption, async () => {
-      for (const name of uploads) await platform.files.remove(join(folder, name));
+      for (const name of uploads) await platform.files.remove(join(directory, name));
     });
     for (const name of PRIVATE_DIRECTORIES) {
-      const path = join(folder, name);
+      const path = join(directory, name);
       if ((await platform.files.list(path)).length > 0)
         await platform.files.makeDirectory(path, { private: true });
     }
@@ -64,7 +64,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
     throw error;
   }
   return {
-    path: folder,
+    path: directory,
     nodeId: (wanted) => findNodeId(options, wanted),
     async [Symbol.asyncDispose]() {
       await owned?.[Symbol.asyncDispose]();
@@ -86,20 +86,20 @@ export function applyAfterStartup(
 
 async function checkFormat({
   platform: { files },
-  folder,
+  directory,
   encryption,
 }: DataDirectoryOptions): Promise<{ readonly isNew: boolean }> {
-  if ((await files.size(join(folder, "raft", "raft.db"))) !== undefined) {
+  if ((await files.size(join(directory, "raft", "raft.db"))) !== undefined) {
     throw new KvorumError(
       "disk",
-      `Cannot open data directory "${folder}": it belongs to a Consul server ("raft/raft.db"), whose log is in another format. ` +
+      `Cannot open data directory "${directory}": it belongs to a Consul server ("raft/raft.db"), whose log is in another format. ` +
         "Run `consul snapshot save`, move the directory away, start Kvorum, and run `kvorum snapshot restore`",
     );
   }
-  const file = encryption?.format ?? new FormatFile(files, folder);
+  const file = encryption?.format ?? new FormatVersionFile(files, directory);
   const format = await file.read();
   if (format === undefined) {
-    if ((await files.list(join(folder, "raft", "log"))).length > 0)
+    if ((await files.list(join(directory, "raft", "log"))).length > 0)
       throw new CorruptError(file.path, "it is missing");
     await file.update();
     return { isNew: true };
@@ -107,16 +107,16 @@ async function checkFormat({
   if (format.encrypted && encryption === undefined)
     throw new KvorumError(
       "config",
-      `Cannot open data directory "${folder}": it is encrypted, and no key was given`,
+      `Cannot open data directory "${directory}": it is encrypted, and no key was given`,
     );
   return { isNew: false };
 }
 
 async function findNodeId(
-  { platform, folder, encryption }: DataDirectoryOptions,
+  { platform, directory, encryption }: DataDirectoryOptions,
   wanted: string | undefined,
 ): Promise<NodeId> {
-  const path = join(folder, "node-id");
+  const path = join(directory, "node-id");
   const stored = (await platform.files.read(path))?.toString("utf8").trim().toLowerCase();
   if (wanted === undefined && stored !== undefined) {
     if (!UUID.test(stored))

@@ -2,7 +2,7 @@
  * A handle that defers data directory changes until `commit` is called. Disposing it without a
  * commit discards the changes.
  */
-export interface ChangeHold extends Disposable {
+export interface DeferredChangesHandle extends Disposable {
   /** Applies the changes in order. Rejects with the first failure. */
   commit(): Promise<void>;
 }
@@ -20,7 +20,7 @@ export class DeferredChanges {
     else this.#held.push(change);
   }
 
-  hold(): ChangeHold {
+  hold(): DeferredChangesHandle {
     const held: (() => Promise<void>)[] = [];
     this.#held = held;
     const release = (): void => {

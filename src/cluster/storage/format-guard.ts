@@ -1,8 +1,11 @@
 import type { RaftLog, SnapshotStore } from "../raft/index.ts";
-import type { FormatFile } from "./format.ts";
+import type { FormatVersionFile } from "./format.ts";
 
-/** Reads the log version of data that is opaque to the storage layer. */
-export interface VersionReader {
+/**
+ * Reads the log version (the schema version) from log entries and snapshots, which the storage
+ * layer cannot parse itself.
+ */
+export interface LogVersionReader {
   entryVersion(data: Uint8Array): number;
   snapshotVersion(firstChunk: Uint8Array): number;
 }
@@ -12,13 +15,16 @@ export interface VersionReader {
  * newer log version. An older Kvorum build then refuses to open the directory, rather than failing
  * on data that it cannot parse.
  */
-export class FormatGuard {
-  readonly #file: FormatFile;
-  readonly #versions: VersionReader;
-  /** Highest log version that `format.json` is known to allow. Every format allows version 1. */
+export class FormatVersionUpgrader {
+  readonly #file: FormatVersionFile;
+  readonly #versions: LogVersionReader;
+  /**
+   * The highest log version that `format.json` is known to support. Data up to this version can be
+   * written without updating the file. All formats support version 1.
+   */
   #covered = 1;
 
-  constructor(file: FormatFile, versions: VersionReader) {
+  constructor(file: FormatVersionFile, versions: LogVersionReader) {
     this.#versions = versions;
     this.#file = file;
   }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { Files } from "../../lib/platform/index.ts";
+import type { FileSystem } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { CorruptError } from "./errors.ts";
 
@@ -15,7 +15,7 @@ const ENCRYPTED_FORMAT = 2;
 export const LATEST_DATA_FORMAT_VERSION = 4;
 
 export interface DataDirectoryFormat {
-  /** The data directory holds no data newer than this log version. */
+  /** The highest log version that data in this directory may have. */
   readonly logVersion: number;
   readonly encrypted: boolean;
 }
@@ -29,13 +29,13 @@ const INITIAL_FORMAT: DataDirectoryFormat = { logVersion: 1, encrypted: false };
 /**
  * The file `format.json`. Updates are serialized, so a process needs one instance per directory.
  */
-export class FormatFile {
+export class FormatVersionFile {
   readonly path: string;
-  readonly #files: Files;
+  readonly #files: FileSystem;
   readonly #directory: string;
   #lastUpdate: Promise<void> = Promise.resolve();
 
-  constructor(files: Files, directory: string) {
+  constructor(files: FileSystem, directory: string) {
     this.#files = files;
     this.#directory = directory;
     this.path = join(directory, "format.json");

@@ -3,15 +3,15 @@
  * Otherwise, each new LevelDB table would overlap the key range of older entries and trigger their
  * compaction.
  */
-export const HEAD_KEY = Buffer.from([0xff]);
+export const LOG_METADATA_KEY = Buffer.from([0xff]);
 
 /**
  * The location string used as additional authenticated data when encrypting the log's head record.
  */
-export const HEAD_LOCATION = "log head";
+export const LOG_METADATA_AAD = "log head";
 
 /** Encodes an index as eight big-endian bytes, because LevelDB sorts keys bytewise. */
-export function entryKey(index: number): Buffer {
+export function encodeLogEntryKey(index: number): Buffer {
   const key = Buffer.allocUnsafe(8);
   key.writeUInt16BE(0, 0);
   key.writeUIntBE(index, 2, 6);

@@ -1,34 +1,35 @@
 import { assert, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asIndex, asTerm, type Index } from "../../lib/util/ids.ts";
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import type { Entry, LogWrite, RaftLog, SnapshotMeta, StoredRaft } from "../raft/index.ts";
-import { entryKey, HEAD_KEY, HEAD_LOCATION } from "./keys.ts";
+import { asLogIndex, asTerm, type LogIndex } from "../../lib/util/ids.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import type {
+  LogWriteBatch,
+  PersistedRaftState,
+  RaftLog,
+  RaftLogEntry,
+  SnapshotMeta,
+} from "../raft/index.ts";
+import { encodeLogEntryKey, LOG_METADATA_AAD, LOG_METADATA_KEY } from "./keys.ts";
 import {
-  COMPACT_BATCH_SEGMENTS,
   RECLAIM_THRESHOLD_BYTES,
   REENCRYPT_BATCH_BYTES,
+  SEGMENTS_PER_COMPACTION_BATCH,
 } from "./limits.ts";
 import { loadLog } from "./load-log.ts";
-import type { LevelLogOptions, LogDatabase } from "./log-options.ts";
-import { encodeHead, type LogHead } from "./record.ts";
-import {
-  encodeSegments,
-  getSegmentLastIndex,
-  getSegmentLocation,
-  type Segment,
-} from "./segments.ts";
+import type { LevelDbRaftLogOptions, LogDatabase } from "./log-options.ts";
+import { encodeLogMetadata, type LogMetadata } from "./record.ts";
+import { encodeSegments, getSegmentAad, getSegmentLastIndex, type LogSegment } from "./segments.ts";
 
 type Operation =
   | { readonly type: "put"; readonly key: Buffer; readonly value: Buffer }
   | { readonly type: "del"; readonly key: Buffer };
 
-const EMPTY_HEAD: LogHead = {
+const EMPTY_HEAD: LogMetadata = {
   sequence: 0,
   hardState: { term: asTerm(0), votedFor: undefined },
-  lastIndex: asIndex(0),
+  lastIndex: asLogIndex(0),
   lastCrc: 0,
-  compactedTo: asIndex(0),
+  compactedTo: asLogIndex(0),
 };
 
 /**
@@ -37,21 +38,21 @@ const EMPTY_HEAD: LogHead = {
  * acknowledged. After a failed write, the disk state is unknown and the log rejects all operations
  * until it is reopened.
  */
-export class LevelLog implements RaftLog {
-  readonly #options: LevelLogOptions;
+export class LevelDbRaftLog implements RaftLog {
+  readonly #options: LevelDbRaftLogOptions;
   #head = EMPTY_HEAD;
   /** The segments that hold the entries up to `#head.lastIndex`, without gaps. */
-  #segments: Segment[] = [];
+  #segments: LogSegment[] = [];
   #state: "opened" | "loaded" | "failed" | "closed" = "opened";
   #queue: Promise<unknown> = Promise.resolve();
   #reclaimable = 0;
   #reclaiming: Promise<void> | undefined;
 
-  constructor(options: LevelLogOptions) {
+  constructor(options: LevelDbRaftLogOptions) {
     this.#options = options;
   }
 
-  async load(): Promise<StoredRaft> {
+  async load(): Promise<PersistedRaftState> {
     assert(this.#state !== "closed", "a closed log is not loaded");
     await this.#queue;
     const content = await loadLog(this.#options);
@@ -66,11 +67,11 @@ export class LevelLog implements RaftLog {
     };
   }
 
-  write(batch: LogWrite): Promise<void> {
+  write(batch: LogWriteBatch): Promise<void> {
     return this.#exclusive(() => this.#append(batch));
   }
 
-  async compact(upTo: Index): Promise<void> {
+  async compact(upTo: LogIndex): Promise<void> {
     for (let done = false; !done; )
       done = await this.#exclusive(() => this.#deleteOldestSegments(upTo));
     this.#reclaim();
@@ -81,8 +82,8 @@ export class LevelLog implements RaftLog {
    * old values.
    */
   async reencrypt(signal: AbortSignal): Promise<void> {
-    // LevelDB retains all versions of a key that are flushed to the same table. Flush the old
-    // values to separate tables first, so that the later compaction discards them.
+    // Flush the old values to disk before writing the re-encrypted ones. If both versions of a key
+    // were flushed to the same LevelDB table, the later compaction would not discard the old value.
     await this.#rewriteTables();
     for (let done = false; !done && !signal.aborted; )
       done = await this.#exclusive(() => this.#encryptSlice());
@@ -100,9 +101,11 @@ export class LevelLog implements RaftLog {
 
   /**
    * Selects the snapshot to restore, and discards the log if it is inconsistent with that snapshot.
-   * This can happen after a crash between installing a snapshot and compacting the log.
+   * A crash between installing a snapshot and compacting the log can cause such an inconsistency.
    */
-  async #reconcileWithSnapshot(entries: readonly Entry[]): Promise<SnapshotMeta | undefined> {
+  async #reconcileWithSnapshot(
+    entries: readonly RaftLogEntry[],
+  ): Promise<SnapshotMeta | undefined> {
     const snapshot = this.#options.snapshots[0];
     if (this.#head.compactedTo > (snapshot?.index ?? 0)) {
       const found =
@@ -112,11 +115,11 @@ export class LevelLog implements RaftLog {
       );
     }
     if (snapshot === undefined) return undefined;
-    const first = entries[0]?.index ?? asIndex(this.#head.lastIndex + 1);
+    const first = entries[0]?.index ?? asLogIndex(this.#head.lastIndex + 1);
     const at = entries[snapshot.index - first];
     const disagrees = at !== undefined && at.term !== snapshot.term;
     if (disagrees) {
-      const truncateFrom = asIndex(Math.max(first, this.#head.compactedTo + 1));
+      const truncateFrom = asLogIndex(Math.max(first, this.#head.compactedTo + 1));
       await this.#exclusive(() =>
         this.#append({ hardState: undefined, truncateFrom, entries: [] }),
       );
@@ -125,7 +128,7 @@ export class LevelLog implements RaftLog {
     return snapshot;
   }
 
-  async #append(batch: LogWrite): Promise<void> {
+  async #append(batch: LogWriteBatch): Promise<void> {
     const operations: Operation[] = [];
     const from = Math.min(
       batch.truncateFrom ?? Number.POSITIVE_INFINITY,
@@ -139,21 +142,21 @@ export class LevelLog implements RaftLog {
         ? this.#segments
         : this.#segments.filter(({ first }) => first < from);
     for (const { first } of this.#segments.slice(stored.length))
-      operations.push({ type: "del", key: entryKey(first) });
+      operations.push({ type: "del", key: encodeLogEntryKey(first) });
     const newest = stored.at(-1);
     let lastCrc =
       from > this.#head.lastIndex
         ? this.#head.lastCrc
         : (newest?.crcs[from - 1 - newest.first] ?? 0);
-    const added: Segment[] = [];
+    const added: LogSegment[] = [];
     for (const { segment, bytes } of encodeSegments(batch.entries, lastCrc, this.#options.cipher)) {
-      operations.push({ type: "put", key: entryKey(segment.first), value: bytes });
+      operations.push({ type: "put", key: encodeLogEntryKey(segment.first), value: bytes });
       added.push(segment);
       lastCrc = segment.crcs.at(-1) ?? lastCrc;
     }
-    const lastIndex = asIndex(from - 1 + batch.entries.length);
+    const lastIndex = asLogIndex(from - 1 + batch.entries.length);
     await this.#commit(operations, {
-      ...STABLE_SHAPE,
+      ...V8_SPREAD_WORKAROUND,
       ...this.#head,
       hardState: batch.hardState ?? this.#head.hardState,
       lastIndex,
@@ -169,21 +172,22 @@ export class LevelLog implements RaftLog {
    * Deletes one batch of the oldest segments. Returns true once all segments that end at or before
    * `upTo` are deleted.
    */
-  async #deleteOldestSegments(upTo: Index): Promise<boolean> {
+  async #deleteOldestSegments(upTo: LogIndex): Promise<boolean> {
     let count = 0;
-    while (count < COMPACT_BATCH_SEGMENTS && this.#endsBy(count, upTo)) count++;
+    while (count < SEGMENTS_PER_COMPACTION_BATCH && this.#endsBy(count, upTo)) count++;
     const done = !this.#endsBy(count, upTo);
     const newest = this.#segments[count - 1];
-    const compactedTo = done || newest === undefined ? upTo : asIndex(getSegmentLastIndex(newest));
+    const compactedTo =
+      done || newest === undefined ? upTo : asLogIndex(getSegmentLastIndex(newest));
     if (compactedTo <= this.#head.compactedTo && count === 0) return true;
     const operations: Operation[] = [];
     for (const { first } of this.#segments.slice(0, count))
-      operations.push({ type: "del", key: entryKey(first) });
+      operations.push({ type: "del", key: encodeLogEntryKey(first) });
     await this.#commit(operations, {
-      ...STABLE_SHAPE,
+      ...V8_SPREAD_WORKAROUND,
       ...this.#head,
-      compactedTo: asIndex(Math.max(compactedTo, this.#head.compactedTo)),
-      lastIndex: asIndex(Math.max(compactedTo, this.#head.lastIndex)),
+      compactedTo: asLogIndex(Math.max(compactedTo, this.#head.compactedTo)),
+      lastIndex: asLogIndex(Math.max(compactedTo, this.#head.lastIndex)),
     });
     for (const { sizeBytes } of this.#segments.splice(0, count)) this.#reclaimable += sizeBytes;
     return done;
@@ -196,23 +200,23 @@ export class LevelLog implements RaftLog {
   async #encryptSlice(): Promise<boolean> {
     const { database, cipher } = this.#options;
     const others = this.#segments.filter(({ keyNumber }) => keyNumber !== cipher.current);
-    const slice: Segment[] = [];
+    const slice: LogSegment[] = [];
     for (let sizeBytes = 0; slice.length < others.length && sizeBytes < REENCRYPT_BATCH_BYTES; ) {
       const segment = others[slice.length];
       if (segment === undefined) break;
       slice.push(segment);
       sizeBytes += segment.sizeBytes;
     }
-    const stored = await database.getMany(slice.map(({ first }) => entryKey(first)));
+    const stored = await database.getMany(slice.map(({ first }) => encodeLogEntryKey(first)));
     const { current } = cipher;
     const operations = slice.map(({ first }, at): Operation => {
-      const plain = cipher.open(getSegmentLocation(first), stored[at] ?? Buffer.alloc(0));
+      const plain = cipher.open(getSegmentAad(first), stored[at] ?? Buffer.alloc(0));
       if (plain === undefined || plain.length === 0)
         throw new KvorumError("corrupt", `Failed to re-encrypt entry ${first}: it cannot be read`);
       return {
         type: "put",
-        key: entryKey(first),
-        value: cipher.seal(getSegmentLocation(first), plain),
+        key: encodeLogEntryKey(first),
+        value: cipher.seal(getSegmentAad(first), plain),
       };
     });
     await this.#commit(operations, this.#head);
@@ -223,21 +227,25 @@ export class LevelLog implements RaftLog {
   async #rewriteTables(): Promise<void> {
     await this.#reclaiming;
     this.#reclaimable = Number.POSITIVE_INFINITY;
-    this.#reclaim(HEAD_KEY);
+    this.#reclaim(LOG_METADATA_KEY);
     await this.#reclaiming;
   }
 
-  #endsBy(at: number, index: Index): boolean {
+  #endsBy(at: number, index: LogIndex): boolean {
     const segment = this.#segments[at];
     return segment !== undefined && getSegmentLastIndex(segment) <= index;
   }
 
-  async #commit(operations: Operation[], next: Omit<LogHead, "sequence">): Promise<void> {
-    const head: LogHead = { ...STABLE_SHAPE, ...next, sequence: this.#head.sequence + 1 };
+  async #commit(operations: Operation[], next: Omit<LogMetadata, "sequence">): Promise<void> {
+    const head: LogMetadata = {
+      ...V8_SPREAD_WORKAROUND,
+      ...next,
+      sequence: this.#head.sequence + 1,
+    };
     operations.push({
       type: "put",
-      key: HEAD_KEY,
-      value: this.#options.cipher.seal(HEAD_LOCATION, encodeHead(head)),
+      key: LOG_METADATA_KEY,
+      value: this.#options.cipher.seal(LOG_METADATA_AAD, encodeLogMetadata(head)),
     });
     try {
       await writeBatch(this.#options.database, operations);
@@ -245,7 +253,7 @@ export class LevelLog implements RaftLog {
       this.#state = "failed";
       throw new KvorumError(
         "disk",
-        `Cannot write the raft log in "${this.#options.folder}": ${getErrorMessage(error)}`,
+        `Cannot write the raft log in "${this.#options.directory}": ${getErrorMessage(error)}`,
         { cause: error },
       );
     }
@@ -260,7 +268,7 @@ export class LevelLog implements RaftLog {
       if (this.#state === "failed")
         throw new KvorumError(
           "disk",
-          `Cannot write the raft log in "${this.#options.folder}": an earlier write failed, reopen it`,
+          `Cannot write the raft log in "${this.#options.directory}": an earlier write failed, reopen it`,
         );
       if (this.#state === "closed")
         throw new KvorumError("unavailable", "Cannot write the raft log: it is closed");
@@ -275,18 +283,20 @@ export class LevelLog implements RaftLog {
    * Compacts LevelDB's range of deleted entries in the background, if enough space can be
    * reclaimed.
    */
-  #reclaim(upTo = entryKey(this.#head.compactedTo)): void {
+  #reclaim(upTo = encodeLogEntryKey(this.#head.compactedTo)): void {
     if (this.#reclaiming !== undefined || this.#state !== "loaded") return;
     const shouldCompact = this.#reclaimable >= RECLAIM_THRESHOLD_BYTES;
     if (shouldCompact) this.#reclaimable = 0;
     this.#reclaiming = (
-      shouldCompact ? compactRange(this.#options.database, entryKey(0), upTo) : Promise.resolve()
+      shouldCompact
+        ? compactRange(this.#options.database, encodeLogEntryKey(0), upTo)
+        : Promise.resolve()
     )
       .then(() => this.#options.onSpaceChanged())
       .catch((error: unknown) => {
         crashOnBug(error);
         this.#options.logger.warn("Failed to reclaim disk space", {
-          folder: this.#options.folder,
+          directory: this.#options.directory,
           error: getErrorMessage(error),
         });
       })

@@ -5,13 +5,13 @@ export const REENCRYPT_BATCH_BYTES = 1024 * 1024;
  * Target size of a segment, which stores several entries of a batch as one LevelDB value. Writing a
  * segment costs about as much as writing a single entry.
  */
-export const SEGMENT_BYTES = 256 * 1024;
+export const LOG_SEGMENT_TARGET_BYTES = 256 * 1024;
 
 /**
- * Segments deleted per batch: about 60 KB of keys, or 1 ms of work, so that appends are not
- * delayed.
+ * Maximum number of log segments deleted per batch. A full batch has about 60 KB of keys and takes
+ * about 1 ms, so it does not noticeably delay appends.
  */
-export const COMPACT_BATCH_SEGMENTS = 2048;
+export const SEGMENTS_PER_COMPACTION_BATCH = 2048;
 
 /** Amount of deleted data that triggers a LevelDB compaction to reclaim the space. */
 export const RECLAIM_THRESHOLD_BYTES = 8 * 1024 * 1024;
@@ -20,10 +20,10 @@ export const RECLAIM_THRESHOLD_BYTES = 8 * 1024 * 1024;
  * Number of segments read per LevelDB call while loading the log. Each call crosses to a worker
  * thread, and loading a typical log takes a few dozen calls.
  */
-export const LOAD_BATCH_SEGMENTS = 512;
+export const SEGMENTS_PER_LOAD_BATCH = 512;
 
 /** Bytes read per LevelDB call while loading, which bounds memory use with large entries. */
-export const LOAD_BATCH_BYTES = 4 * 1024 * 1024;
+export const LOG_LOAD_BATCH_BYTES = 4 * 1024 * 1024;
 
 /** Size of LevelDB's memtable and write-ahead log. Startup replays at most twice this amount. */
 export const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -38,7 +38,7 @@ export const SNAPSHOT_BLOCK_BYTES = 256 * 1024;
  * Number of snapshot bytes written between syncs. Syncing the whole snapshot at the end would delay
  * the syncs of the Raft log.
  */
-export const SNAPSHOT_SYNC_BYTES = 4 * 1024 * 1024;
+export const SNAPSHOT_BYTES_PER_FSYNC = 4 * 1024 * 1024;
 
 /** Number of snapshots retained: the newest, and the previous one as a fallback. */
 export const SNAPSHOTS_RETAINED = 2;

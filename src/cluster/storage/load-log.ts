@@ -1,27 +1,27 @@
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { asIndex } from "../../lib/util/ids.ts";
-import type { Entry } from "../raft/index.ts";
-import { readKeyNumber } from "./encryption/data-keys.ts";
-import { entryKey, HEAD_KEY, HEAD_LOCATION, parseEntryKey } from "./keys.ts";
-import { LOAD_BATCH_BYTES, LOAD_BATCH_SEGMENTS } from "./limits.ts";
-import type { LevelLogOptions, RecordCipher } from "./log-options.ts";
-import { decodeHead, decodeSegment, type EntryRecord, type LogHead } from "./record.ts";
-import { getSegmentLocation, type Segment } from "./segments.ts";
+import { asLogIndex } from "../../lib/util/ids.ts";
+import type { RaftLogEntry } from "../raft/index.ts";
+import { readEncryptionKeyId } from "./encryption/data-keys.ts";
+import { encodeLogEntryKey, LOG_METADATA_AAD, LOG_METADATA_KEY, parseEntryKey } from "./keys.ts";
+import { LOG_LOAD_BATCH_BYTES, SEGMENTS_PER_LOAD_BATCH } from "./limits.ts";
+import type { LevelDbRaftLogOptions, RecordCipher } from "./log-options.ts";
+import { decodeLogMetadata, decodeSegment, type EntryRecord, type LogMetadata } from "./record.ts";
+import { getSegmentAad, type LogSegment } from "./segments.ts";
 
-export interface LogContent {
+export interface LoadedRaftLog {
   /** The log's head record, or `undefined` if the log has never been written. */
-  readonly head: LogHead | undefined;
-  readonly entries: readonly Entry[];
+  readonly head: LogMetadata | undefined;
+  readonly entries: readonly RaftLogEntry[];
   /** The segments that hold `entries`. */
-  readonly segments: Segment[];
+  readonly segments: LogSegment[];
 }
 
 /**
- * Reads and verifies the whole log. Checks each record against its checksum, each entry against its
- * predecessor, the last entry and the batch count against the head record, and the head record
- * against the sequence number in `raft/synced`.
+ * Reads and verifies the whole log. Each record must match its checksum, and each entry must follow
+ * from the previous one. The head record must agree with the last entry, and must not be older than
+ * the sequence number in `raft/synced`.
  */
-export async function loadLog(options: LevelLogOptions): Promise<LogContent> {
+export async function loadLog(options: LevelDbRaftLogOptions): Promise<LoadedRaftLog> {
   try {
     const head = await readHead(options);
     const chain = new SegmentChain(head, options.cipher);
@@ -43,15 +43,15 @@ async function readHead({
   database,
   markedSequence,
   cipher,
-}: LevelLogOptions): Promise<LogHead | undefined> {
+}: LevelDbRaftLogOptions): Promise<LogMetadata | undefined> {
   const marked = markedSequence ?? 0;
-  const bytes: Buffer | undefined = await database.get(HEAD_KEY);
+  const bytes: Buffer | undefined = await database.get(LOG_METADATA_KEY);
   if (bytes === undefined) {
     if (marked > 0) throw new LogIntegrityError(`${marked} acknowledged batches are missing`);
     return undefined;
   }
   // a plaintext head record can coincidentally start with the encryption marker
-  const head = decodeHead(cipher.open(HEAD_LOCATION, bytes) ?? bytes);
+  const head = decodeLogMetadata(cipher.open(LOG_METADATA_AAD, bytes) ?? bytes);
   if (head === undefined) throw new LogIntegrityError("the head record fails its checksum");
   if (marked > head.sequence)
     throw new LogIntegrityError(
@@ -62,18 +62,18 @@ async function readHead({
 
 /** Verifies the segments in order. Throws `LogIntegrityError` on an inconsistency. */
 class SegmentChain {
-  readonly #head: LogHead | undefined;
+  readonly #head: LogMetadata | undefined;
   readonly #cipher: RecordCipher;
   readonly #last: number;
   readonly #compactedTo: number;
   /** Compacted segments that are still on disk and are not contiguous with the live entries. */
   readonly old: number[] = [];
-  entries: Entry[] = [];
-  segments: Segment[] = [];
+  entries: RaftLogEntry[] = [];
+  segments: LogSegment[] = [];
   /** The checksums of `entries`. */
   #crcs: number[] = [];
 
-  constructor(head: LogHead | undefined, cipher: RecordCipher) {
+  constructor(head: LogMetadata | undefined, cipher: RecordCipher) {
     this.#head = head;
     this.#cipher = cipher;
     this.#last = head?.lastIndex ?? 0;
@@ -84,16 +84,14 @@ class SegmentChain {
     if (first > this.#last)
       throw new LogIntegrityError(`entry ${first} is behind the end at ${this.#last}`);
     this.#truncate(first);
-    const segment: Segment = {
-      first: asIndex(first),
+    const segment: LogSegment = {
+      first: asLogIndex(first),
       crcs: [],
       sizeBytes: stored.length,
-      keyNumber: readKeyNumber(stored),
+      keyNumber: readEncryptionKeyId(stored),
     };
     let index = first;
-    for (const record of decodeSegment(
-      this.#cipher.open(getSegmentLocation(first), stored) ?? stored,
-    )) {
+    for (const record of decodeSegment(this.#cipher.open(getSegmentAad(first), stored) ?? stored)) {
       // Truncated entries stay on disk until their segment is deleted.
       if (index > this.#last) break;
       if (record === undefined || record.entry.index !== index) {
@@ -178,17 +176,17 @@ class SegmentChain {
 }
 
 async function forEachSegment(
-  { database }: LevelLogOptions,
+  { database }: LevelDbRaftLogOptions,
   onSegment: (first: number, bytes: Buffer) => void,
 ): Promise<void> {
   const iterator = database.iterator({
-    gte: entryKey(0),
-    lt: HEAD_KEY,
-    highWaterMarkBytes: LOAD_BATCH_BYTES,
+    gte: encodeLogEntryKey(0),
+    lt: LOG_METADATA_KEY,
+    highWaterMarkBytes: LOG_LOAD_BATCH_BYTES,
   });
   try {
     for (;;) {
-      const rows = await iterator.nextv(LOAD_BATCH_SEGMENTS);
+      const rows = await iterator.nextv(SEGMENTS_PER_LOAD_BATCH);
       if (rows.length === 0) return;
       for (const [key, value] of rows) {
         const index = parseEntryKey(key);
@@ -204,11 +202,13 @@ async function forEachSegment(
 
 /** Finishes a compaction that a crash interrupted. */
 async function deleteStaleSegments(
-  { database }: LevelLogOptions,
+  { database }: LevelDbRaftLogOptions,
   firsts: readonly number[],
 ): Promise<void> {
   if (firsts.length > 0)
-    await database.batch(firsts.map((first) => ({ type: "del" as const, key: entryKey(first) })));
+    await database.batch(
+      firsts.map((first) => ({ type: "del" as const, key: encodeLogEntryKey(first) })),
+    );
 }
 
 function isCorruption(error: unknown): boolean {

@@ -4,7 +4,7 @@ import type { KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta } from "../raft/index.ts";
 import type { SyncMarkerFile } from "./synced-mark.ts";
 
-/** Encrypts and decrypts records, binding each to its location. Implemented by `DataKeys`. */
+/** Encrypts and decrypts records, binding each to its location. Implemented by `DataKeyring`. */
 export interface RecordCipher {
   /** The number of the key for new records, or 0 for plaintext. */
   readonly current: number;
@@ -14,9 +14,9 @@ export interface RecordCipher {
 
 export type LogDatabase = Level<Buffer, Buffer>;
 
-export interface LevelLogOptions {
+export interface LevelDbRaftLogOptions {
   readonly database: LogDatabase;
-  readonly folder: string;
+  readonly directory: string;
   readonly mark: SyncMarkerFile;
   /** Sequence number of the last synced batch, as read from `raft/synced` at startup. */
   readonly markedSequence: number | undefined;

@@ -11,7 +11,7 @@ import type {
  * Opens in-memory storage for `agent -dev`. Log writes are discarded because Raft already holds the
  * log in memory. The newest snapshot is retained so that it can be sent to joining servers.
  */
-export function openMemory(): RaftStorage {
+export function openInMemoryStorage(): RaftStorage {
   return {
     log: {
       load: async () => ({

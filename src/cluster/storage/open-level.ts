@@ -1,16 +1,16 @@
 import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import type { Files, Platform } from "../../lib/platform/index.ts";
+import type { FileSystem, Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { RaftStorage } from "../raft/index.ts";
 import { applyAfterStartup } from "./data-directory.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
-import { DataKeys } from "./encryption/data-keys.ts";
+import { DataKeyring } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
-import { FormatFile } from "./format.ts";
-import { FormatGuard, type VersionReader } from "./format-guard.ts";
+import { FormatVersionFile } from "./format.ts";
+import { FormatVersionUpgrader, type LogVersionReader } from "./format-guard.ts";
 import { findDamagedTable, inspectLevelDb, type LevelDbStatus } from "./level/inspect.ts";
-import { LevelLog } from "./level-log.ts";
+import { LevelDbRaftLog } from "./level-log.ts";
 import { BLOCK_CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { LogDatabase } from "./log-options.ts";
 import { FileSnapshotStore } from "./snapshot-store.ts";
@@ -19,26 +19,26 @@ import { SyncMarkerFile } from "./synced-mark.ts";
 export interface LevelDbStorageOptions {
   readonly platform: Pick<Platform, "files" | "log"> & Partial<Pick<Platform, "metrics">>;
   /** The data directory, already locked by `openDataDirectory`. */
-  readonly folder: string;
+  readonly directory: string;
   readonly encryption?: DataEncryption | undefined;
   /**
    * Reads the log version of entries and snapshots. If omitted, the data directory's format version
    * is never raised.
    */
-  readonly versions?: VersionReader;
+  readonly versions?: LogVersionReader;
 }
 
-const UNVERSIONED: VersionReader = { entryVersion: () => 0, snapshotVersion: () => 0 };
+const UNVERSIONED: LogVersionReader = { entryVersion: () => 0, snapshotVersion: () => 0 };
 
 /**
- * Opens the Raft storage under `<folder>/raft`: `log/` (LevelDB), `synced` (see `SyncMarkerFile`)
+ * Opens the Raft storage under `<directory>/raft`: `log/` (LevelDB), `synced` (see `SyncMarkerFile`)
  * and `snapshots/`. Rejects with `corrupt` if files are missing or damaged, and with `disk` if they
  * cannot be opened or are in use. `log.load()` verifies the contents.
  */
 export async function openLevelDbStorage(options: LevelDbStorageOptions): Promise<RaftStorage> {
   const { files, log } = options.platform;
   const logger = log.logger.named("storage");
-  const raftDir = join(options.folder, "raft");
+  const raftDir = join(options.directory, "raft");
   const logDir = join(raftDir, "log");
   const markPath = join(raftDir, "synced");
   for (const path of [raftDir, logDir]) await files.makeDirectory(path, { private: true });
@@ -49,7 +49,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   const backupPath = await backUpTornLog(condition, raftDir);
   const snapshots = await FileSnapshotStore.open({
     files,
-    folder: join(raftDir, "snapshots"),
+    directory: join(raftDir, "snapshots"),
     logger,
   });
   const used = options.platform.metrics?.gauge(
@@ -70,26 +70,26 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
     // Ignore errors from this diagnosis, so that the original problem is still reported.
     const table = await findDamagedTable(files, logDir).catch(() => undefined);
     if (table !== undefined)
-      return new CorruptError(table.path, `${table.fault}, and ${problem}`, { cause });
+      return new CorruptError(table.path, `${table.error}, and ${problem}`, { cause });
     const backupNote =
       backupPath === undefined
         ? ""
         : ` (the write-ahead log as it was found is kept in "${backupPath}")`;
     return new CorruptError(condition.torn?.path ?? logDir, `${problem}${backupNote}`, { cause });
   };
-  const levelLog = new LevelLog({
+  const levelLog = new LevelDbRaftLog({
     database,
-    folder: logDir,
+    directory: logDir,
     mark,
     markedSequence: sequence,
     snapshots: snapshots.metas,
     logger,
-    cipher: options.encryption?.keys ?? new DataKeys(),
+    cipher: options.encryption?.keys ?? new DataKeyring(),
     createCorruptionError,
     onSpaceChanged: measure,
   });
-  const guard = new FormatGuard(
-    options.encryption?.format ?? new FormatFile(files, options.folder),
+  const guard = new FormatVersionUpgrader(
+    options.encryption?.format ?? new FormatVersionFile(files, options.directory),
     options.versions ?? UNVERSIONED,
   );
   let attached: Disposable | undefined;
@@ -123,8 +123,8 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
 }
 
 /**
- * Backs up a write-ahead log whose last record is incomplete. LevelDB rewrites that log on open,
- * before the agent can check whether acknowledged data was lost.
+ * Backs up a write-ahead log whose last record is incomplete. LevelDB rewrites that log when it
+ * opens the database, so the copy is the only evidence if acknowledged data turns out to be lost.
  */
 async function backUpTornLog(
   condition: LevelDbStatus,
@@ -175,7 +175,7 @@ async function openDatabase(directory: string, condition: LevelDbStatus): Promis
   }
 }
 
-async function getDirectorySize(files: Files, directory: string): Promise<number> {
+async function getDirectorySize(files: FileSystem, directory: string): Promise<number> {
   let sizeBytes = 0;
   for (const name of await files.list(directory))
     sizeBytes += (await files.size(join(directory, name))) ?? 0;

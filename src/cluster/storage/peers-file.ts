@@ -1,42 +1,45 @@
 import { join } from "node:path";
-import { type Files, parseAddress } from "../../lib/platform/index.ts";
+import { type FileSystem, parseAddress } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
-import type { Configuration, ServerEntry } from "../raft/index.ts";
+import type { RaftConfiguration, RaftConfigurationServer } from "../raft/index.ts";
 
 /** The contents of `raft/peers.json`, which an operator writes to recover from quorum loss. */
 export type PeersFile =
   /** `["10.0.0.1:8300"]`, Consul's format for Raft protocol 2. The IDs are looked up in the log. */
   | { readonly kind: "addresses"; readonly addresses: readonly string[] }
   /** `[{"id": "…", "address": "10.0.0.1:8300", "non_voter": false}]`, the format for protocol 3. */
-  | { readonly kind: "servers"; readonly servers: readonly ServerEntry[] };
+  | { readonly kind: "servers"; readonly servers: readonly RaftConfigurationServer[] };
 
-const PEERS_INFO_TEXT = `This server looks for a file peers.json in this folder when it starts. It is for one situation only: a
-majority of the servers is gone for good, so that the rest can no longer elect a leader.
+const PEERS_INFO_TEXT = `At startup, this server checks this directory for a file named peers.json. Use that
+file only to recover a cluster that has permanently lost a majority of its servers and can no longer
+elect a leader.
 
-Writing the file says: these are the servers from now on, whatever the log says. What the lost servers
-had acknowledged and the remaining ones have not got is lost.
+The file replaces the Raft configuration. Writes that only the lost servers had stored are lost.
 
-  1. Stop all servers that remain.
-  2. On each of them put the same peers.json here:
+  1. Stop all remaining servers.
+  2. Create the same peers.json in this directory on each of them:
 
      [
        { "id": "adf4238a-882b-9ddc-4a9d-5b6758e4159e", "address": "10.1.0.1:8300", "non_voter": false },
        { "id": "8b6dda82-3103-11e7-93ae-92361f002671", "address": "10.1.0.2:8300", "non_voter": false }
      ]
 
-     id is what the file node-id in the data directory says, address is where the server listens for
-     other servers. A plain list of addresses, [ "10.1.0.1:8300", "10.1.0.2:8300" ], will do for servers
-     that the log knows.
-  3. Start them. Each takes the file in and deletes it.
+     "id" is the content of the file node-id in the server's data directory, and "address" is the
+     server's RPC address. If every server is already in the Raft configuration, a list of addresses
+     is enough: [ "10.1.0.1:8300", "10.1.0.2:8300" ].
+  3. Start the servers. Each one applies the file and deletes it.
 `;
 
 /**
  * Reads `peers.json`, or returns `undefined` if it does not exist. Rejects with `config` if it is
  * invalid.
  */
-export async function readPeersFile(files: Files, dataDir: string): Promise<PeersFile | undefined> {
+export async function readPeersFile(
+  files: FileSystem,
+  dataDir: string,
+): Promise<PeersFile | undefined> {
   const path = peersPath(dataDir);
   const content = await files.read(path);
   if (content === undefined) return undefined;
@@ -54,7 +57,7 @@ export async function readPeersFile(files: Files, dataDir: string): Promise<Peer
  * server IDs if the file lists only addresses. Throws `config` if such an address is not in
  * `known`.
  */
-export function toRaftConfiguration(file: PeersFile, known: Configuration): Configuration {
+export function toRaftConfiguration(file: PeersFile, known: RaftConfiguration): RaftConfiguration {
   const servers =
     file.kind === "servers"
       ? file.servers.map((server) => withKnownName(server, known))
@@ -63,12 +66,12 @@ export function toRaftConfiguration(file: PeersFile, known: Configuration): Conf
 }
 
 /** Deletes `peers.json` after it has been applied. */
-export async function deletePeersFile(files: Files, dataDir: string): Promise<void> {
+export async function deletePeersFile(files: FileSystem, dataDir: string): Promise<void> {
   await files.remove(peersPath(dataDir));
 }
 
 /** Writes `peers.info`, which explains `peers.json` to operators, as Consul does. */
-export async function writePeersInfo(files: Files, dataDir: string): Promise<void> {
+export async function writePeersInfo(files: FileSystem, dataDir: string): Promise<void> {
   const path = join(dataDir, "raft", "peers.info");
   if ((await files.size(path)) === undefined)
     await files.replace(path, Buffer.from(PEERS_INFO_TEXT));
@@ -92,7 +95,7 @@ function decodePeers(json: unknown): PeersFile {
   return file;
 }
 
-function decodeServer(json: unknown, at: number): ServerEntry {
+function decodeServer(json: unknown, at: number): RaftConfigurationServer {
   if (typeof json !== "object" || json === null)
     throw new Error(`server ${at + 1} is not an object`);
   const { id, address, non_voter: nonVoter = false } = json as Readonly<Record<string, unknown>>;
@@ -121,11 +124,14 @@ function rejectDuplicates(values: readonly string[]): void {
   }
 }
 
-function withKnownName(server: ServerEntry, known: Configuration): ServerEntry {
+function withKnownName(
+  server: RaftConfigurationServer,
+  known: RaftConfiguration,
+): RaftConfigurationServer {
   return { ...server, name: known.servers.find(({ id }) => id === server.id)?.name ?? "" };
 }
 
-function findByAddress(address: string, known: Configuration): ServerEntry {
+function findByAddress(address: string, known: RaftConfiguration): RaftConfigurationServer {
   const server = known.servers.find((candidate) => candidate.address === address);
   if (server === undefined)
     throw new KvorumError(

@@ -1,8 +1,13 @@
 import { crc32 } from "node:zlib";
-import { assert, unreachable } from "../../lib/util/assert.ts";
-import { asIndex, asNodeId, asTerm, type Index, type NodeId } from "../../lib/util/ids.ts";
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import type { Configuration, Entry, HardState, ServerEntry } from "../raft/index.ts";
+import { assert, assertNever } from "../../lib/util/assert.ts";
+import { asLogIndex, asNodeId, asTerm, type LogIndex, type NodeId } from "../../lib/util/ids.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import type {
+  HardState,
+  RaftConfiguration,
+  RaftConfigurationServer,
+  RaftLogEntry,
+} from "../raft/index.ts";
 
 /*
  * A segment is a sequence of entries, each prefixed with its length (u32).
@@ -25,26 +30,26 @@ const NO_BYTES = Buffer.alloc(0);
 
 /** A decoded entry that has been verified only against its own checksum. */
 export interface EntryRecord {
-  readonly entry: Entry;
+  readonly entry: RaftLogEntry;
   readonly crc: number;
   readonly previousCrc: number;
 }
 
 /** Log metadata, which is rewritten with every batch and describes the log as of that batch. */
-export interface LogHead {
+export interface LogMetadata {
   /** Incremented with every batch. */
   readonly sequence: number;
   readonly hardState: HardState;
-  readonly lastIndex: Index;
+  readonly lastIndex: LogIndex;
   /** The checksum of the entry at `lastIndex`; 0 before the first entry. */
   readonly lastCrc: number;
   /** Entries up to this index may have been deleted. */
-  readonly compactedTo: Index;
+  readonly compactedTo: LogIndex;
 }
 
 /** Encodes consecutive entries into one new buffer, copying each payload once. */
 export function encodeSegment(
-  entries: readonly Entry[],
+  entries: readonly RaftLogEntry[],
   previousCrc: number,
 ): { readonly bytes: Buffer; readonly crcs: readonly number[] } {
   const payloads = entries.map(encodePayload);
@@ -86,7 +91,7 @@ export function* decodeSegment(bytes: Buffer): Generator<EntryRecord | undefined
 /** Encodes an entry into `record`, which must have the exact length, and returns its checksum. */
 function encodeEntry(
   record: Buffer,
-  entry: Entry,
+  entry: RaftLogEntry,
   from: { readonly payload: Uint8Array; readonly previousCrc: number },
 ): number {
   record.writeUInt32BE(from.previousCrc, 4);
@@ -104,17 +109,21 @@ function encodeEntry(
 function decodeEntry(bytes: Buffer): EntryRecord | undefined {
   if (!hasValidChecksum(bytes, ENTRY_HEADER_BYTES)) return undefined;
   const term = asTerm(bytes.readUIntBE(9, 6));
-  const index = asIndex(bytes.readUIntBE(15, 6));
+  const index = asLogIndex(bytes.readUIntBE(15, 6));
   const payload = bytes.subarray(ENTRY_HEADER_BYTES);
   const base = { crc: bytes.readUInt32BE(0), previousCrc: bytes.readUInt32BE(4) };
   switch (bytes[8]) {
     case KIND.noop:
-      return { ...STABLE_SHAPE, ...base, entry: { kind: "noop", term, index } };
+      return { ...V8_SPREAD_WORKAROUND, ...base, entry: { kind: "noop", term, index } };
     case KIND.command:
-      return { ...STABLE_SHAPE, ...base, entry: { kind: "command", term, index, data: payload } };
+      return {
+        ...V8_SPREAD_WORKAROUND,
+        ...base,
+        entry: { kind: "command", term, index, data: payload },
+      };
     case KIND.config:
       return {
-        ...STABLE_SHAPE,
+        ...V8_SPREAD_WORKAROUND,
         ...base,
         entry: {
           kind: "config",
@@ -128,7 +137,7 @@ function decodeEntry(bytes: Buffer): EntryRecord | undefined {
   }
 }
 
-export function encodeHead(head: LogHead): Buffer {
+export function encodeLogMetadata(head: LogMetadata): Buffer {
   const vote = Buffer.from(head.hardState.votedFor ?? "", "utf8");
   const bytes = Buffer.allocUnsafe(HEAD_HEADER_BYTES + vote.length);
   bytes.writeUIntBE(head.sequence, 4, 6);
@@ -142,7 +151,7 @@ export function encodeHead(head: LogHead): Buffer {
 }
 
 /** Decodes the head record, or returns `undefined` if its checksum fails. */
-export function decodeHead(bytes: Buffer): LogHead | undefined {
+export function decodeLogMetadata(bytes: Buffer): LogMetadata | undefined {
   if (!hasValidChecksum(bytes, HEAD_HEADER_BYTES)) return undefined;
   const vote = bytes.toString("utf8", HEAD_HEADER_BYTES);
   return {
@@ -151,20 +160,20 @@ export function decodeHead(bytes: Buffer): LogHead | undefined {
       term: asTerm(bytes.readUIntBE(10, 6)),
       votedFor: vote === "" ? undefined : asNodeId(vote),
     },
-    lastIndex: asIndex(bytes.readUIntBE(16, 6)),
+    lastIndex: asLogIndex(bytes.readUIntBE(16, 6)),
     lastCrc: bytes.readUInt32BE(22),
-    compactedTo: asIndex(bytes.readUIntBE(26, 6)),
+    compactedTo: asLogIndex(bytes.readUIntBE(26, 6)),
   };
 }
 
 /** Decodes a configuration from parsed JSON. Throws a plain `Error` if it is malformed. */
-export function decodeConfiguration(json: unknown): Configuration {
+export function decodeConfiguration(json: unknown): RaftConfiguration {
   const servers = field(json, "servers");
   if (!Array.isArray(servers)) throw new Error("servers is not a list");
   return { servers: servers.map(decodeServer) };
 }
 
-function decodeServer(json: unknown): ServerEntry {
+function decodeServer(json: unknown): RaftConfigurationServer {
   const suffrage = field(json, "suffrage");
   if (suffrage !== "voter" && suffrage !== "learner")
     throw new Error("suffrage is neither voter nor learner");
@@ -192,7 +201,7 @@ function field(json: unknown, name: string): unknown {
   return (json as Readonly<Record<string, unknown>>)[name];
 }
 
-function encodePayload(entry: Entry): Uint8Array {
+function encodePayload(entry: RaftLogEntry): Uint8Array {
   switch (entry.kind) {
     case "noop":
       return NO_BYTES;
@@ -201,7 +210,7 @@ function encodePayload(entry: Entry): Uint8Array {
     case "config":
       return Buffer.from(JSON.stringify(entry.configuration), "utf8");
     default:
-      return unreachable(entry);
+      return assertNever(entry);
   }
 }
 

@@ -1,12 +1,12 @@
-import { asIndex, type Index } from "../../lib/util/ids.ts";
-import type { Entry } from "../raft/index.ts";
-import { SEGMENT_BYTES } from "./limits.ts";
+import { asLogIndex, type LogIndex } from "../../lib/util/ids.ts";
+import type { RaftLogEntry } from "../raft/index.ts";
+import { LOG_SEGMENT_TARGET_BYTES } from "./limits.ts";
 import type { RecordCipher } from "./log-options.ts";
 import { encodeSegment } from "./record.ts";
 
 /** Consecutive entries stored as one value, keyed by the first one's index. */
-export interface Segment {
-  readonly first: Index;
+export interface LogSegment {
+  readonly first: LogIndex;
   /**
    * The checksum of each entry. Truncated entries are removed here but stay on disk until the
    * segment is deleted.
@@ -18,29 +18,33 @@ export interface Segment {
 }
 
 /** Returns the location string used as additional authenticated data when encrypting a segment. */
-export function getSegmentLocation(first: number): string {
+export function getSegmentAad(first: number): string {
   return `log ${first}`;
 }
 
-export function getSegmentLastIndex(segment: Segment): number {
+export function getSegmentLastIndex(segment: LogSegment): number {
   return segment.first + segment.crcs.length - 1;
 }
 
 /** Splits a batch's entries into segments of bounded size and encodes them. */
 export function* encodeSegments(
-  entries: readonly Entry[],
+  entries: readonly RaftLogEntry[],
   previousCrc: number,
   cipher: RecordCipher,
-): Generator<{ readonly segment: Segment; readonly bytes: Buffer }> {
+): Generator<{ readonly segment: LogSegment; readonly bytes: Buffer }> {
   let crc = previousCrc;
   for (let from = 0; from < entries.length; ) {
     let to = from;
-    for (let size = 0; to < entries.length && (to === from || size < SEGMENT_BYTES); to++)
+    for (
+      let size = 0;
+      to < entries.length && (to === from || size < LOG_SEGMENT_TARGET_BYTES);
+      to++
+    )
       size += sizeHint(entries[to]);
     const part = entries.slice(from, to);
     const { bytes: plain, crcs } = encodeSegment(part, crc);
-    const first = asIndex(part[0]?.index ?? 0);
-    const bytes = cipher.seal(getSegmentLocation(first), plain);
+    const first = asLogIndex(part[0]?.index ?? 0);
+    const bytes = cipher.seal(getSegmentAad(first), plain);
     yield {
       segment: { first, crcs: [...crcs], sizeBytes: bytes.length, keyNumber: cipher.current },
       bytes,
@@ -50,6 +54,6 @@ export function* encodeSegments(
   }
 }
 
-function sizeHint(entry: Entry | undefined): number {
+function sizeHint(entry: RaftLogEntry | undefined): number {
   return entry?.kind === "command" ? entry.data.length : 0;
 }

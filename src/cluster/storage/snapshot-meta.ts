@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { asIndex, asTerm } from "../../lib/util/ids.ts";
+import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
 import type { SnapshotMeta } from "../raft/index.ts";
 import { decodeConfiguration } from "./record.ts";
 
@@ -68,10 +68,10 @@ export function decodeStoredSnapshot(bytes: Buffer): StoredSnapshot {
   const blocks = Buffer.from(blockCrcs, "base64");
   return {
     meta: {
-      index: asIndex(asCount(index)),
+      index: asLogIndex(asCount(index)),
       term: asTerm(asCount(term)),
       configuration: decodeConfiguration(configuration),
-      configurationIndex: asIndex(asCount(configurationIndex)),
+      configurationIndex: asLogIndex(asCount(configurationIndex)),
     },
     sizeBytes: asCount(sizeBytes),
     blockBytes: asCount(blockBytes),

@@ -1,12 +1,12 @@
 import { join } from "node:path";
-import type { Files, FileWriter } from "../../lib/platform/index.ts";
+import type { FileSystem, FileWriter } from "../../lib/platform/index.ts";
 import type { SnapshotMeta, SnapshotSink } from "../raft/index.ts";
-import { SNAPSHOT_BLOCK_BYTES, SNAPSHOT_SYNC_BYTES } from "./limits.ts";
+import { SNAPSHOT_BLOCK_BYTES, SNAPSHOT_BYTES_PER_FSYNC } from "./limits.ts";
 import { BlockChecksums, encodeStoredSnapshot, type StoredSnapshot } from "./snapshot-meta.ts";
 
-export interface SinkOptions {
-  readonly files: Files;
-  readonly folder: string;
+export interface FileSnapshotSinkOptions {
+  readonly files: FileSystem;
+  readonly directory: string;
   readonly meta: SnapshotMeta;
   /** A sequence number that orders snapshots with the same index. */
   readonly number: number;
@@ -17,21 +17,21 @@ export interface SinkOptions {
  * Writes a snapshot into a temporary directory, which is renamed as the last step of the commit.
  */
 export class FileSnapshotSink implements SnapshotSink {
-  readonly #options: SinkOptions;
+  readonly #options: FileSnapshotSinkOptions;
   readonly #temporary: string;
   readonly #state: FileWriter;
   readonly #checksums = new BlockChecksums(SNAPSHOT_BLOCK_BYTES);
   #sizeBytes = 0;
   #unsyncedBytes = 0;
 
-  private constructor(options: SinkOptions, temporary: string, state: FileWriter) {
+  private constructor(options: FileSnapshotSinkOptions, temporary: string, state: FileWriter) {
     this.#options = options;
     this.#temporary = temporary;
     this.#state = state;
   }
 
-  static async create(options: SinkOptions): Promise<FileSnapshotSink> {
-    const temporary = join(options.folder, `tmp-${getSnapshotName(options)}`);
+  static async create(options: FileSnapshotSinkOptions): Promise<FileSnapshotSink> {
+    const temporary = join(options.directory, `tmp-${getSnapshotName(options)}`);
     await options.files.makeDirectory(temporary);
     return new FileSnapshotSink(
       options,
@@ -45,13 +45,13 @@ export class FileSnapshotSink implements SnapshotSink {
     await this.#state.write(chunk);
     this.#sizeBytes += chunk.length;
     this.#unsyncedBytes += chunk.length;
-    if (this.#unsyncedBytes < SNAPSHOT_SYNC_BYTES) return;
+    if (this.#unsyncedBytes < SNAPSHOT_BYTES_PER_FSYNC) return;
     this.#unsyncedBytes = 0;
     await this.#state.sync();
   }
 
   async commit(): Promise<void> {
-    const { files, folder, meta, onCommitted } = this.#options;
+    const { files, directory, meta, onCommitted } = this.#options;
     await this.#state.sync();
     await this.#state.close();
     this.#checksums.end();
@@ -63,7 +63,7 @@ export class FileSnapshotSink implements SnapshotSink {
     };
     await files.replace(join(this.#temporary, "meta.json"), encodeStoredSnapshot(stored));
     const name = getSnapshotName(this.#options);
-    await files.rename(this.#temporary, join(folder, name));
+    await files.rename(this.#temporary, join(directory, name));
     await onCommitted(name, stored);
   }
 
@@ -73,6 +73,6 @@ export class FileSnapshotSink implements SnapshotSink {
   }
 }
 
-function getSnapshotName({ meta, number }: SinkOptions): string {
+function getSnapshotName({ meta, number }: FileSnapshotSinkOptions): string {
   return `${meta.term}-${meta.index}-${number}`;
 }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import type { Files, Logger } from "../../lib/platform/index.ts";
+import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
@@ -9,8 +9,8 @@ import { decodeStoredSnapshot, type StoredSnapshot } from "./snapshot-meta.ts";
 import { FileSnapshotSink } from "./snapshot-sink.ts";
 
 export interface SnapshotStoreOptions {
-  readonly files: Files;
-  readonly folder: string;
+  readonly files: FileSystem;
+  readonly directory: string;
   readonly logger: Logger;
 }
 
@@ -53,7 +53,7 @@ export class FileSnapshotStore implements SnapshotStore {
    * snapshot. Rejects with `disk` if one cannot be read, since an access error is not damage.
    */
   static async open(options: SnapshotStoreOptions): Promise<FileSnapshotStore> {
-    const { files, folder: directory, logger } = options;
+    const { files, directory, logger } = options;
     await files.makeDirectory(directory);
     const snapshots: SnapshotEntry[] = [];
     const unusable: string[] = [];
@@ -83,7 +83,7 @@ export class FileSnapshotStore implements SnapshotStore {
    * Removes the half-written snapshots that `open` found, and renames damaged ones to `damaged-…`.
    */
   async cleanUp(): Promise<void> {
-    const { files, folder: directory, logger } = this.#options;
+    const { files, directory, logger } = this.#options;
     const names = this.#unusable;
     this.#unusable = [];
     for (const name of names) {
@@ -117,7 +117,7 @@ export class FileSnapshotStore implements SnapshotStore {
     const newest = this.#snapshots[0];
     if (newest === undefined) return undefined;
     this.#readers.set(newest.name, (this.#readers.get(newest.name) ?? 0) + 1);
-    const path = join(this.#options.folder, newest.name, "state.bin");
+    const path = join(this.#options.directory, newest.name, "state.bin");
     return new FileSnapshotSource(this.#options.files, path, newest, () =>
       this.#release(newest.name),
     );
@@ -141,7 +141,7 @@ export class FileSnapshotStore implements SnapshotStore {
       .slice(SNAPSHOTS_RETAINED)
       .filter(({ name }) => !this.#readers.has(name));
     this.#snapshots = this.#snapshots.filter((snapshots) => !old.includes(snapshots));
-    for (const { name } of old) await this.#options.files.remove(join(this.#options.folder, name));
+    for (const { name } of old) await this.#options.files.remove(join(this.#options.directory, name));
   }
 }
 
@@ -149,14 +149,19 @@ export class FileSnapshotStore implements SnapshotStore {
 class FileSnapshotSource implements SnapshotSource {
   readonly meta: SnapshotMeta;
   readonly sizeBytes: number;
-  readonly #files: Files;
+  readonly #files: FileSystem;
   readonly #path: string;
   readonly #stored: StoredSnapshot;
   readonly #onClose: () => Promise<void>;
   #block: { readonly number: number; readonly bytes: Buffer } | undefined;
   #closed = false;
 
-  constructor(files: Files, path: string, stored: StoredSnapshot, onClose: () => Promise<void>) {
+  constructor(
+    files: FileSystem,
+    path: string,
+    stored: StoredSnapshot,
+    onClose: () => Promise<void>,
+  ) {
     this.meta = stored.meta;
     this.sizeBytes = stored.sizeBytes;
     this.#files = files;
@@ -194,7 +199,7 @@ class FileSnapshotSource implements SnapshotSource {
   }
 }
 
-async function verify(files: Files, directory: string): Promise<StoredSnapshot> {
+async function verify(files: FileSystem, directory: string): Promise<StoredSnapshot> {
   const meta = await files.read(join(directory, "meta.json"));
   if (meta === undefined) throw new Error("meta.json is missing");
   const stored = decodeStoredSnapshot(meta);
@@ -208,7 +213,7 @@ async function verify(files: Files, directory: string): Promise<StoredSnapshot> 
 }
 
 async function readBlock(
-  files: Files,
+  files: FileSystem,
   path: string,
   stored: StoredSnapshot,
   number: number,

@@ -55,8 +55,8 @@ export class SyncMarkerFile {
     try {
       writeSync(this.#file.fd, this.#bytes, 0, MARK_BYTES, 0);
     } catch {
-      // A stale marker file only weakens the data loss check, and the log's own writes will report
-      // a disk failure.
+      // Ignore the error. A stale marker file only weakens the data loss check, and a real disk
+      // failure will be reported by the next log write.
       this.#failed = true;
     }
   }

@@ -8,7 +8,7 @@ export type AclDownPolicy = "allow" | "deny" | "extend-cache" | "async-cache";
  * The `acl` settings, including the legacy keys from before Consul 1.4. Durations are in
  * milliseconds.
  */
-export interface AccessConfig
+export interface AclConfig
   extends Omit<SettingValues<typeof ACL_SETTINGS>, "defaultPolicy" | "downPolicy"> {
   readonly defaultPolicy: "allow" | "deny";
   /** How a client agent resolves tokens while no server is reachable. */
@@ -20,7 +20,7 @@ export type AgentTokens = SettingValues<typeof ACL_TOKEN_SETTINGS>;
 
 const DOWN_POLICIES: readonly AclDownPolicy[] = ["allow", "deny", "extend-cache", "async-cache"];
 
-export function readAccessConfig(reader: ConfigReader): AccessConfig {
+export function readAclConfig(reader: ConfigReader): AclConfig {
   const { defaultPolicy, downPolicy, ...others } = readSettings(reader, ACL_SETTINGS);
   const enabled = reader.has("acl.enabled")
     ? others.enabled

@@ -1,6 +1,6 @@
 import { ConfigError } from "./decode.ts";
-import type { ListInterfaces } from "./interfaces.ts";
-import { isList, type SettingsTree, type SettingValue } from "./settings.ts";
+import type { NetworkInterfaceLister } from "./interfaces.ts";
+import { isSettingList, type SettingsTree, type SettingValue } from "./settings.ts";
 import { expandAddressTemplate } from "./sockaddr/template.ts";
 
 /** Settings that hold address lists whose items may be templates. */
@@ -12,13 +12,13 @@ const KEYS = ["recursors", "start_join", "start_join_wan", "retry_join", "retry_
  */
 export function expandAddressLists(
   settings: SettingsTree,
-  interfaces: ListInterfaces,
+  interfaces: NetworkInterfaceLister,
   warn: (text: string) => void,
 ): SettingsTree {
   const expanded: Record<string, SettingValue> = {};
   for (const key of KEYS) {
     const list = settings[key];
-    if (isList(list))
+    if (isSettingList(list))
       expanded[key] = list.flatMap((item) =>
         typeof item === "string" ? expandItem(key, item, interfaces, warn) : [],
       );
@@ -29,7 +29,7 @@ export function expandAddressLists(
 function expandItem(
   key: string,
   item: string,
-  interfaces: ListInterfaces,
+  interfaces: NetworkInterfaceLister,
   warn: (text: string) => void,
 ): readonly string[] {
   if (!item.includes("{{")) return [item];

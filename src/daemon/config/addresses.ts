@@ -1,9 +1,9 @@
 import { ConfigError } from "./decode.ts";
-import type { ListInterfaces, NetInterface } from "./interfaces.ts";
-import { getIpFamily, isAnyAddress, joinHostPort, stripIpBrackets } from "./ip.ts";
-import { MAX_LISTED_ADDRESSES } from "./limits.ts";
+import type { NetInterface, NetworkInterfaceLister } from "./interfaces.ts";
+import { getIpFamily, isUnspecifiedAddress, joinHostPort, stripIpBrackets } from "./ip.ts";
+import { MAX_ADDRESSES_IN_ERROR_MESSAGE } from "./limits.ts";
 import type { ConfigReader } from "./reader.ts";
-import type { Ports } from "./runtime.ts";
+import type { PortSettings } from "./runtime.ts";
 import {
   expandAddressTemplate,
   extractPipelines,
@@ -23,18 +23,18 @@ export interface AgentAddresses {
 }
 
 /** The file in the data directory that holds the advertise address of the previous run. */
-export const LAST_ADDRESS_FILE = "advertise-addr";
+export const LAST_ADVERTISE_ADDRESS_FILE = "advertise-addr";
 
 /** Host-local bridges of Docker, Podman and CNI. */
 const CONTAINER_BRIDGE = /^(docker\d+|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+|cni\d+)$/;
 
 export interface HostNetworkInfo {
-  readonly interfaces: ListInterfaces;
+  readonly interfaces: NetworkInterfaceLister;
   /** Returns the address that an agent with this data directory advertised in its previous run. */
   readonly lastAddress?: (dataDir: string) => string | undefined;
 }
 
-export function readPorts(reader: ConfigReader): Ports {
+export function readPorts(reader: ConfigReader): PortSettings {
   const port = (name: string): number => {
     const value = reader.number(`ports.${name}`, -1);
     if (value > 65_535) reader.errors.push(`ports.${name}: invalid port: ${value}`);
@@ -60,7 +60,7 @@ export function readPorts(reader: ConfigReader): Ports {
  */
 export function readAddresses(
   reader: ConfigReader,
-  ports: Ports,
+  ports: PortSettings,
   host: HostNetworkInfo,
 ): AgentAddresses {
   const { interfaces } = host;
@@ -101,7 +101,7 @@ export function readAddresses(
   };
 }
 
-function bindAddress(reader: ConfigReader, interfaces: ListInterfaces): string {
+function bindAddress(reader: ConfigReader, interfaces: NetworkInterfaceLister): string {
   const found = expandTemplate(reader, "bind_addr", interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
@@ -129,22 +129,26 @@ function advertiseAddress(reader: ConfigReader, bindAddr: string, host: HostNetw
     readSingleAddress(reader, "advertise_addr", interfaces) ??
     byFamily[bindAddr.includes(":") ? 1 : 0];
   if (configured !== undefined) {
-    if (isAnyAddress(configured))
+    if (isUnspecifiedAddress(configured))
       throw new ConfigError("Advertise address cannot be 0.0.0.0, :: or [::]");
     return configured;
   }
-  if (!isAnyAddress(bindAddr)) return bindAddr;
+  if (!isUnspecifiedAddress(bindAddr)) return bindAddr;
   return detectAdvertiseAddress(reader, bindAddr, host);
 }
 
-function advertiseWan(reader: ConfigReader, lan: string, interfaces: ListInterfaces): string {
+function advertiseWan(
+  reader: ConfigReader,
+  lan: string,
+  interfaces: NetworkInterfaceLister,
+): string {
   const byFamily = [4, 6].map((family) =>
     readSingleAddress(reader, `advertise_addr_wan_ipv${family}`, interfaces),
   );
   const configured =
     readSingleAddress(reader, "advertise_addr_wan", interfaces) ??
     byFamily[lan.includes(":") ? 1 : 0];
-  if (configured !== undefined && isAnyAddress(configured))
+  if (configured !== undefined && isUnspecifiedAddress(configured))
     throw new ConfigError("Advertise WAN address cannot be 0.0.0.0, :: or [::]");
   return configured ?? lan;
 }
@@ -188,7 +192,7 @@ function detectAdvertiseAddress(
  * ambiguous and prevent a restart.
  */
 function candidateAddresses(
-  interfaces: ListInterfaces,
+  interfaces: NetworkInterfaceLister,
   last: string | undefined,
 ): readonly NetInterface[] {
   const all = getPrivateAddresses(interfaces);
@@ -199,17 +203,17 @@ function candidateAddresses(
 }
 
 /**
- * Returns the loopback IPv4 address if the machine has no other IPv4 address, or `undefined`
- * otherwise.
+ * Returns the loopback address if it is the machine's only IPv4 address. Otherwise returns
+ * `undefined`.
  */
-function onlyLoopback(interfaces: ListInterfaces): string | undefined {
+function onlyLoopback(interfaces: NetworkInterfaceLister): string | undefined {
   const all = interfaces().filter(({ family }) => family === 4);
   return all.every(({ loopback }) => loopback) ? all[0]?.address : undefined;
 }
 
 /** Builds an error message that lists each candidate address with the flag that selects it. */
 function formatMultipleAddressesError(found: readonly NetInterface[]): string {
-  const lines = found.slice(0, MAX_LISTED_ADDRESSES).map(({ name, address }) => {
+  const lines = found.slice(0, MAX_ADDRESSES_IN_ERROR_MESSAGE).map(({ name, address }) => {
     const alone = found.filter((other) => other.name === name).length === 1;
     return `  ${address} (${name}): -bind=${alone ? `'{{ GetInterfaceIP "${name}" }}'` : address}`;
   });
@@ -229,7 +233,7 @@ function formatMultipleAddressesError(found: readonly NetInterface[]): string {
 export function readSingleAddress(
   reader: ConfigReader,
   key: string,
-  interfaces: ListInterfaces,
+  interfaces: NetworkInterfaceLister,
 ): string | undefined {
   if (!reader.has(key)) return undefined;
   const [first, ...more] = expandTemplate(reader, key, interfaces)
@@ -256,7 +260,7 @@ function getListenAddresses(
     readonly key: string;
     readonly others: readonly string[];
     readonly port: number;
-    readonly interfaces: ListInterfaces;
+    readonly interfaces: NetworkInterfaceLister;
   },
 ): readonly string[] {
   const own = reader.has(key) ? expand(reader, key, interfaces) : others;
@@ -265,7 +269,11 @@ function getListenAddresses(
   );
 }
 
-function expand(reader: ConfigReader, key: string, interfaces: ListInterfaces): readonly string[] {
+function expand(
+  reader: ConfigReader,
+  key: string,
+  interfaces: NetworkInterfaceLister,
+): readonly string[] {
   const parts = expandTemplate(reader, key, interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
@@ -278,7 +286,11 @@ function expand(reader: ConfigReader, key: string, interfaces: ListInterfaces): 
     : [];
 }
 
-function expandTemplate(reader: ConfigReader, key: string, interfaces: ListInterfaces): string {
+function expandTemplate(
+  reader: ConfigReader,
+  key: string,
+  interfaces: NetworkInterfaceLister,
+): string {
   const text = reader.string(key);
   try {
     for (const pipe of extractPipelines(text))

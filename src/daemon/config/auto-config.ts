@@ -28,7 +28,7 @@ export interface AutoConfigAuthorization {
   readonly claimAssertions: readonly string[];
 }
 
-export function autoConfig(reader: ConfigReader): AutoConfig {
+export function readAutoConfigSettings(reader: ConfigReader): AutoConfig {
   const { enabled, claimAssertions } = readSettings(reader, AUTO_CONFIG_AUTHORIZATION_SETTINGS);
   return {
     ...readSettings(reader, AUTO_CONFIG_SETTINGS),

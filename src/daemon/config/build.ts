@@ -1,20 +1,20 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
-import { readAccessConfig } from "./access.ts";
+import { readAclConfig } from "./access.ts";
 import { expandAddressLists } from "./address-lists.ts";
 import { type HostNetworkInfo, readAddresses, readPorts } from "./addresses.ts";
 import { readAgentSettings } from "./agent.ts";
 import { readAuditSinks } from "./audit.ts";
-import { autoConfig, checkAutoConfig } from "./auto-config.ts";
+import { checkAutoConfig, readAutoConfigSettings } from "./auto-config.ts";
 import { readBackupSettings } from "./backup.ts";
 import { readBootstrapConfigEntries } from "./config-entries.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
 import { DEFAULT_SETTINGS, DEV_DEFAULT_SETTINGS } from "./defaults.ts";
 import { readDnsConfig } from "./dns.ts";
-import { findKeysByEffect } from "./effects.ts";
+import { findConfigKeysByEffect } from "./effects.ts";
 import { readEngineSettings } from "./engine.ts";
 import { readGossipSettings } from "./gossip.ts";
 import { joinHostPort } from "./ip.ts";
-import { removeCloudAutoJoin, validateLaterSettings } from "./later-rules.ts";
+import { removeCloudAutoJoin, validateNewerConsulSettings } from "./later-rules.ts";
 import { mergeSettings } from "./merge.ts";
 import { ConfigReader } from "./reader.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
@@ -24,7 +24,7 @@ import { readSettings } from "./table/entry.ts";
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./table/http.ts";
 import {
   HTTP_CONNECTION_SETTINGS,
-  LATER_GENERAL_SETTINGS,
+  NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
 } from "./table/later.ts";
 import { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
@@ -91,7 +91,7 @@ export function buildConfig({
   const addresses = readAddresses(reader, ports, host);
   const gossip = readGossipSettings(reader, {
     ports,
-    places: addresses,
+    addresses,
     interfaces: host.interfaces,
     devMode,
     server: reader.bool("server"),
@@ -106,7 +106,7 @@ export function buildConfig({
     gossip,
   });
   validateSettings(reader, { devMode, nodeName, datacenter, contentPath });
-  validateLaterSettings(reader);
+  validateNewerConsulSettings(reader);
   if (reader.errors.length > 0) throw new ConfigError(formatErrorList(reader.errors));
   checkServerPort(config.server, ports);
   checkAutoConfig(config);
@@ -140,7 +140,7 @@ function assemble(
   const expect = reader.number("bootstrap_expect", 0);
   return {
     ...readSettings(reader, GENERAL_SETTINGS),
-    ...readSettings(reader, LATER_GENERAL_SETTINGS),
+    ...readSettings(reader, NEWER_CONSUL_SETTINGS),
     requestLimits: readSettings(reader, REQUEST_LIMIT_SETTINGS),
     devMode,
     server: reader.bool("server"),
@@ -166,7 +166,7 @@ function assemble(
     limits: readSettings(reader, LIMIT_SETTINGS),
     http: httpSettings(reader, addresses),
     tls: readTlsSettings(reader),
-    autoConfig: autoConfig(reader),
+    autoConfig: readAutoConfigSettings(reader),
     dns: readDnsConfig(reader, addresses.dnsListen),
     log: logSettings(reader),
     backup: readBackupSettings(reader),
@@ -175,7 +175,7 @@ function assemble(
     telemetry: readSettings(reader, TELEMETRY_SETTINGS),
     join: readSettings(reader, JOIN_SETTINGS),
     ui: { ...readSettings(reader, UI_SETTINGS), contentPath },
-    access: readAccessConfig(reader),
+    access: readAclConfig(reader),
     agent: readAgentSettings(reader),
     engine: readEngineSettings(reader),
     leaveOnTerminate: reader.bool("leave_on_terminate", !reader.bool("server")),
@@ -211,7 +211,7 @@ function logSettings(reader: ConfigReader): LogSettings {
 }
 
 function getIgnoredKeyWarnings(explicit: SettingsTree): readonly string[] {
-  const keys = findKeysByEffect(explicit, "none");
+  const keys = findConfigKeysByEffect(explicit, "none");
   return keys.length === 0
     ? []
     : [`These settings have no effect in this version: ${keys.join(", ")}`];

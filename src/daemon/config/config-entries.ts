@@ -2,8 +2,8 @@ import { writeJson } from "../../lib/util/json.ts";
 import {
   type ConfigEntryInput,
   decodeConfigEntry,
-  getConfigEntryRejection,
   JsonDecodeError,
+  validateConfigEntry,
 } from "../../model/index.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { SettingsTree } from "./settings.ts";
@@ -27,7 +27,7 @@ export function readBootstrapConfigEntries(reader: ConfigReader): readonly Confi
 function parseEntry(tree: SettingsTree): ConfigEntryInput | string {
   try {
     const { kind, name, fields } = decodeConfigEntry(tree);
-    return getConfigEntryRejection(kind, name, fields) ?? { kind, name, fields: writeJson(fields) };
+    return validateConfigEntry(kind, name, fields) ?? { kind, name, fields: writeJson(fields) };
   } catch (error) {
     if (error instanceof JsonDecodeError) return error.message;
     throw error;

@@ -1,16 +1,15 @@
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { ConfigReader } from "./reader.ts";
-import type { PoolSettings, RuntimeConfig } from "./runtime.ts";
-import { isList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
+import type { GossipPoolSettings, RuntimeConfig } from "./runtime.ts";
+import { isSettingList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
 import { ALL_SETTINGS } from "./table/index.ts";
 
 const SECRET_KEY = /token|secret|password|encrypt_key|private_key|authorization/i;
 
 /**
- * Builds the `DebugConfig` object of `agent/self`, using Consul's field names. It combines the
- * settings that define a `shown` name with derived values. Secrets are redacted because the output
- * is widely readable.
+ * Builds the `DebugConfig` object of `agent/self` from the settings and the values derived from
+ * them, using Consul's field names. Secrets are redacted because many clients can read the output.
  */
 export function buildDebugConfig(
   config: RuntimeConfig,
@@ -49,8 +48,8 @@ export function buildDebugConfig(
 }
 
 /**
- * Returns the values of the settings that `agent/self` reports, keyed by their `shown` attribute. A
- * dot in that attribute creates a nested object.
+ * Returns the values of the settings that `agent/self` reports. Each setting's `shown` attribute is
+ * its field name in the output, and a dotted name creates a nested object.
  */
 function getDebugSettings(reader: ConfigReader): JsonObject {
   const all: Record<string, JsonValue> = {};
@@ -66,8 +65,8 @@ function getDebugSettings(reader: ConfigReader): JsonObject {
 }
 
 /**
- * Returns the boolean settings under `tls.<interface>`, keyed by the names of their top-level
- * equivalents.
+ * Returns the TLS verification flags that are set under `tls.<interface>`, keyed by their
+ * `DebugConfig` field names.
  */
 function tlsOverrides(reader: ConfigReader): JsonObject {
   const keys = Object.entries({
@@ -137,7 +136,7 @@ function gossip({ gossip: { lan, wan, keyringFile }, ports }: RuntimeConfig): Js
   };
 }
 
-function poolAddresses(kind: "LAN" | "WAN", pool: PoolSettings | undefined): JsonObject {
+function poolAddresses(kind: "LAN" | "WAN", pool: GossipPoolSettings | undefined): JsonObject {
   return {
     [`SerfAdvertiseAddr${kind}`]: pool === undefined ? "" : formatAddress(pool.advertise),
     [`SerfBindAddr${kind}`]: pool === undefined ? "" : formatAddress(pool.bind),
@@ -218,7 +217,7 @@ function prefixes(rules: readonly string[], sign: string): readonly string[] {
 
 /** Returns the value with possible secrets redacted. */
 function redact(value: SettingValue | readonly SettingsTree[]): JsonValue {
-  if (isList(value)) return value.map((item) => redact(item));
+  if (isSettingList(value)) return value.map((item) => redact(item));
   if (!isSettingsTree(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, inner]) => [

@@ -1,8 +1,8 @@
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { translateKeyAliases } from "./key-aliases.ts";
-import type { KeySchema, SettingKind } from "./schema/kinds.ts";
+import type { ConfigObjectSchema, SettingKind } from "./schema/kinds.ts";
 import { ROOT_CONFIG_SCHEMA } from "./schema/root.ts";
 import type { SettingsTree, SettingValue } from "./settings.ts";
 
@@ -61,7 +61,7 @@ export function formatErrorList(messages: readonly string[]): string {
 
 function decodeObject(
   raw: { readonly [key: string]: JsonValue | undefined },
-  keys: KeySchema,
+  keys: ConfigObjectSchema,
   path: string,
   context: DecodeContext,
 ): SettingsTree {
@@ -84,7 +84,7 @@ function decodeObject(
   return out;
 }
 
-function getCanonicalKey(written: string, keys: KeySchema): string | undefined {
+function getCanonicalKey(written: string, keys: ConfigObjectSchema): string | undefined {
   if (keys.kinds.has(written)) return written;
   const lower = written.toLowerCase();
   return keys.kinds.has(lower) ? lower : keys.aliases.get(lower);
@@ -137,7 +137,7 @@ function decodeValue(
     case "opaque":
       return opaque(value);
     default:
-      return unreachable(kind);
+      return assertNever(kind);
   }
 }
 

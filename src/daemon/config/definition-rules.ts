@@ -8,7 +8,7 @@ import {
 } from "../../model/index.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
 import type { ConfigReader } from "./reader.ts";
-import { isList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
+import { isSettingList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
 
 const CHECK_DURATIONS = ["interval", "timeout", "ttl", "deregister_critical_service_after"];
 
@@ -90,6 +90,6 @@ function getBlocks(tree: SettingsTree, ...keys: readonly string[]): readonly Set
   return keys.flatMap((key) => {
     const value = tree[key];
     if (isSettingsTree(value)) return [value];
-    return isList(value) ? value.filter(isSettingsTree) : [];
+    return isSettingList(value) ? value.filter(isSettingsTree) : [];
   });
 }

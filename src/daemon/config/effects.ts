@@ -1,14 +1,14 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getSetting, type SettingsTree } from "./settings.ts";
-import type { SettingEntry } from "./table/entry.ts";
+import type { SettingDefinition } from "./table/entry.ts";
 import { ALL_SETTINGS } from "./table/index.ts";
 
 /**
  * Returns the configured keys whose setting has the specified `effect` attribute, in sorted order.
  */
-export function findKeysByEffect(
+export function findConfigKeysByEffect(
   settings: SettingsTree,
-  wanted: SettingEntry["effect"],
+  wanted: SettingDefinition["effect"],
 ): readonly string[] {
   return findKeys(
     ({ key, effect }) => effect === wanted && getSetting(settings, key) !== undefined,
@@ -26,7 +26,7 @@ export function getKeysRequiringRestart(
   );
 }
 
-function findKeys(wanted: (entry: SettingEntry) => boolean): readonly string[] {
+function findKeys(wanted: (entry: SettingDefinition) => boolean): readonly string[] {
   return ALL_SETTINGS.filter(wanted)
     .map(({ key }) => key)
     .sort();

@@ -4,7 +4,10 @@ import type { EngineSettings } from "./runtime.ts";
 
 /** The `engine` value that disables containers on this node, even if an engine is installed. */
 const NO_ENGINE = "none";
-/** Each spare sandbox uses about 4 MB and one of the 1,023 ports of a Linux bridge. */
+/**
+ * Maximum number of sandbox containers to create in advance. Each uses about 4 MB of memory and one
+ * of the 1,023 ports of a Linux bridge.
+ */
 const MAX_SPARE_SANDBOXES = 250;
 const MAX_PORT = 65_535;
 

@@ -1,7 +1,7 @@
 import { ConfigError } from "./decode.ts";
 import type { SettingKind } from "./schema/kinds.ts";
 import { buildSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
-import type { SettingEntry } from "./table/entry.ts";
+import type { SettingDefinition } from "./table/entry.ts";
 import { ALL_SETTINGS } from "./table/index.ts";
 
 /** The value type of an `agent` flag. `pairs` is a repeatable `key:value` flag. */
@@ -11,13 +11,14 @@ export interface AgentFlag {
   readonly name: string;
   readonly kind: AgentFlagKind;
   /**
-   * The configuration key that the flag sets. Empty for flags that select configuration sources.
+   * The configuration key that the flag sets. Empty for flags such as `-config-file`, which specify
+   * where to load the configuration from.
    */
   readonly key: string;
   readonly help: string;
 }
 
-/** Flags that select configuration sources instead of setting a key. */
+/** Flags that specify where to load the configuration from, such as `-config-file`. */
 const SOURCES: readonly AgentFlag[] = [
   flag(
     "config-dir",
@@ -53,8 +54,8 @@ export const KVORUM_AGENT_FLAGS: readonly AgentFlag[] = buildFlags(
   ALL_SETTINGS.filter(({ own, later }) => own || later),
 );
 
-function buildFlags(settings: readonly SettingEntry[]): readonly AgentFlag[] {
-  return settings.flatMap(({ flag: name, key, about, kind }) => {
+function buildFlags(settings: readonly SettingDefinition[]): readonly AgentFlag[] {
+  return settings.flatMap(({ flag: name, key, description: about, kind }) => {
     if (name === undefined) return [];
     const how = flagKind(kind);
     return [
@@ -84,7 +85,7 @@ export type FlagValues = ReadonlyMap<string, string | number | boolean | readonl
  * Converts `agent` flags to a configuration source. Throws `ConfigError` if `-node-meta` is not a
  * key-value pair.
  */
-export function flagsToSettings(values: FlagValues): SettingsTree {
+export function convertFlagsToSettings(values: FlagValues): SettingsTree {
   const entries: [string, SettingValue][] = [];
   for (const { name, key, kind } of [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS]) {
     const value = values.get(name);

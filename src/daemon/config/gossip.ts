@@ -1,11 +1,11 @@
 import { parseCidr } from "../../lib/util/subnet.ts";
 import { readSingleAddress } from "./addresses.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
-import type { ListInterfaces } from "./interfaces.ts";
+import type { NetworkInterfaceLister } from "./interfaces.ts";
 import { joinHostPort } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
-import type { GossipSettings, PoolSettings, Ports } from "./runtime.ts";
-import { readSettings, type SettingEntry, type SettingValues } from "./table/entry.ts";
+import type { GossipPoolSettings, GossipSettings, PortSettings } from "./runtime.ts";
+import { readSettings, type SettingDefinition, type SettingValues } from "./table/entry.ts";
 import {
   COORDINATE_SETTINGS,
   LAN_TIMING_SETTINGS,
@@ -30,19 +30,19 @@ export function readGossipSettings(
   reader: ConfigReader,
   {
     ports,
-    places: addresses,
+    addresses,
     interfaces,
     devMode,
     server,
   }: {
-    ports: Ports;
-    places: GossipAddresses;
-    interfaces: ListInterfaces;
+    ports: PortSettings;
+    addresses: GossipAddresses;
+    interfaces: NetworkInterfaceLister;
     devMode: boolean;
     server: boolean;
   },
 ): GossipSettings {
-  const pool = (kind: "lan" | "wan", advertise: string): PoolSettings | undefined => {
+  const pool = (kind: "lan" | "wan", advertise: string): GossipPoolSettings | undefined => {
     const port = kind === "lan" ? ports.serfLan : ports.serfWan;
     const bind = readSingleAddress(reader, `serf_${kind}`, interfaces) ?? addresses.bindAddr;
     const networks = cidrs(reader, `serf_${kind}_allowed_cidrs`);
@@ -74,13 +74,13 @@ export function readGossipSettings(
 /** Drops values of 0 or less, so that the pool's default timing applies. */
 function toTimingOverrides(
   configured: SettingValues<typeof LAN_TIMING_SETTINGS>,
-): PoolSettings["timing"] {
+): GossipPoolSettings["timing"] {
   return Object.fromEntries(
     Object.entries(configured).map(([name, value]) => [name, value > 0 ? value : undefined]),
-  ) as unknown as PoolSettings["timing"];
+  ) as unknown as GossipPoolSettings["timing"];
 }
 
-function reconnectTimeout(reader: ConfigReader, { key, read }: SettingEntry<number>): number {
+function reconnectTimeout(reader: ConfigReader, { key, read }: SettingDefinition<number>): number {
   const ms = reader.duration(key, 0);
   if (ms !== 0 && ms < RECONNECT_MIN_MS) reader.errors.push(`${key} must be >= 8h`);
   return read(reader);

@@ -1,5 +1,5 @@
-export type { AccessConfig, AgentTokens } from "./access.ts";
-export { LAST_ADDRESS_FILE } from "./addresses.ts";
+export type { AclConfig, AgentTokens } from "./access.ts";
+export { LAST_ADVERTISE_ADDRESS_FILE } from "./addresses.ts";
 export type { AutoConfig, AutoConfigAuthorization } from "./auto-config.ts";
 export type { BackupSettings } from "./backup.ts";
 export { buildConfig, type HostInfo } from "./build.ts";
@@ -14,18 +14,18 @@ export {
   type FlagValues,
   KVORUM_AGENT_FLAGS,
 } from "./flags.ts";
-export type { ListInterfaces, NetInterface } from "./interfaces.ts";
+export type { NetInterface, NetworkInterfaceLister } from "./interfaces.ts";
 export { getIpFamily, isInNetwork, joinHostPort, type ListenAddress } from "./ip.ts";
 export {
-  type ConfigFiles,
+  type ConfigFileSystem,
   type ConfigOverride,
   type LoadConfigOptions,
   loadConfig,
-  loadDefinitions,
-  parseSource,
+  loadServiceAndCheckDefinitions,
+  parseConfigSource,
 } from "./load.ts";
-export { diskConfigFiles, localHostInfo } from "./local-host.ts";
+export { localConfigFileSystem, localHostInfo } from "./local-host.ts";
 export type * from "./runtime.ts";
 export type { SettingsTree, SettingValue } from "./settings.ts";
 export { expandAddressTemplate } from "./sockaddr/template.ts";
-export type { InterfaceTls, TlsSettings } from "./tls.ts";
+export type { ProtocolTlsSettings, TlsSettings } from "./tls.ts";

@@ -17,8 +17,8 @@ export interface NetInterface {
   /** Whether the default route uses this interface. */
   readonly defaultRoute: boolean;
   /**
-   * Not available on every platform. If absent, the interface is assumed to be up and, unless it is
-   * the loopback, to support broadcast and multicast.
+   * The interface flags, if the platform reports them. Otherwise the interface is assumed to be up,
+   * and a non-loopback interface is also assumed to support broadcast and multicast.
    */
   readonly flags?: InterfaceFlags;
   /** The interface is up but has no link. */
@@ -28,4 +28,4 @@ export interface NetInterface {
 /**
  * Lists this machine's addresses in the system's interface order. Tests substitute a fixed list.
  */
-export type ListInterfaces = () => readonly NetInterface[];
+export type NetworkInterfaceLister = () => readonly NetInterface[];

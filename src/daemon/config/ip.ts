@@ -26,7 +26,7 @@ export function joinHostPort(host: string, port: number): string {
   return host.includes(":") ? `[${stripIpBrackets(host)}]:${port}` : `${host}:${port}`;
 }
 
-export function isAnyAddress(ip: string): boolean {
+export function isUnspecifiedAddress(ip: string): boolean {
   return ip === "0.0.0.0" || parseIpToBigInt(stripIpBrackets(ip)) === 0n;
 }
 

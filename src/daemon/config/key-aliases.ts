@@ -92,8 +92,8 @@ function tlsVersion(raw: JsonValue): JsonValue {
 }
 
 /**
- * `CHECKS` lists the keys that hold check definitions. `DEFINITIONS` adds the keys under which
- * checks can be nested.
+ * `CHECKS` lists the keys that hold check definitions. `DEFINITIONS` also includes the keys, such
+ * as `service`, whose values can contain checks.
  */
 const CHECKS = new Set(["check", "checks"]);
 const DEFINITIONS = new Set([...CHECKS, "service", "services", "connect", "sidecar_service"]);

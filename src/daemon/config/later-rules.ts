@@ -1,13 +1,13 @@
 import type { ConfigReader } from "./reader.ts";
-import { isList, type SettingsTree, type SettingValue } from "./settings.ts";
+import { isSettingList, type SettingsTree, type SettingValue } from "./settings.ts";
 import { readSettings } from "./table/entry.ts";
-import { LATER_GENERAL_SETTINGS, REQUEST_LIMIT_SETTINGS } from "./table/later.ts";
+import { NEWER_CONSUL_SETTINGS, REQUEST_LIMIT_SETTINGS } from "./table/later.ts";
 
 const MIN_REJOIN_AGE_MS = 6 * 3_600_000;
 const JOIN_KEYS = ["start_join", "start_join_wan", "retry_join", "retry_join_wan"];
 
 /** Validates the settings that Consul added after 1.8.7, and records errors in `reader`. */
-export function validateLaterSettings(reader: ConfigReader): void {
+export function validateNewerConsulSettings(reader: ConfigReader): void {
   const requireOneOf = (key: string, allowed: readonly string[], reason: string): void => {
     const value = reader.string(key);
     if (value !== "" && !allowed.includes(value))
@@ -29,7 +29,7 @@ export function validateLaterSettings(reader: ConfigReader): void {
     ["disabled", "permissive", "enforcing"],
     "use disabled, permissive or enforcing",
   );
-  const general = readSettings(reader, LATER_GENERAL_SETTINGS);
+  const general = readSettings(reader, NEWER_CONSUL_SETTINGS);
   if (general.advertiseReconnectTimeoutMs > 0 && reader.bool("server"))
     reader.errors.push("advertise_reconnect_timeout can only be used on a client");
   if (general.serverRejoinAgeMaxMs > 0 && general.serverRejoinAgeMaxMs < MIN_REJOIN_AGE_MS)
@@ -47,7 +47,7 @@ export function removeCloudAutoJoin(
   const filtered: Record<string, SettingValue> = {};
   for (const key of JOIN_KEYS) {
     const addresses = settings[key];
-    if (!isList(addresses)) continue;
+    if (!isSettingList(addresses)) continue;
     filtered[key] = addresses.filter((address) => {
       const provider = /(?:^|\s)provider\s*=\s*"?([\w-]*)/.exec(String(address))?.[1];
       if (provider === undefined) return true;

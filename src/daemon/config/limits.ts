@@ -6,4 +6,4 @@ export const MAX_CONFIG_FILE_BYTES = 64 * 1024 * 1024;
 /**
  * Maximum number of candidate addresses to list in an error. A container host may have hundreds.
  */
-export const MAX_LISTED_ADDRESSES = 10;
+export const MAX_ADDRESSES_IN_ERROR_MESSAGE = 10;

@@ -5,7 +5,7 @@ import { JsonSyntaxError, parseJsonFile } from "../../lib/util/json-parse.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import { buildConfig, type HostInfo } from "./build.ts";
 import { ConfigError, decodeConfig } from "./decode.ts";
-import { type FlagValues, flagsToSettings } from "./flags.ts";
+import { convertFlagsToSettings, type FlagValues } from "./flags.ts";
 import { MAX_CONFIG_FILE_BYTES } from "./limits.ts";
 import type { ConfigSource } from "./merge.ts";
 import { ConfigReader } from "./reader.ts";
@@ -13,12 +13,12 @@ import type { RuntimeConfig } from "./runtime.ts";
 import type { SettingsTree } from "./settings.ts";
 
 /** File system access for loading configuration. */
-export interface ConfigFiles {
+export interface ConfigFileSystem {
   /**
    * Returns the type of the entry at `path`. Rejects with the system error if it cannot be
    * inspected.
    */
-  kind(path: string): Promise<"file" | "folder" | "none">;
+  kind(path: string): Promise<"file" | "directory" | "none">;
   /** Reads a file. Rejects with the system error on failure. */
   read(path: string): Promise<Buffer>;
   /** Lists the names in a directory, in no particular order. */
@@ -27,7 +27,7 @@ export interface ConfigFiles {
 
 export interface LoadConfigOptions {
   readonly flags: FlagValues;
-  readonly files: ConfigFiles;
+  readonly files: ConfigFileSystem;
   readonly host: HostInfo;
   readonly override?: ConfigOverride | undefined;
 }
@@ -59,9 +59,9 @@ export async function loadConfig({
   for (const path of toStringList(flags.get("config-file")))
     read.push(...(await readPath(path, { files, format, skipped })));
   const hcl = toStringList(flags.get("hcl")).map((text, at) =>
-    parseSource(`flags-${at}.hcl`, text, "hcl"),
+    parseConfigSource(`flags-${at}.hcl`, text, "hcl"),
   );
-  const fromFlags = flagsToSettings(flags);
+  const fromFlags = convertFlagsToSettings(flags);
   const settings = listsFirst(fromFlags, [
     ...read.map((source) => source.settings),
     fromFlags,
@@ -86,9 +86,9 @@ export async function loadConfig({
  * body of an API registration request: one service without an enclosing `service` key. Rejects with
  * a `ConfigError` that names the file and key.
  */
-export async function loadDefinitions(
+export async function loadServiceAndCheckDefinitions(
   paths: readonly string[],
-  files: ConfigFiles,
+  files: ConfigFileSystem,
 ): Promise<Pick<RuntimeConfig, "services" | "checks" | "warnings">> {
   const read: ConfigSource[] = [];
   const skipped: string[] = [];
@@ -148,7 +148,7 @@ function listsFirst(
 type Format = "json" | "hcl";
 
 interface ReadOptions {
-  readonly files: ConfigFiles;
+  readonly files: ConfigFileSystem;
   readonly format: Format | undefined;
   readonly skipped: string[];
   /** Allows a file to hold a bare service definition. */
@@ -192,12 +192,13 @@ async function readFile(
   if (content.length > MAX_CONFIG_FILE_BYTES)
     throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);
   const parse = (text: string): ConfigSource =>
-    parseSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies);
+    parseConfigSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies);
   try {
     return [parse(decodeText(content, path))];
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
-    // Invalid UTF-8 in a comment does no harm, and must not stop an agent after an upgrade.
+    // Tolerate invalid UTF-8 that occurs only in comments, so that an existing configuration still
+    // loads after an upgrade.
     const lossy = content.toString("utf8");
     const isInCommentsOnly =
       chosen === "hcl" && !lossy.replace(/^\s*(#|\/\/).*/gm, "").includes("\ufffd");
@@ -207,7 +208,7 @@ async function readFile(
 }
 
 /** Parses and validates one configuration source. Throws a `ConfigError` that names the source. */
-export function parseSource(
+export function parseConfigSource(
   name: string,
   text: string,
   format: Format,

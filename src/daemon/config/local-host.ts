@@ -2,11 +2,11 @@ import { readFileSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { hostname, networkInterfaces } from "node:os";
 import { toFileError } from "../../lib/util/file-error.ts";
-import { LAST_ADDRESS_FILE } from "./addresses.ts";
+import { LAST_ADVERTISE_ADDRESS_FILE } from "./addresses.ts";
 import type { HostInfo } from "./build.ts";
 import type { NetInterface } from "./interfaces.ts";
-import type { ConfigFiles } from "./load.ts";
-import { findNoCarrierAddresses, readNetTables } from "./no-carrier-interfaces.ts";
+import type { ConfigFileSystem } from "./load.ts";
+import { findNoCarrierAddresses, readProcNetTables } from "./no-carrier-interfaces.ts";
 
 /** Host information for the local machine. */
 export const localHostInfo: HostInfo = {
@@ -17,14 +17,16 @@ export const localHostInfo: HostInfo = {
 };
 
 function lastAddress(dataDir: string): string | undefined {
-  return dataDir === "" ? undefined : tryReadFile(`${dataDir}/${LAST_ADDRESS_FILE}`)?.trim();
+  return dataDir === ""
+    ? undefined
+    : tryReadFile(`${dataDir}/${LAST_ADVERTISE_ADDRESS_FILE}`)?.trim();
 }
 
 /** Reads configuration files from the local disk. */
-export const diskConfigFiles: ConfigFiles = {
+export const localConfigFileSystem: ConfigFileSystem = {
   async kind(path) {
     try {
-      return (await stat(path)).isDirectory() ? "folder" : "file";
+      return (await stat(path)).isDirectory() ? "directory" : "file";
     } catch (error) {
       if (
         error instanceof Error &&
@@ -84,7 +86,7 @@ function withoutCarrier(
   // can be large on a router.
   if (noCarrierNames.length === 0) return [];
   const known = withCarrier.map(({ address }) => address);
-  return findNoCarrierAddresses(readNetTables(), noCarrierNames, known).map((one) => ({
+  return findNoCarrierAddresses(readProcNetTables(), noCarrierNames, known).map((one) => ({
     ...one,
     loopback: false,
     defaultRoute: false,

@@ -1,4 +1,4 @@
-import { isList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
+import { isSettingList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
 
 /** A configuration source: its name for error messages, and its validated settings. */
 export interface ConfigSource {
@@ -28,7 +28,7 @@ function mergeTwo(before: SettingsTree, after: SettingsTree): SettingsTree {
 }
 
 function mergeSetting(before: SettingValue | undefined, after: SettingValue): SettingValue {
-  if (isList(before) && isList(after)) return [...before, ...after];
+  if (isSettingList(before) && isSettingList(after)) return [...before, ...after];
   return before !== undefined && isSettingsTree(before) && isSettingsTree(after)
     ? mergeTwo(before, after)
     : after;

@@ -9,19 +9,19 @@ export interface NoCarrierAddress {
 }
 
 /** The contents of `/proc/net/route`, `/proc/net/fib_trie` and `/proc/net/if_inet6` on Linux. */
-export interface NetTables {
+export interface ProcNetTables {
   readonly routes: string;
   readonly trie: string;
   readonly ipv6: string;
 }
 
 /**
- * Returns the addresses of interfaces that are up but have no carrier, such as an empty bridge,
- * which Node omits from its list. `noCarrierNames` lists those interfaces, and `known` lists the
- * addresses that Node did report.
+ * Returns the addresses of interfaces that are up but have no carrier, such as an empty bridge.
+ * Node.js does not report these addresses. `noCarrierNames` lists the interfaces, and `known` lists
+ * the addresses that Node.js did report.
  */
 export function findNoCarrierAddresses(
-  tables: NetTables,
+  tables: ProcNetTables,
   noCarrierNames: readonly string[],
   known: readonly string[],
 ): readonly NoCarrierAddress[] {
@@ -39,8 +39,8 @@ export function findNoCarrierAddresses(
     .flatMap((address): readonly NoCarrierAddress[] => {
       const number = fromDotted(address);
       const network = networks.find(({ to, mask }) => (number & mask) >>> 0 === to);
-      // An address without a subnet has no route that identifies its interface. Such an address can
-      // be attributed only if exactly one interface has no carrier.
+      // An address without a subnet has no route that identifies its interface. If exactly one
+      // interface has no carrier, assume that the address belongs to that interface.
       const name = network?.name ?? (noCarrierNames.length === 1 ? noCarrierNames[0] : undefined);
       return name === undefined || !noCarrierNames.includes(name)
         ? []
@@ -101,7 +101,7 @@ function parseIpv6Table(table: string): readonly NoCarrierAddress[] {
 }
 
 /** Reads the network tables from `/proc`. They are empty on systems other than Linux. */
-export function readNetTables(): NetTables {
+export function readProcNetTables(): ProcNetTables {
   return {
     routes: readFileOrEmpty("/proc/net/route"),
     trie: readFileOrEmpty("/proc/net/fib_trie"),

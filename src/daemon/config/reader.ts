@@ -1,7 +1,7 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import {
   getSetting,
-  isList,
+  isSettingList,
   isSettingsTree,
   type SettingsTree,
   type SettingValue,
@@ -72,7 +72,7 @@ export class ConfigReader {
 
   strings(key: string): readonly string[] {
     const value = getSetting(this.settings, key);
-    return isList(value) ? value.filter((item) => typeof item === "string") : [];
+    return isSettingList(value) ? value.filter((item) => typeof item === "string") : [];
   }
 
   stringMap(key: string): Readonly<Record<string, string>> {
@@ -86,6 +86,6 @@ export class ConfigReader {
   trees(key: string): readonly SettingsTree[] {
     const value: SettingValue | undefined = getSetting(this.settings, key);
     if (isSettingsTree(value)) return [value];
-    return isList(value) ? value.filter(isSettingsTree) : [];
+    return isSettingList(value) ? value.filter(isSettingsTree) : [];
   }
 }

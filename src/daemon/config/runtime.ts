@@ -1,6 +1,6 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
 import type { ConfigEntryInput } from "../../model/index.ts";
-import type { AccessConfig } from "./access.ts";
+import type { AclConfig } from "./access.ts";
 import type { AgentSettings } from "./agent.ts";
 import type { AuditSink } from "./audit.ts";
 import type { AutoConfig } from "./auto-config.ts";
@@ -19,7 +19,7 @@ import type {
 } from "./table/http.ts";
 import type {
   HTTP_CONNECTION_SETTINGS,
-  LATER_GENERAL_SETTINGS,
+  NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
 } from "./table/later.ts";
 import type { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
@@ -27,7 +27,7 @@ import type { GENERAL_SETTINGS } from "./table/node.ts";
 import type { TlsSettings } from "./tls.ts";
 
 /** The `ports` settings. -1 disables a port. */
-export interface Ports {
+export interface PortSettings {
   readonly server: number;
   readonly http: number;
   readonly https: number;
@@ -63,7 +63,7 @@ export type TelemetrySettings = SettingValues<typeof TELEMETRY_SETTINGS>;
 export type JoinSettings = SettingValues<typeof JOIN_SETTINGS>;
 
 /** One gossip pool of this agent. */
-export interface PoolSettings {
+export interface GossipPoolSettings {
   /** The `ip:port` to listen on over UDP and TCP, and the one advertised to other members. */
   readonly bind: ListenAddress;
   readonly advertise: ListenAddress;
@@ -80,9 +80,9 @@ export interface GossipSettings {
    * The LAN pool's settings, or `undefined` if `ports.serf_lan` is -1, in which case the agent
    * cannot discover other members.
    */
-  readonly lan: PoolSettings | undefined;
+  readonly lan: GossipPoolSettings | undefined;
   /** The WAN pool's settings, or `undefined` on a client or if `ports.serf_wan` is -1. */
-  readonly wan: PoolSettings | undefined;
+  readonly wan: GossipPoolSettings | undefined;
   /** The base64 gossip encryption key, or empty for none. A keyring file takes precedence. */
   readonly encrypt: string;
   readonly verifyIncoming: boolean;
@@ -131,7 +131,7 @@ export interface EngineSettings {
  */
 export interface RuntimeConfig
   extends SettingValues<typeof GENERAL_SETTINGS>,
-    SettingValues<typeof LATER_GENERAL_SETTINGS> {
+    SettingValues<typeof NEWER_CONSUL_SETTINGS> {
   readonly devMode: boolean;
   /** Where a server listens for the Kubernetes API. A port of -1 disables it. */
   readonly kubernetes: { readonly address: string; readonly port: number };
@@ -159,7 +159,7 @@ export interface RuntimeConfig
   readonly advertiseAddrWan: string;
   /** IP addresses to listen on for client requests. */
   readonly clientAddrs: readonly string[];
-  readonly ports: Ports;
+  readonly ports: PortSettings;
   /** The `ip:port` of the server RPC listener, and the one advertised to other servers. */
   readonly rpcBind: ListenAddress;
   readonly rpcAdvertise: ListenAddress;
@@ -182,7 +182,7 @@ export interface RuntimeConfig
   readonly telemetry: TelemetrySettings;
   readonly join: JoinSettings;
   readonly ui: UiSettings;
-  readonly access: AccessConfig;
+  readonly access: AclConfig;
   readonly agent: AgentSettings;
   readonly engine: EngineSettings;
 

@@ -1,5 +1,5 @@
 import { ConfigError } from "./decode.ts";
-import { getIpFamily, isAnyAddress } from "./ip.ts";
+import { getIpFamily, isUnspecifiedAddress } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import { ALL_SETTINGS } from "./table/index.ts";
 
@@ -14,7 +14,7 @@ const CIPHERS: ReadonlySet<string> = new Set(
 
 /** Validates individual sections and records errors in `reader`. */
 export function validateConfigSections(reader: ConfigReader): void {
-  // Read every setting, because reading validates it and some settings have not been read yet.
+  // Settings are validated when they are read. Read them all now, so that none is left unvalidated.
   for (const setting of ALL_SETTINGS) setting.read(reader);
   for (const [service, ttl] of Object.entries(reader.stringMap("dns_config.service_ttl")))
     reader.durationText(`dns_config.service_ttl[${JSON.stringify(service)}]`, ttl);
@@ -37,7 +37,7 @@ export function validateConfigSections(reader: ConfigReader): void {
  */
 export function validateSettingCombinations(reader: ConfigReader, datacenter: string): void {
   for (const recursor of reader.strings("recursors")) {
-    if (getIpFamily(recursor) !== undefined && isAnyAddress(recursor))
+    if (getIpFamily(recursor) !== undefined && isUnspecifiedAddress(recursor))
       throw new ConfigError("DNS recursor address cannot be 0.0.0.0, :: or [::]");
   }
   for (const range of ["proxy", "sidecar", "expose"]) {

@@ -4,7 +4,7 @@ export interface SettingsTree {
   readonly [key: string]: SettingValue;
 }
 
-export function isList(value: SettingValue | undefined): value is readonly SettingValue[] {
+export function isSettingList(value: SettingValue | undefined): value is readonly SettingValue[] {
   return Array.isArray(value);
 }
 

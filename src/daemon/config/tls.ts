@@ -5,7 +5,7 @@ import { TLS_SETTINGS } from "./table/tls.ts";
 type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
 
 /** The effective TLS settings of one interface. Paths are empty when they are not set. */
-export interface InterfaceTls {
+export interface ProtocolTlsSettings {
   readonly certFile: string;
   readonly keyFile: string;
   readonly caFile: string;
@@ -17,11 +17,11 @@ export interface InterfaceTls {
 }
 
 /**
- * The agent's TLS settings. The inherited `InterfaceTls` fields apply to internal RPC, and to
+ * The agent's TLS settings. The inherited `ProtocolTlsSettings` fields apply to internal RPC, and to
  * health checks if `enable_agent_tls_for_checks` is set. The HTTPS listener uses only `https`.
  */
-export interface TlsSettings extends SettingValues<typeof TLS_SETTINGS>, InterfaceTls {
-  readonly https: InterfaceTls;
+export interface TlsSettings extends SettingValues<typeof TLS_SETTINGS>, ProtocolTlsSettings {
+  readonly https: ProtocolTlsSettings;
   /** The minimum TLS version for interfaces that do not override it. */
   readonly defaultMinVersion: TlsVersion;
 }
@@ -66,15 +66,15 @@ function resolveInterface(
   reader: ConfigReader,
   name: "https" | "internal_rpc",
   defaultMinVersion: TlsVersion,
-): InterfaceTls {
+): ProtocolTlsSettings {
   const section = `tls.${name}.`;
   const inherit = (key: string): string => reader.string(section + key, reader.string(key));
-  // The two CA keys are overridden together. Otherwise an inherited ca_file would hide the
-  // interface's own ca_path, and the interface would trust the wrong CA.
+  // If the interface sets either `ca_file` or `ca_path`, inherit neither. An inherited `ca_file`
+  // would take precedence over the interface's own `ca_path`, so the wrong CA would be trusted.
   const caSection =
     reader.has(`${section}ca_file`) || reader.has(`${section}ca_path`) ? section : "";
-  // As in Consul 1.8, verification is enabled if either top-level setting is true, so one setting
-  // cannot turn off the other.
+  // As in Consul 1.8, verification is enabled if either `verify_incoming` or its per-interface
+  // variant is true. Setting one to false does not override the other.
   const verifiesByDefault =
     reader.bool("verify_incoming") ||
     reader.bool(name === "https" ? "verify_incoming_https" : "verify_incoming_rpc");

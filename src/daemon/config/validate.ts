@@ -2,9 +2,9 @@ import { parseCidr } from "../../lib/util/subnet.ts";
 import type { AgentAddresses } from "./addresses.ts";
 import { ConfigError } from "./decode.ts";
 import { validateServiceAndCheckDefinitions } from "./definition-rules.ts";
-import { findKeysByEffect } from "./effects.ts";
+import { findConfigKeysByEffect } from "./effects.ts";
 import type { ConfigReader } from "./reader.ts";
-import type { Ports, RuntimeConfig } from "./runtime.ts";
+import type { PortSettings, RuntimeConfig } from "./runtime.ts";
 import { validateConfigSections, validateSettingCombinations } from "./section-rules.ts";
 
 const DATACENTER = /^[a-z0-9_-]+$/;
@@ -192,7 +192,8 @@ export function checkDistinctAddresses({
 }
 
 /**
- * Throws `ConfigError` if the open file limit is too low for the connection limit to be reached.
+ * Throws `ConfigError` if the process's open file limit is too low for the configured connection
+ * limit.
  */
 export function checkOpenFileLimit(connections: number, limit: number | undefined): void {
   const needed = connections + SPARE_FILES;
@@ -203,7 +204,7 @@ export function checkOpenFileLimit(connections: number, limit: number | undefine
 }
 
 /** Throws `ConfigError` if a server has its RPC port disabled. */
-export function checkServerPort(server: boolean, ports: Ports): void {
+export function checkServerPort(server: boolean, ports: PortSettings): void {
   if (server && ports.server < 0)
     throw new ConfigError("ports.server cannot be off on a server: other servers need it");
 }
@@ -226,7 +227,7 @@ export function getStartupWarnings(reader: ConfigReader, nodeName: string): read
     );
   }
   out.push(
-    ...findKeysByEffect(reader.settings, "enterprise").map(
+    ...findConfigKeysByEffect(reader.settings, "enterprise").map(
       (key) =>
         `${JSON.stringify(key)} is a Consul Enterprise configuration and will have no effect`,
     ),
@@ -268,7 +269,10 @@ function findBase64Error(text: string): number | undefined {
   return validLength;
 }
 
-/** Reports the names in `http_config.response_headers` that would make every response invalid. */
+/**
+ * Records an error for each header name in `http_config.response_headers` that would make HTTP
+ * responses invalid.
+ */
 function checkResponseHeaders(reader: ConfigReader): void {
   const setting = "http_config.response_headers";
   for (const name of Object.keys(reader.stringMap(setting))) {

@@ -2,7 +2,7 @@ import {
   type Clock,
   createRealPlatform,
   getCurrentProcessInfo,
-  pause,
+  sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
@@ -15,8 +15,8 @@ import {
   getLoadedConfig,
   type LoadedConfig,
   loadConfig,
-  loadWithFreePorts,
-  loadWithPorts,
+  loadConfigWithFreePorts,
+  loadConfigWithPorts,
 } from "./config.ts";
 import type { Agent, AgentOptions, ClientRequest } from "./types.ts";
 
@@ -45,7 +45,7 @@ export async function startAgent({
       const inUse = error instanceof KvorumError && error.code === "unavailable";
       if (!inUse || tries === MAX_PORT_ATTEMPTS || Object.keys(loaded.free).length === 0)
         throw error;
-      loaded = await loadWithFreePorts(loaded.request);
+      loaded = await loadConfigWithFreePorts(loaded.request);
     }
   }
 }
@@ -66,7 +66,7 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
     const running = scope.use(
       await startAgentProcess({
         platform,
-        readConfig: (override) => loadWithPorts(loaded, override),
+        readConfig: (override) => loadConfigWithPorts(loaded, override),
         dataDir: runtime.dataDir,
         dataKeyFile: runtime.dataKeyFile,
         engine: runtime.engine,
@@ -105,7 +105,7 @@ async function waitForCatalogRegistration(
       ownBackend.call("Health.Node", { node: name, options }),
     ).catch(() => undefined);
     if (checks?.value.some(({ checkId }) => checkId === "serfHealth") === true) return;
-    await pause(clock, CATALOG_POLL_INTERVAL_MS);
+    await sleepUnlessAborted(clock, CATALOG_POLL_INTERVAL_MS);
   }
 }
 
@@ -118,7 +118,10 @@ class EmbeddedAgent implements Agent {
     this.stopped = running.stopped.then(() => scope[Symbol.asyncDispose]());
   }
 
-  /** The agent is replaced when the process joins or leaves a swarm. */
+  /**
+   * The current agent. Do not cache it, because it is replaced when the process joins or leaves a
+   * swarm.
+   */
   get #running(): RunningAgent {
     return this.#process.agent;
   }

@@ -1,8 +1,8 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
-  type ConfigFiles,
+  type ConfigFileSystem,
   type ConfigOverride,
-  diskConfigFiles,
+  localConfigFileSystem,
   localHostInfo,
   type RuntimeConfig,
   loadConfig as readConfig,
@@ -37,7 +37,7 @@ const loaded = new WeakMap<AgentConfig, LoadedConfig>();
  * the source and setting.
  */
 export async function loadConfig(request: ConfigRequest = {}): Promise<AgentConfig> {
-  const all = await loadWithFreePorts(request);
+  const all = await loadConfigWithFreePorts(request);
   const { nodeName, datacenter, server, dataDir, warnings } = all.runtime;
   const config = Object.freeze({ nodeName, datacenter, server, dataDir, warnings });
   loaded.set(config, all);
@@ -56,18 +56,18 @@ export function getLoadedConfig(config: AgentConfig): LoadedConfig {
 }
 
 /** Selects free ports and loads the configuration with them. */
-export async function loadWithFreePorts(request: ConfigRequest): Promise<LoadedConfig> {
+export async function loadConfigWithFreePorts(request: ConfigRequest): Promise<LoadedConfig> {
   const requested = Object.entries(getPorts(request.settings)).flatMap(([name, port]) =>
     port === 0 ? [name] : [],
   );
   const names = [...new Set([...(request.dev === true ? DEV_PORTS : []), ...requested])];
   const numbers = await findFreePorts(names.length);
   const free = Object.fromEntries(names.map((name, at) => [name, numbers[at]]));
-  return { request, free, runtime: await loadWithPorts({ request, free }) };
+  return { request, free, runtime: await loadConfigWithPorts({ request, free }) };
 }
 
 /** Loads the configuration, reusing the ports that were already selected. */
-export function loadWithPorts(
+export function loadConfigWithPorts(
   {
     request: { dev = false, files = [], settings = {} },
     free,
@@ -104,15 +104,15 @@ function getPorts({ ports }: Settings = {}): Ports {
 }
 
 /** Overlays in-memory virtual files on the local file system. */
-function withVirtualFiles(virtualFiles: ReadonlyMap<string, Settings>): ConfigFiles {
+function withVirtualFiles(virtualFiles: ReadonlyMap<string, Settings>): ConfigFileSystem {
   return {
-    kind: async (path) => (virtualFiles.has(path) ? "file" : diskConfigFiles.kind(path)),
+    kind: async (path) => (virtualFiles.has(path) ? "file" : localConfigFileSystem.kind(path)),
     read: async (path) => {
       const settings = virtualFiles.get(path);
       return settings === undefined
-        ? diskConfigFiles.read(path)
+        ? localConfigFileSystem.read(path)
         : Buffer.from(JSON.stringify(settings));
     },
-    list: diskConfigFiles.list,
+    list: localConfigFileSystem.list,
   };
 }

@@ -4,7 +4,10 @@ import { type AddressInfo, createServer } from "node:net";
 import { Scope } from "../../lib/util/scope.ts";
 
 const LOOPBACK = "127.0.0.1";
-/** Attempts per requested port, because a port that is free for TCP may be in use for UDP. */
+/**
+ * Maximum number of attempts to find each port. Retries are needed because a port that is free for
+ * TCP may be in use for UDP.
+ */
 const TRIES_PER_PORT = 20;
 
 /**

@@ -16,8 +16,8 @@ export interface ConfigRequest {
   /** Configuration files (JSON or HCL) and directories. Later ones take precedence. */
   readonly files?: readonly string[];
   /**
-   * Settings that override the files. Port 0 selects a free port here, whereas in a file it
-   * disables the listener.
+   * Settings that override the configuration files. In these settings, port 0 selects a free port.
+   * In a configuration file, port 0 disables the listener.
    */
   readonly settings?: Settings;
 }

@@ -2,12 +2,12 @@ import {
   parseCommonWatchParams,
   parseWatchPlan,
   rejectUnknownWatchParams,
-  WatchCore,
   type WatchEvent,
   WatchParameters,
+  WatchStateMachine,
 } from "../../agent/watch/index.ts";
-import { type Client, pause, readBlocking } from "../../api/client/index.ts";
-import { unreachable } from "../../lib/util/assert.ts";
+import { type Client, runBlockingQuery, sleepUnlessAborted } from "../../api/client/index.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 
@@ -43,7 +43,12 @@ export async function* watchQuery(
   const from = new WatchParameters({ ...request });
   const plan = parseWatchPlan(from, parseCommonWatchParams(from));
   rejectUnknownWatchParams(from);
-  const core = new WatchCore({ plan, digest: (text) => text, seen: undefined, fireAtStart: true });
+  const core = new WatchStateMachine({
+    plan,
+    digest: (text) => text,
+    seen: undefined,
+    fireAtStart: true,
+  });
   let hasResponded = false;
   let event: WatchEvent = { kind: "begin" };
   while (!signal.aborted) {
@@ -53,7 +58,7 @@ export async function* watchQuery(
           try {
             event = {
               kind: "answered",
-              ...(await readBlocking(client, plan.question, { index: effect.index, signal })),
+              ...(await runBlockingQuery(client, plan.question, { index: effect.index, signal })),
             };
             hasResponded = true;
           } catch (error) {
@@ -67,13 +72,13 @@ export async function* watchQuery(
           event = { kind: "handled" };
           break;
         case "wait":
-          await pause(effect.ms, signal);
+          await sleepUnlessAborted(effect.ms, signal);
           event = { kind: "waited" };
           break;
         case "remember":
           break;
         default:
-          unreachable(effect);
+          assertNever(effect);
       }
     }
   }

@@ -1,23 +1,23 @@
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { NodeAccess } from "../../model/index.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
-import { ADMISSION_REJECTED_RETRY_MS, ADMISSION_RETRY_MS } from "./limits.ts";
+import type { NodeAclCredentials } from "../../model/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
+import { ADMISSION_RETRY_MS, RETRY_DELAY_AFTER_REJECTION_MS } from "./limits.ts";
 import { fetchJoinTokenVersion } from "./node-calls.ts";
 
-export interface AccessTokenOptions {
-  readonly agent: RunningNode | RunningClient;
+export interface TokenRenewalOptions {
+  readonly agent: RunningServer | RunningClient;
   readonly nodeId: string;
-  readonly access: () => NodeAccess | undefined;
+  readonly access: () => NodeAclCredentials | undefined;
   /** Persists the new token for the next start. */
-  readonly store: (access: NodeAccess) => Promise<void>;
+  readonly store: (access: NodeAclCredentials) => Promise<void>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /** Renews the node's ACL token whenever the join token for its role is rotated. */
 export async function runTokenRenewal(
-  { agent, nodeId, access, store, clock, logger }: AccessTokenOptions,
+  { agent, nodeId, access, store, clock, logger }: TokenRenewalOptions,
   signal: AbortSignal,
 ): Promise<void> {
   let lastLoggedError = "";
@@ -52,9 +52,9 @@ export async function runTokenRenewal(
           error: getErrorMessage(error),
         });
       lastLoggedError = error.message;
-      await pause(
+      await sleepUnlessAborted(
         clock,
-        error.code === "permission-denied" ? ADMISSION_REJECTED_RETRY_MS : ADMISSION_RETRY_MS,
+        error.code === "permission-denied" ? RETRY_DELAY_AFTER_REJECTION_MS : ADMISSION_RETRY_MS,
         signal,
       );
     }
@@ -66,7 +66,7 @@ export async function runTokenRenewal(
  * not issued to the node.
  */
 export async function revokeNodeToken(
-  { ownBackend }: RunningNode | RunningClient,
+  { ownBackend }: RunningServer | RunningClient,
   token: string,
 ): Promise<void> {
   try {

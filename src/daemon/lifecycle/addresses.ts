@@ -11,7 +11,7 @@ export interface ManagerAddresses {
   readonly advertise: string;
 }
 
-export interface AddressRequest {
+export interface ManagerAddressOptions {
   /**
    * An IP address or network interface with an optional port, as sent by `swarm init` and `swarm
    * join`.
@@ -31,7 +31,7 @@ export function resolveManagerAddresses({
   advertise,
   own,
   interfaces,
-}: AddressRequest): ManagerAddresses {
+}: ManagerAddressOptions): ManagerAddresses {
   if (listen === "")
     throw new SwarmRequestError(400, 'invalid ListenAddr "": invalid empty address');
   const [listenHost, listenPort] = splitManagerAddress(listen, DEFAULT_MANAGER_PORT);

@@ -1,18 +1,18 @@
-import { type Clock, pause } from "../../lib/platform/index.ts";
-import { unlessAborted } from "../../lib/util/abort.ts";
+import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { raceWithAbortSignal } from "../../lib/util/abort.ts";
 import {
-  type Assignments,
   applyAssignmentChanges,
   applyAssignmentDelta,
-  type Backend,
-  getHeldDependencyIds,
+  getAssignedDependencyIds,
+  type NodeAssignments,
   type ReadResponse,
+  type RpcBackend,
   type TaskRow,
 } from "../../model/index.ts";
 import { fetchAssignments } from "./node-calls.ts";
 
 export interface AssignmentWatcherOptions {
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly clock: Clock;
   readonly nodeId: string;
   /** Cancels the pending query. */
@@ -25,27 +25,28 @@ export interface AssignmentWatcherOptions {
  */
 export class AssignmentWatcher {
   readonly #options: AssignmentWatcherOptions;
-  #known: ReadResponse<Assignments> | undefined;
+  #known: ReadResponse<NodeAssignments> | undefined;
   /** The known tasks by ID. */
   #byId = new Map<string, TaskRow>();
-  #pendingFetch: Promise<ReadResponse<Assignments>> | undefined;
+  #pendingFetch: Promise<ReadResponse<NodeAssignments>> | undefined;
 
   constructor(options: AssignmentWatcherOptions) {
     this.#options = options;
   }
 
   /**
-   * Returns the node's full assignments once their index differs from `index`, or immediately if
-   * `index` is 0. If nothing changes for a few minutes, returns the unchanged assignments so that
-   * consumers can reconcile. Rejects if either signal aborts or no server responds.
+   * Blocks until the index of the node's assignments differs from `index`, then returns all
+   * assignments. An `index` of 0 does not block. If nothing changes for a few minutes, returns the
+   * unchanged assignments so that consumers can reconcile. Rejects if `signal` or the watcher's
+   * signal aborts, or if no server responds.
    */
-  async read(index: number, signal: AbortSignal): Promise<ReadResponse<Assignments>> {
+  async read(index: number, signal: AbortSignal): Promise<ReadResponse<NodeAssignments>> {
     if (this.#known !== undefined && this.#known.meta.index !== index) return this.#known;
     this.#pendingFetch ??= this.#fetch().finally(() => (this.#pendingFetch = undefined));
-    return unlessAborted(this.#pendingFetch, signal);
+    return raceWithAbortSignal(this.#pendingFetch, signal);
   }
 
-  async #fetch(): Promise<ReadResponse<Assignments>> {
+  async #fetch(): Promise<ReadResponse<NodeAssignments>> {
     const known = this.#known;
     const response =
       known === undefined
@@ -57,7 +58,7 @@ export class AssignmentWatcher {
     return response;
   }
 
-  #fetchAll(): Promise<ReadResponse<Assignments>> {
+  #fetchAll(): Promise<ReadResponse<NodeAssignments>> {
     return fetchAssignments(this.#options.backend, { ...this.#options, minIndex: 0 });
   }
 
@@ -69,13 +70,13 @@ export class AssignmentWatcher {
   async #fetchChanges({
     value: known,
     meta: { index },
-  }: ReadResponse<Assignments>): Promise<ReadResponse<Assignments> | undefined> {
+  }: ReadResponse<NodeAssignments>): Promise<ReadResponse<NodeAssignments> | undefined> {
     const pauseMs = known.delta?.pauseMs ?? 0;
-    if (pauseMs > 0) await pause(this.#options.clock, pauseMs, this.#options.signal);
+    if (pauseMs > 0) await sleepUnlessAborted(this.#options.clock, pauseMs, this.#options.signal);
     const { value, meta } = await fetchAssignments(this.#options.backend, {
       ...this.#options,
       minIndex: index,
-      held: getHeldDependencyIds(known),
+      held: getAssignedDependencyIds(known),
     });
     if (meta.index < index) return undefined;
     const merged =

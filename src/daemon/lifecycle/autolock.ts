@@ -1,14 +1,14 @@
 import type { DataEncryption } from "../../cluster/storage/index.ts";
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { watchSwarmTables } from "../../orchestrator/index.ts";
-import type { RunningNode } from "../roles/index.ts";
+import type { RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, CATCH_UP_POLL_INTERVAL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
 import { fetchTrustedCas } from "./node-calls.ts";
 
 export interface AutolockOptions {
-  readonly agent: RunningNode;
+  readonly agent: RunningServer;
   readonly encryption: DataEncryption;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -17,7 +17,7 @@ export interface AutolockOptions {
 }
 
 /** Keeps a manager's data directory protected by the cluster's current unlock key. */
-export class Autolock implements Disposable {
+export class AutolockManager implements Disposable {
   readonly #options: AutolockOptions;
   readonly #subscription: Disposable;
   /**
@@ -38,7 +38,8 @@ export class Autolock implements Disposable {
    */
   async follow(): Promise<void> {
     const { clock, signal } = this.#options;
-    while (!signal.aborted && !(await this.sync())) await pause(clock, ADMISSION_RETRY_MS, signal);
+    while (!signal.aborted && !(await this.sync()))
+      await sleepUnlessAborted(clock, ADMISSION_RETRY_MS, signal);
   }
 
   /**
@@ -48,15 +49,15 @@ export class Autolock implements Disposable {
   async sync(): Promise<boolean> {
     const { agent, clock, signal } = this.#options;
     try {
-      // Only the index of this response is needed. It is the index of the cluster row, which stores
-      // both the CAs and the unlock key.
+      // Fetch the CAs only to learn the index of the cluster record, which also stores the unlock
+      // key.
       const { meta } = await fetchTrustedCas(agent.ownBackend, { minIndex: 0, signal });
       for (
         const deadline = clock.now() + CATCH_UP_TIMEOUT_MS;
         agent.state.lastIndex < meta.index;
       ) {
         if (signal.aborted || clock.now() > deadline) return false;
-        await pause(clock, CATCH_UP_POLL_INTERVAL_MS, signal);
+        await sleepUnlessAborted(clock, CATCH_UP_POLL_INTERVAL_MS, signal);
       }
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

@@ -1,11 +1,15 @@
 import { createCa } from "../../lib/pki/index.ts";
-import type { Random } from "../../lib/platform/index.ts";
-import { type NodeAccess, type NodeAdmissionRequest, newSwarmId } from "../../model/index.ts";
+import type { RandomSource } from "../../lib/platform/index.ts";
+import {
+  generateSwarmId,
+  type NodeAclCredentials,
+  type NodeAdmissionRequest,
+} from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
-import { certificateLifeMs } from "../roles/index.ts";
+import { parseCertificateLifetimeMs } from "../roles/index.ts";
 import type { ManagerAddresses } from "./addresses.ts";
-import { issueIdentity } from "./identity.ts";
-import type { Membership } from "./membership.ts";
+import { issueNodeCertificate } from "./identity.ts";
+import type { SwarmMembership } from "./membership.ts";
 
 const GOSSIP_KEY_BYTES = 32;
 
@@ -31,10 +35,10 @@ export interface BootstrapMembershipRequest {
    */
   readonly certificateExpiryNs?: unknown;
   readonly now: number;
-  readonly random: Random;
+  readonly random: RandomSource;
 }
 
-export interface BootstrapMembership extends Membership {
+export interface BootstrapMembership extends SwarmMembership {
   readonly founding: ClusterOptions & Required<Pick<ClusterOptions, "authority" | "joinSecrets">>;
 }
 
@@ -56,9 +60,9 @@ export async function createBootstrapMembership(
     random,
   } = request;
   const ca = await createCa("swarm-ca", now);
-  const lifetimeMs = certificateLifeMs(request.certificateExpiryNs);
+  const lifetimeMs = parseCertificateLifetimeMs(request.certificateExpiryNs);
   const identity = secured
-    ? await issueIdentity(ca, {
+    ? await issueNodeCertificate(ca, {
         agentId,
         role: "manager",
         clusterId: "swarm",
@@ -76,7 +80,7 @@ export async function createBootstrapMembership(
       ...options,
       restricted: true,
       authority: ca,
-      joinSecrets: { worker: newSwarmId(random), manager: newSwarmId(random) },
+      joinSecrets: { worker: generateSwarmId(random), manager: generateSwarmId(random) },
     },
     servers: [],
     gossipKey: Buffer.from(random.bytes(GOSSIP_KEY_BYTES)).toString("base64"),
@@ -88,9 +92,9 @@ export async function createBootstrapMembership(
 }
 
 /**
- * Returns the bootstrap node's initial ACL credentials. Their `joinVersion` is empty, so the node
- * requests its own ACL token as soon as a leader is elected.
+ * Returns the bootstrap node's initial ACL credentials. `joinVersion` is left empty, which makes
+ * the node request its own ACL token as soon as a leader is elected.
  */
-function createInitialAccess(secretId: string): NodeAccess {
+function createInitialAccess(secretId: string): NodeAclCredentials {
   return { secretId, joinVersion: "", defaultPolicy: "deny", needsKeyList: false };
 }

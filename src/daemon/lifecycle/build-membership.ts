@@ -1,20 +1,20 @@
-import type { RunningClient, RunningNode } from "../roles/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
 import type { ManagerAddresses } from "./addresses.ts";
-import type { Membership } from "./membership.ts";
+import type { SwarmMembership } from "./membership.ts";
 import { getLiveServerAddresses } from "./servers.ts";
 
 export interface CurrentMemberInfo {
   readonly nodeId: string;
   readonly addresses: ManagerAddresses;
   /** The currently persisted membership, if any. */
-  readonly membership: Membership | undefined;
+  readonly membership: SwarmMembership | undefined;
 }
 
 /** Builds the membership to persist for a running agent, with its current list of servers. */
 export function buildMembership(
-  agent: RunningNode | RunningClient,
+  agent: RunningServer | RunningClient,
   { nodeId, addresses, membership }: CurrentMemberInfo,
-): Membership {
+): SwarmMembership {
   const { lan } = agent.pools ?? {};
   const others = getLiveServerAddresses(lan?.members() ?? []).filter(
     (address) => address !== lan?.address,

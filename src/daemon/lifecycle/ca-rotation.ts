@@ -1,12 +1,12 @@
 import { getCertificateDigest } from "../../lib/pki/index.ts";
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS } from "./limits.ts";
 import { fetchTrustedCas, sendNodeReport } from "./node-calls.ts";
 
 export interface CaRotationOptions {
-  readonly agent: RunningNode | RunningClient;
+  readonly agent: RunningServer | RunningClient;
   readonly nodeId: string;
   readonly renew: () => Promise<void>;
   readonly clock: Clock;
@@ -46,7 +46,7 @@ export async function watchCaRotation(
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       logger.debug("Failed to check for a CA rotation; will retry", { error: error.message });
-      await pause(clock, ADMISSION_RETRY_MS, signal);
+      await sleepUnlessAborted(clock, ADMISSION_RETRY_MS, signal);
     }
   }
 }

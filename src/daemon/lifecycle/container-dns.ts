@@ -1,13 +1,13 @@
 import { Resolver } from "node:dns/promises";
 import { isIP } from "node:net";
-import type { Overlay } from "../../agent/network/overlay/index.ts";
-import type { EndpointNames, ServiceNames } from "../../agent/network/proxy/index.ts";
-import { type ClientZone, startDns } from "../../api/dns/index.ts";
-import type { Files, Logger, Platform } from "../../lib/platform/index.ts";
+import type { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
+import type { EndpointDnsResolver, ServiceNameResolver } from "../../agent/network/proxy/index.ts";
+import { type AuthoritativeZone, startDnsServer } from "../../api/dns/index.ts";
+import type { FileSystem, Logger, Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
-import { CONTAINER_DNS_ANSWER_LIMIT, EXTERNAL_NAME_TIMEOUT_MS } from "./limits.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
+import { CONTAINER_DNS_ANSWER_LIMIT, EXTERNAL_NAME_LOOKUP_TIMEOUT_MS } from "./limits.ts";
 
 /**
  * Files that list the system's name servers. With systemd-resolved, the first has only the local
@@ -16,10 +16,10 @@ import { CONTAINER_DNS_ANSWER_LIMIT, EXTERNAL_NAME_TIMEOUT_MS } from "./limits.t
 const RESOLVER_FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
 
 export interface ContainerDnsOptions {
-  readonly agent: RunningNode | RunningClient;
-  readonly overlay: Overlay;
-  readonly names: ServiceNames;
-  readonly endpointNames: EndpointNames;
+  readonly agent: RunningServer | RunningClient;
+  readonly overlay: OverlayNetworkManager;
+  readonly names: ServiceNameResolver;
+  readonly endpointNames: EndpointDnsResolver;
   readonly platform: Platform;
   readonly logger: Logger;
 }
@@ -45,7 +45,7 @@ export async function startContainerDns(
       : servers.map((server) => (server.includes(":") ? `[${server}]:53` : `${server}:53`));
   try {
     scope.use(
-      await startDns({
+      await startDnsServer({
         identity: {
           domain,
           altDomain,
@@ -75,8 +75,8 @@ export async function startContainerDns(
   }
 }
 
-function createEndpointZone(scope: Scope, names: EndpointNames): ClientZone {
-  const resolver = new Resolver({ timeout: EXTERNAL_NAME_TIMEOUT_MS, tries: 1 });
+function createEndpointZone(scope: Scope, names: EndpointDnsResolver): AuthoritativeZone {
+  const resolver = new Resolver({ timeout: EXTERNAL_NAME_LOOKUP_TIMEOUT_MS, tries: 1 });
   scope.defer(() => resolver.cancel());
   return {
     find: (name) => names.find(name),
@@ -85,7 +85,7 @@ function createEndpointZone(scope: Scope, names: EndpointNames): ClientZone {
   };
 }
 
-async function readNameServers(files: Files): Promise<readonly string[]> {
+async function readNameServers(files: FileSystem): Promise<readonly string[]> {
   const found: string[] = [];
   for (const path of RESOLVER_FILES) {
     const text = (await files.read(path))?.toString("utf8") ?? "";

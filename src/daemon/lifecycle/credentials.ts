@@ -1,15 +1,19 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { runTokenRenewal } from "./access-token.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
-import { renewIdentity, runIdentityRenewal, usesSwarmIdentity } from "./identity.ts";
-import type { Membership } from "./membership.ts";
+import {
+  renewNodeCertificate,
+  runNodeCertificateRenewal,
+  usesSwarmIssuedCertificate,
+} from "./identity.ts";
+import type { SwarmMembership } from "./membership.ts";
 
-export interface NodeCredentialsOptions {
+export interface NodeCredentialRenewerOptions {
   /** Returns the node's persisted membership, including its certificate and ACL token. */
-  readonly membership: () => Membership | undefined;
-  readonly describe: (changed: Partial<Membership>) => Promise<void>;
+  readonly membership: () => SwarmMembership | undefined;
+  readonly describe: (changed: Partial<SwarmMembership>) => Promise<void>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -17,21 +21,21 @@ export interface NodeCredentialsOptions {
 /**
  * Renews a node's certificate and ACL token before they expire and when the cluster rotates them.
  */
-export class NodeCredentials {
-  readonly #options: NodeCredentialsOptions;
+export class NodeCredentialRenewer {
+  readonly #options: NodeCredentialRenewerOptions;
 
-  constructor(options: NodeCredentialsOptions) {
+  constructor(options: NodeCredentialRenewerOptions) {
     this.#options = options;
   }
 
   /** Reports whether the agent uses a swarm-issued certificate for TLS with other agents. */
-  areUsedBy(agent: RunningNode | RunningClient): boolean {
-    return this.#options.membership()?.identity !== undefined && usesSwarmIdentity(agent);
+  areUsedBy(agent: RunningServer | RunningClient): boolean {
+    return this.#options.membership()?.identity !== undefined && usesSwarmIssuedCertificate(agent);
   }
 
-  runCertificateRenewal(agent: RunningNode | RunningClient, signal: AbortSignal): Promise<void> {
+  runCertificateRenewal(agent: RunningServer | RunningClient, signal: AbortSignal): Promise<void> {
     const { membership, clock, logger } = this.#options;
-    return runIdentityRenewal(
+    return runNodeCertificateRenewal(
       { identity: () => membership()?.identity, renew: () => this.#renew(agent), clock, logger },
       signal,
     );
@@ -39,7 +43,7 @@ export class NodeCredentials {
 
   /** Starts watching for CA and join token rotations. Call this once the node has been admitted. */
   watchRotations(
-    agent: RunningNode | RunningClient,
+    agent: RunningServer | RunningClient,
     { nodeId, scope }: { readonly nodeId: string; readonly scope: Scope },
   ): void {
     const { membership, describe, clock, logger } = this.#options;
@@ -50,18 +54,18 @@ export class NodeCredentials {
       );
     const store = {
       access: () => membership()?.access,
-      store: (access: Membership["access"]) => describe({ access }),
+      store: (access: SwarmMembership["access"]) => describe({ access }),
     };
     scope.spawn("access token", (signal) => runTokenRenewal({ ...common, ...store }, signal));
   }
 
-  async #renewAny(agent: RunningNode | RunningClient): Promise<void> {
+  async #renewAny(agent: RunningServer | RunningClient): Promise<void> {
     if (this.areUsedBy(agent) || !("requestIdentity" in agent)) await this.#renew(agent);
     else await agent.identify(await agent.requestIdentity());
   }
 
-  async #renew(agent: RunningNode | RunningClient): Promise<void> {
-    const identity = await renewIdentity(
+  async #renew(agent: RunningServer | RunningClient): Promise<void> {
+    const identity = await renewNodeCertificate(
       agent,
       "raft" in agent ? "manager" : "worker",
       this.#options.clock,

@@ -1,18 +1,18 @@
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { revokeNodeToken } from "./access-token.ts";
-import { STOP_ANNOUNCEMENT_TIMEOUT_MS, TASK_HANDOVER_TIMEOUT_MS } from "./limits.ts";
-import type { Membership } from "./membership.ts";
-import type { NodeAdmission } from "./node-admission.ts";
+import { NODE_DRAIN_TIMEOUT_MS, SHUTDOWN_NOTIFY_TIMEOUT_MS } from "./limits.ts";
+import type { SwarmMembership } from "./membership.ts";
+import type { NodeAdmissionTracker } from "./node-admission.ts";
 import { sendNodeReport } from "./node-calls.ts";
-import type { NodeTasks } from "./node-tasks.ts";
+import type { NodeTaskManager } from "./node-tasks.ts";
 
-export interface DepartureContext {
-  readonly agent: RunningNode | RunningClient;
-  readonly admission: NodeAdmission;
-  readonly tasks: NodeTasks | undefined;
+export interface NodeLeaveContext {
+  readonly agent: RunningServer | RunningClient;
+  readonly admission: NodeAdmissionTracker;
+  readonly tasks: NodeTaskManager | undefined;
   readonly logger: Logger;
 }
 
@@ -20,18 +20,18 @@ export interface DepartureContext {
  * Requests that this node's tasks be rescheduled on other nodes. Never rejects; on failure, the
  * tasks stop with the node.
  */
-export async function handOverTasks({
+export async function drainNodeTasks({
   agent,
   admission,
   tasks,
   logger,
-}: DepartureContext): Promise<void> {
-  // Skip the handover if the node was removed, because its tasks are already gone, or if no other
-  // node can take over the tasks.
+}: NodeLeaveContext): Promise<void> {
+  // There is nothing to reschedule if this node was removed, because its tasks are already gone.
+  // Also skip rescheduling if there is no leader or no other live node.
   if (admission.rejection !== "" || isAloneOrLeaderless(agent)) return;
   try {
     // After a recent role change, wait for the agent to resume its tasks first.
-    await admission.wait(TASK_HANDOVER_TIMEOUT_MS);
+    await admission.wait(NODE_DRAIN_TIMEOUT_MS);
     await tasks?.handOver();
   } catch (error) {
     crashOnBug(error);
@@ -42,8 +42,8 @@ export async function handOverTasks({
 }
 
 /** Notifies the leader that the agent is stopping. Times out quickly and never rejects. */
-export async function announceStop(
-  { agent, admission, tasks, logger }: DepartureContext,
+export async function notifyLeaderOfShutdown(
+  { agent, admission, tasks, logger }: NodeLeaveContext,
   clock: Clock,
   isPermanent: boolean,
 ): Promise<void> {
@@ -68,13 +68,16 @@ export async function announceStop(
       done.abort();
     }
   };
-  await Promise.race([announce(), pause(clock, STOP_ANNOUNCEMENT_TIMEOUT_MS, done.signal)]);
+  await Promise.race([
+    announce(),
+    sleepUnlessAborted(clock, SHUTDOWN_NOTIFY_TIMEOUT_MS, done.signal),
+  ]);
 }
 
 /** Revokes the ACL token of a node that is leaving. */
 export async function revokeAccessOnLeave(
-  { agent, logger }: DepartureContext,
-  membership: Membership | undefined,
+  { agent, logger }: NodeLeaveContext,
+  membership: SwarmMembership | undefined,
 ): Promise<void> {
   if (membership?.access === undefined || isAloneOrLeaderless(agent)) return;
   try {
@@ -91,7 +94,7 @@ export async function revokeAccessOnLeave(
  * Reports whether this agent is a server and either the cluster has no leader or no other node is
  * alive.
  */
-function isAloneOrLeaderless(agent: RunningNode | RunningClient): boolean {
+function isAloneOrLeaderless(agent: RunningServer | RunningClient): boolean {
   return (
     "raft" in agent &&
     (agent.raft.status().leader === undefined ||

@@ -15,7 +15,7 @@ export class SwarmRequestError extends Error {
  * Returns the result of `run`, converting a `SwarmRequestError` to an error response. Other errors
  * propagate.
  */
-export async function catchRequestErrors(
+export async function convertSwarmErrorsToResponse(
   run: () => Promise<EngineResponse>,
 ): Promise<EngineResponse> {
   try {

@@ -1,22 +1,22 @@
-import type { Clock, Random } from "../../lib/platform/index.ts";
+import type { Clock, RandomSource } from "../../lib/platform/index.ts";
 import {
-  type Backend,
-  LOGS_EVENT,
+  generateSwarmId,
   type LogSource,
   type NodeRow,
-  newSwarmId,
+  type RpcBackend,
+  TASK_LOG_REQUEST_EVENT,
   type TaskLogChunk,
+  type TaskLogEvent,
   type TaskLogOptions,
-  type TaskLogs,
   type TaskRow,
 } from "../../model/index.ts";
 import { LOG_IDLE_TIMEOUT_MS, LOG_POLL_TIMEOUT_MS } from "./limits.ts";
 import { encodeLogRequest } from "./log-event.ts";
 
-export interface GatherLogsOptions {
-  readonly backend: Backend;
+export interface ClusterLogStreamOptions {
+  readonly backend: RpcBackend;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
 }
 
 const WRITE = { datacenter: "", token: "" } as const;
@@ -44,12 +44,12 @@ const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = [
  * Unresponsive nodes are reported and skipped. The stream ends when all responsive nodes have
  * finished or, with `follow`, when the signal aborts.
  */
-export async function* gatherLogs(
+export async function* streamClusterTaskLogs(
   source: LogSource,
   { logOptions, signal }: { readonly logOptions: TaskLogOptions; readonly signal: AbortSignal },
-  { backend, clock, random }: GatherLogsOptions,
-): AsyncGenerator<TaskLogs> {
-  const session = newSwarmId(random);
+  { backend, clock, random }: ClusterLogStreamOptions,
+): AsyncGenerator<TaskLogEvent> {
+  const session = generateSwarmId(random);
   const take = async (begin: boolean): Promise<readonly TaskLogChunk[]> =>
     backend.call("Swarm.TakeLogs", {
       session,
@@ -63,7 +63,7 @@ export async function* gatherLogs(
     // In follow mode, list the tasks on every iteration to pick up newly created ones.
     if ((first || logOptions.follow) && pending.add(await listTasksWithOutput(backend, source)))
       await backend.call("Event.Fire", {
-        name: LOGS_EVENT,
+        name: TASK_LOG_REQUEST_EVENT,
         payload: encodeLogRequest({ session, of: source, logOptions }),
         options: WRITE,
       });
@@ -75,8 +75,8 @@ export async function* gatherLogs(
       .filter(({ id }) => "taskId" in source || nodes.some((node) => node.id === id));
     if (lost.length > 0)
       yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
-    // Missing nodes are normally listed when the stream ends. In follow mode the stream never ends,
-    // so report the missing nodes now.
+    // Unavailable nodes are normally reported when the stream ends. A stream in follow mode never
+    // ends, so report them now.
     if (logOptions.follow)
       for (const { id, name, taskId } of lost)
         yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };
@@ -147,8 +147,8 @@ class PendingTasks {
   }
 
   /**
-   * Stops waiting for the logs of tasks whose node is down, was removed or has timed out. Returns
-   * those nodes, except any that an earlier call already returned.
+   * Stops waiting for the logs of tasks whose node is down, removed or unresponsive. Returns the
+   * affected nodes that have not been reported before.
    */
   giveUp(nodes: readonly NodeRow[]): readonly LostNode[] {
     const lost: LostNode[] = [];
@@ -166,7 +166,7 @@ class PendingTasks {
 }
 
 async function listTasksWithOutput(
-  backend: Backend,
+  backend: RpcBackend,
   source: LogSource,
 ): Promise<readonly TaskRow[]> {
   const { value } = await backend.call("Swarm.Tasks", { options: READ });

@@ -4,18 +4,18 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { getAgentCa, type NodeRole } from "../../model/index.ts";
 import {
   type AgentIdentity,
-  buildIssueRequest,
-  getIssuanceSettings,
+  buildCertificateIssueRequest,
+  getCertificateIssuanceSettings,
   type RunningClient,
-  type RunningNode,
+  type RunningServer,
   runRenewalLoop,
   SWARM_DOMAIN,
   toSignedCertificate,
 } from "../roles/index.ts";
 
-type Agent = RunningNode | RunningClient;
+type Agent = RunningServer | RunningClient;
 
-export interface IdentityRequest {
+export interface NodeCertificateRequest {
   readonly agentId: string;
   readonly role: NodeRole;
   readonly clusterId: string;
@@ -25,20 +25,23 @@ export interface IdentityRequest {
 }
 
 /**
- * Reports whether an agent uses swarm-issued certificates. If its configuration enables TLS
- * verification, its own files are used instead.
+ * Reports whether an agent uses swarm-issued certificates. An agent whose configuration enables TLS
+ * verification uses the configured certificate files instead.
  */
-export function usesSwarmIdentity({ config: { tls } }: Pick<Agent, "config">): boolean {
+export function usesSwarmIssuedCertificate({ config: { tls } }: Pick<Agent, "config">): boolean {
   return !tls.verifyIncoming && !tls.verifyOutgoing;
 }
 
 /** Issues a certificate and key for an agent directly from the CA. */
-export async function issueIdentity(
+export async function issueNodeCertificate(
   ca: CertificateAuthority,
-  request: IdentityRequest,
+  request: NodeCertificateRequest,
 ): Promise<AgentIdentity> {
   return {
-    ...(await issueCertificate(ca, buildIssueRequest({ ...request, domain: SWARM_DOMAIN }))),
+    ...(await issueCertificate(
+      ca,
+      buildCertificateIssueRequest({ ...request, domain: SWARM_DOMAIN }),
+    )),
     authorities: [ca.certificate],
   };
 }
@@ -47,7 +50,7 @@ export async function issueIdentity(
  * Obtains a new certificate for a swarm node. A manager issues its own, and a worker requests one.
  * Rejects with `unavailable` or `permission-denied`.
  */
-export async function renewIdentity(
+export async function renewNodeCertificate(
   agent: Agent,
   role: NodeRole,
   clock: Pick<Clock, "wall">,
@@ -55,10 +58,10 @@ export async function renewIdentity(
   const cluster = "raft" in agent ? agent.state.swarm.view().cluster : undefined;
   if (cluster !== undefined) {
     const { id: agentId, datacenter } = agent;
-    const issued = await issueIdentity(getAgentCa(cluster), {
+    const issued = await issueNodeCertificate(getAgentCa(cluster), {
       agentId,
       role,
-      ...getIssuanceSettings(cluster),
+      ...getCertificateIssuanceSettings(cluster),
       datacenter,
       now: clock.wall(),
     });
@@ -68,7 +71,7 @@ export async function renewIdentity(
   return Promise.reject(new KvorumError("unavailable", "The cluster has no CA yet"));
 }
 
-export interface RenewalOptions {
+export interface NodeCertificateRenewalOptions {
   readonly identity: () => AgentIdentity | undefined;
   readonly renew: () => Promise<void>;
   readonly clock: Clock;
@@ -76,8 +79,8 @@ export interface RenewalOptions {
 }
 
 /** Renews the certificate whenever half of its lifetime has passed. */
-export async function runIdentityRenewal(
-  { identity, renew, clock, logger }: RenewalOptions,
+export async function runNodeCertificateRenewal(
+  { identity, renew, clock, logger }: NodeCertificateRenewalOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const isNeeded = (): boolean => {

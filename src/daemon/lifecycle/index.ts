@@ -1,2 +1,6 @@
-export { type PrepareClusterOptions, type PreparedCluster, prepareCluster } from "./prepare.ts";
+export {
+  initClusterOffline,
+  type OfflineClusterInitOptions,
+  type OfflineClusterInitResult,
+} from "./prepare.ts";
 export { type AgentProcess, startAgentProcess } from "./start.ts";

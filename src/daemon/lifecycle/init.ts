@@ -3,7 +3,7 @@ import type { EngineRequest, EngineResponse } from "../../model/index.ts";
 import { assertCanListen, checkDataPathAddress, resolveManagerAddresses } from "./addresses.ts";
 import { createBootstrapMembership } from "./bootstrap-membership.ts";
 import { SwarmRequestError } from "./errors.ts";
-import { usesSwarmIdentity } from "./identity.ts";
+import { usesSwarmIssuedCertificate } from "./identity.ts";
 import { parseInitSettings } from "./init-settings.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import type { SwarmNode } from "./swarm-node.ts";
@@ -36,7 +36,7 @@ export async function initSwarm(node: SwarmNode, request: EngineRequest): Promis
   }
   node.assertNotInSwarm();
   await assertCanListen(addresses.listen);
-  const secured = usesSwarmIdentity(node.agent);
+  const secured = usesSwarmIssuedCertificate(node.agent);
   const ca = body.object("Spec")?.["CAConfig"];
   const certificateExpiryNs = isJsonObject(ca) ? ca["NodeCertExpiry"] : undefined;
   const cluster = {

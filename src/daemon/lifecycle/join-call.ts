@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { connect, type TLSSocket } from "node:tls";
 import { getCertificateDigest, type JoinToken } from "../../lib/pki/index.ts";
-import { connectTo, describeDialError, parseAddress } from "../../lib/platform/index.ts";
+import { connectToHost, describeDialError, parseAddress } from "../../lib/platform/index.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import type { NodeAdmissionRequest } from "../../model/index.ts";
 import { SwarmRequestError } from "./errors.ts";
-import type { JoinGrant } from "./join-grant.ts";
+import type { SwarmJoinResponse } from "./join-grant.ts";
 import { JOIN_REQUEST_TIMEOUT_MS, MAX_JOIN_RESPONSE_BYTES } from "./limits.ts";
 
 /** The information that a joining node sends about itself. */
@@ -25,7 +25,7 @@ export async function requestJoin(
   address: string,
   token: JoinToken | undefined,
   joinRequest: JoinRequest,
-): Promise<JoinGrant> {
+): Promise<SwarmJoinResponse> {
   const socket = await dial(address);
   try {
     if (token !== undefined) verifyManagerCa(socket, token);
@@ -33,7 +33,7 @@ export async function requestJoin(
       socket,
       JSON.stringify({ ...joinRequest, secret: token?.secret ?? "" }),
     );
-    if (status === 200) return JSON.parse(text) as JoinGrant;
+    if (status === 200) return JSON.parse(text) as SwarmJoinResponse;
     throw toJoinError(text);
   } finally {
     socket.destroy();
@@ -43,7 +43,7 @@ export async function requestJoin(
 async function dial(address: string): Promise<TLSSocket> {
   const { host, port } = parseAddress(address);
   try {
-    const tcp = await connectTo(host, port, { timeoutMs: JOIN_REQUEST_TIMEOUT_MS });
+    const tcp = await connectToHost(host, port, { timeoutMs: JOIN_REQUEST_TIMEOUT_MS });
     // Skip the standard certificate verification. `verifyManagerCa` later verifies the peer against
     // the CA that the join token identifies.
     const socket = connect({ socket: tcp, rejectUnauthorized: false });

@@ -1,7 +1,7 @@
-import type { NodeAccess, NodeRole } from "../../model/index.ts";
+import type { NodeAclCredentials, NodeRole } from "../../model/index.ts";
 
 /** The response to a join request with a valid secret. */
-export interface JoinGrant {
+export interface SwarmJoinResponse {
   readonly nodeId: string;
   readonly role: NodeRole;
   readonly datacenter: string;
@@ -14,5 +14,5 @@ export interface JoinGrant {
     | { readonly certificate: string; readonly authorities: readonly string[] }
     | undefined;
   /** Absent if the cluster has no ACLs. */
-  readonly access?: NodeAccess | undefined;
+  readonly access?: NodeAclCredentials | undefined;
 }

@@ -9,13 +9,13 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { type ClusterRow, getAgentCa, type NodeAdmissionRequest } from "../../model/index.ts";
 import { watchSwarmTables } from "../../orchestrator/index.ts";
 import {
-  buildIssueRequest,
-  getIssuanceSettings,
-  type RunningNode,
+  buildCertificateIssueRequest,
+  getCertificateIssuanceSettings,
+  type RunningServer,
   SWARM_DOMAIN,
   toSignedCertificate,
 } from "../roles/index.ts";
-import type { JoinGrant } from "./join-grant.ts";
+import type { SwarmJoinResponse } from "./join-grant.ts";
 import {
   JOIN_CERTIFICATE_LIFETIME_DAYS,
   JOIN_REQUEST_TIMEOUT_MS,
@@ -24,7 +24,7 @@ import {
 import { getLiveServerAddresses } from "./servers.ts";
 
 export interface JoinListenerOptions {
-  readonly agent: RunningNode;
+  readonly agent: RunningServer;
   readonly nodeId: string;
   /** The listen and advertise addresses, as `ip:port`. */
   readonly listen: string;
@@ -119,10 +119,10 @@ function beforeHandshake(server: Server, prepare: () => Promise<void>): void {
 }
 
 /**
- * Waits for the cluster row, which a new manager must first replicate. Rejects with `unavailable`
- * if the signal aborts.
+ * Waits until the cluster record is in the local state store. A new manager must first receive the
+ * record through replication. Rejects with `unavailable` if the signal aborts.
  */
-function waitForCluster({ state }: RunningNode, signal: AbortSignal): Promise<ClusterRow> {
+function waitForCluster({ state }: RunningServer, signal: AbortSignal): Promise<ClusterRow> {
   const existing = state.swarm.view().cluster;
   if (existing !== undefined) return Promise.resolve(existing);
   return new Promise((resolve, reject) => {
@@ -219,7 +219,7 @@ function bindServer(server: Server, listen: string): Promise<void> {
 async function handleJoinRequest(
   options: JoinListenerOptions,
   request: IncomingMessage,
-): Promise<JoinGrant> {
+): Promise<SwarmJoinResponse> {
   const { agent } = options;
   const body = JSON.parse(await readBody(request)) as Readonly<Record<string, unknown>>;
   const admission = parseAdmission(body);
@@ -246,15 +246,15 @@ async function handleJoinRequest(
 async function signJoinCertificate(
   { agent, platform, secured }: JoinListenerOptions,
   request: unknown,
-  { role, agentId }: Pick<JoinGrant, "role"> & Pick<NodeAdmissionRequest, "agentId">,
-): Promise<JoinGrant["signed"]> {
+  { role, agentId }: Pick<SwarmJoinResponse, "role"> & Pick<NodeAdmissionRequest, "agentId">,
+): Promise<SwarmJoinResponse["signed"]> {
   const { cluster } = agent.state.swarm.view();
   if (!secured() || typeof request !== "string" || cluster === undefined) return undefined;
   const { datacenter } = agent;
-  const fields = buildIssueRequest({
+  const fields = buildCertificateIssueRequest({
     agentId,
     role,
-    ...getIssuanceSettings(cluster),
+    ...getCertificateIssuanceSettings(cluster),
     datacenter,
     domain: SWARM_DOMAIN,
     now: platform.clock.wall(),

@@ -10,7 +10,7 @@ import {
 import { SwarmRequestError } from "./errors.ts";
 import { parseAvailability } from "./init-settings.ts";
 import { requestJoin } from "./join-call.ts";
-import type { JoinGrant } from "./join-grant.ts";
+import type { SwarmJoinResponse } from "./join-grant.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import type { SwarmNode } from "./swarm-node.ts";
 
@@ -69,8 +69,8 @@ export async function joinSwarm(node: SwarmNode, request: EngineRequest): Promis
 /** Tries each manager until one accepts the join. If all fail, throws the last error. */
 async function tryManagers(
   managers: readonly string[],
-  attempt: (address: string) => Promise<JoinGrant>,
-): Promise<JoinGrant> {
+  attempt: (address: string) => Promise<SwarmJoinResponse>,
+): Promise<SwarmJoinResponse> {
   let lastError: unknown;
   for (const manager of managers) {
     const [host, port] = splitManagerAddress(manager, DEFAULT_MANAGER_PORT);

@@ -6,27 +6,28 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
   type ClusterRow,
-  isAnyAddress,
+  isWildcardAddress,
   KUBERNETES_SERVER_NAME,
   type KubernetesEndpoint,
 } from "../../model/index.ts";
 import { watchSwarmTables } from "../../orchestrator/index.ts";
-import type { RunningNode } from "../roles/index.ts";
+import type { RunningServer } from "../roles/index.ts";
 import {
   KUBERNETES_CERTIFICATE_LIFETIME_MS,
-  KUBERNETES_CHECK_MS,
-  MAX_QUEUED_KUBERNETES_CHECKS,
+  KUBERNETES_LISTENER_RESYNC_MS,
+  MAX_QUEUED_LISTENER_RESYNCS,
 } from "./limits.ts";
 
 /**
- * Serves the Kubernetes API on a server once the cluster has turned it on, and keeps its
- * certificate current. A failure to listen is logged and retried, and never stops the agent.
+ * Serves the Kubernetes API on a server if the API is enabled for the cluster, and renews the
+ * listener's certificate. If the port cannot be bound, the error is logged and binding is retried
+ * while the agent keeps running.
  */
 export class KubernetesListener implements AsyncDisposable {
-  readonly #agent: RunningNode;
+  readonly #agent: RunningServer;
   readonly #platform: Pick<Platform, "clock" | "random">;
   readonly #logger: Logger;
-  readonly #queue = new SerialQueue(MAX_QUEUED_KUBERNETES_CHECKS);
+  readonly #queue = new SerialQueue(MAX_QUEUED_LISTENER_RESYNCS);
   readonly #subscription: Disposable;
   #timer: Disposable | undefined;
   #isClosed = false;
@@ -35,7 +36,7 @@ export class KubernetesListener implements AsyncDisposable {
   #issued: { readonly certificate: string; readonly issuer: string } | undefined;
   #adminToken = "";
 
-  constructor(agent: RunningNode, platform: Pick<Platform, "clock" | "random" | "log">) {
+  constructor(agent: RunningServer, platform: Pick<Platform, "clock" | "random" | "log">) {
     this.#agent = agent;
     this.#platform = platform;
     this.#logger = platform.log.logger.named("kubernetes");
@@ -57,7 +58,7 @@ export class KubernetesListener implements AsyncDisposable {
     if (port < 0)
       throw new KvorumError("bad-request", "ports.kubernetes disables the API on this agent");
     const bound = await this.#queue.run(() => this.#ensureListening(cluster));
-    const host = isAnyAddress(address) ? this.#agent.config.advertiseAddr : address;
+    const host = isWildcardAddress(address) ? this.#agent.config.advertiseAddr : address;
     return {
       server: `https://${formatAddress(host, bound)}`,
       certificateAuthority: cluster.authority.certificate,
@@ -79,7 +80,7 @@ export class KubernetesListener implements AsyncDisposable {
     const token = this.#cluster?.kubernetes?.token;
     if (token === undefined || this.#agent.config.kubernetes.port < 0) return;
     this.#timer?.[Symbol.dispose]();
-    this.#timer = this.#platform.clock.after(KUBERNETES_CHECK_MS, () => this.#check());
+    this.#timer = this.#platform.clock.after(KUBERNETES_LISTENER_RESYNC_MS, () => this.#check());
     runInBackground(this.open(token), (error) => {
       if (!this.#isClosed)
         this.#logger.warn("Failed to serve the Kubernetes API", { error: getErrorMessage(error) });
@@ -99,7 +100,9 @@ export class KubernetesListener implements AsyncDisposable {
   }
 
   async #createServer(): Promise<KubernetesApiServer> {
-    const { KubernetesApiServer, TaskPodStreams } = await import("../../api/kubernetes/index.ts");
+    const { KubernetesApiServer, TaskBackedPodStreamServer: TaskPodStreams } = await import(
+      "../../api/kubernetes/index.ts"
+    );
     const { backend, callers } = this.#agent;
     const { clock, random } = this.#platform;
     return new KubernetesApiServer({
@@ -118,7 +121,8 @@ export class KubernetesListener implements AsyncDisposable {
     try {
       return await server.listen(address, port);
     } catch (error) {
-      // A dev agent takes any free port, which `kvorum kubeconfig` then reports.
+      // In dev mode, fall back to any free port. `kvorum kubeconfig` reports the port that was
+      // chosen.
       if (devMode) return server.listen(address, 0);
       const message = `Cannot listen on ${formatAddress(address, port)}; set ports.kubernetes`;
       throw new KvorumError("unavailable", `${message}: ${getErrorMessage(error)}`);
@@ -131,7 +135,9 @@ export class KubernetesListener implements AsyncDisposable {
     const issued = this.#issued;
     if (issued?.issuer === authority.certificate && !isRenewalDue(issued.certificate, now)) return;
     const { advertiseAddr, kubernetes } = this.#agent.config;
-    const own = [advertiseAddr, kubernetes.address].filter((address) => !isAnyAddress(address));
+    const own = [advertiseAddr, kubernetes.address].filter(
+      (address) => !isWildcardAddress(address),
+    );
     const { certificate, key } = await issueCertificate(authority, {
       subject: { commonName: KUBERNETES_SERVER_NAME, unit: "kubernetes-api", organization },
       addresses: [...new Set([...own, "127.0.0.1", "::1", "localhost", KUBERNETES_SERVER_NAME])],

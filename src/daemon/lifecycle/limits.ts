@@ -8,7 +8,7 @@ export const MAX_ASSIGNMENT_STALENESS_MS = 10_000;
  * Retry delay after the swarm has rejected the node. Only an operator can fix the cause of such a
  * rejection.
  */
-export const ADMISSION_REJECTED_RETRY_MS = 10_000;
+export const RETRY_DELAY_AFTER_REJECTION_MS = 10_000;
 /** How long `swarm init` and `swarm join` wait for the node to be admitted. Matches Docker. */
 export const ADMISSION_TIMEOUT_MS = 20_000;
 /**
@@ -23,13 +23,13 @@ export const MAX_JOIN_REQUEST_BYTES = 16_384;
 /** Timeout for sending a join request and for receiving its response. */
 export const JOIN_REQUEST_TIMEOUT_MS = 10_000;
 /**
- * Maximum number of queued membership changes. Each takes seconds, so more than a few indicate a
- * runaway script.
+ * Maximum number of queued membership changes. Each change takes seconds, so a longer queue
+ * suggests that a script is sending requests in a loop.
  */
 export const MAX_QUEUED_MEMBERSHIP_CHANGES = 10;
 /**
- * A node that sends no logs for this long is reported as missing. A gossip event reaches all nodes
- * within a second.
+ * How long to wait for a node's logs before reporting the node as unavailable. The log request is
+ * sent by gossip and normally reaches all nodes within a second.
  */
 export const LOG_IDLE_TIMEOUT_MS = 5_000;
 /** How long a log reader's long poll blocks on the leader. */
@@ -42,26 +42,28 @@ export const LOG_CHUNK_BYTES = 64 * 1024;
  */
 export const LOG_READER_CHECK_INTERVAL_MS = 15_000;
 /**
- * Maximum time that one RPC waits for a task's requests to drain. It is well below the RPC timeout.
+ * Maximum time that one RPC blocks while the in-flight requests to a task drain. This is well below
+ * the RPC timeout.
  */
 export const MAX_DRAIN_RPC_WAIT_MS = 10_000;
 /**
- * Maximum number of addresses in a UDP DNS response to a container, effectively as many as fit.
- * Consul's limit of three exists for old resolvers.
+ * Maximum number of addresses in a UDP DNS response to a container. The value is high enough that
+ * the packet size is the real limit. Consul returns only three addresses, for compatibility with
+ * old resolvers.
  */
 export const CONTAINER_DNS_ANSWER_LIMIT = 100;
 /**
  * How long a leaving node waits for its tasks to start on other nodes. Starting them may require a
  * slow image pull, but the timeout is short so that the leave does not appear to hang.
  */
-export const TASK_HANDOVER_TIMEOUT_MS = 10_000;
+export const NODE_DRAIN_TIMEOUT_MS = 10_000;
 /** Interval at which a leaving node checks whether its tasks have moved to other nodes. */
-export const TASK_HANDOVER_POLL_INTERVAL_MS = 20;
+export const NODE_DRAIN_POLL_INTERVAL_MS = 20;
 /**
  * How long a stopping agent waits for the leader to record the stop. The wait is short because the
  * cluster may have no leader.
  */
-export const STOP_ANNOUNCEMENT_TIMEOUT_MS = 3_000;
+export const SHUTDOWN_NOTIFY_TIMEOUT_MS = 3_000;
 /** How long a request about the unlock key waits for this manager to catch up with the leader. */
 export const CATCH_UP_TIMEOUT_MS = 10_000;
 /**
@@ -73,15 +75,18 @@ export const CATCH_UP_POLL_INTERVAL_MS = 10;
  * halfway through its lifetime.
  */
 export const KUBERNETES_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
-/** Interval at which the Kubernetes listener checks its certificate and retries a taken port. */
-export const KUBERNETES_CHECK_MS = 60_000;
+/**
+ * Interval at which the Kubernetes listener checks whether its certificate needs renewal, and
+ * retries binding its port if the port was in use.
+ */
+export const KUBERNETES_LISTENER_RESYNC_MS = 60_000;
 /**
  * Maximum number of state checks that can be queued for the Kubernetes API listener. Each check
  * takes milliseconds.
  */
-export const MAX_QUEUED_KUBERNETES_CHECKS = 256;
+export const MAX_QUEUED_LISTENER_RESYNCS = 256;
 /**
  * Timeout for the DNS lookup of an endpoint's external name. It is shorter than the 5 s after which
  * DNS clients retry.
  */
-export const EXTERNAL_NAME_TIMEOUT_MS = 2_000;
+export const EXTERNAL_NAME_LOOKUP_TIMEOUT_MS = 2_000;

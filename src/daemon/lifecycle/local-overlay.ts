@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Overlay } from "../../agent/network/overlay/index.ts";
+import { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
 import type { RealPlatform } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -17,7 +17,7 @@ export interface LocalOverlayOptions {
 
 /** The node's overlay networks, or the reason why they are unavailable. */
 export type OverlayStatus =
-  | { readonly overlay: Overlay; readonly overlayError: undefined }
+  | { readonly overlay: OverlayNetworkManager; readonly overlayError: undefined }
   | { readonly overlay: undefined; readonly overlayError: string };
 
 /** Sets up overlay networks if the agent's privileges, tools and kernel allow it. */
@@ -40,7 +40,7 @@ export async function openLocalOverlay(
     // finds the socket.
     const runtimeDir = environment.userId === 0 ? undefined : environment.env["KVORUM_RUNTIME_DIR"];
     const socketDirectory = runtimeDir ? join(runtimeDir, "plugins") : undefined;
-    const overlay = await Overlay.open(overlayScope, {
+    const overlay = await OverlayNetworkManager.open(overlayScope, {
       platform,
       logger,
       directory,
@@ -49,7 +49,8 @@ export async function openLocalOverlay(
     });
     return { overlay, overlayError: undefined };
   } catch (error) {
-    // An overlay failure must not prevent the store or the node's other tasks from starting.
+    // Continue without overlay networks, so that the key-value store and the tasks that do not need
+    // them can still run.
     crashOnBug(error);
     await overlayScope[Symbol.asyncDispose]();
     const remedy =

@@ -28,7 +28,10 @@ export function encodeLogRequest({ session, of: logSource, logOptions }: LogRequ
   );
 }
 
-/** Decodes a log request, or returns `undefined` if it is malformed. Any member can send events. */
+/**
+ * Decodes a log request, or returns `undefined` if it is malformed. The payload is untrusted,
+ * because any gossip member can send events.
+ */
 export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefined {
   let json: JsonValue;
   try {

@@ -1,8 +1,13 @@
-import type { Runner, TaskOutput } from "../../agent/tasks/index.ts";
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import type { TaskOutput, TaskRunner } from "../../agent/tasks/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
-import { type Backend, LOGS_EVENT, type LogLine, type TaskLogChunk } from "../../model/index.ts";
+import {
+  type LogLine,
+  type RpcBackend,
+  TASK_LOG_REQUEST_EVENT,
+  type TaskLogChunk,
+} from "../../model/index.ts";
 import { LOG_CHUNK_BYTES, LOG_READER_CHECK_INTERVAL_MS } from "./limits.ts";
 import { decodeLogRequest } from "./log-event.ts";
 
@@ -10,8 +15,8 @@ const WRITE = { datacenter: "", token: "" } as const;
 
 export interface LogSenderOptions {
   readonly nodeId: string;
-  readonly backend: Backend;
-  readonly runner: Pick<Runner, "logs">;
+  readonly backend: RpcBackend;
+  readonly runner: Pick<TaskRunner, "logs">;
   readonly logger: Logger;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -32,7 +37,7 @@ export class LogSender {
 
   /** Handles a LAN pool event. */
   receive({ name, payload }: { readonly name: string; readonly payload: Uint8Array }): void {
-    const logRequest = name === LOGS_EVENT ? decodeLogRequest(payload) : undefined;
+    const logRequest = name === TASK_LOG_REQUEST_EVENT ? decodeLogRequest(payload) : undefined;
     if (logRequest === undefined) return;
     const { runner, signal, logger } = this.#options;
     const end = new AbortController();
@@ -69,7 +74,7 @@ export class LogSender {
   async #watchReader(session: string, end: AbortController): Promise<void> {
     const { clock, backend, nodeId } = this.#options;
     for (;;) {
-      await pause(clock, LOG_READER_CHECK_INTERVAL_MS, end.signal);
+      await sleepUnlessAborted(clock, LOG_READER_CHECK_INTERVAL_MS, end.signal);
       if (end.signal.aborted) return;
       const request = { nodeId, session, pieces: [], options: WRITE };
       // If the leader is unreachable, assume that the reader is still connected.
@@ -91,16 +96,16 @@ export class LogSender {
     // Send an empty chunk immediately, so that this node is not reported as missing while it is
     // still reading the logs.
     if (!(await send({ lines: [], isLast: false, fault: "" }))) return;
-    let fault = "";
+    let failure = "";
     try {
       for await (const batch of lines) {
         for (const part of splitIntoChunks(batch))
           if (!(await send({ lines: part, isLast: false, fault: "" }))) return;
       }
     } catch (error) {
-      fault = getErrorMessage(error);
+      failure = getErrorMessage(error);
     }
-    await send({ lines: [], isLast: true, fault });
+    await send({ lines: [], isLast: true, fault: failure });
   }
 }
 

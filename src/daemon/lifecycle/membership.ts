@@ -1,14 +1,14 @@
 import { join } from "node:path";
-import type { Files } from "../../lib/platform/index.ts";
+import type { FileSystem } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
-import type { NodeAccess, NodeAdmissionRequest, NodeRole } from "../../model/index.ts";
+import type { NodeAclCredentials, NodeAdmissionRequest, NodeRole } from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import type { AgentIdentity } from "../roles/index.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
 
 /** The persisted result of `swarm init` or `swarm join`: the agent's swarm and how to rejoin it. */
-export interface Membership {
+export interface SwarmMembership {
   readonly role: NodeRole;
   readonly nodeId: string;
   readonly datacenter: string;
@@ -32,7 +32,7 @@ export interface Membership {
    * The node's cluster-issued ACL token, if any. The bootstrap node uses the management token until
    * the cluster issues it a node token.
    */
-  readonly access?: NodeAccess | undefined;
+  readonly access?: NodeAclCredentials | undefined;
   /**
    * The listen and advertise addresses (`ip:port`) for join requests, used while this node is a
    * manager.
@@ -53,20 +53,20 @@ export interface Membership {
  * `locked`: the data directory needs the unlock key. The agent is in no cluster until it is
  * unlocked.
  */
-export type MembershipState = "configured" | "alone" | "locked" | Membership;
+export type MembershipState = "configured" | "alone" | "locked" | SwarmMembership;
 
 const FILE = "swarm.json";
 const CLUSTER_FILES = [FILE, "acl-tokens.json", "serf/local.keyring", "serf/remote.keyring"];
 
 /** Persists the membership in the data directory. */
 export class MembershipFile {
-  readonly #files: Files;
+  readonly #files: FileSystem;
   readonly #dataDir: string;
   /** Serializes writes, since the node ID, certificate and token can change concurrently. */
   readonly #writes = new SerialQueue(MAX_QUEUED_MEMBERSHIP_CHANGES);
 
   /** If `dataDir` is empty, nothing is persisted. */
-  constructor(files: Files, dataDir: string) {
+  constructor(files: FileSystem, dataDir: string) {
     this.#files = files;
     this.#dataDir = dataDir;
   }
@@ -75,12 +75,12 @@ export class MembershipFile {
    * Returns the membership, or `undefined` if the agent has not created or joined a swarm. Rejects
    * with `corrupt` or `disk`.
    */
-  async read(): Promise<Membership | undefined> {
+  async read(): Promise<SwarmMembership | undefined> {
     if (this.#dataDir === "") return undefined;
     const text = (await this.#files.read(this.#path))?.toString("utf8");
     if (text === undefined) return undefined;
     try {
-      return JSON.parse(text) as Membership;
+      return JSON.parse(text) as SwarmMembership;
     } catch (error) {
       throw new KvorumError("corrupt", `${this.#path} is damaged: it is not JSON`, {
         cause: error,
@@ -88,7 +88,7 @@ export class MembershipFile {
     }
   }
 
-  async write(membership: Membership): Promise<void> {
+  async write(membership: SwarmMembership): Promise<void> {
     if (this.#dataDir === "") return;
     await this.#writes.run(async () => {
       await this.#files.makeDirectory(this.#dataDir);

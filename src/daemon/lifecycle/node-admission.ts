@@ -6,7 +6,7 @@ import { ADMISSION_TIMEOUT_MS } from "./limits.ts";
 /**
  * Tracks whether the cluster has admitted this agent as a node. Callers can wait for the admission.
  */
-export class NodeAdmission {
+export class NodeAdmissionTracker {
   readonly #clock: Clock;
   /**
    * Callbacks that wait for admission. They receive `undefined` if the agent stops before the node

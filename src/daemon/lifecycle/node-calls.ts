@@ -1,11 +1,11 @@
 import type { MaybeAsync } from "../../lib/util/later.ts";
 import type {
-  Assignments,
-  Backend,
+  NodeAssignments,
   NodeNetworks,
   NodeReport,
   ReadOptions,
   ReadResponse,
+  RpcBackend,
 } from "../../model/index.ts";
 import { MAX_ASSIGNMENT_STALENESS_MS } from "./limits.ts";
 
@@ -30,14 +30,14 @@ export interface AssignmentsRequest {
 }
 
 /**
- * Reads a node's assignments. Without `held`, it reads all assignments from the leader. With
- * `held`, it blocks until the assignments change after `minIndex` and returns only the changes.
- * `held` lists the secrets, configs and networks that the caller already has.
+ * Reads a node's assignments. `held` lists the secrets, configs and networks that the caller
+ * already has. If `held` is set, blocks until the assignments change after `minIndex` and returns
+ * only the changes. Otherwise, reads all assignments from the leader.
  */
 export function fetchAssignments(
-  backend: Backend,
+  backend: RpcBackend,
   request: AssignmentsRequest & { readonly held?: readonly string[] },
-): Promise<ReadResponse<Assignments>> {
+): Promise<ReadResponse<NodeAssignments>> {
   const { nodeId, held } = request;
   const changesOnly = held !== undefined;
   const consistency = changesOnly ? STALE_READ : READ;
@@ -52,7 +52,7 @@ export function fetchAssignments(
 
 /** Runs a blocking query for the networks of a node's tasks. */
 export function fetchNodeNetworks(
-  backend: Backend,
+  backend: RpcBackend,
   request: AssignmentsRequest,
 ): Promise<ReadResponse<NodeNetworks>> {
   return runBlockingQuery(request, (options, onCancel) =>
@@ -62,7 +62,7 @@ export function fetchNodeNetworks(
 
 /** Runs a blocking query for the version of the join token for a node's role. */
 export function fetchJoinTokenVersion(
-  backend: Backend,
+  backend: RpcBackend,
   request: AssignmentsRequest & { readonly token: string },
 ): Promise<ReadResponse<string>> {
   const { nodeId, minIndex, token } = request;
@@ -78,7 +78,7 @@ export function fetchJoinTokenVersion(
 
 /** Runs a blocking query for the CA certificates that agents trust. */
 export function fetchTrustedCas(
-  backend: Backend,
+  backend: RpcBackend,
   request: Omit<AssignmentsRequest, "nodeId">,
 ): Promise<ReadResponse<readonly string[]>> {
   const consistency = request.minIndex > 0 ? STALE_READ : {};
@@ -109,7 +109,7 @@ async function runBlockingQuery<T>(
 
 /** Sends a node's status report to the leader. */
 export async function sendNodeReport(
-  backend: Backend,
+  backend: RpcBackend,
   nodeReport: NodeReport,
 ): Promise<{ readonly known: boolean }> {
   return backend.call("Swarm.Report", { report: nodeReport, options: WRITE });

@@ -6,24 +6,24 @@ import { Scope } from "../../lib/util/scope.ts";
 import { startContainerDns } from "./container-dns.ts";
 import {
   EMPTY_ASSIGNMENT_SOURCE,
+  type RunTasksOptions,
   runTasks,
-  type TaskRunner,
-  type TaskRunnerOptions,
+  type TaskRunnerHandle,
 } from "./task-runner.ts";
 
-type NodeTasksOptions = Omit<TaskRunnerOptions, "nodeId" | "work" | "nameServers">;
+type NodeTasksOptions = Omit<RunTasksOptions, "nodeId" | "work" | "nameServers">;
 
 /**
  * Manages this node's tasks for one run of the agent. The node ID may change during a run.
  * Disposing of this object does not stop the tasks.
  */
-export class NodeTasks implements AsyncDisposable {
+export class NodeTaskManager implements AsyncDisposable {
   readonly #options: NodeTasksOptions;
   readonly #logger: Logger;
   readonly #dnsScope = new Scope();
-  #nameServers: TaskRunnerOptions["nameServers"] | undefined;
+  #nameServers: RunTasksOptions["nameServers"] | undefined;
   #scope = new Scope();
-  #runner: Promise<TaskRunner | undefined> = Promise.resolve(undefined);
+  #runner: Promise<TaskRunnerHandle | undefined> = Promise.resolve(undefined);
 
   constructor(options: NodeTasksOptions) {
     this.#options = options;
@@ -37,7 +37,7 @@ export class NodeTasks implements AsyncDisposable {
   }
 
   /** Starts running the tasks assigned to this node ID, replacing the previous runner. */
-  runAs(nodeId: string, work: TaskRunnerOptions["work"]): void {
+  runAs(nodeId: string, work: RunTasksOptions["work"]): void {
     const before = this.#scope;
     this.#scope = new Scope((name, error) =>
       this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
@@ -87,7 +87,7 @@ export class NodeTasks implements AsyncDisposable {
     }
   }
 
-  #startContainerDns(): TaskRunnerOptions["nameServers"] {
+  #startContainerDns(): RunTasksOptions["nameServers"] {
     const { overlay, traffic } = this.#options;
     if (overlay === undefined) return Promise.resolve(undefined);
     this.#nameServers ??= startContainerDns(this.#dnsScope, {
@@ -103,8 +103,8 @@ export class NodeTasks implements AsyncDisposable {
   async #start(
     before: Scope,
     scope: Scope,
-    options: TaskRunnerOptions,
-  ): Promise<TaskRunner | undefined> {
+    options: RunTasksOptions,
+  ): Promise<TaskRunnerHandle | undefined> {
     try {
       await before[Symbol.asyncDispose]();
       return await runTasks(scope, options);

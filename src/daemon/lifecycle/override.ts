@@ -1,4 +1,4 @@
-import type { NodeAccess } from "../../model/index.ts";
+import type { NodeAclCredentials } from "../../model/index.ts";
 import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import type { MembershipState } from "./membership.ts";
 
@@ -57,12 +57,12 @@ function accessSettings({
   defaultPolicy,
   needsKeyList,
   needsHost,
-}: NodeAccess): ConfigOverride["settings"] {
-  // An empty join token version identifies the bootstrap node's token, which the first leader
-  // installs as the master token.
+}: NodeAclCredentials): ConfigOverride["settings"] {
+  // Only the bootstrap node has an empty `joinVersion`. Its token is also configured as the master
+  // token, which the first leader installs.
   const tokens = joinVersion === "" ? { agent: secretId, master: secretId } : { agent: secretId };
-  // Only ever set `enable_host_policy` to true. The agent's own configuration may enable it even
-  // though the cluster had it disabled when this node joined.
+  // Never override `enable_host_policy` with false. The agent's own configuration may enable the
+  // policy even if the cluster had it disabled when this node joined.
   const host = needsHost === true ? { enable_host_policy: true } : {};
   return {
     enabled: true,

@@ -6,10 +6,10 @@ import type { NetInterface, RuntimeConfig } from "../config/index.ts";
 import { assertCanListen, type ManagerAddresses, resolveManagerAddresses } from "./addresses.ts";
 import { createBootstrapMembership } from "./bootstrap-membership.ts";
 import { SwarmRequestError } from "./errors.ts";
-import { usesSwarmIdentity } from "./identity.ts";
+import { usesSwarmIssuedCertificate } from "./identity.ts";
 import { MembershipFile } from "./membership.ts";
 
-export interface PrepareClusterOptions {
+export interface OfflineClusterInitOptions {
   /** The configuration that the agent will run with. */
   readonly config: RuntimeConfig;
   readonly platform: Pick<Platform, "clock" | "random" | "files">;
@@ -20,7 +20,7 @@ export interface PrepareClusterOptions {
   readonly accessToken: string;
 }
 
-export interface PreparedCluster {
+export interface OfflineClusterInitResult {
   readonly joinTokens: { readonly worker: string; readonly manager: string };
   /** The `ip:port` at which the agent will accept join requests. */
   readonly address: string;
@@ -31,14 +31,14 @@ export interface PreparedCluster {
  * directory. Rejects with `config` if the addresses are unusable or the directory already belongs
  * to a cluster, and with `disk` if it is in use.
  */
-export async function prepareCluster({
+export async function initClusterOffline({
   config,
   platform,
   interfaces,
   listen,
   advertise,
   accessToken,
-}: PrepareClusterOptions): Promise<PreparedCluster> {
+}: OfflineClusterInitOptions): Promise<OfflineClusterInitResult> {
   const { dataDir, advertiseAddr } = config;
   const addresses = await resolveAvailableAddresses({
     listen,
@@ -56,11 +56,11 @@ async function writeMembership(
     config,
     platform,
     accessToken,
-  }: Pick<PrepareClusterOptions, "config" | "platform" | "accessToken">,
+  }: Pick<OfflineClusterInitOptions, "config" | "platform" | "accessToken">,
   addresses: ManagerAddresses,
-): Promise<PreparedCluster> {
+): Promise<OfflineClusterInitResult> {
   const { dataDir, datacenter } = config;
-  await using directory = await openDataDirectory({ platform, folder: dataDir });
+  await using directory = await openDataDirectory({ platform, directory: dataDir });
   const file = new MembershipFile(platform.files, dataDir);
   const isUsed =
     (await file.read()) !== undefined || (await platform.files.list(`${dataDir}/raft`)).length > 0;
@@ -69,7 +69,12 @@ async function writeMembership(
       "config",
       `Data directory ${JSON.stringify(dataDir)} belongs to a cluster already`,
     );
-  const cluster = { datacenter, options: {}, secured: usesSwarmIdentity({ config }), accessToken };
+  const cluster = {
+    datacenter,
+    options: {},
+    secured: usesSwarmIssuedCertificate({ config }),
+    accessToken,
+  };
   const agentId = await directory.nodeId(undefined);
   const { clock, random } = platform;
   const membership = await createBootstrapMembership({

@@ -12,7 +12,7 @@ import {
   TASK_CHECK_NAME,
   type TaskRow,
 } from "../../model/index.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { MAX_DRAIN_RPC_WAIT_MS } from "./limits.ts";
 
 /** A TTL of 100 years, so that a task's check never needs to be refreshed. */
@@ -24,13 +24,13 @@ const NOT_READY = "The task is not ready";
  * Registers running tasks as services of this agent, so that they appear in the catalog, DNS and
  * the HTTP API.
  */
-export class TaskRegistrations implements TaskRegistrar {
-  readonly #agent: RunningNode | RunningClient;
+export class TaskServiceRegistrar implements TaskRegistrar {
+  readonly #agent: RunningServer | RunningClient;
   readonly #clock: Clock;
   readonly #logger: Logger;
 
   constructor(
-    agent: RunningNode | RunningClient,
+    agent: RunningServer | RunningClient,
     { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   ) {
     this.#agent = agent;

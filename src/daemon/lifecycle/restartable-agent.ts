@@ -7,7 +7,7 @@ import {
   type AutoConfigResult,
   type NodeOptions,
   type RunningClient,
-  type RunningNode,
+  type RunningServer,
   runAutoConfig,
   type StopReason,
   startAgent,
@@ -28,7 +28,10 @@ export interface MembershipChange {
   readonly state: MembershipState;
   /** Whether to leave the current cluster first. */
   readonly leaves: boolean;
-  /** Runs while the agent is stopped and the data directory is unlocked. */
+  /**
+   * Runs after the old agent has stopped and released the data directory, and before the new agent
+   * starts.
+   */
   readonly between?: () => Promise<void>;
   /**
    * Reverts the effects of the `between` callback if the change fails. Runs before the previous
@@ -45,8 +48,8 @@ export class RestartableAgent implements AsyncDisposable {
   /** Resolves when the agent has stopped permanently. */
   readonly stopped: Promise<StopReason>;
   readonly #options: RestartableAgentOptions;
-  readonly #listeners = new Set<(agent: RunningNode | RunningClient) => Disposable>();
-  #agent: RunningNode | RunningClient;
+  readonly #listeners = new Set<(agent: RunningServer | RunningClient) => Disposable>();
+  #agent: RunningServer | RunningClient;
   #state: MembershipState;
   #attached: Disposable[] = [];
   #changing = false;
@@ -55,7 +58,7 @@ export class RestartableAgent implements AsyncDisposable {
   private constructor(
     options: RestartableAgentOptions,
     state: MembershipState,
-    agent: RunningNode | RunningClient,
+    agent: RunningServer | RunningClient,
   ) {
     this.#options = options;
     this.#state = state;
@@ -78,7 +81,7 @@ export class RestartableAgent implements AsyncDisposable {
     return new RestartableAgent(options, state, await startWithMembership(options, state, { id }));
   }
 
-  get agent(): RunningNode | RunningClient {
+  get agent(): RunningServer | RunningClient {
     return this.#agent;
   }
 
@@ -102,7 +105,7 @@ export class RestartableAgent implements AsyncDisposable {
    * Calls `attach` for the current agent, and again after each restart. The value that `attach`
    * returns is disposed before the corresponding agent stops.
    */
-  onAgent(attach: (agent: RunningNode | RunningClient) => Disposable): void {
+  onAgent(attach: (agent: RunningServer | RunningClient) => Disposable): void {
     this.#listeners.add(attach);
     this.#attached.push(attach(this.#agent));
   }
@@ -174,7 +177,7 @@ export class RestartableAgent implements AsyncDisposable {
     this.#attached = [];
   }
 
-  #watchForStop(agent: RunningNode | RunningClient): void {
+  #watchForStop(agent: RunningServer | RunningClient): void {
     void agent.stopped.then((reason) => {
       if (!this.#changing && this.#agent === agent) this.#stop(reason);
     });
@@ -185,7 +188,7 @@ async function startWithMembership(
   options: RestartableAgentOptions,
   state: MembershipState,
   { id }: { readonly id: string },
-): Promise<RunningNode | RunningClient> {
+): Promise<RunningServer | RunningClient> {
   const own = buildConfigOverride(state, { id });
   const autoConfig = state === "configured" ? await loadAutoConfig(options) : undefined;
   const override =

@@ -1,5 +1,5 @@
 import { formatAddress } from "../../lib/platform/index.ts";
-import type { PoolMember, RunningClient, RunningNode } from "../roles/index.ts";
+import type { PoolMember, RunningClient, RunningServer } from "../roles/index.ts";
 
 /** Returns the gossip addresses of a pool's live servers. */
 export function getLiveServerAddresses(members: readonly PoolMember[]): readonly string[] {
@@ -16,7 +16,7 @@ interface ManagerCounts {
 }
 
 /** Counts the reachable and unreachable managers from this agent's point of view. */
-export function countManagers(agent: RunningNode | RunningClient): ManagerCounts {
+export function countManagers(agent: RunningServer | RunningClient): ManagerCounts {
   if (!("raft" in agent)) return { reachable: 0, unreachable: 0, leader: false };
   const { configuration, leader } = agent.raft.status();
   const alive = new Set(

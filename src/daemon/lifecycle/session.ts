@@ -1,14 +1,14 @@
-import { type Logger, type Platform, pause } from "../../lib/platform/index.ts";
+import { type Logger, type Platform, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { AssignedNode, NodeAdmissionRequest, NodeAdmissionResult } from "../../model/index.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { AssignmentWatcher } from "./assignment-watcher.ts";
-import { ADMISSION_REJECTED_RETRY_MS, ADMISSION_RETRY_MS } from "./limits.ts";
+import { ADMISSION_RETRY_MS, RETRY_DELAY_AFTER_REJECTION_MS } from "./limits.ts";
 import { fetchAssignments } from "./node-calls.ts";
 
 export interface NodeSessionOptions {
-  readonly agent: RunningNode | RunningClient;
+  readonly agent: RunningServer | RunningClient;
   readonly platform: Platform;
   readonly logger: Logger;
   /**
@@ -83,7 +83,7 @@ export class NodeSession implements AsyncDisposable {
           if (value.node !== undefined) onNode(value.node);
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
-          await pause(this.#options.platform.clock, ADMISSION_RETRY_MS, signal);
+          await sleepUnlessAborted(this.#options.platform.clock, ADMISSION_RETRY_MS, signal);
         }
       }
     }
@@ -91,15 +91,16 @@ export class NodeSession implements AsyncDisposable {
 
   /**
    * Asks the leader whether this node still exists, and calls `onRemoved` if it does not. A
-   * rejected admission is not proof of removal: it may be caused by a permission problem, which
-   * must not stop running tasks.
+   * rejected admission request does not prove that the node was removed. The cause may be a missing
+   * permission, and running tasks must not be stopped for that.
    */
   async #checkRemoval(signal: AbortSignal): Promise<void> {
     const { agent, logger, onRemoved } = this.#options;
     const nodeId = this.#nodeId;
     if (nodeId === undefined) return;
     try {
-      // An older leader rejects this request once the node's token has been revoked.
+      // A leader that runs an older version rejects this request if the node's token has been
+      // revoked.
       this.#isUnknown ||=
         (await fetchAssignments(agent.ownBackend, { nodeId, minIndex: 0, signal })).value.node ===
         undefined;
@@ -136,11 +137,11 @@ export class NodeSession implements AsyncDisposable {
         logger.debug("Node is not admitted yet", { error: getErrorMessage(error) });
         if (error.code === "permission-denied") {
           onRefused(error.message.replace(RPC_ERROR_PREFIXES, ""));
-          retryMs = ADMISSION_REJECTED_RETRY_MS;
+          retryMs = RETRY_DELAY_AFTER_REJECTION_MS;
           await this.#checkRemoval(signal);
         }
       }
-      await pause(platform.clock, retryMs, signal);
+      await sleepUnlessAborted(platform.clock, retryMs, signal);
     }
     return undefined;
   }

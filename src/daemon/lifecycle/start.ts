@@ -2,8 +2,8 @@ import { join } from "node:path";
 import {
   addLocalNetworkState,
   isLogsRequest,
-  openEngineApi,
   readLogs,
+  startEngineApiServer,
 } from "../../api/docker/index.ts";
 import { DataEncryption } from "../../cluster/storage/index.ts";
 import type { RealPlatform } from "../../lib/platform/index.ts";
@@ -49,7 +49,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
   const encryption =
     dataDir === ""
       ? undefined
-      : await DataEncryption.open({ platform: options.platform, folder: dataDir, keyFile });
+      : await DataEncryption.open({ platform: options.platform, directory: dataDir, keyFile });
   const platform = { ...options.platform, files: encryption?.files ?? options.platform.files };
   const host = await findLocalEngine(engine.host, environment.env["DOCKER_HOST"]);
   const file = new MembershipFile(platform.files, dataDir);
@@ -127,7 +127,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     const engineApi =
       engine.api === ""
         ? undefined
-        : await openEngineApi({
+        : await startEngineApiServer({
             api: engine.api,
             engine: host ?? "",
             port: createSwarmService(node),

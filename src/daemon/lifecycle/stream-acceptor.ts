@@ -1,33 +1,34 @@
-import type { Runner } from "../../agent/tasks/index.ts";
+import type { TaskRunner } from "../../agent/tasks/index.ts";
 import type { Logger } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
-  type Backend,
   createStreamTransport,
-  STREAMS_EVENT,
-  type StreamOffer,
+  type PendingTaskStream,
+  type RpcBackend,
+  TASK_STREAM_REQUEST_EVENT,
   TaskStream,
 } from "../../model/index.ts";
 
-export interface StreamAcceptorOptions {
+export interface TaskStreamAcceptorOptions {
   readonly nodeId: string;
-  readonly backend: Backend;
-  readonly runner: Pick<Runner, "serveStream">;
+  readonly backend: RpcBackend;
+  readonly runner: Pick<TaskRunner, "serveStream">;
   readonly logger: Logger;
   readonly signal: AbortSignal;
 }
 
 /**
- * Serves the streams that the leader offers to this node. Any member can send a gossip event, so
- * an event only prompts the node to query the leader.
+ * Accepts and serves the task streams, such as exec sessions, that the leader has for this node. A
+ * gossip event announces each stream. The event is untrusted, so the node fetches the stream's
+ * details from the leader.
  */
-export class StreamAcceptor {
-  readonly #options: StreamAcceptorOptions;
+export class TaskStreamAcceptor {
+  readonly #options: TaskStreamAcceptorOptions;
   readonly #streams = new Map<string, TaskStream | undefined>();
   #isPolling = false;
 
-  constructor(options: StreamAcceptorOptions) {
+  constructor(options: TaskStreamAcceptorOptions) {
     this.#options = options;
     options.signal.addEventListener("abort", () => {
       for (const stream of this.#streams.values()) void stream?.close();
@@ -36,7 +37,7 @@ export class StreamAcceptor {
 
   /** Handles a LAN pool event. */
   receive({ name, payload }: { readonly name: string; readonly payload: Uint8Array }): void {
-    if (name !== STREAMS_EVENT || this.#isPolling) return;
+    if (name !== TASK_STREAM_REQUEST_EVENT || this.#isPolling) return;
     if (Buffer.from(payload).toString() !== this.#options.nodeId) return;
     this.#isPolling = true;
     this.#run(this.#poll().finally(() => (this.#isPolling = false)));
@@ -56,12 +57,13 @@ export class StreamAcceptor {
     }
   }
 
-  async #serve({ key, request }: StreamOffer): Promise<void> {
+  async #serve({ key, request }: PendingTaskStream): Promise<void> {
     const { backend, runner, signal } = this.#options;
     const transport = createStreamTransport(backend, key);
     this.#streams.set(key, undefined);
     try {
-      // Claim the offer first, so that a repeated or withdrawn offer runs no command.
+      // Accept the stream with an empty message before running its command. This prevents the
+      // command from running for a duplicate or cancelled request.
       if ((await transport.send([])) === "closed" || signal.aborted) return await transport.close();
       const stream = new TaskStream(transport);
       this.#streams.set(key, stream);

@@ -1,13 +1,13 @@
-import type { Overlay } from "../../agent/network/overlay/index.ts";
+import type { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
 import { TrafficRouter } from "../../agent/network/proxy/index.ts";
-import type { LocalSwarm, SwarmNodeApi } from "../../api/docker/index.ts";
+import type { LocalSwarmStatus, SwarmNodeApi } from "../../api/docker/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import {
   type Clock,
   type Logger,
-  pause,
-  type Random,
+  type RandomSource,
   type RealPlatform,
+  sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -15,41 +15,41 @@ import { Scope } from "../../lib/util/scope.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
   type AssignedNode,
-  type Backend,
   type ClusterEvent,
+  generateSwarmId,
   type LogSource,
   type NodeAdmissionResult,
   type NodeRole,
-  newSwarmId,
+  type RpcBackend,
+  type TaskLogEvent,
   type TaskLogOptions,
-  type TaskLogs,
 } from "../../model/index.ts";
 import { watchClusterEvents } from "../../orchestrator/index.ts";
 import type { NetInterface } from "../config/index.ts";
-import { type RunningClient, type RunningNode, recoverCluster } from "../roles/index.ts";
-import { getAccessWarning, logAccessWarning } from "./access-warning.ts";
+import { type RunningClient, type RunningServer, recoverCluster } from "../roles/index.ts";
+import { getInsecureAccessWarning, logInsecureAccessWarning } from "./access-warning.ts";
 import {
   type ManagerAddresses,
   resolveManagerAddresses,
   splitManagerAddress,
 } from "./addresses.ts";
-import { Autolock, setUnlockKey } from "./autolock.ts";
+import { AutolockManager, setUnlockKey } from "./autolock.ts";
 import { buildMembership } from "./build-membership.ts";
-import { NodeCredentials } from "./credentials.ts";
-import { announceStop, handOverTasks, revokeAccessOnLeave } from "./departure.ts";
+import { NodeCredentialRenewer } from "./credentials.ts";
+import { drainNodeTasks, notifyLeaderOfShutdown, revokeAccessOnLeave } from "./departure.ts";
 import { SwarmRequestError } from "./errors.ts";
-import { gatherLogs } from "./gather-logs.ts";
-import { renewIdentity } from "./identity.ts";
+import { streamClusterTaskLogs } from "./gather-logs.ts";
+import { renewNodeCertificate } from "./identity.ts";
 import { startJoinListener } from "./join-listener.ts";
 import { KubernetesListener } from "./kubernetes-listener.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES, NODE_DESCRIPTION_TIMEOUT_MS } from "./limits.ts";
-import type { Membership, MembershipFile } from "./membership.ts";
-import { NodeAdmission } from "./node-admission.ts";
-import { NodeTasks } from "./node-tasks.ts";
+import type { MembershipFile, SwarmMembership } from "./membership.ts";
+import { NodeAdmissionTracker } from "./node-admission.ts";
+import { NodeTaskManager } from "./node-tasks.ts";
 import type { MembershipChange, RestartableAgent } from "./restartable-agent.ts";
 import { NodeSession } from "./session.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
-import { createTrafficClient, getPublishOptions } from "./traffic.ts";
+import { createRoutingTableClient, getPublishedPortOptions } from "./traffic.ts";
 
 export interface SwarmNodeDeps {
   readonly inner: RestartableAgent;
@@ -59,7 +59,7 @@ export interface SwarmNodeDeps {
   readonly environment: AgentEnvironment;
   /** The local container engine's address, if there is one. */
   readonly engine: string | undefined;
-  readonly overlay: Overlay | undefined;
+  readonly overlay: OverlayNetworkManager | undefined;
   /** The reason why overlay networks are unavailable, if they are. */
   readonly overlayError: string | undefined;
   /** The data directory's encryption, or `undefined` without a data directory. */
@@ -72,31 +72,31 @@ export interface SwarmNodeDeps {
 export class SwarmNode implements AsyncDisposable {
   readonly #deps: SwarmNodeDeps;
   readonly #logger: Logger;
-  readonly #admission: NodeAdmission;
-  readonly #credentials: NodeCredentials;
+  readonly #admission: NodeAdmissionTracker;
+  readonly #credentials: NodeCredentialRenewer;
   readonly #changes = new SerialQueue(MAX_QUEUED_MEMBERSHIP_CHANGES);
   /**
    * The load balancer for published ports. It keeps running when the agent restarts, so that client
    * connections survive role changes.
    */
   readonly #traffic: TrafficRouter;
-  #tasks: NodeTasks | undefined;
-  #autolock: Autolock | undefined;
+  #tasks: NodeTaskManager | undefined;
+  #autolock: AutolockManager | undefined;
   /** Resolves once autolock has been disabled on an agent that is not a manager. */
   #autolockEnded: Promise<void> = Promise.resolve();
-  #joinListenerAgent: RunningNode | undefined;
+  #joinListenerAgent: RunningServer | undefined;
   #kubernetes: KubernetesListener | undefined;
 
   constructor(deps: SwarmNodeDeps) {
     this.#deps = deps;
     this.#logger = deps.platform.log.logger.named("swarm");
     const { platform, overlay } = deps;
-    this.#admission = new NodeAdmission(platform.clock);
+    this.#admission = new NodeAdmissionTracker(platform.clock);
     const store = {
       membership: () => this.membership,
-      describe: (changed: Partial<Membership>) => this.#updateMembership(changed),
+      describe: (changed: Partial<SwarmMembership>) => this.#updateMembership(changed),
     };
-    this.#credentials = new NodeCredentials({
+    this.#credentials = new NodeCredentialRenewer({
       ...store,
       clock: platform.clock,
       logger: this.#logger,
@@ -107,7 +107,7 @@ export class SwarmNode implements AsyncDisposable {
       logger: this.#logger.named("traffic"),
       virtualAddresses,
       hostLinks: overlay?.hostLinks,
-      ...getPublishOptions(this.agent.config),
+      ...getPublishedPortOptions(this.agent.config),
     });
     deps.inner.onAgent((agent) => this.#attach(agent));
     // Reject all callers that are still waiting. Otherwise they would prevent the process from
@@ -115,7 +115,7 @@ export class SwarmNode implements AsyncDisposable {
     void deps.inner.stopped.then(() => this.#admission.end());
   }
 
-  get agent(): RunningNode | RunningClient {
+  get agent(): RunningServer | RunningClient {
     return this.#deps.inner.agent;
   }
 
@@ -123,7 +123,7 @@ export class SwarmNode implements AsyncDisposable {
     return this.#kubernetes;
   }
 
-  get overlay(): Overlay | undefined {
+  get overlay(): OverlayNetworkManager | undefined {
     return this.#deps.overlay;
   }
 
@@ -135,7 +135,7 @@ export class SwarmNode implements AsyncDisposable {
     return this.#deps.encryption;
   }
 
-  get random(): Random {
+  get random(): RandomSource {
     return this.#deps.platform.random;
   }
 
@@ -144,12 +144,12 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /** The membership from `swarm init` or `swarm join`, if any. */
-  get membership(): Membership | undefined {
+  get membership(): SwarmMembership | undefined {
     const { state } = this.#deps.inner;
     return typeof state === "object" ? state : undefined;
   }
 
-  state(): LocalSwarm {
+  state(): LocalSwarmStatus {
     const { inner } = this.#deps;
     if (!inner.joined || inner.state === "locked")
       return {
@@ -167,7 +167,7 @@ export class SwarmNode implements AsyncDisposable {
       nodeAddress: splitManagerAddress(this.addresses().advertise, "")[0],
       manager: this.manager,
       error: refused,
-      warning: getAccessWarning(this.agent, this.membership),
+      warning: getInsecureAccessWarning(this.agent, this.membership),
       managers: admitted?.managers ?? [],
     };
   }
@@ -190,11 +190,11 @@ export class SwarmNode implements AsyncDisposable {
     options: {
       readonly logOptions: TaskLogOptions;
       readonly signal: AbortSignal;
-      readonly backend: Backend;
+      readonly backend: RpcBackend;
     },
-  ): AsyncIterable<TaskLogs> {
+  ): AsyncIterable<TaskLogEvent> {
     const { clock, random } = this.#deps.platform;
-    return gatherLogs(of, options, { backend: options.backend, clock, random });
+    return streamClusterTaskLogs(of, options, { backend: options.backend, clock, random });
   }
 
   /** Returns the addresses at which this node accepts join requests as a manager. */
@@ -239,9 +239,9 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Waits until the data directory uses the cluster's current unlock key, or no key if autolock is
-   * off. Requests that change or return the key wait for this, so that the key is valid even if the
-   * agent crashes right afterward.
+   * Waits until the data directory is protected by the cluster's current unlock key, or by no key
+   * if autolock is off. Handlers call this before returning or confirming a key, so that the key
+   * works even if the agent crashes right afterward.
    */
   async syncUnlockKey(): Promise<void> {
     await this.#autolockEnded;
@@ -256,7 +256,7 @@ export class SwarmNode implements AsyncDisposable {
       tasks: this.#tasks,
       logger: this.#logger,
     };
-    await handOverTasks(context);
+    await drainNodeTasks(context);
     await this.endTasks();
     await revokeAccessOnLeave(context, this.membership);
     this.#traffic.forget();
@@ -275,8 +275,8 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Notifies the leader that this agent is stopping. If `cause` is `signal`, the leader keeps the
-   * node's tasks. If it is `leave`, the leader replaces them.
+   * Notifies the leader that this agent is stopping. If `cause` is `signal`, the node's tasks stay
+   * assigned to it. If `cause` is `leave`, the leader reschedules the tasks.
    */
   async announceStop(cause: "signal" | "leave"): Promise<void> {
     // Skip the announcement if the agent is restarting for a role change or `swarm leave`. Those
@@ -288,7 +288,7 @@ export class SwarmNode implements AsyncDisposable {
       tasks: this.#tasks,
       logger: this.#logger,
     };
-    await announceStop(context, this.clock, cause === "leave");
+    await notifyLeaderOfShutdown(context, this.clock, cause === "leave");
   }
 
   /** Stops all of this node's tasks and cleans up their resources. */
@@ -360,12 +360,15 @@ export class SwarmNode implements AsyncDisposable {
     const admitted = await this.admitted();
     const done = new AbortController();
     const described = this.#tasks?.described().then(() => done.abort());
-    await Promise.race([described, pause(this.clock, NODE_DESCRIPTION_TIMEOUT_MS, done.signal)]);
+    await Promise.race([
+      described,
+      sleepUnlessAborted(this.clock, NODE_DESCRIPTION_TIMEOUT_MS, done.signal),
+    ]);
     await this.syncUnlockKey();
     return admitted;
   }
 
-  #attach(agent: RunningNode | RunningClient): Disposable {
+  #attach(agent: RunningServer | RunningClient): Disposable {
     this.#admission.reset();
     const scope = new Scope((name, error) =>
       this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
@@ -376,7 +379,7 @@ export class SwarmNode implements AsyncDisposable {
     this.#kubernetes =
       "raft" in agent ? scope.use(new KubernetesListener(agent, platform)) : undefined;
     const tasks = scope.use(
-      new NodeTasks({
+      new NodeTaskManager({
         agent,
         platform,
         logger: this.#logger,
@@ -399,11 +402,11 @@ export class SwarmNode implements AsyncDisposable {
         onAdmitted: (admitted, work) => {
           this.#admission.accept(admitted);
           scope.spawn("access warning", () =>
-            logAccessWarning(agent, this.membership, this.#logger),
+            logInsecureAccessWarning(agent, this.membership, this.#logger),
           );
           void this.#recordAdmission(admitted);
           if (autolock !== undefined) scope.spawn("autolock", () => autolock.follow());
-          scope.use(this.#traffic.follow(createTrafficClient(agent, admitted.nodeId)));
+          scope.use(this.#traffic.follow(createRoutingTableClient(agent, admitted.nodeId)));
           tasks.runAs(admitted.nodeId, work);
           this.#credentials.watchRotations(agent, { nodeId: admitted.nodeId, scope });
           if ("raft" in agent)
@@ -414,7 +417,7 @@ export class SwarmNode implements AsyncDisposable {
             this.#logger.warn("The swarm refuses this node", { error: reason });
           this.#admission.markRejected(reason);
         },
-        previousNodeId: this.membership?.nodeId || newSwarmId(platform.random),
+        previousNodeId: this.membership?.nodeId || generateSwarmId(platform.random),
         onRemoved: (nodeId) => {
           this.#logger.warn("This node was removed from the swarm; stopping its tasks");
           this.#traffic.forget();
@@ -439,13 +442,13 @@ export class SwarmNode implements AsyncDisposable {
    * Starts autolock on a manager and disables it on a worker. Does nothing while the data directory
    * is locked.
    */
-  #startAutolock(agent: RunningNode | RunningClient, scope: Scope): Autolock | undefined {
+  #startAutolock(agent: RunningServer | RunningClient, scope: Scope): AutolockManager | undefined {
     const { encryption, inner } = this.#deps;
     this.#autolock = undefined;
     if (encryption === undefined || inner.state === "locked") return undefined;
     if ("raft" in agent)
       this.#autolock = scope.use(
-        new Autolock({
+        new AutolockManager({
           agent,
           encryption,
           clock: this.clock,
@@ -458,9 +461,9 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Changes this node's role if the cluster requests it. Ignores the request if the operator
-   * changed the role in the configuration, because the node's record is about to be updated to
-   * match.
+   * Changes this node's role to the desired role in the cluster state. Does nothing if the operator
+   * has changed the role in the local configuration, because the cluster state is about to be
+   * updated to that role.
    */
   #reconcileRole({ role, observedRole }: AssignedNode): void {
     if (role === this.#role || observedRole !== this.#role) return;
@@ -475,8 +478,8 @@ export class SwarmNode implements AsyncDisposable {
     if (this.#role === role) return;
     this.#logger.info("Changing the role as the cluster requested", { role });
     const member = this.#currentMembership();
-    // Peers distinguish managers from workers by their certificates.
-    const identity = member.identity && (await renewIdentity(this.agent, role, this.clock));
+    // Get a new certificate, because peers read a node's role from its certificate.
+    const identity = member.identity && (await renewNodeCertificate(this.agent, role, this.clock));
     await this.change({
       state: { ...member, role, identity },
       leaves: this.manager,
@@ -488,7 +491,7 @@ export class SwarmNode implements AsyncDisposable {
     return this.manager ? "manager" : "worker";
   }
 
-  #currentMembership(): Membership {
+  #currentMembership(): SwarmMembership {
     return buildMembership(this.agent, {
       nodeId: this.#admission.admitted?.nodeId ?? "",
       addresses: this.addresses(),
@@ -499,7 +502,7 @@ export class SwarmNode implements AsyncDisposable {
   /**
    * Starts the join listener, unless an earlier admission has already started it for this agent.
    */
-  async #startJoinListener(agent: RunningNode, scope: Scope, signal: AbortSignal): Promise<void> {
+  async #startJoinListener(agent: RunningServer, scope: Scope, signal: AbortSignal): Promise<void> {
     const { admitted } = this.#admission;
     if (this.#joinListenerAgent === agent || admitted === undefined) return;
     this.#joinListenerAgent = agent;
@@ -522,9 +525,9 @@ export class SwarmNode implements AsyncDisposable {
     await this.#updateMembership({ founds: false, founding: undefined, nodeId });
   }
 
-  async #updateMembership(changed: Partial<Membership>): Promise<void> {
+  async #updateMembership(changed: Partial<SwarmMembership>): Promise<void> {
     if (this.membership === undefined) return;
-    const now: Membership = { ...this.membership, ...changed };
+    const now: SwarmMembership = { ...this.membership, ...changed };
     this.#deps.inner.updateState(now);
     await this.#deps.file.write(now);
   }

@@ -1,9 +1,9 @@
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { listNetworks, sendSwarmRequest } from "../../api/docker/swarm/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Backend, EngineRequest, EngineResponse } from "../../model/index.ts";
-import { withToken } from "../roles/index.ts";
-import { catchRequestErrors } from "./errors.ts";
+import type { EngineRequest, EngineResponse, RpcBackend } from "../../model/index.ts";
+import { withDefaultToken } from "../roles/index.ts";
+import { convertSwarmErrorsToResponse } from "./errors.ts";
 import { initSwarm } from "./init.ts";
 import { joinSwarm } from "./join.ts";
 import { leaveSwarm } from "./leave.ts";
@@ -18,10 +18,10 @@ const WRITE = { datacenter: "", token: "" } as const;
  * is empty, the agent's own is used.
  */
 export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
-  const backend = (): Backend =>
-    withToken(node.agent.ownBackend, () => token || node.agent.tokens.forRequests);
+  const backend = (): RpcBackend =>
+    withDefaultToken(node.agent.ownBackend, () => token || node.agent.tokens.forRequests);
   const serialized = (run: () => Promise<EngineResponse>): Promise<EngineResponse> =>
-    catchRequestErrors(() => node.exclusively(run));
+    convertSwarmErrorsToResponse(() => node.exclusively(run));
   return {
     state: () => node.state(),
     callers: () => node.agent.callers,
@@ -65,7 +65,7 @@ async function forwardToLeader(
     backend,
     request,
     token,
-  }: { readonly backend: Backend; readonly request: EngineRequest; readonly token: string },
+  }: { readonly backend: RpcBackend; readonly request: EngineRequest; readonly token: string },
 ): Promise<EngineResponse> {
   try {
     return await sendSwarmRequest(backend, request, WRITE);

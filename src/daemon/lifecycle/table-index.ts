@@ -1,4 +1,4 @@
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 
 const METHODS = { services: "Swarm.Services", tasks: "Swarm.Tasks", nodes: "Swarm.Nodes" } as const;
 
@@ -13,7 +13,7 @@ export interface IndexWaitOptions {
  * immediately if `minIndex` is 0.
  */
 export async function waitForTableIndex(
-  backend: Backend,
+  backend: RpcBackend,
   table: keyof typeof METHODS,
   { minIndex, maxWaitMs, signal }: IndexWaitOptions,
 ): Promise<number> {

@@ -1,27 +1,27 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Overlay } from "../../agent/network/overlay/index.ts";
-import type { TrafficPath, TrafficRouter } from "../../agent/network/proxy/index.ts";
-import { startRunner } from "../../agent/tasks/index.ts";
+import type { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
+import type { PortForwardingMode, TrafficRouter } from "../../agent/network/proxy/index.ts";
+import { startTaskRunner } from "../../agent/tasks/index.ts";
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
-import { type Logger, pause, type RealPlatform } from "../../lib/platform/index.ts";
+import { type Logger, type RealPlatform, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeDescription, TaskRow } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
 import type { AssignmentWatcher } from "./assignment-watcher.ts";
-import { TASK_HANDOVER_POLL_INTERVAL_MS, TASK_HANDOVER_TIMEOUT_MS } from "./limits.ts";
+import { NODE_DRAIN_POLL_INTERVAL_MS, NODE_DRAIN_TIMEOUT_MS } from "./limits.ts";
 import { LogSender } from "./log-sender.ts";
 import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
-import { TaskRegistrations } from "./registrations.ts";
-import { StreamAcceptor } from "./stream-acceptor.ts";
-import { TaskSocket } from "./task-socket.ts";
+import { TaskServiceRegistrar } from "./registrations.ts";
+import { TaskStreamAcceptor } from "./stream-acceptor.ts";
+import { TaskDockerSocketServer } from "./task-socket.ts";
 
-export interface TaskRunnerOptions {
-  readonly agent: RunningNode | RunningClient;
+export interface RunTasksOptions {
+  readonly agent: RunningServer | RunningClient;
   /** The swarm node ID. */
   readonly nodeId: string;
   readonly work: Pick<AssignmentWatcher, "read">;
@@ -30,7 +30,7 @@ export interface TaskRunnerOptions {
   readonly environment: AgentEnvironment;
   /** The local container engine's address, if there is one. */
   readonly engine: string | undefined;
-  readonly overlay: Overlay | undefined;
+  readonly overlay: OverlayNetworkManager | undefined;
   /** The reason why overlay networks are unavailable, if they are. */
   readonly overlayError: string | undefined;
   readonly traffic: TrafficRouter;
@@ -53,7 +53,7 @@ export interface AgentEnvironment {
   readonly processId: number;
 }
 
-export interface TaskRunner {
+export interface TaskRunnerHandle {
   /** Resolves once the node's description has been reported to the cluster. */
   readonly described: Promise<void>;
   /** Reports whether this node has no running or starting tasks. */
@@ -70,7 +70,7 @@ export interface TaskRunner {
 /**
  * An assignment source that never returns any assignments, for a node that is not in the cluster.
  */
-export const EMPTY_ASSIGNMENT_SOURCE: TaskRunnerOptions["work"] = {
+export const EMPTY_ASSIGNMENT_SOURCE: RunTasksOptions["work"] = {
   read: (_index, signal) => rejectOnAbort(signal),
 };
 
@@ -79,7 +79,7 @@ const WRITE = { datacenter: "", token: "" } as const;
 /**
  * Runs the tasks assigned to this node until the scope closes. The tasks keep running afterwards.
  */
-export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promise<TaskRunner> {
+export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<TaskRunnerHandle> {
   const { agent, nodeId, work, platform, logger, environment, engine, overlay, traffic } = options;
   const { config, ownBackend: backend } = agent;
   const directory = getTaskDirectory(config, environment.userId);
@@ -88,7 +88,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
   await platform.privateFiles
     .write(join(directory, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
     .catch(crashOnBug);
-  const registrations = new TaskRegistrations(agent, { clock: platform.clock, logger });
+  const registrations = new TaskServiceRegistrar(agent, { clock: platform.clock, logger });
   overlay?.follow(scope, {
     nodeId,
     address: config.advertiseAddr,
@@ -112,12 +112,16 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     publish: (tunnelKey) => sendNodeReport(backend, { nodeId, statuses: [], tunnelKey }),
   });
   const nameServers = await options.nameServers;
-  const socket = new TaskSocket(scope, { ...options, directory, engineApi: config.engine.api });
+  const socket = new TaskDockerSocketServer(scope, {
+    ...options,
+    directory,
+    engineApi: config.engine.api,
+  });
   let reconciled = false;
   let ending = false;
   let markDescribed = (): void => undefined;
   const described = new Promise<void>((resolve) => (markDescribed = resolve));
-  const runner = startRunner(scope, {
+  const runner = startTaskRunner(scope, {
     nodeId,
     node: { name: agent.name, address: config.advertiseAddr },
     platform,
@@ -129,7 +133,8 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
           await registrations.keepOnly(getRunningTaskIds(response.value.tasks));
           reconciled = true;
         }
-        // A removed node gets no more routes, so it must not keep serving the old ones.
+        // A removed node receives no more routing updates, so discard its routes before they become
+        // stale.
         if (response.value.node === undefined) traffic.forget();
         else traffic.setLocalTasks(response.value.tasks);
         if (ending) return rejectOnAbort(signal);
@@ -180,7 +185,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     clock: platform.clock,
     signal: scope.signal,
   });
-  const streams = new StreamAcceptor({ nodeId, backend, runner, logger, signal: scope.signal });
+  const streams = new TaskStreamAcceptor({ nodeId, backend, runner, logger, signal: scope.signal });
   if (agent.pools !== undefined)
     for (const listener of [logSender, streams])
       scope.use(agent.pools.lan.onEvent((event) => listener.receive(event)));
@@ -189,10 +194,10 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     described,
     isIdle: () => runner.idle,
     async handOver() {
-      const until = clock.now() + TASK_HANDOVER_TIMEOUT_MS;
+      const until = clock.now() + NODE_DRAIN_TIMEOUT_MS;
       await sendNodeReport(backend, { nodeId, leaving: true, statuses: [] });
       while (!runner.idle && clock.now() < until && !scope.closed)
-        await pause(clock, TASK_HANDOVER_POLL_INTERVAL_MS, scope.signal);
+        await sleepUnlessAborted(clock, NODE_DRAIN_POLL_INTERVAL_MS, scope.signal);
     },
     async end() {
       ending = true;
@@ -205,13 +210,13 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
 }
 
 /**
- * Adds plugin entries to the node's description if the node forwards traffic in a non-default way.
- * By default, the kernel load-balances virtual IPs and the agent proxies published ports.
+ * Advertises non-default traffic forwarding modes as plugin entries in the node's description. By
+ * default, the kernel load-balances virtual IPs and the agent proxies published ports.
  */
 function withDataPaths(
   description: NodeDescription,
-  published: TrafficPath,
-  overlay: Overlay | undefined,
+  published: PortForwardingMode,
+  overlay: OverlayNetworkManager | undefined,
 ): NodeDescription {
   const { Engine } = description;
   const paths = [
@@ -224,8 +229,8 @@ function withDataPaths(
 }
 
 /**
- * Returns the IDs of the running tasks that should keep running. A task that is not in this set may
- * exit without being deregistered.
+ * Returns the IDs of the tasks that are running and are not scheduled to stop. At startup, the
+ * service registrations of all other tasks are removed.
  */
 function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
   const running = tasks.filter(

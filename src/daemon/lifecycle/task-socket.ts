@@ -1,21 +1,21 @@
 import { posix, resolve } from "node:path";
-import { openEngineApi, type SwarmNodeApi } from "../../api/docker/index.ts";
+import { type SwarmNodeApi, startEngineApiServer } from "../../api/docker/index.ts";
 import { DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
 import { ensureSocketRelay, type Logger, type Platform } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
-  type Assignments,
   listContainers,
   type Mount,
   mapTaskContainers,
+  type NodeAssignments,
   type TaskRow,
 } from "../../model/index.ts";
 
 const STANDARD_SOCKETS = ["/var/run/docker.sock", "/run/docker.sock"];
 
-export interface TaskSocketOptions {
+export interface TaskDockerSocketOptions {
   /** The agent's private directory for task state. */
   readonly directory: string;
   /** The address of the local container engine, if there is one. */
@@ -31,9 +31,9 @@ export interface TaskSocketOptions {
  * Serves the Engine API to tasks that mount the Docker socket, so that they see the cluster as they
  * would in Swarm. Nothing is started until a task needs it.
  */
-export class TaskSocket {
+export class TaskDockerSocketServer {
   readonly #scope: Scope;
-  readonly #options: TaskSocketOptions;
+  readonly #options: TaskDockerSocketOptions;
   readonly #path: string;
   readonly #replacedPaths: ReadonlySet<string>;
   /**
@@ -48,7 +48,7 @@ export class TaskSocket {
    */
   #mayHaveRelay = true;
 
-  constructor(scope: Scope, options: TaskSocketOptions) {
+  constructor(scope: Scope, options: TaskDockerSocketOptions) {
     this.#scope = scope;
     this.#options = options;
     this.#path = resolve(options.directory, "docker.sock");
@@ -60,7 +60,7 @@ export class TaskSocket {
    * Returns the node's tasks with their mounts of the Docker socket redirected to the agent. If the
    * socket cannot be served, logs the reason and returns them unchanged.
    */
-  async redirect(assignments: Assignments): Promise<Assignments> {
+  async redirect(assignments: NodeAssignments): Promise<NodeAssignments> {
     const { tasks, delta } = assignments;
     try {
       if (!tasks.some((task) => this.#mountsSocket(task))) {
@@ -92,7 +92,7 @@ export class TaskSocket {
       // Allow access to the local engine without an ACL check. The `host` permission was already
       // checked when the mount was authorized.
       const port = { ...swarm, checkHost: async () => undefined };
-      const api = await openEngineApi({ api: `unix://${target}`, engine, port, platform });
+      const api = await startEngineApiServer({ api: `unix://${target}`, engine, port, platform });
       if (this.#scope.closed) return api[Symbol.asyncDispose]();
       this.#scope.use(api);
       this.#isServing = true;

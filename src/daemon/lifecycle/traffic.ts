@@ -1,15 +1,15 @@
 import { join } from "node:path";
-import type { TrafficClient, TrafficRouterOptions } from "../../agent/network/proxy/index.ts";
+import type { RoutingTableClient, TrafficRouterOptions } from "../../agent/network/proxy/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import type { RunningClient, RunningNode } from "../roles/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 
 /**
- * Returns the settings for published ports. They listen on all addresses unless the agent is bound
- * to loopback, in which case no firewall rules are needed.
+ * Returns the settings for published ports. The ports normally listen on all addresses. If the
+ * agent is bound to loopback, they listen only on loopback and need no firewall rules.
  */
-export function getPublishOptions({
+export function getPublishedPortOptions({
   bindAddr,
   dataDir,
   engine,
@@ -18,7 +18,7 @@ export function getPublishOptions({
   const ingress: TrafficRouterOptions["ingress"] = {
     ports: engine.ingressPorts,
     load: async (options) => {
-      const { Ingress } = await import("../../agent/network/ingress/index.ts");
+      const { HttpIngressProxy: Ingress } = await import("../../agent/network/ingress/index.ts");
       return new Ingress(options);
     },
   };
@@ -33,10 +33,10 @@ export function getPublishOptions({
 }
 
 /** Creates the client through which the load balancer fetches this node's routing changes. */
-export function createTrafficClient(
-  { ownBackend }: RunningNode | RunningClient,
+export function createRoutingTableClient(
+  { ownBackend }: RunningServer | RunningClient,
   nodeId: string,
-): TrafficClient {
+): RoutingTableClient {
   return {
     nodeId,
     changes: async (request) =>

@@ -3,18 +3,22 @@ import {
   type LocalAgent,
   type RemoteExec,
   toAgentMember,
-  UserEvents,
+  UserEventManager,
 } from "../../agent/discovery/index.ts";
 import type { AgentApi } from "../../api/consul/index.ts";
-import { type Gossip, type PoolMember, wanName } from "../../cluster/gossip/index.ts";
-import { type MetricsView, parseAddress } from "../../lib/platform/index.ts";
+import {
+  formatWanNodeName,
+  type GossipService,
+  type PoolMember,
+} from "../../cluster/gossip/index.ts";
+import { type MetricsReader, parseAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { AgentMember } from "../../model/index.ts";
 import { buildDebugConfig, type RuntimeConfig } from "../config/index.ts";
-import type { NodeOptions, RunningClient, RunningNode } from "./options.ts";
+import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
 import { buildAgentStats } from "./stats.ts";
-import { consulVersion } from "./version.ts";
+import { CONSUL_VERSION } from "./version.ts";
 
 /** Serf's numeric member status codes. */
 const SERF_STATUS = { alive: 1, leaving: 2, left: 3, failed: 4 } as const;
@@ -24,15 +28,15 @@ const SERF_STATUS = { alive: 1, leaving: 2, left: 3, failed: 4 } as const;
  * passes LAN pool events to `receive`.
  */
 export function createAgentApi(
-  agent: RunningNode | RunningClient,
+  agent: RunningServer | RunningClient,
   { config, platform, swarm }: NodeOptions,
   {
     local,
     remoteExec,
   }: { readonly local: LocalAgent; readonly remoteExec: RemoteExec | undefined },
-): AgentApi & Pick<UserEvents, "receive"> {
+): AgentApi & Pick<UserEventManager, "receive"> {
   const { name: nodeName, backend, pools } = agent;
-  const events = new UserEvents({
+  const events = new UserEventManager({
     nodeName,
     services: () => listFilterableServices(local),
     backend,
@@ -60,8 +64,8 @@ export function createAgentApi(
       const leftLan = await awaitForceLeave(
         requirePool(agent, false).forceLeave(toLanName(name, config.datacenter), options),
       );
-      // As in Consul, a name without a datacenter suffix refers to the LAN pool. Report such a name
-      // as not found if only the WAN pool still lists the member.
+      // As in Consul, a name without a datacenter suffix refers to a LAN member. If the LAN pool
+      // has no such member, report an error even if the WAN pool has one.
       if (!leftLan && !(leftWan && name.includes(".")))
         throw new KvorumError("not-found", `No member is named "${name}"`);
     },
@@ -84,12 +88,12 @@ function listFilterableServices(local: LocalAgent): readonly AgentService[] {
 }
 
 /** Used on platforms without metrics. */
-const NO_METRICS: MetricsView = {
+const NO_METRICS: MetricsReader = {
   report: () => ({ Timestamp: "", Gauges: [], Points: [], Counters: [], Samples: [] }),
   prometheus: async () => ({ contentType: "text/plain; version=0.0.4; charset=utf-8", text: "" }),
 };
 
-function requirePool({ pools }: RunningNode | RunningClient, wan: boolean): Gossip {
+function requirePool({ pools }: RunningServer | RunningClient, wan: boolean): GossipService {
   const pool = wan ? pools?.wan : pools?.lan;
   if (pool === undefined)
     throw new KvorumError(
@@ -100,7 +104,7 @@ function requirePool({ pools }: RunningNode | RunningClient, wan: boolean): Goss
 }
 
 function toWanName(name: string, datacenter: string): string {
-  return name.includes(".") ? name : wanName(name, datacenter);
+  return name.includes(".") ? name : formatWanNodeName(name, datacenter);
 }
 
 function toLanName(name: string, datacenter: string): string {
@@ -123,7 +127,7 @@ async function awaitForceLeave(leaving: Promise<void> | undefined): Promise<bool
 }
 
 function listMembers(
-  agent: RunningNode | RunningClient,
+  agent: RunningServer | RunningClient,
   config: RuntimeConfig,
   wan: boolean,
 ): readonly AgentMember[] {
@@ -136,7 +140,7 @@ function listMembers(
 
 /** Describes a Raft server as a pool member, for use when gossip is disabled. */
 function raftServerToMember(
-  member: ReturnType<RunningNode["members"]>[number],
+  member: ReturnType<RunningServer["members"]>[number],
   config: RuntimeConfig,
 ): AgentMember {
   const { host, port } = parseAddress(member.address);
@@ -151,7 +155,7 @@ function raftServerToMember(
       role: "consul",
       segment: "",
       vsn: "2",
-      build: `${consulVersion}:`,
+      build: `${CONSUL_VERSION}:`,
     },
     status: SERF_STATUS[member.status],
     protocolMin: 1,
@@ -164,7 +168,7 @@ function raftServerToMember(
 }
 
 function describeSelf(
-  agent: RunningNode | RunningClient,
+  agent: RunningServer | RunningClient,
   config: RuntimeConfig,
   runtime: Readonly<Record<string, string>> | undefined,
 ): JsonValue {
@@ -181,11 +185,11 @@ function describeSelf(
       NodeID: agent.id,
       Revision: "",
       Server: config.server,
-      Version: consulVersion,
+      Version: CONSUL_VERSION,
     },
     // Expose only settings that are safe to publish. Any client can read this response, and the raw
     // configuration contains secrets.
-    DebugConfig: buildDebugConfig(config, { nodeId: agent.id, version: consulVersion }),
+    DebugConfig: buildDebugConfig(config, { nodeId: agent.id, version: CONSUL_VERSION }),
     Coord: {
       Vec: [...(coordinate?.vec ?? [0, 0, 0, 0, 0, 0, 0, 0])],
       Error: coordinate?.error ?? 1.5,

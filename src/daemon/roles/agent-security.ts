@@ -1,5 +1,5 @@
-import type { Rpc, RpcSecurity } from "../../cluster/rpc/index.ts";
-import { type Files, TlsContext, type TlsContextOptions } from "../../lib/platform/index.ts";
+import type { RpcTlsConfig, RpcTransport } from "../../cluster/rpc/index.ts";
+import { type FileSystem, TlsContext, type TlsContextOptions } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -29,7 +29,7 @@ type TlsConfig = Pick<RuntimeConfig, "tls" | "dns" | "server"> &
  * The resolved TLS settings from which a TLS context is built. Certificates and keys are in PEM
  * format.
  */
-interface ResolvedTls extends Omit<RpcSecurity, "context"> {
+interface ResolvedTls extends Omit<RpcTlsConfig, "context"> {
   readonly authorities: readonly string[];
   readonly own: { readonly cert: string; readonly key: string } | undefined;
   readonly minVersion: TlsContextOptions["minVersion"];
@@ -42,15 +42,15 @@ interface ResolvedTls extends Omit<RpcSecurity, "context"> {
  * Manages TLS for this agent's RPC connections. Uses the configured certificate files or, on a
  * swarm node without TLS settings, the certificate issued by the swarm.
  */
-export class AgentSecurity {
-  readonly #files: Files;
+export class AgentTlsManager {
+  readonly #files: FileSystem;
   #config: TlsConfig;
   #identity: AgentIdentity | undefined;
   /** The cluster's CAs, which sign the certificates that servers issue to clients. */
   #clusterCas: readonly string[] = [];
   #resolved: ResolvedTls;
-  #current: RpcSecurity;
-  #rpc: Rpc | undefined;
+  #current: RpcTlsConfig;
+  #rpc: RpcTransport | undefined;
 
   private constructor({ files, config, identity }: Sources, resolved: ResolvedTls) {
     this.#files = files;
@@ -63,14 +63,14 @@ export class AgentSecurity {
   /** Loads the TLS settings. Rejects with `config`, using Consul's message where there is one. */
   static async open(
     config: TlsConfig,
-    files: Files,
+    files: FileSystem,
     identity?: AgentIdentity,
-  ): Promise<AgentSecurity> {
+  ): Promise<AgentTlsManager> {
     const sources = { config, files, identity };
-    return new AgentSecurity(sources, await resolveTls(sources));
+    return new AgentTlsManager(sources, await resolveTls(sources));
   }
 
-  get current(): RpcSecurity {
+  get current(): RpcTlsConfig {
     return this.#current;
   }
 
@@ -111,7 +111,7 @@ export class AgentSecurity {
   }
 
   /** Registers an RPC transport to receive all future changes to the TLS settings. */
-  attach(rpc: Rpc): void {
+  attach(rpc: RpcTransport): void {
     this.#rpc = rpc;
   }
 
@@ -150,7 +150,7 @@ export class AgentSecurity {
 
 interface Sources {
   readonly config: TlsConfig;
-  readonly files: Files;
+  readonly files: FileSystem;
   readonly identity: AgentIdentity | undefined;
   readonly clusterCaCertificates?: readonly string[];
 }
@@ -240,7 +240,7 @@ function buildRpcSecurity({
   preferOurCiphers,
   hasGrace,
   ...rules
-}: ResolvedTls): RpcSecurity {
+}: ResolvedTls): RpcTlsConfig {
   if (authorities.length === 0 && own === undefined) return { ...rules, context: undefined };
   const pems = {
     authorities: authorities.map((pem) => Buffer.from(pem)),

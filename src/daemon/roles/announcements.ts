@@ -1,28 +1,32 @@
-import { CLUSTER_TAG, type Gossip, NEW_LEADER_EVENT } from "../../cluster/gossip/index.ts";
+import {
+  CLUSTER_ID_TAG,
+  type GossipService,
+  NEW_LEADER_EVENT,
+} from "../../cluster/gossip/index.ts";
 import type { RaftNode } from "../../cluster/raft/index.ts";
-import type { StateHub } from "../../server/index.ts";
+import type { StateEventPublisher } from "../../server/index.ts";
 import { type StateStore, WatchSet } from "../../server/state/index.ts";
 
 /**
  * Advertises this server's cluster ID in its gossip tags, so that the pools of different clusters
  * do not merge.
  */
-export function advertiseClusterId(lan: Gossip, state: StateStore): Disposable {
+export function advertiseClusterId(lan: GossipService, state: StateStore): Disposable {
   let subscription: Disposable;
   const update = (): void => {
     const watch = new WatchSet();
     const id = state.swarm.cluster(watch).value?.id;
     subscription = watch.wait(update);
     const { tags } = lan.localMember();
-    if (id !== undefined && tags.get(CLUSTER_TAG) !== id && !lan.stopped)
-      lan.setTags(new Map([...tags, [CLUSTER_TAG, id]]));
+    if (id !== undefined && tags.get(CLUSTER_ID_TAG) !== id && !lan.stopped)
+      lan.setTags(new Map([...tags, [CLUSTER_ID_TAG, id]]));
   };
   update();
   return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
 }
 
 /** Broadcasts a new-leader event when this server becomes the leader. */
-export function announceLeader(lan: Gossip, raft: RaftNode): Disposable {
+export function announceLeader(lan: GossipService, raft: RaftNode): Disposable {
   let announcedTerm = -1;
   return raft.onLeadership(({ role, term }) => {
     if (role !== "leader" || announcedTerm === term || lan.stopped) return;
@@ -35,7 +39,11 @@ export function announceLeader(lan: Gossip, raft: RaftNode): Disposable {
  * Broadcasts a new-leader event after a snapshot restore. The event makes agents run a full sync,
  * which is needed because the restored catalog is out of date.
  */
-export function announceSnapshotRestore(lan: Gossip, raft: RaftNode, hub: StateHub): Disposable {
+export function announceSnapshotRestore(
+  lan: GossipService,
+  raft: RaftNode,
+  hub: StateEventPublisher,
+): Disposable {
   return hub.onReplaced(() => {
     if (raft.status().role === "leader" && !lan.stopped)
       lan.fireEvent(NEW_LEADER_EVENT, Buffer.from(lan.name));

@@ -1,6 +1,6 @@
 import type { Counter, Metrics } from "../../lib/platform/index.ts";
 import { type MaybeAsync, observeOutcome } from "../../lib/util/later.ts";
-import type { Backend, MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
+import type { MethodName, MethodRequest, MethodResponse, RpcBackend } from "../../model/index.ts";
 
 /**
  * Maps RPC methods to metric names, for the methods that Consul counts on the agent that receives
@@ -26,13 +26,13 @@ interface ApiCallMetrics {
  * Wraps a backend to count the catalog requests of this agent's HTTP API, under Consul's metric
  * names.
  */
-export class ApiMetricsBackend implements Backend {
-  readonly #inner: Backend;
-  readonly #meters: ReadonlyMap<MethodName, ApiCallMetrics>;
+export class ApiMetricsBackend implements RpcBackend {
+  readonly #inner: RpcBackend;
+  readonly #metricsByMethod: ReadonlyMap<MethodName, ApiCallMetrics>;
 
-  constructor(inner: Backend, metrics: Metrics) {
+  constructor(inner: RpcBackend, metrics: Metrics) {
     this.#inner = inner;
-    this.#meters = new Map(
+    this.#metricsByMethod = new Map(
       COUNTED_METHODS.map(([method, name]) => [
         method,
         {
@@ -52,7 +52,7 @@ export class ApiMetricsBackend implements Backend {
     request: MethodRequest<M>,
     onCancel?: (cancel: () => void) => void,
   ): MaybeAsync<MethodResponse<M>> {
-    const counters = this.#meters.get(method);
+    const counters = this.#metricsByMethod.get(method);
     if (counters === undefined) return this.#inner.call(method, request, onCancel);
     counters.requests.add(1);
     return observeOutcome(() => this.#inner.call(method, request, onCancel), {
@@ -61,6 +61,7 @@ export class ApiMetricsBackend implements Backend {
     });
   }
 
-  saveSnapshot: Backend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
-  restoreSnapshot: Backend["restoreSnapshot"] = (request) => this.#inner.restoreSnapshot(request);
+  saveSnapshot: RpcBackend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
+  restoreSnapshot: RpcBackend["restoreSnapshot"] = (request) =>
+    this.#inner.restoreSnapshot(request);
 }

@@ -1,8 +1,8 @@
-import type { Gossip } from "../../cluster/gossip/index.ts";
+import type { GossipService } from "../../cluster/gossip/index.ts";
 import { type Clock, formatAddress } from "../../lib/platform/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import type { RuntimeConfig, SettingsTree } from "../config/index.ts";
 
@@ -12,7 +12,7 @@ import type { RuntimeConfig, SettingsTree } from "../config/index.ts";
  */
 export class AutoConfigServer {
   readonly #config: RuntimeConfig;
-  #deps: { readonly backend: Backend; readonly lan: Gossip } | undefined;
+  #deps: { readonly backend: RpcBackend; readonly lan: GossipService } | undefined;
 
   private constructor(config: RuntimeConfig) {
     this.#config = config;
@@ -31,7 +31,8 @@ export class AutoConfigServer {
     const logins = createAuthMethods(clock);
     const method = { type: "jwt", config: authorization.method };
     try {
-      // A key server that is down must not prevent the agent from starting.
+      // Validate the method offline, so that an unreachable JWKS server does not prevent the agent
+      // from starting.
       await logins.check(method, { offline: true });
       for (const assertion of authorization.claimAssertions)
         logins.checkSelector(method, assertion.replace(/\$\{\s*(node|segment)\s*\}/g, "x"));
@@ -47,7 +48,7 @@ export class AutoConfigServer {
   }
 
   /** Starts serving requests. Call this once the server can forward to the leader. */
-  begin(backend: Backend, lan: Gossip | undefined): void {
+  begin(backend: RpcBackend, lan: GossipService | undefined): void {
     if (lan !== undefined) this.#deps = { backend, lan };
   }
 

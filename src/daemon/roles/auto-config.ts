@@ -1,13 +1,13 @@
 import { join } from "node:path";
 import { splitJoinAddress } from "../../cluster/gossip/index.ts";
-import { Rpc, type SigningRequest } from "../../cluster/rpc/index.ts";
+import { RpcTransport, type SigningRequest } from "../../cluster/rpc/index.ts";
 import { createCsr, isCertificateExpired } from "../../lib/pki/index.ts";
-import { type Files, formatAddress, pause } from "../../lib/platform/index.ts";
+import { type FileSystem, formatAddress, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import type { SettingsTree } from "../config/index.ts";
-import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
+import { type AgentIdentity, AgentTlsManager } from "./agent-security.ts";
 import { loadAgentId } from "./identity.ts";
 import { AUTO_CONFIG_RETRY_MAX_MS, AUTO_CONFIG_RETRY_MS } from "./limits.ts";
 import type { NodeOptions, NodePlatform } from "./options.ts";
@@ -44,12 +44,12 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
   const ended = abortOnSignal(platform, scope);
   const id = await loadAgentId(options, scope);
   // Connect without a client certificate, as with `auto_encrypt`.
-  const security = await AgentSecurity.open(
+  const security = await AgentTlsManager.open(
     { ...config, tls: { ...config.tls, autoEncrypt: true } },
     platform.files,
   );
   const rpc = scope.use(
-    await Rpc.start({
+    await RpcTransport.start({
       platform,
       id,
       name: config.nodeName,
@@ -81,14 +81,14 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
       }
       if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
     }
-    await pause(platform.clock, pauseMs, ended.signal);
+    await sleepUnlessAborted(platform.clock, pauseMs, ended.signal);
     if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
   }
 }
 
 /** Stores a renewed certificate in the auto-config file. */
 export async function saveRenewedIdentity(
-  files: Files,
+  files: FileSystem,
   dataDir: string,
   identity: AgentIdentity,
 ): Promise<void> {
@@ -103,7 +103,7 @@ interface AutoConfigRequest {
 }
 
 async function requestAutoConfig(
-  rpc: Rpc,
+  rpc: RpcTransport,
   { address, introduction, id }: AutoConfigRequest,
 ): Promise<AutoConfigResult> {
   const { request, key } = await createCsr();
@@ -155,7 +155,7 @@ async function resolveServerAddresses({
 }
 
 async function readStoredResult(
-  files: Files,
+  files: FileSystem,
   dataDir: string,
 ): Promise<AutoConfigResult | undefined> {
   const text =
@@ -172,7 +172,11 @@ async function readStoredResult(
   }
 }
 
-async function saveResult(files: Files, dataDir: string, result: AutoConfigResult): Promise<void> {
+async function saveResult(
+  files: FileSystem,
+  dataDir: string,
+  result: AutoConfigResult,
+): Promise<void> {
   if (dataDir !== "")
     await files.replace(
       join(dataDir, FILE),

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { type Platform, pause } from "../../lib/platform/index.ts";
+import { type Platform, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -25,7 +25,7 @@ export async function runAutoReload(
   let applied = await readFingerprint(options);
   let previous = applied;
   for (;;) {
-    await pause(clock, AUTO_RELOAD_INTERVAL_MS, signal);
+    await sleepUnlessAborted(clock, AUTO_RELOAD_INTERVAL_MS, signal);
     if (signal.aborted) return;
     const current = await readFingerprint(options);
     // Wait until the files are stable, since a certificate and its key are written separately.

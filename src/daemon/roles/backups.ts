@@ -6,7 +6,7 @@ import {
   type Logger,
   type Platform,
   parseJsonTime,
-  pause,
+  sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -68,7 +68,11 @@ export class BackupScheduler {
     const { platform, settings } = this.#options;
     while (!signal.aborted) {
       await this.check(signal);
-      await pause(platform.clock, Math.min(settings.intervalMs, BACKUP_CHECK_INTERVAL_MS), signal);
+      await sleepUnlessAborted(
+        platform.clock,
+        Math.min(settings.intervalMs, BACKUP_CHECK_INTERVAL_MS),
+        signal,
+      );
     }
   }
 
@@ -146,7 +150,7 @@ export class BackupScheduler {
   async #prepareDirectory(): Promise<void> {
     const { files } = this.#options.platform;
     const { directory } = this.#options.settings;
-    // An existing directory keeps its mode, because other programs may use it.
+    // Do not change the permissions of an existing directory, because other programs may use it.
     if ((await files.size(directory)) === undefined)
       await files.makeDirectory(directory, { private: true });
     for (const name of await files.list(directory)) {

@@ -10,7 +10,7 @@ import {
  * Returns the lifetime of new certificates from a swarm's `NodeCertExpiry` (`--cert-expiry`), or
  * the default if that is missing or invalid.
  */
-export function certificateLifeMs(expiryNs: unknown): number {
+export function parseCertificateLifetimeMs(expiryNs: unknown): number {
   const ms =
     typeof expiryNs === "number" || typeof expiryNs === "bigint" ? Number(expiryNs) / 1e6 : 0;
   return ms >= MIN_AGENT_CERTIFICATE_LIFETIME_MS && ms <= 2 ** 63 / 1e6
@@ -19,10 +19,12 @@ export function certificateLifeMs(expiryNs: unknown): number {
 }
 
 /**
- * Returns how long a node's certificate is still accepted after it expires. For a worker, the grace
- * period equals the certificate's lifetime, up to `CERTIFICATE_GRACE_PERIOD_MS`. A manager always
- * gets the maximum, because managers that rejected each other after an outage could never elect a
- * leader. This adds no risk, because a manager already holds the CA key.
+ * Returns how long a node's certificate is still accepted after it expires. For a worker, this
+ * grace period equals the certificate's lifetime, up to `CERTIFICATE_GRACE_PERIOD_MS`.
+ *
+ * A manager always gets the maximum. Otherwise, managers could reject each other's certificates
+ * after a long outage and never elect a leader. This adds no risk, because a manager already holds
+ * the CA key.
  */
 export function getCertificateGracePeriodMs(certificate: X509Certificate): number {
   return /^OU=swarm-manager$/m.test(certificate.subject)

@@ -3,14 +3,14 @@ import {
   getCertificateValidity,
   type Platform,
 } from "../../lib/platform/index.ts";
-import type { AgentSecurity } from "./agent-security.ts";
+import type { AgentTlsManager } from "./agent-security.ts";
 
 /**
  * Exports the validity of the certificate that the agent presents to other agents, whether it comes
  * from a file or from the cluster.
  */
 export function registerRpcCertificateMetrics(
-  security: AgentSecurity,
+  security: AgentTlsManager,
   { metrics, clock }: Pick<Platform, "metrics" | "clock">,
 ): Disposable {
   const subscription = metrics.collect?.((): readonly GaugeReading[] => {

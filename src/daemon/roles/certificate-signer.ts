@@ -1,10 +1,10 @@
 import type {
   CertificateSigner,
-  Rpc,
+  RpcTransport,
   SignedCertificate,
   SigningRequest,
 } from "../../cluster/rpc/index.ts";
-import { type IssueRequest, signCsr } from "../../lib/pki/index.ts";
+import { type CertificateIssueRequest, signCsr } from "../../lib/pki/index.ts";
 import type { Clock, TlsPeer } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -14,11 +14,11 @@ import {
   getTrustedCaCertificates,
   type NodeRole,
 } from "../../model/index.ts";
-import { type StateStore, type SwarmView, WatchSet } from "../../server/state/index.ts";
+import { type StateStore, type SwarmStateView, WatchSet } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { type AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
+import { type AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
 import type { AutoConfigServer } from "./auto-config-server.ts";
-import { certificateLifeMs } from "./certificate-expiry.ts";
+import { parseCertificateLifetimeMs } from "./certificate-expiry.ts";
 import type { NodePlatform } from "./options.ts";
 
 /** The agent for which the cluster's CA issues a certificate. */
@@ -34,18 +34,18 @@ export interface AgentCertificateParams {
 }
 
 /** Returns the cluster ID and lifetime to use for new certificates. */
-export function getIssuanceSettings({
+export function getCertificateIssuanceSettings({
   id,
   spec,
 }: ClusterRow): Pick<AgentCertificateParams, "clusterId" | "lifetimeMs"> {
-  return { clusterId: id, lifetimeMs: certificateLifeMs(spec.CAConfig.NodeCertExpiry) };
+  return { clusterId: id, lifetimeMs: parseCertificateLifetimeMs(spec.CAConfig.NodeCertExpiry) };
 }
 
 /**
  * Builds the fields of an agent's certificate. Its DNS name distinguishes servers from clients
  * (`verify_server_hostname`).
  */
-export function buildIssueRequest({
+export function buildCertificateIssueRequest({
   agentId,
   role,
   clusterId,
@@ -53,7 +53,7 @@ export function buildIssueRequest({
   domain,
   now,
   lifetimeMs,
-}: AgentCertificateParams): IssueRequest {
+}: AgentCertificateParams): CertificateIssueRequest {
   const kind = role === "manager" ? "server" : "client";
   return {
     subject: { commonName: agentId, unit: `swarm-${role}`, organization: clusterId },
@@ -64,7 +64,7 @@ export function buildIssueRequest({
 }
 
 export interface CertificateSignerOptions {
-  readonly view: () => SwarmView;
+  readonly view: () => SwarmStateView;
   readonly clock: Pick<Clock, "wall">;
   readonly datacenter: string;
   readonly domain: string;
@@ -91,11 +91,11 @@ export function createCertificateSigner(options: CertificateSignerOptions): Cert
     rejectServerImpersonation(nodes, { agentId, caller });
     if (introduction !== undefined) {
       const settings = await getAutoConfigSettings(options, introduction, caller);
-      const fields = buildIssueRequest({
+      const fields = buildCertificateIssueRequest({
         agentId,
         role: "worker",
         domain,
-        ...getIssuanceSettings(cluster),
+        ...getCertificateIssuanceSettings(cluster),
         datacenter,
         now: clock.wall(),
       });
@@ -124,9 +124,9 @@ export function createCertificateSigner(options: CertificateSignerOptions): Cert
     const certificate = await signCsr(
       getAgentCa(cluster),
       request,
-      buildIssueRequest({
+      buildCertificateIssueRequest({
         ...fields,
-        ...getIssuanceSettings(cluster),
+        ...getCertificateIssuanceSettings(cluster),
         datacenter,
         now: clock.wall(),
       }),
@@ -148,13 +148,13 @@ export function toSignedCertificate(
 }
 
 /**
- * Rejects a signing request that claims a server's agent ID, unless the caller presents that
- * server's certificate. Without this check, an attacker could get a client certificate with that ID
- * and then use it to obtain a server certificate. A client that is still being promoted does not
- * count as a server.
+ * Rejects a signing request for a server's agent ID, unless the caller presents that server's
+ * certificate. Without this check, an attacker could get a client certificate with that ID and then
+ * use it to obtain a server certificate. A worker whose promotion has not completed is not treated
+ * as a server.
  */
 function rejectServerImpersonation(
-  nodes: SwarmView["nodes"],
+  nodes: SwarmStateView["nodes"],
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
 ): void {
   if (caller?.verifyError === undefined && caller?.name === agentId) return;
@@ -202,8 +202,8 @@ async function getAutoConfigSettings(
 export interface CertificateServiceOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
-  readonly rpc: Rpc;
-  readonly security: AgentSecurity;
+  readonly rpc: RpcTransport;
+  readonly security: AgentTlsManager;
   readonly state: StateStore;
   readonly introductions: AutoConfigServer | undefined;
 }

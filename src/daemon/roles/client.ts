@@ -1,20 +1,20 @@
-import { Rpc } from "../../cluster/rpc/index.ts";
+import { RpcTransport } from "../../cluster/rpc/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { createAgentTokenBackend } from "./access/default-token.ts";
-import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
+import { type AgentIdentity, AgentTlsManager } from "./agent-security.ts";
 import { saveRenewedIdentity } from "./auto-config.ts";
 import { registerRpcCertificateMetrics } from "./certificate-metrics.ts";
 import { startAgentComponents } from "./components.ts";
-import { loadAgentId, requestIdentity, runCertificateRenewal } from "./identity.ts";
-import { startJoins } from "./joins.ts";
-import { leavePools } from "./leave.ts";
+import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./identity.ts";
+import { startConfiguredJoins } from "./joins.ts";
+import { leaveGossipPools } from "./leave.ts";
 import { SERVER_REBALANCE_INTERVAL_MS, SERVER_REBALANCE_JITTER_MS } from "./limits.ts";
 import { ReloadableSettings } from "./live-settings.ts";
 import type { GossipPools, NodeOptions, RunningClient } from "./options.ts";
-import { toPoolAgent } from "./pool-agents.ts";
+import { toLanPoolMember } from "./pool-agents.ts";
 import { openGossipPools } from "./pools.ts";
 import { RemoteBackend } from "./remote-backend.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
@@ -24,7 +24,7 @@ import type { ShutdownController } from "./shutdown.ts";
 /**
  * Starts a client agent, which has a node ID, a gossip pool and an HTTP API, and forwards requests
  * to the servers in the pool. Rejects with `config` if gossip is disabled. Other errors are the
- * same as for `startNode`.
+ * same as for `startServerAgent`.
  */
 export async function startClient(options: NodeOptions): Promise<RunningClient> {
   const { config, platform } = options;
@@ -33,9 +33,9 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
   try {
     const id = await loadAgentId(options, scope);
     stopping.checkpoint();
-    const security = await AgentSecurity.open(config, platform.files, options.identity);
+    const security = await AgentTlsManager.open(config, platform.files, options.identity);
     const rpc = scope.use(
-      await Rpc.start({
+      await RpcTransport.start({
         platform,
         id,
         name: config.nodeName,
@@ -89,7 +89,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
           signal,
         ),
       );
-    await startJoins({
+    await startConfiguredJoins({
       config,
       platform,
       pools,
@@ -98,7 +98,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     });
     stopping.checkpoint();
     stopping.markStarted({
-      depart: () => leavePools(pools),
+      depart: () => leaveGossipPools(pools),
       reload: () => client.reload(),
       beforeStop: options.beforeStop,
     });
@@ -110,8 +110,8 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
 }
 
 /**
- * Keeps the server list in sync with the pool, and shuffles it periodically so that clients
- * rebalance onto servers that have returned.
+ * Keeps the server list in sync with the gossip pool. The list is shuffled periodically, so that a
+ * server that recovers from an outage gets its share of clients again.
  */
 function trackServers(
   { lan }: GossipPools,
@@ -122,7 +122,7 @@ function trackServers(
   const update = (): void => {
     const agents = lan
       .members()
-      .flatMap((member) => toPoolAgent(member, config.datacenter, clock.now()) ?? []);
+      .flatMap((member) => toLanPoolMember(member, config.datacenter, clock.now()) ?? []);
     servers.update(agents.filter(({ server, status }) => server && status === "alive"));
   };
   let timer: Disposable;
@@ -165,24 +165,24 @@ interface ClientDeps {
   readonly id: NodeId;
   readonly pools: GossipPools;
   readonly servers: ServerList;
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly live: ReloadableSettings;
   readonly stopping: ShutdownController;
-  readonly security: AgentSecurity;
-  readonly rpc: Rpc;
+  readonly security: AgentTlsManager;
+  readonly rpc: RpcTransport;
 }
 
 function createRunningClient(
   options: NodeOptions,
   { id, pools, servers, backend, live, stopping, security, rpc }: ClientDeps,
 ): RunningClient & AgentHandle {
-  const depart = (): Promise<void> => leavePools(pools);
+  const depart = (): Promise<void> => leaveGossipPools(pools);
   return Object.assign(createAgentHandle(options, { id, live, security, stopping, depart }), {
     backend,
     ...createAgentTokenBackend(options.config, backend),
     callers: buildCallerPolicy(options, backend),
     pools,
     knownServers: () => servers.size,
-    requestIdentity: () => requestIdentity(rpc, servers),
+    requestIdentity: () => requestAgentCertificate(rpc, servers),
   });
 }

@@ -5,11 +5,11 @@ import {
   RemoteExec,
 } from "../../agent/discovery/index.ts";
 import type { UsageMonitor } from "../../agent/usage/index.ts";
-import type { Watches } from "../../agent/watch/index.ts";
-import { type HttpServer, startHttp } from "../../api/consul/index.ts";
-import type { DnsServer, LocalReads } from "../../api/dns/index.ts";
+import type { WatchManager } from "../../agent/watch/index.ts";
+import { type HttpServer, startHttpServer } from "../../api/consul/index.ts";
+import type { DnsLocalStateReader, DnsServer } from "../../api/dns/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import { applyDefaultToken } from "./access/default-token.ts";
 import { createAclBackends } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
@@ -20,7 +20,7 @@ import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
 import { loadHttpsOptions } from "./https.ts";
 import { startLocalAgent } from "./local-agent.ts";
-import type { HostAccess, NodeOptions, RunningClient, RunningNode } from "./options.ts";
+import type { HostAccessAuthorizer, NodeOptions, RunningClient, RunningServer } from "./options.ts";
 import { CatalogRemovalNotifier } from "./removal-notifier.ts";
 import { startUsageMonitor } from "./usage.ts";
 import { startWatches } from "./watches.ts";
@@ -32,9 +32,9 @@ export interface AgentComponents {
   readonly local: LocalAgent;
   readonly usage: UsageMonitor | undefined;
   readonly http: HttpServer | undefined;
-  readonly access: HostAccess | undefined;
+  readonly access: HostAccessAuthorizer | undefined;
   /** The running watches, or `undefined` if the HTTP API that they query is disabled. */
-  readonly watches: Watches | undefined;
+  readonly watches: WatchManager | undefined;
   readonly dns: DnsServer | undefined;
 }
 
@@ -43,10 +43,10 @@ export interface AgentComponents {
  * handling and the listeners. Only servers pass `reads`.
  */
 export async function startAgentComponents(
-  agent: RunningNode | RunningClient,
+  agent: RunningServer | RunningClient,
   options: NodeOptions,
   scope: Scope,
-  reads?: LocalReads,
+  reads?: DnsLocalStateReader,
 ): Promise<AgentComponents> {
   const { config, platform } = options;
   const { pools, tokens } = agent;
@@ -112,7 +112,7 @@ export async function startAgentComponents(
     platform.metrics,
   );
   const http = scope.use(
-    await startHttp({
+    await startHttpServer({
       backend: httpBackend,
       agent: agentApi,
       access: backends.access,
@@ -135,7 +135,7 @@ export async function startAgentComponents(
 }
 
 function startOptionalTasks(
-  agent: RunningNode | RunningClient,
+  agent: RunningServer | RunningClient,
   { config, platform, readConfig }: NodeOptions,
   scope: Scope,
 ): void {
@@ -147,7 +147,7 @@ function startOptionalTasks(
     );
 }
 
-function remoteExec(backend: Backend, { config, platform }: NodeOptions): RemoteExec {
+function remoteExec(backend: RpcBackend, { config, platform }: NodeOptions): RemoteExec {
   const { clock, processes, log } = platform;
   return new RemoteExec({
     nodeName: config.nodeName,

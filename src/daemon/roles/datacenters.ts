@@ -1,7 +1,11 @@
-import { distanceSeconds, parseServerTags, type ServerInfo } from "../../cluster/gossip/index.ts";
+import {
+  estimateRttSeconds,
+  parseServerTags,
+  type ServerInfo,
+} from "../../cluster/gossip/index.ts";
 import { formatAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Backend, DatacenterCoordinates } from "../../model/index.ts";
+import type { DatacenterCoordinates, RpcBackend } from "../../model/index.ts";
 import type { DatacenterRouter } from "../../server/index.ts";
 import type { GossipPools } from "./options.ts";
 import { RemoteBackend, type RemoteBackendOptions } from "./remote-backend.ts";
@@ -13,18 +17,18 @@ type DatacentersDeps = Pick<
 > & { readonly pools: GossipPools; readonly datacenter: string };
 
 /** Tracks the datacenters in the WAN pool and their servers. */
-export class Datacenters implements DatacenterRouter {
+export class WanDatacenterRouter implements DatacenterRouter {
   readonly #deps: DatacentersDeps;
   readonly #backends = new Map<
     string,
-    { readonly servers: ServerList; readonly backend: Backend }
+    { readonly servers: ServerList; readonly backend: RpcBackend }
   >();
 
   constructor(deps: DatacentersDeps) {
     this.#deps = deps;
   }
 
-  of(datacenter: string): Backend {
+  of(datacenter: string): RpcBackend {
     const servers = this.#servers().filter(
       (server) => server.datacenter === datacenter && server.status === "alive",
     );
@@ -51,7 +55,7 @@ export class Datacenters implements DatacenterRouter {
       const distance =
         own === undefined || there === undefined
           ? Number.POSITIVE_INFINITY
-          : distanceSeconds(own, there);
+          : estimateRttSeconds(own, there);
       if (server.datacenter !== datacenter)
         distances.set(server.datacenter, [...(distances.get(server.datacenter) ?? []), distance]);
     }
@@ -90,7 +94,7 @@ export class Datacenters implements DatacenterRouter {
     );
   }
 
-  #newBackend(datacenter: string): { readonly servers: ServerList; readonly backend: Backend } {
+  #newBackend(datacenter: string): { readonly servers: ServerList; readonly backend: RpcBackend } {
     const servers = new ServerList(this.#deps.platform.random);
     return {
       servers,

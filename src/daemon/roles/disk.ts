@@ -1,11 +1,11 @@
 import {
   openDataDirectory,
+  openInMemoryStorage,
   openLevelDbStorage,
-  openMemory,
   writePeersInfo,
 } from "../../cluster/storage/index.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
-import { newUuid } from "../../server/index.ts";
+import { generateUuid } from "../../server/index.ts";
 import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
 import type { OpenedStorage, OpenStorageOptions } from "./options.ts";
 
@@ -20,19 +20,19 @@ export async function openNodeStorage({
   encryption,
 }: OpenStorageOptions): Promise<OpenedStorage> {
   if (directory === "") {
-    const memory = openMemory();
+    const memory = openInMemoryStorage();
     return {
-      id: asNodeId(wantedId === "" ? newUuid(platform.random) : wantedId.toLowerCase()),
+      id: asNodeId(wantedId === "" ? generateUuid(platform.random) : wantedId.toLowerCase()),
       raft: memory,
       [Symbol.asyncDispose]: () => memory[Symbol.asyncDispose](),
     };
   }
-  const data = await openDataDirectory({ platform, folder: directory, encryption });
+  const data = await openDataDirectory({ platform, directory, encryption });
   try {
     const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
     const raft = await openLevelDbStorage({
       platform,
-      folder: directory,
+      directory,
       encryption,
       versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
     });

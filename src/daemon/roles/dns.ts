@@ -1,20 +1,20 @@
 import type { ReadCache } from "../../agent/discovery/index.ts";
 import {
+  type DnsLocalStateReader,
   type DnsServer,
   type DnsSettings,
-  type LocalReads,
-  startDns,
+  startDnsServer,
 } from "../../api/dns/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { NodeOptions } from "./options.ts";
 
 interface DnsDeps {
   readonly options: NodeOptions;
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly cache: Pick<ReadCache, "get">;
-  readonly local: LocalReads | undefined;
+  readonly local: DnsLocalStateReader | undefined;
   readonly scope: Scope;
 }
 
@@ -37,7 +37,7 @@ export async function startDnsIfConfigured({
     nodeName: config.nodeName,
   };
   return scope.use(
-    await startDns({
+    await startDnsServer({
       identity,
       settings: getDnsSettings(config),
       listenAddresses: config.dns.listen,

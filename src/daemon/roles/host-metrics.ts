@@ -1,4 +1,4 @@
-import { type Machine, type Platform, RecurringTask } from "../../lib/platform/index.ts";
+import { type HostInfoProvider, type Platform, RecurringTask } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
 import { HOST_METRICS_INTERVAL_MS } from "./limits.ts";
@@ -22,7 +22,7 @@ const HOST_GAUGES = [
 
 /** Reports the host's resources as gauges until disposed (`telemetry.enable_host_metrics`). */
 export function startHostMetrics(
-  machine: Pick<Machine, "report">,
+  machine: Pick<HostInfoProvider, "report">,
   { clock, metrics, log }: Pick<Platform, "clock" | "metrics" | "log">,
 ): Disposable {
   const gauges = HOST_GAUGES.map(([name, section, field]) => ({

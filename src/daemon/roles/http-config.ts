@@ -1,6 +1,6 @@
 import type { HttpConfig } from "../../api/consul/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { consulVersion } from "./version.ts";
+import { CONSUL_VERSION } from "./version.ts";
 
 /** Returns the limits that apply per client address. */
 export function getHttpClientLimits({ limits }: RuntimeConfig): HttpConfig["clientLimits"] {
@@ -21,7 +21,7 @@ export function buildHttpConfig(config: RuntimeConfig): HttpConfig {
       default: config.access.enabled ? config.access.defaultPolicy : "allow",
       down: config.access.downPolicy,
     },
-    version: consulVersion,
+    version: CONSUL_VERSION,
     ui: config.ui.enabled,
     uiContentPath: config.ui.contentPath,
     alwaysPretty: config.devMode,

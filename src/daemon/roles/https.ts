@@ -1,8 +1,8 @@
-import type { Credentials, HttpsOptions } from "../../api/consul/index.ts";
-import type { Files, TlsIdentity } from "../../lib/platform/index.ts";
+import type { HttpsCredentials, HttpsOptions } from "../../api/consul/index.ts";
+import type { FileSystem, TlsIdentity } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeAsciiText } from "../../lib/util/text-file.ts";
-import type { InterfaceTls, RuntimeConfig } from "../config/index.ts";
+import type { ProtocolTlsSettings, RuntimeConfig } from "../config/index.ts";
 
 /** A certificate from `auto_encrypt` and its key, in PEM format. */
 interface IssuedCertificate {
@@ -16,7 +16,7 @@ interface IssuedCertificate {
  */
 export async function loadHttpsOptions(
   config: RuntimeConfig,
-  files: Files,
+  files: FileSystem,
   identity?: IssuedCertificate,
 ): Promise<HttpsOptions | undefined> {
   const { http, limits } = config;
@@ -29,15 +29,15 @@ export async function loadHttpsOptions(
 }
 
 /**
- * Reports whether to open an HTTPS listener. Returns false if a port is configured without a
- * certificate, a key or `auto_encrypt`, because no handshake could succeed. That configuration is
- * not an error, because Consul accepts it and Consul's client tests rely on it.
+ * Reports whether to open an HTTPS listener, which requires a port and either certificate files or
+ * `auto_encrypt`. A port without a certificate is ignored rather than rejected, because Consul
+ * accepts that configuration and its client tests rely on it.
  */
 export function isHttpsEnabled({ http, tls }: Pick<RuntimeConfig, "http" | "tls">): boolean {
   return http.secureListen.length > 0 && (hasCertificateFiles(tls.https) || tls.autoEncrypt);
 }
 
-function hasCertificateFiles({ certFile, keyFile }: InterfaceTls): boolean {
+function hasCertificateFiles({ certFile, keyFile }: ProtocolTlsSettings): boolean {
   return certFile !== "" || keyFile !== "";
 }
 
@@ -48,9 +48,9 @@ function hasCertificateFiles({ certFile, keyFile }: InterfaceTls): boolean {
  */
 export async function loadHttpsCredentials(
   { tls: { https: tls, preferOurCiphers, autoEncrypt } }: RuntimeConfig,
-  files: Files,
+  files: FileSystem,
   identity?: IssuedCertificate,
-): Promise<Credentials> {
+): Promise<HttpsCredentials> {
   const issued = autoEncrypt ? identity : undefined;
   const pair =
     autoEncrypt && !hasCertificateFiles(tls)
@@ -75,13 +75,14 @@ export async function loadHttpsCredentials(
 }
 
 /**
- * Loads the TLS identity for health checks, or returns `undefined` unless
- * `enable_agent_tls_for_checks` is set. As in Consul 1.8.7, the target's certificate must match
- * `server_name` (by default the node name), regardless of its address. Rejects with `config`.
+ * Loads the TLS identity for health checks. Returns `undefined` if `enable_agent_tls_for_checks` is
+ * not set, and rejects with `config` if loading fails. As in Consul 1.8.7, a check verifies the
+ * target's certificate against `server_name` (by default the node name) rather than against the
+ * target's address.
  */
 export async function loadCheckTlsIdentity(
   { tls, nodeName }: RuntimeConfig,
-  files: Files,
+  files: FileSystem,
 ): Promise<TlsIdentity | undefined> {
   if (!tls.forChecks) return undefined;
   return {
@@ -97,8 +98,8 @@ export async function loadCheckTlsIdentity(
  * `config`.
  */
 export async function loadKeyPair(
-  { certFile, keyFile }: InterfaceTls,
-  files: Files,
+  { certFile, keyFile }: ProtocolTlsSettings,
+  files: FileSystem,
 ): Promise<TlsIdentity["own"]> {
   if (certFile === "" || keyFile === "") return undefined;
   return {
@@ -109,15 +110,15 @@ export async function loadKeyPair(
 
 /** Loads the CA certificates from `ca_file` or `ca_path`. Rejects with `config`. */
 export async function loadCaCertificates(
-  { caFile, caPath }: InterfaceTls,
-  files: Files,
+  { caFile, caPath }: ProtocolTlsSettings,
+  files: FileSystem,
 ): Promise<readonly Buffer[]> {
   return caFile === ""
     ? loadCaDirectory(caPath, files)
     : [await readPemFile("ca_file", caFile, files)];
 }
 
-async function loadCaDirectory(directory: string, files: Files): Promise<readonly Buffer[]> {
+async function loadCaDirectory(directory: string, files: FileSystem): Promise<readonly Buffer[]> {
   if (directory === "") return [];
   const names = await files.list(directory);
   return Promise.all(
@@ -125,7 +126,7 @@ async function loadCaDirectory(directory: string, files: Files): Promise<readonl
   );
 }
 
-async function readPemFile(key: string, path: string, files: Files): Promise<Buffer> {
+async function readPemFile(key: string, path: string, files: FileSystem): Promise<Buffer> {
   let content: Buffer | undefined;
   try {
     content = await files.read(path);

@@ -1,22 +1,25 @@
-import type { Rpc } from "../../cluster/rpc/index.ts";
+import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import { openDataDirectory } from "../../cluster/storage/index.ts";
 import { createCsr, isRenewalDue } from "../../lib/pki/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { newUuid } from "../../server/index.ts";
+import { generateUuid } from "../../server/index.ts";
 import type { AgentIdentity } from "./agent-security.ts";
-import { RENEWAL_RETRY_MS } from "./limits.ts";
+import { CERTIFICATE_RENEWAL_RETRY_MS } from "./limits.ts";
 import type { NodeOptions, RunningClient } from "./options.ts";
 import { runRenewalLoop } from "./renewal.ts";
 import type { ServerList } from "./server-list.ts";
 
 /**
- * Generates a key and has a server sign its certificate. Rejects as `RunningClient.requestIdentity`
- * does.
+ * Generates a key and requests a certificate for it from each server in turn. Rejects with
+ * `permission-denied` if the servers refuse, or with `unavailable` if none responds.
  */
-export async function requestIdentity(rpc: Rpc, servers: ServerList): Promise<AgentIdentity> {
+export async function requestAgentCertificate(
+  rpc: RpcTransport,
+  servers: ServerList,
+): Promise<AgentIdentity> {
   const { request, key } = await createCsr();
   let lastError: unknown = new KvorumError("unavailable", "No server is known");
   for (const { address } of servers.all) {
@@ -56,7 +59,10 @@ export async function runCertificateRenewal(
   };
   const onError = (error: string): void =>
     logger.warn("Failed to get a certificate from the servers", { error });
-  await runRenewalLoop({ clock, isNeeded, renew, retryMs: RENEWAL_RETRY_MS, onError }, signal);
+  await runRenewalLoop(
+    { clock, isNeeded, renew, retryMs: CERTIFICATE_RENEWAL_RETRY_MS, onError },
+    signal,
+  );
 }
 
 /**
@@ -69,7 +75,7 @@ export async function loadAgentId(
 ): Promise<NodeId> {
   const { dataDir, nodeId } = config;
   if (dataDir === "")
-    return asNodeId(nodeId === "" ? newUuid(platform.random) : nodeId.toLowerCase());
-  const data = scope.use(await openDataDirectory({ platform, folder: dataDir, encryption }));
+    return asNodeId(nodeId === "" ? generateUuid(platform.random) : nodeId.toLowerCase());
+  const data = scope.use(await openDataDirectory({ platform, directory: dataDir, encryption }));
   return data.nodeId(nodeId === "" ? undefined : nodeId);
 }

@@ -1,11 +1,11 @@
 export type { PoolMember } from "../../cluster/gossip/index.ts";
-export { withToken } from "./access/default-token.ts";
+export { withDefaultToken } from "./access/default-token.ts";
 export { type AgentIdentity, SWARM_DOMAIN } from "./agent-security.ts";
 export { type AutoConfigResult, runAutoConfig } from "./auto-config.ts";
-export { certificateLifeMs } from "./certificate-expiry.ts";
+export { parseCertificateLifetimeMs } from "./certificate-expiry.ts";
 export {
-  buildIssueRequest,
-  getIssuanceSettings,
+  buildCertificateIssueRequest,
+  getCertificateIssuanceSettings,
   toSignedCertificate,
 } from "./certificate-signer.ts";
 export { startClient } from "./client.ts";
@@ -15,12 +15,12 @@ export type {
   NodeOptions,
   NodePlatform,
   OpenedStorage,
-  OpenStorage,
   OpenStorageOptions,
   RunningAgent,
   RunningClient,
-  RunningNode,
+  RunningServer,
   StopReason,
+  StorageOpener,
 } from "./options.ts";
 export {
   planRecovery,
@@ -30,5 +30,5 @@ export {
 } from "./recovery.ts";
 export { runRenewalLoop } from "./renewal.ts";
 export { StartupAbortedError } from "./shutdown.ts";
-export { startAgent, startNode } from "./start.ts";
-export { consulVersion, version } from "./version.ts";
+export { startAgent, startServerAgent } from "./start.ts";
+export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";

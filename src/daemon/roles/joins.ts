@@ -1,4 +1,8 @@
-import { type Gossip, parseServerTags, wanName } from "../../cluster/gossip/index.ts";
+import {
+  formatWanNodeName,
+  type GossipService,
+  parseServerTags,
+} from "../../cluster/gossip/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
 import { type Clock, formatAddress } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -6,7 +10,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { FLOOD_JOIN_INTERVAL_MS } from "./limits.ts";
 import type { GossipPools } from "./options.ts";
-import { type JoinPlan, joinStartAddresses, retryJoinLoop } from "./retry-join.ts";
+import { type GossipJoinOptions, joinStartupPeers, runRetryJoinLoop } from "./retry-join.ts";
 
 interface StartJoinsOptions {
   readonly config: RuntimeConfig;
@@ -21,7 +25,7 @@ interface StartJoinsOptions {
  * Runs the configured joins: `start_join` immediately and `retry_join` in the background. Rejects
  * with `unavailable` if no `start_join` address responds.
  */
-export async function startJoins({
+export async function startConfiguredJoins({
   config,
   platform,
   pools,
@@ -31,7 +35,7 @@ export async function startJoins({
   const { join, datacenter } = config;
   const logger = platform.log.logger.named("agent");
   const { clock } = platform;
-  const lan: JoinPlan = {
+  const lan: GossipJoinOptions = {
     pool: pools.lan,
     label: "LAN",
     now: join.startJoin,
@@ -55,11 +59,11 @@ export async function startJoins({
     });
     scope.use(floodJoin({ lan: pools.lan, wan, datacenter, clock }));
   }
-  await Promise.all(plans.map(joinStartAddresses));
+  await Promise.all(plans.map(joinStartupPeers));
   for (const plan of plans) {
     scope.spawn(`join ${plan.label}`, async (signal) => {
       try {
-        await retryJoinLoop(plan, signal);
+        await runRetryJoinLoop(plan, signal);
       } catch (error) {
         logger.error("Max join retry exhausted, exiting", { error: getErrorMessage(error) });
         onExhausted();
@@ -69,8 +73,8 @@ export async function startJoins({
 }
 
 interface FloodJoinOptions {
-  readonly lan: Gossip;
-  readonly wan: Gossip;
+  readonly lan: GossipService;
+  readonly wan: GossipService;
   readonly datacenter: string;
   readonly clock: Clock;
 }
@@ -111,7 +115,11 @@ function floodJoin({ lan, wan, datacenter, clock }: FloodJoinOptions): Disposabl
   };
 }
 
-function findMissingServers(lan: Gossip, wan: Gossip, datacenter: string): readonly string[] {
+function findMissingServers(
+  lan: GossipService,
+  wan: GossipService,
+  datacenter: string,
+): readonly string[] {
   return lan.members().flatMap((member) => {
     const server = parseServerTags(member);
     if (
@@ -121,7 +129,7 @@ function findMissingServers(lan: Gossip, wan: Gossip, datacenter: string): reado
       member.name === lan.name
     )
       return [];
-    const name = wanName(member.name, datacenter);
+    const name = formatWanNodeName(member.name, datacenter);
     return wan.member(name)?.status === "alive"
       ? []
       : [`${name}/${formatAddress(member.ip, server.wanJoinPort)}`];

@@ -1,7 +1,7 @@
-import type { Configuration, RaftNode, RaftStatus } from "../../cluster/raft/index.ts";
+import type { RaftConfiguration, RaftNode, RaftStatus } from "../../cluster/raft/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import { LEAVE_STEP_TIMEOUT_MS } from "./limits.ts";
 import type { GossipPools } from "./options.ts";
 
@@ -10,7 +10,7 @@ interface LeaveServerOptions {
     status(): Pick<RaftStatus, "id" | "configuration">;
   };
   /** Sends requests with the agent's own token. */
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly pools: GossipPools | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -44,13 +44,13 @@ export async function leaveAsServer({
   await step("Failed to transfer leadership", handOver);
   // Leave the pools first. Otherwise the leader would see a live server outside Raft and add it
   // back.
-  await leavePools(pools);
+  await leaveGossipPools(pools);
   await step("Failed to leave the Raft configuration", () => leaveRaft(raft, backend));
   if (pools !== undefined) await new Promise<void>((resolve) => clock.after(drainMs, resolve));
 }
 
 /** Gracefully leaves the gossip pools. Never rejects. */
-export async function leavePools(pools: GossipPools | undefined): Promise<void> {
+export async function leaveGossipPools(pools: GossipPools | undefined): Promise<void> {
   await Promise.all([pools?.wan?.leave(), pools?.lan.leave()]);
 }
 
@@ -58,7 +58,7 @@ export async function leavePools(pools: GossipPools | undefined): Promise<void> 
  * Removes this server from the Raft configuration. The leader may already have removed the server
  * after seeing it leave the gossip pool.
  */
-async function leaveRaft(raft: LeaveServerOptions["raft"], backend: Backend): Promise<void> {
+async function leaveRaft(raft: LeaveServerOptions["raft"], backend: RpcBackend): Promise<void> {
   const { id, configuration } = raft.status();
   const others = configuration.servers.filter(
     (server) => server.id !== id && server.suffrage === "voter",
@@ -85,7 +85,7 @@ async function leaveRaft(raft: LeaveServerOptions["raft"], backend: Backend): Pr
 function waitForRemoval(raft: LeaveServerOptions["raft"]): Promise<void> {
   return new Promise((resolve) => {
     const { id } = raft.status();
-    const check = (configuration: Configuration): void => {
+    const check = (configuration: RaftConfiguration): void => {
       if (hasServer(configuration, id)) return;
       subscription[Symbol.dispose]();
       resolve();
@@ -95,7 +95,7 @@ function waitForRemoval(raft: LeaveServerOptions["raft"]): Promise<void> {
   });
 }
 
-function hasServer({ servers }: Configuration, id: string): boolean {
+function hasServer({ servers }: RaftConfiguration, id: string): boolean {
   return servers.some((server) => server.id === id);
 }
 

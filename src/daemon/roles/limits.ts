@@ -1,8 +1,8 @@
 /** Maximum number of resolved ACL tokens that an agent caches. */
 export const MAX_CACHED_TOKENS = 10_000;
 /**
- * How long a request for local containers waits for the agent's token to be resolved before using
- * the cached result.
+ * Timeout for resolving the agent's own token during a request for local containers. After the
+ * timeout, the cached result is used.
  */
 export const AGENT_TOKEN_RESOLVE_TIMEOUT_MS = 1_000;
 /** Maximum pause before retrying after every server has failed. Comparable to Consul's jitter. */
@@ -21,18 +21,18 @@ export const FLOOD_JOIN_INTERVAL_MS = 60_000;
 /** Timeout for each step of a graceful leave: the leadership transfer and the removal from Raft. */
 export const LEAVE_STEP_TIMEOUT_MS = 5_000;
 /**
- * Interval at which an agent that has joined before retries its join addresses while it is the only
- * member of the pool.
+ * Interval at which an agent retries its join addresses after all other members of its pool have
+ * disappeared.
  */
 export const REJOIN_INTERVAL_MS = 30_000;
 /**
- * Interval at which a server checks for servers that gossip considers failed but that have an RPC
- * connection.
+ * Interval at which a server looks for peers that are marked as failed in gossip but are still
+ * connected over RPC.
  */
 export const SERVER_RECONNECT_INTERVAL_MS = 2_000;
 /**
- * Delay before the first retry of a failed join at startup. The delay doubles after each retry
- * until one `retry_interval` has elapsed.
+ * Delay before the first retry of a failed join at startup. The delay doubles after each retry.
+ * Once `retry_interval` has elapsed, retries continue at that fixed interval.
  */
 export const INITIAL_JOIN_BACKOFF_MS = 500;
 /** Default lifetime of an agent certificate issued by the cluster. Matches Swarm's 90 days. */
@@ -49,7 +49,7 @@ export const CERTIFICATE_GRACE_PERIOD_MS = AGENT_CERTIFICATE_LIFETIME_MS;
  * after a failed renewal.
  */
 export const RENEWAL_CHECK_INTERVAL_MS = 60_000;
-export const RENEWAL_RETRY_MS = 1_000;
+export const CERTIFICATE_RENEWAL_RETRY_MS = 1_000;
 /**
  * How long the member list is cached. Membership events invalidate the cache immediately, but a
  * member's leaving status and failure duration can be out of date by up to this long.
@@ -67,7 +67,7 @@ export const BACKUP_RETRY_MS = 60_000;
 /** How often `auto_reload_config` reads the configuration and its TLS files. */
 export const AUTO_RELOAD_INTERVAL_MS = 1_000;
 /** How often a server records that it is running. Small relative to `server_rejoin_age_max`. */
-export const LAST_SEEN_INTERVAL_MS = 10 * 60_000;
+export const LAST_SEEN_UPDATE_INTERVAL_MS = 10 * 60_000;
 /**
  * Interval at which host metrics are collected. It matches the aggregation interval of
  * `agent/metrics`.

@@ -1,6 +1,6 @@
-import type { Rpc } from "../../cluster/rpc/index.ts";
-import { type Rate, TokenBucket } from "../../lib/util/token-bucket.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import { type RateLimit, TokenBucket } from "../../lib/util/token-bucket.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { NodePlatform } from "./options.ts";
 import { RateLimitedBackend } from "./rate-limit.ts";
@@ -9,10 +9,10 @@ import { RateLimitedBackend } from "./rate-limit.ts";
 export class ReloadableSettings {
   #config: RuntimeConfig;
   readonly #bucket: TokenBucket;
-  readonly #rpc: Rpc;
+  readonly #rpc: RpcTransport;
   readonly #platform: NodePlatform;
 
-  constructor(config: RuntimeConfig, platform: NodePlatform, rpc: Rpc) {
+  constructor(config: RuntimeConfig, platform: NodePlatform, rpc: RpcTransport) {
     this.#config = config;
     this.#platform = platform;
     this.#rpc = rpc;
@@ -23,8 +23,11 @@ export class ReloadableSettings {
     return this.#config;
   }
 
-  /** Wraps a backend with the `limits.rpc_rate` limit, which this agent and its clients share. */
-  withRateLimit(backend: Backend): Backend {
+  /**
+   * Wraps a backend to enforce `limits.rpc_rate`. The agent's own requests and those of its API
+   * clients count toward the same limit.
+   */
+  withRateLimit(backend: RpcBackend): RpcBackend {
     return new RateLimitedBackend(backend, this.#bucket, this.#platform.metrics);
   }
 
@@ -73,6 +76,6 @@ export class ReloadableSettings {
   }
 }
 
-function getRpcRate({ limits: { rpcRate, rpcMaxBurst } }: RuntimeConfig): Rate {
+function getRpcRate({ limits: { rpcRate, rpcMaxBurst } }: RuntimeConfig): RateLimit {
   return { perSecond: rpcRate < 0 ? Number.POSITIVE_INFINITY : rpcRate, burst: rpcMaxBurst };
 }

@@ -1,11 +1,11 @@
-import { type ConfiguredDefinitions, LocalAgent } from "../../agent/discovery/index.ts";
+import { LocalAgent, type ServiceAndCheckDefinitions } from "../../agent/discovery/index.ts";
 import { type MemberEvent, NEW_LEADER_EVENT, parseServerTags } from "../../cluster/gossip/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { Backend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { loadCheckTlsIdentity } from "./https.ts";
-import type { NodeOptions, RunningClient, RunningNode } from "./options.ts";
+import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
 import { CatalogRemovalNotifier } from "./removal-notifier.ts";
 
 /**
@@ -13,8 +13,8 @@ import { CatalogRemovalNotifier } from "./removal-notifier.ts";
  * agent's own token.
  */
 export async function startLocalAgent(
-  agent: RunningNode | RunningClient,
-  backend: Backend,
+  agent: RunningServer | RunningClient,
+  backend: RpcBackend,
   { config, platform, dockerHost }: NodeOptions,
   scope: Scope,
 ): Promise<LocalAgent> {
@@ -30,7 +30,7 @@ export async function startLocalAgent(
         meta: getCatalogNodeMeta(config),
       },
       settings: config.agent,
-      definitions: getConfiguredDefinitions(config),
+      definitions: getServiceAndCheckDefinitions(config),
       identity: await loadCheckTlsIdentity(config, platform.files),
       directory: config.dataDir,
       backend,
@@ -42,7 +42,7 @@ export async function startLocalAgent(
       members: () => pools?.lan.members().length ?? 1,
     }),
   );
-  onServerUp(agent, scope, () => local.serverUp());
+  subscribeToServerAvailable(agent, scope, () => local.serverUp());
   if (pools !== undefined)
     scope.use(
       pools.lan.onEvent((event) => CatalogRemovalNotifier.receive(event, config.nodeName, local)),
@@ -51,8 +51,8 @@ export async function startLocalAgent(
 }
 
 /** Calls `listener` whenever a server joins or a leader is elected, until the scope closes. */
-export function onServerUp(
-  agent: RunningNode | RunningClient,
+export function subscribeToServerAvailable(
+  agent: RunningServer | RunningClient,
   scope: Scope,
   listener: () => void,
 ): void {
@@ -84,9 +84,9 @@ export function getCatalogNodeMeta({ nodeMeta }: RuntimeConfig): Readonly<Record
 }
 
 /** Returns the configured service and check definitions. */
-export function getConfiguredDefinitions({
+export function getServiceAndCheckDefinitions({
   services,
   checks,
-}: RuntimeConfig): ConfiguredDefinitions {
+}: RuntimeConfig): ServiceAndCheckDefinitions {
   return { services: services as readonly JsonValue[], checks: checks as readonly JsonValue[] };
 }

@@ -1,27 +1,27 @@
 import type { LocalAgent } from "../../agent/discovery/index.ts";
 import type { UsageMonitor } from "../../agent/usage/index.ts";
-import type { CallerPolicy } from "../../api/callers/index.ts";
+import type { CallerAuthorizationPolicy } from "../../api/callers/index.ts";
 import type { HttpServer, SwarmMember } from "../../api/consul/index.ts";
-import type { Gossip } from "../../cluster/gossip/index.ts";
+import type { GossipService } from "../../cluster/gossip/index.ts";
 import type { RaftNode, RaftStorage, StateMachine } from "../../cluster/raft/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import type {
+  EventLoopLagMonitor,
   GrpcClient,
+  HostInfoProvider,
   LogLevel,
-  LoopLag,
-  Machine,
-  MetricRules,
-  MetricsView,
+  MetricFilterRules,
+  MetricsReader,
+  OsSignalSource,
+  OutboundHttpClient,
   Platform,
-  Processes,
+  ProcessRunner,
   Profiler,
-  Signals,
-  UsageMeter,
-  WebClient,
+  ResourceUsageReader,
 } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { Backend } from "../../model/index.ts";
-import type { Member, OrchestratorFactory, StateHub } from "../../server/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
+import type { Member, OrchestratorFactory, StateEventPublisher } from "../../server/index.ts";
 import type { StateStore } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
@@ -32,25 +32,25 @@ import type { AgentIdentity } from "./agent-security.ts";
  * simulations can omit them.
  */
 export interface NodePlatform extends Platform {
-  readonly metricsView?: MetricsView;
-  readonly loopLag?: LoopLag;
-  readonly signals?: Signals;
+  readonly metricsView?: MetricsReader;
+  readonly loopLag?: EventLoopLagMonitor;
+  readonly signals?: OsSignalSource;
   /** Clients that health checks use. */
-  readonly web?: WebClient;
+  readonly web?: OutboundHttpClient;
   readonly grpc?: GrpcClient;
-  readonly processes?: Processes;
-  readonly machine?: Machine;
-  readonly usageMeter?: UsageMeter;
+  readonly processes?: ProcessRunner;
+  readonly machine?: HostInfoProvider;
+  readonly usageMeter?: ResourceUsageReader;
   readonly profiler?: Profiler;
   readonly setLogLevel?: (level: LogLevel) => void;
-  readonly setMetricRules?: (rules: MetricRules) => void;
+  readonly setMetricRules?: (rules: MetricFilterRules) => void;
 }
 
 /** The gossip pools that an agent belongs to. */
 export interface GossipPools {
-  readonly lan: Gossip;
+  readonly lan: GossipService;
   /** The WAN pool, which only servers join. */
-  readonly wan: Gossip | undefined;
+  readonly wan: GossipService | undefined;
 }
 
 /** The parameters for opening a node's storage. */
@@ -72,12 +72,12 @@ export interface OpenedStorage extends AsyncDisposable {
  * Opens storage and determines the server's ID. This is `openNodeStorage` in production and a
  * simulated disk in tests.
  */
-export type OpenStorage = (request: OpenStorageOptions) => Promise<OpenedStorage>;
+export type StorageOpener = (request: OpenStorageOptions) => Promise<OpenedStorage>;
 
 export interface NodeOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
-  readonly openStorage?: OpenStorage;
+  readonly openStorage?: StorageOpener;
   /**
    * Encryption of the data directory. If set, `platform.files` must be `encryption.files`. By
    * default, it is configured from `data_key_file`.
@@ -88,7 +88,7 @@ export interface NodeOptions {
    * configuration is invalid, in which case the old configuration stays in effect.
    */
   readonly readConfig?: () => Promise<RuntimeConfig>;
-  /** Called when a reload starts. The result is disposed when it ends. */
+  /** Called when a reload starts. The returned object is disposed when the reload ends. */
   readonly onReload?: (() => Disposable) | undefined;
   /** Called after each reload with its error, or with `undefined` on success. */
   readonly onReloaded?: ((error: unknown) => Promise<void>) | undefined;
@@ -101,7 +101,7 @@ export interface NodeOptions {
    * Returns the Raft state machine, by default the state store. Simulations wrap it to observe
    * commands.
    */
-  readonly machineOf?: (hub: StateHub) => StateMachine;
+  readonly machineOf?: (hub: StateEventPublisher) => StateMachine;
   /**
    * Creates the orchestrator that schedules services and tasks while this server is the leader. If
    * absent, nothing is scheduled.
@@ -137,7 +137,7 @@ export type StopReason =
   | "not-joined";
 
 /** Authorizes access to containers on this host. */
-export interface HostAccess {
+export interface HostAccessAuthorizer {
   /**
    * Checks a token's access to the host. Rejects with a `permission-denied` error whose detail
    * names the missing permission. If the token is empty, the agent's own token is checked.
@@ -160,25 +160,28 @@ export interface RunningAgent extends AsyncDisposable {
   /** The agent's own tokens. */
   readonly tokens: AgentTokenStore;
   /** `undefined` if ACLs are disabled. */
-  readonly access: HostAccess | undefined;
+  readonly access: HostAccessAuthorizer | undefined;
   /** The policy that decides which clients may use privileged routes on this agent's listeners. */
-  readonly callers: CallerPolicy;
+  readonly callers: CallerAuthorizationPolicy;
   /**
    * Like `backend`, but uses the agent token if ACLs are enabled. For the agent's own operations.
    */
-  readonly ownBackend: Backend;
+  readonly ownBackend: RpcBackend;
   readonly id: NodeId;
   readonly name: string;
   readonly datacenter: string;
   /** The current configuration, including reloaded settings. */
   readonly config: RuntimeConfig;
   /** The backend for this agent and its clients, rate-limited by `limits.rpc_rate`. */
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   /** `undefined` if gossip is disabled. */
   readonly pools: GossipPools | undefined;
   /** The local services and checks; `undefined` until they have started. */
   readonly local: LocalAgent | undefined;
-  /** `undefined` until the agent has started, and on a platform without a meter. */
+  /**
+   * The resource usage monitor. It is `undefined` until the agent has started, and on platforms
+   * that cannot measure usage.
+   */
   readonly usage: UsageMonitor | undefined;
   /** The bound HTTP addresses; empty if HTTP is disabled. */
   readonly httpAddresses: readonly string[];
@@ -209,7 +212,7 @@ export interface RunningAgent extends AsyncDisposable {
  * A running server. Disposing stops HTTP, transfers leadership, and then closes the pools, Raft,
  * the RPC port and storage.
  */
-export interface RunningNode extends RunningAgent {
+export interface RunningServer extends RunningAgent {
   readonly raft: RaftNode;
   readonly state: StateStore;
   /** The `ip:port` advertised to other servers. */

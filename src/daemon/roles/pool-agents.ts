@@ -1,4 +1,4 @@
-import { type PoolMember, parseServerTags, wanName } from "../../cluster/gossip/index.ts";
+import { formatWanNodeName, type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts";
 import { type Clock, formatAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
@@ -17,8 +17,8 @@ export class GossipMemberSource implements MemberSource {
   readonly #datacenter: string;
   readonly #clock: Pick<Clock, "now">;
   /**
-   * Converts a pool member to an agent and caches the result. It is used only for members that have
-   * not failed, because a failed member's result changes over time.
+   * Converts a pool member to an agent and caches the result. Failed members bypass this cache,
+   * because their result includes the time since the failure.
    */
   readonly #convertCached: (member: PoolMember) => { readonly agent: LanPoolMember | undefined };
   /**
@@ -40,7 +40,7 @@ export class GossipMemberSource implements MemberSource {
     this.#datacenter = datacenter;
     this.#clock = clock;
     this.#convertCached = memoizeByObject((member) => ({
-      agent: toPoolAgent(member, datacenter, 0),
+      agent: toLanPoolMember(member, datacenter, 0),
     }));
     pools.lan.onMember(() => {
       this.#list = undefined;
@@ -106,14 +106,14 @@ export class GossipMemberSource implements MemberSource {
     const { lan, wan } = this.#pools;
     await Promise.all([
       ignoreNotFound(lan.forceLeave(name)),
-      ignoreNotFound(wan?.forceLeave(wanName(name, this.#datacenter))),
+      ignoreNotFound(wan?.forceLeave(formatWanNodeName(name, this.#datacenter))),
     ]);
   }
 
   #toAgent(member: PoolMember, now: number): LanPoolMember | undefined {
     this.#hasFailed ||= member.status === "failed";
     return member.status === "failed"
-      ? toPoolAgent(member, this.#datacenter, now)
+      ? toLanPoolMember(member, this.#datacenter, now)
       : this.#convertCached(member).agent;
   }
 }
@@ -122,7 +122,7 @@ export class GossipMemberSource implements MemberSource {
  * Converts a LAN pool member to an agent, or returns `undefined` if it is not an agent of the
  * datacenter.
  */
-export function toPoolAgent(
+export function toLanPoolMember(
   member: PoolMember,
   datacenter: string,
   now: number,

@@ -1,29 +1,29 @@
 import { dirname } from "node:path";
 import {
   applyTimingOverrides,
-  clientTags,
+  buildClientTags,
+  buildLanServerTags,
+  buildWanServerTags,
   createLanMergeGuard,
   createWanMergeGuard,
   DEV_TIMING,
-  type Gossip,
+  formatWanNodeName,
+  type GossipService,
   getPoolFilePaths,
   LAN_TIMING,
-  lanServerTags,
   loadInitialGossipKeys,
   type MergeGuard,
   type PoolKind,
   type ServerTags,
   startGossip,
   WAN_TIMING,
-  wanName,
-  wanServerTags,
 } from "../../cluster/gossip/index.ts";
 import { parseAddress } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import { isInNetwork, type PoolSettings, type RuntimeConfig } from "../config/index.ts";
+import { type GossipPoolSettings, isInNetwork, type RuntimeConfig } from "../config/index.ts";
 import type { GossipPools, NodePlatform } from "./options.ts";
 
-export interface OpenPoolsOptions {
+export interface OpenGossipPoolsOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly id: NodeId;
@@ -35,7 +35,9 @@ export interface OpenPoolsOptions {
  * Opens the configured gossip pools, or returns `undefined` if gossip is disabled. The caller must
  * close them. Rejects as `startGossip` does.
  */
-export async function openGossipPools(request: OpenPoolsOptions): Promise<GossipPools | undefined> {
+export async function openGossipPools(
+  request: OpenGossipPoolsOptions,
+): Promise<GossipPools | undefined> {
   const { lan, wan } = request.config.gossip;
   if (lan === undefined) return undefined;
   const wanPool =
@@ -53,10 +55,10 @@ export async function openGossipPools(request: OpenPoolsOptions): Promise<Gossip
 
 async function openPool(
   kind: PoolKind,
-  pool: PoolSettings,
-  request: OpenPoolsOptions,
+  pool: GossipPoolSettings,
+  request: OpenGossipPoolsOptions,
   wanJoinPort?: number,
-): Promise<Gossip> {
+): Promise<GossipService> {
   const { config, platform, id } = request;
   const { datacenter, nodeName, dataDir, devMode, gossip } = config;
   const files = dataDir === "" ? undefined : getPoolFilePaths(dataDir, kind);
@@ -72,10 +74,10 @@ async function openPool(
     kind === "lan"
       ? createLanMergeGuard({ datacenter, name: nodeName, id, pool: () => opened })
       : createWanMergeGuard();
-  let opened: Gossip | undefined;
+  let opened: GossipService | undefined;
   opened = await startGossip(
     {
-      name: kind === "lan" ? nodeName : wanName(nodeName, datacenter),
+      name: kind === "lan" ? nodeName : formatWanNodeName(nodeName, datacenter),
       bind: pool.bind,
       advertise: pool.advertise,
       tags: buildTags(kind, request, wanJoinPort),
@@ -105,13 +107,13 @@ async function openPool(
 
 function buildTags(
   kind: PoolKind,
-  { config, id, rpcAddress }: OpenPoolsOptions,
+  { config, id, rpcAddress }: OpenGossipPoolsOptions,
   wanJoinPort: number | undefined,
 ): ReadonlyMap<string, string> {
   const { datacenter, bootstrap, devMode, bootstrapExpect } = config;
   const acls = config.access.enabled ? 1 : 0;
   if (rpcAddress === undefined)
-    return clientTags({
+    return buildClientTags({
       datacenter,
       id,
       acls,
@@ -126,7 +128,9 @@ function buildTags(
     expect: bootstrapExpect,
     bootstrap: bootstrap && !devMode,
   };
-  return kind === "lan" ? lanServerTags({ ...server, wanJoinPort }) : wanServerTags(server);
+  return kind === "lan"
+    ? buildLanServerTags({ ...server, wanJoinPort })
+    : buildWanServerTags(server);
 }
 
 /** Wraps a merge guard to first reject nodes outside the allowed networks. */

@@ -6,7 +6,7 @@ import {
   parseAddress,
 } from "../../lib/platform/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { AgentSecurity } from "./agent-security.ts";
+import { AgentTlsManager } from "./agent-security.ts";
 import { loadHttpsOptions } from "./https.ts";
 import type { NodeOptions } from "./options.ts";
 
@@ -18,17 +18,16 @@ const IGNORE_DATAGRAMS: DatagramHandlers = {
 };
 
 /**
- * Checks TLS files, keyrings, `peers.json` and listen addresses before the Raft log is opened. If
- * these errors were found later, the server might already have bootstrapped, voted or run a
- * recovery. Rejects with `config` or `unavailable`, or with `disk` if another agent is using the
- * directory.
+ * Checks TLS files, keyrings, `peers.json` and listen addresses before the Raft log is opened, so
+ * that a misconfigured server fails before it can bootstrap, vote or run a recovery. Rejects with
+ * `config` or `unavailable`, or with `disk` if another agent is using the data directory.
  */
 export async function runPreflightChecks({
   config,
   platform,
   identity,
 }: NodeOptions): Promise<void> {
-  await AgentSecurity.open(config, platform.files, identity);
+  await AgentTlsManager.open(config, platform.files, identity);
   const https = await loadHttpsOptions(config, platform.files);
   if (config.gossip.keyringFile)
     for (const kind of config.server ? POOLS : POOLS.slice(0, 1))

@@ -3,14 +3,17 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { MaybeAsync } from "../../lib/util/later.ts";
 import type { TokenBucket } from "../../lib/util/token-bucket.ts";
 import type {
-  Backend,
   MethodName,
   MethodRequest,
   MethodResponse,
-  Streams,
+  RpcBackend,
+  StreamingRpcMethods,
 } from "../../model/index.ts";
 
-/** Periodic reports that must not use up the budget of the agent's clients. */
+/**
+ * Periodic usage reports are exempt from the rate limit, so that they do not cause client requests
+ * to be rejected.
+ */
 const EXEMPT_METHODS: ReadonlySet<MethodName> = new Set(["Usage.Report", "Usage.Backfill"]);
 
 interface ApiCallMetrics {
@@ -23,12 +26,12 @@ interface ApiCallMetrics {
  * `rate-limited`. On a server, calls from other agents are not limited, because they were counted
  * at their source.
  */
-export class RateLimitedBackend implements Backend {
-  readonly #backend: Backend;
+export class RateLimitedBackend implements RpcBackend {
+  readonly #backend: RpcBackend;
   readonly #bucket: TokenBucket;
   readonly #metrics: ApiCallMetrics;
 
-  constructor(backend: Backend, bucket: TokenBucket, metrics: Metrics) {
+  constructor(backend: RpcBackend, bucket: TokenBucket, metrics: Metrics) {
     this.#backend = backend;
     this.#bucket = bucket;
     this.#metrics = {
@@ -51,14 +54,14 @@ export class RateLimitedBackend implements Backend {
   }
 
   saveSnapshot(
-    request: Streams["Snapshot.Save"]["request"],
-  ): Promise<Streams["Snapshot.Save"]["response"]> {
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     return this.#tryAcquire() ? this.#backend.saveSnapshot(request) : rejectRateLimited();
   }
 
   restoreSnapshot(
-    request: Streams["Snapshot.Restore"]["request"],
-  ): Promise<Streams["Snapshot.Restore"]["response"]> {
+    request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     return this.#tryAcquire() ? this.#backend.restoreSnapshot(request) : rejectRateLimited();
   }
 

@@ -1,31 +1,32 @@
-import type { Gossip } from "../../cluster/gossip/index.ts";
+import type { GossipService } from "../../cluster/gossip/index.ts";
 import type { RaftNode } from "../../cluster/raft/index.ts";
-import type { Rpc } from "../../cluster/rpc/index.ts";
+import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import {
   type Clock,
   formatAddress,
-  msUntilNextPeriod,
+  getDelayUntilNextPeriodMs,
   parseAddress,
 } from "../../lib/platform/index.ts";
 import { SERVER_RECONNECT_INTERVAL_MS } from "./limits.ts";
 import type { GossipMemberSource } from "./pool-agents.ts";
 
 interface ReconnectOptions {
-  readonly lan: Gossip;
+  readonly lan: GossipService;
   readonly agents: GossipMemberSource;
-  readonly rpc: Pick<Rpc, "connectedTo">;
+  readonly rpc: Pick<RpcTransport, "connectedTo">;
   readonly raft: Pick<RaftNode, "status">;
   readonly clock: Clock;
 }
 
 /**
- * Rejoins servers to the gossip pool if they have an RPC connection to this server but are not
- * alive in the pool.
+ * Sends a gossip join to each server that is connected to this one over RPC but is not alive in the
+ * gossip pool. There are two such cases.
  *
- * This covers servers marked as failed: after a partition, RPC reconnects within a second, while
- * gossip waits for its reconnect timer. It also covers servers that appear only in the Raft
- * configuration, because a server that was killed before saving its member list knows no gossip
- * addresses. Such servers are assumed to use the same gossip port as this one.
+ * After a partition, a server may still be marked as failed, because RPC reconnects within a second
+ * while gossip waits for its reconnect timer.
+ *
+ * A server that was killed before saving its member list knows no gossip addresses and appears only
+ * in the Raft configuration. Such a server is assumed to use the same gossip port as this one.
  */
 export function rejoinConnectedServers({
   lan,
@@ -59,7 +60,10 @@ export function rejoinConnectedServers({
     joined
       .finally(() => {
         if (!stopped)
-          timer = clock.after(msUntilNextPeriod(clock.now(), SERVER_RECONNECT_INTERVAL_MS), rejoin);
+          timer = clock.after(
+            getDelayUntilNextPeriodMs(clock.now(), SERVER_RECONNECT_INTERVAL_MS),
+            rejoin,
+          );
       })
       .catch(() => undefined); // This handler never runs, because `join` never rejects.
   };

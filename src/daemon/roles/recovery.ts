@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import {
-  type Configuration,
+  type PersistedRaftState,
+  type RaftConfiguration,
+  type RaftConfigurationServer,
   type RaftStorage,
   recoverRaft,
-  type ServerEntry,
-  type StoredRaft,
 } from "../../cluster/raft/index.ts";
 import {
   DataEncryption,
@@ -18,7 +18,7 @@ import {
 import { type Platform, runAsDirectoryOwner } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { StateHub } from "../../server/index.ts";
+import { StateEventPublisher } from "../../server/index.ts";
 import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
 
 export interface RecoveryOptions {
@@ -37,9 +37,9 @@ export interface RecoveryOptions {
 export interface RecoveryPlan {
   readonly id: string;
   /** The servers in the current Raft configuration. */
-  readonly before: readonly ServerEntry[];
+  readonly before: readonly RaftConfigurationServer[];
   /** The servers after recovery: only this one, as a voter. */
-  readonly after: readonly ServerEntry[];
+  readonly after: readonly RaftConfigurationServer[];
   /**
    * Index of this server's last log entry. All entries up to it are kept, even if they were never
    * acknowledged.
@@ -67,7 +67,7 @@ export function recoverCluster(options: RecoveryOptions): Promise<RecoveryPlan> 
     const { clock, files } = options.platform;
     await recoverRaft({
       storage,
-      machine: new StateHub({ clock }).state,
+      machine: new StateEventPublisher({ clock }).state,
       clock,
       configuration: { servers: plan.after },
     });
@@ -84,7 +84,7 @@ export async function readRecoveryConfiguration(at: {
   readonly files: Platform["files"];
   readonly directory: string;
   readonly storage: RaftStorage;
-}): Promise<Configuration | undefined> {
+}): Promise<RaftConfiguration | undefined> {
   const file = at.directory === "" ? undefined : await readPeersFile(at.files, at.directory);
   return file === undefined
     ? undefined
@@ -92,7 +92,10 @@ export async function readRecoveryConfiguration(at: {
 }
 
 /** Returns the latest configuration in the log or snapshot. */
-export function getLastRaftConfiguration({ entries, snapshot }: StoredRaft): Configuration {
+export function getLastRaftConfiguration({
+  entries,
+  snapshot,
+}: PersistedRaftState): RaftConfiguration {
   for (let at = entries.length - 1; at >= 0; at--) {
     const entry = entries[at];
     if (entry?.kind === "config") return entry.configuration;
@@ -115,7 +118,7 @@ async function withRecoveryContext(
     options.encryption ??
     (await DataEncryption.open({
       platform: options.platform,
-      folder: directory,
+      directory,
       keyFile,
       keepsKeys: true,
     }));
@@ -124,12 +127,12 @@ async function withRecoveryContext(
     // Defer cleanup of the data directory until the agent next starts.
     using _held = encryption.changes.hold();
     await using scope = new Scope();
-    const data = scope.use(await openDataDirectory({ platform, folder: directory, encryption }));
+    const data = scope.use(await openDataDirectory({ platform, directory, encryption }));
     const id = await data.nodeId(undefined);
     const storage = scope.use(
       await openLevelDbStorage({
         platform,
-        folder: directory,
+        directory,
         encryption,
         versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
       }),
@@ -143,15 +146,15 @@ async function withRecoveryContext(
   const raftDirectory = join(directory, "raft");
   if ((await platform.files.list(raftDirectory)).length === 0)
     throw new KvorumError("conflict", `Cannot recover from "${directory}": this server has no log`);
-  // Load LevelDB first, because the data directory's owner may be unable to read the installed
-  // files.
+  // Load LevelDB before switching to the user who owns the data directory, because that user may be
+  // unable to read Kvorum's installed files.
   await loadLevelDb();
   return runAsDirectoryOwner(raftDirectory, open);
 }
 
 function buildPlan(
-  id: ServerEntry["id"],
-  stored: StoredRaft,
+  id: RaftConfigurationServer["id"],
+  stored: PersistedRaftState,
   { directory, address }: RecoveryOptions,
 ): RecoveryPlan {
   const before = getLastRaftConfiguration(stored).servers;

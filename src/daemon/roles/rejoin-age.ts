@@ -3,13 +3,14 @@ import { type Platform, RecurringTask } from "../../lib/platform/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { LAST_SEEN_INTERVAL_MS } from "./limits.ts";
+import { LAST_SEEN_UPDATE_INTERVAL_MS } from "./limits.ts";
 
 /**
  * Rejects with `config` if this server has been stopped for longer than `server_rejoin_age_max`.
- * Otherwise records the current time in the data directory until the result is disposed.
+ * Otherwise, periodically writes the current time to the data directory until the returned object
+ * is disposed.
  */
-export async function enforceRejoinAge(
+export async function enforceMaxRejoinAge(
   { dataDir, serverRejoinAgeMaxMs }: Pick<RuntimeConfig, "dataDir" | "serverRejoinAgeMaxMs">,
   { clock, files, log }: Pick<Platform, "clock" | "files" | "log">,
 ): Promise<Disposable> {
@@ -26,7 +27,7 @@ export async function enforceRejoinAge(
   const task = new RecurringTask({
     clock,
     run: record,
-    pauseMs: () => LAST_SEEN_INTERVAL_MS,
+    pauseMs: () => LAST_SEEN_UPDATE_INTERVAL_MS,
     failed: (error) =>
       log.logger.warn("Failed to record that the server is running", {
         error: getErrorMessage(error),
@@ -35,6 +36,6 @@ export async function enforceRejoinAge(
   // If the setting is disabled, delete the recorded timestamp. It would become stale and prevent
   // the server from starting when the setting is enabled again.
   await (isEnabled ? record() : files.remove(path));
-  if (isEnabled) task.next(LAST_SEEN_INTERVAL_MS);
+  if (isEnabled) task.next(LAST_SEEN_UPDATE_INTERVAL_MS);
   return task;
 }

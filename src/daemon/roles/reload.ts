@@ -1,20 +1,20 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { getKeysRequiringRestart } from "../config/index.ts";
-import type { AgentSecurity } from "./agent-security.ts";
+import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { getDnsSettings } from "./dns.ts";
 import { getHttpClientLimits } from "./http-config.ts";
 import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
 import type { ReloadableSettings } from "./live-settings.ts";
-import { getCatalogNodeMeta, getConfiguredDefinitions } from "./local-agent.ts";
+import { getCatalogNodeMeta, getServiceAndCheckDefinitions } from "./local-agent.ts";
 import type { NodeOptions } from "./options.ts";
 import type { RequestLimiter } from "./request-limits.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
 /** The components that a reload updates. */
-export interface ReloadTargets {
+export interface ReloadableComponents {
   readonly live: ReloadableSettings;
-  readonly security: AgentSecurity;
+  readonly security: AgentTlsManager;
   /** The request rate limiter, which exists only on servers. */
   readonly requestLimiter?: RequestLimiter | undefined;
   readonly interfaces: AgentComponents | undefined;
@@ -28,7 +28,7 @@ export interface ReloadTargets {
  */
 export async function reloadAgentConfig(
   options: NodeOptions,
-  targets: ReloadTargets,
+  targets: ReloadableComponents,
 ): Promise<void> {
   try {
     await applyConfig(options, targets);
@@ -41,7 +41,7 @@ export async function reloadAgentConfig(
 
 async function applyConfig(
   { config, readConfig, platform, onReload, encryption }: NodeOptions,
-  { live, security, requestLimiter, interfaces: components }: ReloadTargets,
+  { live, security, requestLimiter, interfaces: components }: ReloadableComponents,
 ): Promise<void> {
   if (readConfig === undefined) return;
   using _reloading = onReload?.();
@@ -64,7 +64,7 @@ async function applyConfig(
     meta: getCatalogNodeMeta(fresh),
     discardCheckOutput: fresh.agent.discardCheckOutput,
   });
-  const errors = (await components?.local.configure(getConfiguredDefinitions(fresh))) ?? [];
+  const errors = (await components?.local.configure(getServiceAndCheckDefinitions(fresh))) ?? [];
   await components?.watches?.configure(watches);
   components?.dns?.configure(getDnsSettings(fresh));
   const pendingRestart = getKeysRequiringRestart(config.merged, fresh.merged);

@@ -1,22 +1,22 @@
-import { ConnectionLostError, type Rpc } from "../../cluster/rpc/index.ts";
+import { ConnectionLostError, type RpcTransport } from "../../cluster/rpc/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
-  type Backend,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
   type ReadOptions,
   RPC_METHODS,
   RPC_TIMEOUT_MS,
-  type Streams,
+  type RpcBackend,
+  type StreamingRpcMethods,
 } from "../../model/index.ts";
 import { MAX_QUERY_WAIT_MS } from "../../server/index.ts";
 import { MAX_RPC_RETRY_DELAY_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 
 export interface RemoteBackendOptions {
-  readonly rpc: Rpc;
+  readonly rpc: RpcTransport;
   readonly servers: ServerList;
   readonly platform: Pick<Platform, "clock" | "random">;
   /** The datacenter of the servers. */
@@ -47,7 +47,7 @@ interface RetryPolicy {
  * an unknown outcome is retried only if it is read-only. As in Consul, server errors are prefixed
  * with `rpc error making call: `.
  */
-export class RemoteBackend implements Backend {
+export class RemoteBackend implements RpcBackend {
   readonly look = undefined;
   readonly #options: RemoteBackendOptions;
 
@@ -69,7 +69,7 @@ export class RemoteBackend implements Backend {
       stop?.();
     });
     return this.#callWithRetries(
-      { isIdempotent: RPC_METHODS[method].looks, gone: () => gone },
+      { isIdempotent: RPC_METHODS[method].isReadOnly, gone: () => gone },
       ({ address }) => {
         const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
         const registerCancel = (cancel: () => void): void => {
@@ -86,8 +86,8 @@ export class RemoteBackend implements Backend {
   }
 
   saveSnapshot(
-    request: Streams["Snapshot.Save"]["request"],
-  ): Promise<Streams["Snapshot.Save"]["response"]> {
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     const { rpc, datacenter } = this.#options;
     return this.#callWithRetries(
       { isIdempotent: true, gone: () => false, plain: true },
@@ -96,8 +96,8 @@ export class RemoteBackend implements Backend {
   }
 
   restoreSnapshot(
-    request: Streams["Snapshot.Restore"]["request"],
-  ): Promise<Streams["Snapshot.Restore"]["response"]> {
+    request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     const { rpc, datacenter } = this.#options;
     const body = request.body;
     let begun = false;
@@ -133,7 +133,8 @@ export class RemoteBackend implements Backend {
         if (call.gone()) throw error;
         if (unsent || broken || error.code === "no-leader") servers.markFailed(server);
         const now = platform.clock.now();
-        // A blocking query may have waited a long time before its server failed.
+        // A blocking query may have waited a long time before its server failed. In that case,
+        // start the retry timeout now rather than at the start of the call.
         if (failingSince === undefined || now - began > holdMs)
           failingSince = now - began > holdMs ? now : began;
         const mayRetry =

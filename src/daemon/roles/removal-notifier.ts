@@ -1,11 +1,11 @@
 import type { LocalAgent } from "../../agent/discovery/index.ts";
-import type { PoolEvent } from "../../cluster/gossip/index.ts";
+import type { GossipUserEvent } from "../../cluster/gossip/index.ts";
 import type { Logger } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import type { MaybeAsync } from "../../lib/util/later.ts";
-import type { Backend, MethodRequest } from "../../model/index.ts";
+import type { MethodRequest, RpcBackend } from "../../model/index.ts";
 
 /**
  * The gossip event that notifies an agent that one of its services or checks was removed from the
@@ -15,17 +15,17 @@ const REMOVED_EVENT = "kvorum:removed";
 
 /**
  * Notifies an agent when one of its services or checks is removed from the catalog. This is only an
- * optimization, because the agent would otherwise learn of the removal on its next catalog write
- * (see `AntiEntropy`). The event only triggers an immediate check, so a spurious or late event is
- * harmless.
+ * optimization: without the event, the agent notices the removal on its next catalog write (see
+ * `AntiEntropy`). A spurious or late event is harmless, because it only makes the agent check the
+ * catalog.
  */
-export class CatalogRemovalNotifier implements Backend {
-  readonly #inner: Backend;
+export class CatalogRemovalNotifier implements RpcBackend {
+  readonly #inner: RpcBackend;
   readonly #own: { readonly nodeName: string; readonly local: LocalAgent };
   readonly #logger: Logger;
 
   constructor(
-    inner: Backend,
+    inner: RpcBackend,
     own: { readonly nodeName: string; readonly local: LocalAgent },
     logger: Logger,
   ) {
@@ -36,7 +36,7 @@ export class CatalogRemovalNotifier implements Backend {
 
   /** Handles a removal event. Ignores events for other nodes. */
   static receive(
-    event: Pick<PoolEvent, "name" | "payload">,
+    event: Pick<GossipUserEvent, "name" | "payload">,
     nodeName: string,
     local: LocalAgent,
   ): void {
@@ -45,7 +45,7 @@ export class CatalogRemovalNotifier implements Backend {
     if (removal?.node.toLowerCase() === nodeName.toLowerCase()) local.verifyRemoval(removal);
   }
 
-  call: Backend["call"] = (method, request, onCancel) => {
+  call: RpcBackend["call"] = (method, request, onCancel) => {
     const response = this.#inner.call(method, request, onCancel);
     // The casts are needed because TypeScript does not narrow the type of `request` when `method`
     // is checked.
@@ -56,8 +56,9 @@ export class CatalogRemovalNotifier implements Backend {
       : response;
   };
 
-  saveSnapshot: Backend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
-  restoreSnapshot: Backend["restoreSnapshot"] = (request) => this.#inner.restoreSnapshot(request);
+  saveSnapshot: RpcBackend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
+  restoreSnapshot: RpcBackend["restoreSnapshot"] = (request) =>
+    this.#inner.restoreSnapshot(request);
 
   async #notifyAfter<T>(
     response: MaybeAsync<T>,

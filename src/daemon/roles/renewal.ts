@@ -1,4 +1,4 @@
-import { type Clock, pause } from "../../lib/platform/index.ts";
+import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { RENEWAL_CHECK_INTERVAL_MS } from "./limits.ts";
 
@@ -8,7 +8,7 @@ export interface RenewalLoopOptions {
   readonly renew: () => Promise<void>;
   /** Delay before the next attempt while a certificate is still needed. */
   readonly retryMs?: number;
-  /** Called when a renewal fails, except for consecutive repeats of the same error. */
+  /** Called when a renewal fails with a different error than the previous attempt. */
   readonly onError: (message: string) => void;
 }
 
@@ -30,6 +30,6 @@ export async function runRenewalLoop(
       if (error.message !== lastError) onError(error.message);
       lastError = error.message;
     }
-    await pause(clock, isNeeded() ? retryMs : RENEWAL_CHECK_INTERVAL_MS, signal);
+    await sleepUnlessAborted(clock, isNeeded() ? retryMs : RENEWAL_CHECK_INTERVAL_MS, signal);
   }
 }

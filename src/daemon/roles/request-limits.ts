@@ -1,6 +1,6 @@
 import type { Counter, Logger, Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type Rate, TokenBucket } from "../../lib/util/token-bucket.ts";
+import { type RateLimit, TokenBucket } from "../../lib/util/token-bucket.ts";
 import { type MethodName, RPC_METHODS } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { REQUEST_LIMIT_BURST_SECONDS, REQUEST_LIMIT_LOG_INTERVAL_MS } from "./limits.ts";
@@ -48,7 +48,7 @@ export class RequestLimiter {
   /** Counts a request, and returns the error with which to reject it, if any. */
   admit(method: MethodName): KvorumError | undefined {
     if (this.#buckets === undefined || !LIMITED_METHOD.test(method)) return undefined;
-    const kind = RPC_METHODS[method].looks ? "read" : "write";
+    const kind = RPC_METHODS[method].isReadOnly ? "read" : "write";
     if (this.#buckets[kind].take()) return undefined;
     this.#exceeded.add(1);
     const now = this.#platform.clock.now();
@@ -62,7 +62,7 @@ export class RequestLimiter {
   }
 }
 
-function toRate(perSecond: number): Rate {
+function toRate(perSecond: number): RateLimit {
   if (perSecond < 0) return { perSecond: Number.POSITIVE_INFINITY, burst: 1 };
   return { perSecond, burst: Math.ceil(perSecond * REQUEST_LIMIT_BURST_SECONDS) };
 }

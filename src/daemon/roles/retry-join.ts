@@ -1,10 +1,10 @@
-import type { Gossip, JoinResult } from "../../cluster/gossip/index.ts";
-import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import type { GossipService, JoinResult } from "../../cluster/gossip/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { INITIAL_JOIN_BACKOFF_MS, REJOIN_INTERVAL_MS } from "./limits.ts";
 
-export interface JoinPlan {
-  readonly pool: Gossip;
+export interface GossipJoinOptions {
+  readonly pool: GossipService;
   /** `LAN` or `WAN`, for log messages. */
   readonly label: string;
   /** Addresses that are tried once. Failure aborts startup. */
@@ -19,7 +19,12 @@ export interface JoinPlan {
 }
 
 /** Joins the `start_join` addresses. Rejects with `unavailable` if none responds. */
-export async function joinStartAddresses({ pool, now, label, logger }: JoinPlan): Promise<void> {
+export async function joinStartupPeers({
+  pool,
+  now,
+  label,
+  logger,
+}: GossipJoinOptions): Promise<void> {
   if (now.length === 0) return;
   const { joined, errors } = await pool.join(now);
   if (joined === 0)
@@ -31,7 +36,10 @@ export async function joinStartAddresses({ pool, now, label, logger }: JoinPlan)
  * Retries the `retry_join` addresses until another member is found, and again whenever this agent
  * is alone in the pool. Rejects with `unavailable` after `retry_max` failed attempts.
  */
-export async function retryJoinLoop(plan: JoinPlan, signal: AbortSignal): Promise<void> {
+export async function runRetryJoinLoop(
+  plan: GossipJoinOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const { pool, retry, intervalMs, maxAttempts: most, label, logger } = plan;
   if (retry.length === 0) return;
   let hasJoined = false;
@@ -56,7 +64,7 @@ export async function retryJoinLoop(plan: JoinPlan, signal: AbortSignal): Promis
     } else hasJoined = true;
     if (attempt === 1 && !hasJoined) await retryDuringFirstInterval(plan, signal);
     else
-      await pause(
+      await sleepUnlessAborted(
         plan.clock,
         hasJoined ? Math.max(REJOIN_INTERVAL_MS, intervalMs) : intervalMs,
         signal,
@@ -65,11 +73,12 @@ export async function retryJoinLoop(plan: JoinPlan, signal: AbortSignal): Promis
 }
 
 /**
- * Retries with a short backoff during the first interval, because servers that start together may
- * each try before the others are up. These retries count as part of the first attempt.
+ * Retries the join with a short backoff until the first `retry_interval` has elapsed. This lets
+ * servers that start at the same time find each other quickly. These retries do not count toward
+ * `retry_max`.
  */
 async function retryDuringFirstInterval(
-  { pool, retry, intervalMs, clock }: JoinPlan,
+  { pool, retry, intervalMs, clock }: GossipJoinOptions,
   signal: AbortSignal,
 ): Promise<void> {
   let left = intervalMs;
@@ -78,14 +87,14 @@ async function retryDuringFirstInterval(
     left > 0 && !signal.aborted && !pool.stopped;
     pauseMs *= 2
   ) {
-    await pause(clock, Math.min(pauseMs, left), signal);
+    await sleepUnlessAborted(clock, Math.min(pauseMs, left), signal);
     left -= pauseMs;
     if (!isAlone(pool)) return;
     if (left > 0 && !signal.aborted) await pool.join(retry);
   }
 }
 
-function isAlone(pool: Gossip): boolean {
+function isAlone(pool: GossipService): boolean {
   return !pool.members().some(({ name, status }) => name !== pool.name && status === "alive");
 }
 

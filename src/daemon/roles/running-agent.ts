@@ -1,11 +1,11 @@
 // The startup steps and the agent handle that servers and clients have in common.
 
 import type { Logger } from "../../lib/platform/index.ts";
-import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
+import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { AgentSecurity } from "./agent-security.ts";
+import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
 import type { ReloadableSettings } from "./live-settings.ts";
@@ -30,7 +30,7 @@ export function createAgentScope(
 interface AgentHandleDeps {
   readonly id: NodeId;
   readonly live: ReloadableSettings;
-  readonly security: AgentSecurity;
+  readonly security: AgentTlsManager;
   readonly requestLimiter?: RequestLimiter | undefined;
   readonly stopping: ShutdownController;
   /** Leaves the cluster without stopping the agent. */
@@ -44,7 +44,7 @@ export interface AgentHandle
 }
 
 /**
- * Creates the members of a running agent that do not depend on its role. Extend the result with
+ * Creates the properties and methods that server and client agents share. Extend the result with
  * `Object.assign`, because spreading it would evaluate its getters.
  */
 export function createAgentHandle(
@@ -99,7 +99,7 @@ export function createAgentHandle(
       await depart();
       stopping.begin("left");
     },
-    reload: coalesceRuns(() =>
+    reload: coalesceConcurrentCalls(() =>
       reloadAgentConfig(options, { live, security, requestLimiter, interfaces: components }),
     ),
     stopped: stopping.stopped,

@@ -1,4 +1,4 @@
-import type { Random } from "../../lib/platform/index.ts";
+import type { RandomSource } from "../../lib/platform/index.ts";
 
 /** A server that can handle RPCs. */
 export interface KnownServer {
@@ -12,10 +12,10 @@ export interface KnownServer {
  * servers move to the end.
  */
 export class ServerList {
-  readonly #random: Pick<Random, "int">;
+  readonly #random: Pick<RandomSource, "int">;
   #servers: KnownServer[] = [];
 
-  constructor(random: Pick<Random, "int">) {
+  constructor(random: Pick<RandomSource, "int">) {
     this.#random = random;
   }
 

@@ -2,13 +2,13 @@ import { broadcastUserEvent, queryKeyring } from "../../agent/discovery/index.ts
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { KeyringPoolResponse, MethodRequest } from "../../model/index.ts";
 import type { GossipPoolService } from "../../server/index.ts";
-import type { Datacenters } from "./datacenters.ts";
+import type { WanDatacenterRouter } from "./datacenters.ts";
 import type { GossipPools } from "./options.ts";
 
 /** Creates the gossip operations that a server's RPC endpoints use. */
-export function createServerPools(
+export function createServerGossipOperations(
   pools: GossipPools,
-  datacenters: Datacenters,
+  datacenters: WanDatacenterRouter,
   datacenter: string,
 ): GossipPoolService {
   const queryLocal = async (request: KeyringRequest): Promise<readonly KeyringPoolResponse[]> => {

@@ -1,4 +1,4 @@
-import type { Files } from "../../lib/platform/index.ts";
+import type { FileSystem } from "../../lib/platform/index.ts";
 import {
   DEAD_SERVER_TIMEOUT_MS,
   SERVER_FAILURE_TIMEOUT_MS,
@@ -7,7 +7,7 @@ import {
 } from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { openAclResetFile } from "./access/reset-file.ts";
-import { consulVersion } from "./version.ts";
+import { CONSUL_VERSION } from "./version.ts";
 
 /** Extracts the server module's settings from the runtime configuration. */
 export function buildServerSettings(
@@ -17,7 +17,7 @@ export function buildServerSettings(
     files,
     replicationToken,
   }: Pick<ServerSettings, "id"> & {
-    readonly files: Files;
+    readonly files: FileSystem;
     readonly replicationToken: () => string;
   },
 ): ServerSettings {
@@ -25,7 +25,7 @@ export function buildServerSettings(
     id,
     nodeName: config.nodeName,
     datacenter: config.datacenter,
-    version: consulVersion,
+    version: CONSUL_VERSION,
     sessionTtlMinMs: config.sessionTtlMinMs,
     defaultQueryTimeMs: config.defaultQueryTimeMs,
     maxQueryTimeMs: config.maxQueryTimeMs,
@@ -43,7 +43,7 @@ export function buildServerSettings(
 
 function accessSettings(
   { access, datacenter, primaryDatacenter, dataDir }: RuntimeConfig,
-  files: Files,
+  files: FileSystem,
 ): ServerAclSettings {
   const {
     enabled,

@@ -1,4 +1,4 @@
-import type { Logger, Signals } from "../../lib/platform/index.ts";
+import type { Logger, OsSignalSource } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -38,13 +38,15 @@ export class ShutdownController {
   }
 
   /**
-   * Installs the signal handlers. SIGINT and SIGTERM stop the agent, leaving the cluster first if
-   * configured; a second signal stops it without leaving. SIGHUP reloads the configuration.
+   * Installs the signal handlers. SIGINT and SIGTERM stop the agent, which first leaves the cluster
+   * if it is configured to. A second signal stops the agent without leaving. SIGHUP reloads the
+   * configuration.
    *
-   * During startup, SIGINT and SIGTERM abort the start (`checkpoint` throws) and SIGHUP logs an
-   * error. After the last handled signal, the default signal behavior applies.
+   * During startup, SIGINT and SIGTERM make `checkpoint` throw, and SIGHUP only logs an error. Once
+   * the agent is stopping unconditionally, the handlers are removed, so another signal kills the
+   * process.
    */
-  listen(signals: Signals | undefined, config: LeaveSettings): void {
+  listen(signals: OsSignalSource | undefined, config: LeaveSettings): void {
     if (signals === undefined) return;
     const watch = signals.onSignal((signal) => {
       if (signal === "SIGHUP") this.#handleReloadSignal();

@@ -1,28 +1,33 @@
 import { tmpdir } from "node:os";
 import { type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts";
 import { type RaftNode, startRaft } from "../../cluster/raft/index.ts";
-import { Rpc } from "../../cluster/rpc/index.ts";
+import { RpcTransport } from "../../cluster/rpc/index.ts";
 import { DataEncryption, deletePeersFile } from "../../cluster/storage/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
-import { createServer, type Server, type ServerSettings, StateHub } from "../../server/index.ts";
+import {
+  createServer,
+  type Server,
+  type ServerSettings,
+  StateEventPublisher,
+} from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
-import { createAgentTokenBackend, withToken } from "./access/default-token.ts";
-import { enforcePeerRules } from "./access/peer-guard.ts";
-import { aclsDenyByDefault } from "./access/restriction.ts";
+import { createAgentTokenBackend, withDefaultToken } from "./access/default-token.ts";
+import { enforcePeerAuthorization } from "./access/peer-guard.ts";
+import { isAclDefaultDeny } from "./access/restriction.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
-import { AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
+import { AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
 import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./announcements.ts";
 import { AutoConfigServer } from "./auto-config-server.ts";
 import { registerRpcCertificateMetrics } from "./certificate-metrics.ts";
 import { serveCertificateRequests } from "./certificate-signer.ts";
 import { startClient } from "./client.ts";
 import { startAgentComponents } from "./components.ts";
-import { Datacenters } from "./datacenters.ts";
+import { WanDatacenterRouter } from "./datacenters.ts";
 import { openNodeStorage } from "./disk.ts";
-import { startJoins } from "./joins.ts";
+import { startConfiguredJoins } from "./joins.ts";
 import { leaveAsServer } from "./leave.ts";
 import { ReloadableSettings } from "./live-settings.ts";
 import type {
@@ -30,17 +35,17 @@ import type {
   NodeOptions,
   OpenedStorage,
   RunningClient,
-  RunningNode,
+  RunningServer,
 } from "./options.ts";
-import { GossipMemberSource, toPoolAgent } from "./pool-agents.ts";
+import { GossipMemberSource, toLanPoolMember } from "./pool-agents.ts";
 import { openGossipPools } from "./pools.ts";
 import { runPreflightChecks } from "./preflight.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
 import { readRecoveryConfiguration } from "./recovery.ts";
-import { enforceRejoinAge } from "./rejoin-age.ts";
+import { enforceMaxRejoinAge } from "./rejoin-age.ts";
 import { RequestLimiter } from "./request-limits.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
-import { createServerPools } from "./server-pools.ts";
+import { createServerGossipOperations } from "./server-pools.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
 import { parseConfiguredWatches } from "./watches.ts";
@@ -49,13 +54,13 @@ import { parseConfiguredWatches } from "./watches.ts";
  * Starts a server or a client, as configured. Encryption key changes and cleanup of the data
  * directory are applied only if startup succeeds.
  */
-export async function startAgent(options: NodeOptions): Promise<RunningNode | RunningClient> {
+export async function startAgent(options: NodeOptions): Promise<RunningServer | RunningClient> {
   parseConfiguredWatches(options.config); // validate the watches before starting anything
   const complete = await withEncryption(options);
   const { config, encryption } = complete;
   if (encryption !== undefined && config.dataDir !== "") await runPreflightChecks(complete);
   using held = encryption?.changes.hold();
-  const agent = await (config.server ? startNode(complete) : startClient(complete));
+  const agent = await (config.server ? startServerAgent(complete) : startClient(complete));
   try {
     await held?.commit();
   } catch (error) {
@@ -70,7 +75,7 @@ export async function startAgent(options: NodeOptions): Promise<RunningNode | Ru
  * reverse order. Rejects with `disk`, `corrupt`, `config` or `unavailable` (address in use), and
  * leaves nothing running.
  */
-export async function startNode(options: NodeOptions): Promise<RunningNode> {
+export async function startServerAgent(options: NodeOptions): Promise<RunningServer> {
   const { config, platform, encryption } = options;
   const logger = platform.log.logger;
   const { scope, stopping } = createAgentScope(options, logger);
@@ -85,12 +90,12 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     );
     stopping.checkpoint();
     if (config.dataDir !== "" && options.openStorage === undefined)
-      scope.use(await enforceRejoinAge(config, platform));
+      scope.use(await enforceMaxRejoinAge(config, platform));
     const requestLimiter = new RequestLimiter(config.requestLimits, platform);
     const { id } = storage;
-    const security = await AgentSecurity.open(config, platform.files, options.identity);
+    const security = await AgentTlsManager.open(config, platform.files, options.identity);
     const rpc = scope.use(
-      await Rpc.start({
+      await RpcTransport.start({
         platform,
         id,
         name: config.nodeName,
@@ -103,15 +108,15 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       }),
     );
     stopping.checkpoint();
-    const hub = new StateHub(platform);
+    const hub = new StateEventPublisher(platform);
     security.attach(rpc);
     scope.use(registerRpcCertificateMetrics(security, platform));
     const usesSwarmCertificates = (): boolean =>
       security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
     scope.use(
-      enforcePeerRules(rpc, {
+      enforcePeerAuthorization(rpc, {
         state: hub.state,
-        aclsDenyByDefault: aclsDenyByDefault(config),
+        aclsDenyByDefault: isAclDefaultDeny(config),
         usesSwarmCertificates,
       }),
     );
@@ -165,7 +170,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     node.opened(await startAgentComponents(node, options, scope, server.local));
     stopping.checkpoint();
     if (pools !== undefined)
-      await startJoins({
+      await startConfiguredJoins({
         config,
         platform,
         pools,
@@ -199,7 +204,7 @@ async function withEncryption(options: NodeOptions): Promise<NodeOptions> {
     return options;
   const encryption = await DataEncryption.open({
     platform,
-    folder: config.dataDir,
+    directory: config.dataDir,
     keyFile: config.dataKeyFile,
   });
   return { ...options, encryption, platform: { ...platform, files: encryption.files } };
@@ -207,13 +212,13 @@ async function withEncryption(options: NodeOptions): Promise<NodeOptions> {
 
 interface ServerComponents {
   readonly storage: OpenedStorage;
-  readonly rpc: Rpc;
-  readonly hub: StateHub;
+  readonly rpc: RpcTransport;
+  readonly hub: StateEventPublisher;
   readonly raft: RaftNode;
   readonly server: Server;
   readonly stopping: ShutdownController;
   readonly pools: GossipPools | undefined;
-  readonly security: AgentSecurity;
+  readonly security: AgentTlsManager;
   readonly requestLimiter: RequestLimiter;
 }
 
@@ -235,7 +240,7 @@ function buildServer(
   const remoteDatacenters =
     pools === undefined
       ? undefined
-      : new Datacenters({
+      : new WanDatacenterRouter({
           pools,
           datacenter,
           rpc,
@@ -263,7 +268,7 @@ function buildServer(
       : {
           members: new GossipMemberSource(pools, datacenter, platform.clock),
           datacenters: remoteDatacenters,
-          pools: createServerPools(pools, remoteDatacenters, datacenter),
+          pools: createServerGossipOperations(pools, remoteDatacenters, datacenter),
         }),
   });
 }
@@ -293,7 +298,7 @@ async function startPools(
   });
   const agents = new GossipMemberSource(pools, config.datacenter, platform.clock);
   const locate = (member: PoolMember): void => {
-    const agent = toPoolAgent(member, config.datacenter, platform.clock.now());
+    const agent = toLanPoolMember(member, config.datacenter, platform.clock.now());
     if (agent?.server === true && agent.status === "alive") rpc.located(agent.id, agent.address);
   };
   scope.use(pools.lan.onMember(({ member }) => locate(member)));
@@ -377,15 +382,15 @@ async function startBackups(
 }
 
 /** Bootstraps a new cluster if the server is configured to and has no Raft state. */
-async function bootstrap(config: RuntimeConfig, raft: RaftNode, rpc: Rpc): Promise<void> {
+async function bootstrap(config: RuntimeConfig, raft: RaftNode, rpc: RpcTransport): Promise<void> {
   const { lastLogIndex, snapshotIndex, id } = raft.status();
   if (!(config.bootstrap || config.devMode) || lastLogIndex > 0 || snapshotIndex > 0) return;
   await raft.bootstrap([{ id, address: rpc.address, name: config.nodeName, suffrage: "voter" }]);
 }
 
 /**
- * Converts the join addresses to RPC addresses (`ip:port`). Operators usually specify no port or
- * the gossip port.
+ * Converts the join addresses to RPC addresses (`ip:port`). If an address has no port or has the
+ * gossip port, the server RPC port is used.
  */
 function getJoinRpcAddresses({ join, ports }: RuntimeConfig): readonly string[] {
   return [...join.startJoin, ...join.retryJoin].map((hint) => {
@@ -405,7 +410,7 @@ async function handOver(server: Server, { platform }: NodeOptions): Promise<void
   }
 }
 
-interface AssembledNode extends RunningNode, AgentHandle {
+interface AssembledNode extends RunningServer, AgentHandle {
   /** Leaves the cluster without stopping the agent. */
   depart(): Promise<void>;
 }
@@ -420,7 +425,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
   const depart = (): Promise<void> =>
     leaveAsServer({
       raft,
-      backend: withToken(server.backend, () => own.tokens.forAgent),
+      backend: withDefaultToken(server.backend, () => own.tokens.forAgent),
       pools,
       clock: platform.clock,
       logger,

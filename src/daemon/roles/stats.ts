@@ -1,18 +1,18 @@
 import type { JsonValue } from "../../lib/util/json.ts";
-import type { RunningAgent, RunningClient, RunningNode } from "./options.ts";
-import { consulVersion } from "./version.ts";
+import type { RunningAgent, RunningClient, RunningServer } from "./options.ts";
+import { CONSUL_VERSION } from "./version.ts";
 
 /**
- * Returns the stats that `consul info` prints, all as strings. `runtime` describes the process
- * runtime and has no goroutine count.
+ * Returns the statistics that `consul info` prints, all as strings. Unlike in Consul, the `runtime`
+ * section has no goroutine count.
  */
 export function buildAgentStats(
-  agent: RunningNode | RunningClient,
+  agent: RunningServer | RunningClient,
   runtime: Readonly<Record<string, string>> = {},
 ): Readonly<Record<string, JsonValue>> {
   return {
     agent: getLocalStats(agent),
-    build: { prerelease: "", revision: "", version: consulVersion },
+    build: { prerelease: "", revision: "", version: CONSUL_VERSION },
     ...("raft" in agent
       ? getServerStats(agent)
       : {
@@ -52,7 +52,7 @@ const STATES = {
   "pre-candidate": "Candidate",
 } as const;
 
-function getServerStats(node: RunningNode): Readonly<Record<string, JsonValue>> {
+function getServerStats(node: RunningServer): Readonly<Record<string, JsonValue>> {
   const raft = node.raft.status();
   const { configuration } = raft;
   const servers = configuration.servers.map(

@@ -1,11 +1,11 @@
 import { UsageMonitor } from "../../agent/usage/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { onServerUp } from "./local-agent.ts";
-import type { NodeOptions, RunningClient, RunningNode } from "./options.ts";
+import { subscribeToServerAvailable } from "./local-agent.ts";
+import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
 
-/** Starts sampling resource usage. Returns `undefined` on a platform without a meter. */
+/** Starts sampling resource usage. Returns `undefined` if the platform cannot measure usage. */
 export function startUsageMonitor(
-  agent: RunningNode | RunningClient,
+  agent: RunningServer | RunningClient,
   { config, platform }: NodeOptions,
   scope: Scope,
 ): UsageMonitor | undefined {
@@ -24,7 +24,7 @@ export function startUsageMonitor(
       random,
     }),
   );
-  onServerUp(agent, scope, () => monitor.notifyLeaderChanged());
+  subscribeToServerAvailable(agent, scope, () => monitor.notifyLeaderChanged());
   const collector = metrics.collect?.(() => monitor.listGauges());
   if (collector !== undefined) scope.use(collector);
   return monitor;

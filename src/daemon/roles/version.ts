@@ -1,1 +1,1 @@
-export { consulVersion, version } from "../../model/index.ts";
+export { CONSUL_VERSION, KVORUM_VERSION } from "../../model/index.ts";

@@ -2,9 +2,9 @@ import {
   type AgentWatch,
   checkWatchEndpoint,
   decodeWatches,
-  Watches,
+  WatchManager,
 } from "../../agent/watch/index.ts";
-import { Client, readBlocking } from "../../api/client/index.ts";
+import { Client, runBlockingQuery } from "../../api/client/index.ts";
 import type { HttpServer } from "../../api/consul/index.ts";
 import { parseAddress } from "../../lib/platform/index.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
@@ -27,17 +27,17 @@ export async function startWatches(
   http: HttpServer,
   { config, platform }: NodeOptions,
   scope: Scope,
-): Promise<Watches> {
+): Promise<WatchManager> {
   const address = toLocalAddress(http.addresses[0] ?? "");
   const watches = scope.use(
-    await Watches.open({
+    await WatchManager.open({
       directory: config.dataDir,
       platform,
       logger: platform.log.logger.named("watch"),
       createClient: (token) => {
         const client = new Client({ address, token });
         return {
-          ask: (question, options) => readBlocking(client, question, options),
+          ask: (question, options) => runBlockingQuery(client, question, options),
           [Symbol.dispose]: () => client[Symbol.dispose](),
         };
       },

@@ -6,15 +6,15 @@ import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../u
 import { parseJson } from "../util/json-parse.ts";
 import type { EngineAddress } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
-import { API_VERSION, CALL_TIMEOUT_MS } from "./limits.ts";
+import { API_VERSION, DOCKER_REQUEST_TIMEOUT_MS } from "./limits.ts";
 import {
+  createDockerHttpRequest,
   createUnreachableError,
   type DockerRequestBody,
-  endRequest,
+  type DockerRequestOptions,
   readResponseBody,
-  type SendOptions,
   sendDockerRequest,
-  startRequest,
+  sendRequestBody,
 } from "./transport.ts";
 
 export interface DockerRequest {
@@ -51,14 +51,14 @@ export interface HijackedConnection {
  * `unavailable` if the engine is unreachable, `timeout` if it does not respond in time, and
  * `DockerApiError` for an error response.
  */
-export class Engine implements Disposable {
+export class DockerClient implements Disposable {
   readonly address: EngineAddress;
   readonly #clock: Clock;
   readonly #keepAliveAgent = new Agent({ keepAlive: true, maxFreeSockets: 8 });
   #version: Promise<string> | undefined;
   /**
-   * The oldest API version that the engine supports. It matters only if the engine is newer than
-   * this client.
+   * The oldest API version that the engine supports. It is used if the engine no longer supports
+   * this client's version.
    */
   #minimumVersion: string | undefined;
   #isPodman = false;
@@ -115,7 +115,7 @@ export class Engine implements Disposable {
    */
   version(): Promise<string> {
     this.#version ??= this.#sendBuffered({ method: "GET", path: "/_ping" }, "")
-      .then(({ headers }) => this.#negotiate(headers, CALL_TIMEOUT_MS))
+      .then(({ headers }) => this.#negotiate(headers, DOCKER_REQUEST_TIMEOUT_MS))
       .catch((error: unknown) => {
         this.#version = undefined;
         throw error;
@@ -191,7 +191,7 @@ export class Engine implements Disposable {
     const { headers, ...rest } = toSendOptions(call, `/v${await this.version()}`);
     return this.#withDeadline(call, call.signal, (signal) => {
       return new Promise<HijackedConnection>((resolve, reject) => {
-        const sent = startRequest(this.address, {
+        const sent = createDockerHttpRequest(this.address, {
           ...rest,
           headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" },
           agent: false,
@@ -207,7 +207,7 @@ export class Engine implements Disposable {
               reject,
             ),
         );
-        endRequest(sent, call.body);
+        sendRequestBody(sent, call.body);
       });
     });
   }
@@ -232,7 +232,7 @@ export class Engine implements Disposable {
     run: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     if (this.#suspension !== undefined) throw this.#suspension;
-    const { method, path, timeoutMs = CALL_TIMEOUT_MS } = call;
+    const { method, path, timeoutMs = DOCKER_REQUEST_TIMEOUT_MS } = call;
     using deadline = new Deadline(this.#clock, timeoutMs, parent);
     let cancelledWith: KvorumError | undefined;
     const cancel = (error: KvorumError): void => {
@@ -274,7 +274,7 @@ export class Engine implements Disposable {
 function toSendOptions(
   { method, path, headers, body }: DockerRequest,
   prefix: string,
-): Omit<SendOptions, "agent" | "signal"> & { readonly signal: undefined } {
+): Omit<DockerRequestOptions, "agent" | "signal"> & { readonly signal: undefined } {
   return { method, path: prefix + path, headers: headers ?? {}, body, signal: undefined };
 }
 

@@ -1,7 +1,7 @@
-import { type Clock, pause } from "../platform/index.ts";
+import { type Clock, sleepUnlessAborted } from "../platform/index.ts";
 import { isJsonObject, type JsonValue } from "../util/json.ts";
 import { parseJson } from "../util/json-parse.ts";
-import type { Engine } from "./engine.ts";
+import type { DockerClient } from "./engine.ts";
 import {
   EVENT_MAX_BYTES,
   EVENT_STREAM_IDLE_TIMEOUT_MS,
@@ -21,7 +21,7 @@ export interface EngineEvent {
   readonly at: bigint;
 }
 
-export interface EventsOptions {
+export interface DockerEventStreamOptions {
   readonly clock: Clock;
   /** Filters in the format of `GET /events`. */
   readonly filters: Readonly<Record<string, readonly string[]>>;
@@ -40,7 +40,10 @@ export interface EventsOptions {
  * Streams engine events until the signal aborts. Resumes after a disconnect without delivering
  * duplicates.
  */
-export async function followEvents(engine: Engine, options: EventsOptions): Promise<void> {
+export async function followDockerEvents(
+  engine: DockerClient,
+  options: DockerEventStreamOptions,
+): Promise<void> {
   const { clock, signal } = options;
   const position = new EventPosition();
   for (
@@ -59,7 +62,7 @@ export async function followEvents(engine: Engine, options: EventsOptions): Prom
     if (signal.aborted) return;
     if (connected) waitMs = EVENTS_RETRY_MIN_MS;
     options.onLost(error);
-    await pause(clock, waitMs, signal);
+    await sleepUnlessAborted(clock, waitMs, signal);
   }
 }
 
@@ -70,8 +73,8 @@ interface EventStreamState {
 
 /** Reads events from one connection until it closes. */
 async function readEventStream(
-  engine: Engine,
-  { clock, filters, signal, onEvent }: EventsOptions,
+  engine: DockerClient,
+  { clock, filters, signal, onEvent }: DockerEventStreamOptions,
   { sources: position, onOpen }: EventStreamState,
 ): Promise<void> {
   const query = new URLSearchParams({ filters: JSON.stringify(filters), ...position.since() });

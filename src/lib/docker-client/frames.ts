@@ -17,20 +17,20 @@ export function stripFrameHeaders(stream: Buffer): Buffer {
   return Buffer.concat(parts);
 }
 
-export interface Frame {
+export interface DockerStreamFrame {
   /** 0 for stdin, 1 for stdout, 2 for stderr, 3 for an engine error. */
   readonly stream: number;
   readonly payload: Buffer;
 }
 
 /** Incrementally parses frames from chunks with arbitrary boundaries. */
-export class FrameReader {
+export class DockerFrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
   /** Returns the frames that this chunk completes. Throws `internal` for an oversized frame. */
-  take(chunk: Buffer): readonly Frame[] {
+  take(chunk: Buffer): readonly DockerStreamFrame[] {
     this.#rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    const frames: Frame[] = [];
+    const frames: DockerStreamFrame[] = [];
     let at = 0;
     while (at + HEADER_BYTES <= this.#rest.length) {
       const length = this.#rest.readUInt32BE(at + 4);

@@ -5,11 +5,16 @@ export {
   validateDockerHost,
 } from "./address.ts";
 export {
+  DockerClient,
   type DockerRequest,
   type DockerResponse,
-  Engine,
   type HijackedConnection,
 } from "./engine.ts";
 export { DockerApiError } from "./errors.ts";
-export { type EngineEvent, type EventsOptions, followEvents } from "./events.ts";
-export { encodeDockerFrame, type Frame, FrameReader, stripFrameHeaders } from "./frames.ts";
+export { type DockerEventStreamOptions, type EngineEvent, followDockerEvents } from "./events.ts";
+export {
+  DockerFrameReader,
+  type DockerStreamFrame,
+  encodeDockerFrame,
+  stripFrameHeaders,
+} from "./frames.ts";

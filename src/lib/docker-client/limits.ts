@@ -2,7 +2,7 @@
  * Default request timeout. The engine usually responds in milliseconds; this is ten times the worst
  * latency observed under load.
  */
-export const CALL_TIMEOUT_MS = 60_000;
+export const DOCKER_REQUEST_TIMEOUT_MS = 60_000;
 /** Maximum size of a buffered response. Inspecting 10,000 containers returns a few megabytes. */
 export const RESPONSE_MAX_BYTES = 64 * 1024 * 1024;
 /**

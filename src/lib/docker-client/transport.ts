@@ -10,7 +10,7 @@ import { RESPONSE_MAX_BYTES } from "./limits.ts";
 /** A request body. Objects are encoded as JSON; bytes are sent unchanged. */
 export type DockerRequestBody = JsonObject | Uint8Array | AsyncIterable<Uint8Array>;
 
-export interface SendOptions {
+export interface DockerRequestOptions {
   readonly method: string;
   /** Includes the API version prefix and the query string. */
   readonly path: string;
@@ -24,14 +24,14 @@ export interface SendOptions {
 /** Sends a request and resolves when the response headers arrive. Rejects with `unavailable`. */
 export function sendDockerRequest(
   to: EngineAddress,
-  options: SendOptions,
+  options: DockerRequestOptions,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const sent = startRequest(to, options);
+    const sent = createDockerHttpRequest(to, options);
     sent.on("response", resolve);
     sent.on("error", (error) => {
-      // The engine may close a keep-alive connection just as it is reused. The request was not
-      // processed, so it is safe to retry.
+      // The engine may close an idle keep-alive connection at the moment when the client reuses it.
+      // The engine has not processed the request in that case, so retrying is safe.
       const stale =
         sent.reusedSocket &&
         "code" in error &&
@@ -40,14 +40,14 @@ export function sendDockerRequest(
       if (stale) sendDockerRequest(to, { ...options, agent: false }).then(resolve, reject);
       else reject(createUnreachableError(to, error));
     });
-    endRequest(sent, options.body);
+    sendRequestBody(sent, options.body);
   });
 }
 
-/** Creates the request with its headers. `endRequest` sends the body. */
-export function startRequest(
+/** Creates the request with its headers. `sendRequestBody` sends the body. */
+export function createDockerHttpRequest(
   { socketPath, url }: EngineAddress,
-  { method, path, headers, body, signal, agent }: SendOptions,
+  { method, path, headers, body, signal, agent }: DockerRequestOptions,
 ): ClientRequest {
   const { hostname, port } = new URL(url);
   const target =
@@ -64,7 +64,7 @@ export function startRequest(
   });
 }
 
-export function endRequest(sent: ClientRequest, body: DockerRequestBody | undefined): void {
+export function sendRequestBody(sent: ClientRequest, body: DockerRequestBody | undefined): void {
   if (isStream(body))
     pipeline(body, sent).catch((error: unknown) =>
       sent.destroy(error instanceof Error ? error : new Error(String(error))),

@@ -1,6 +1,6 @@
 import { HclError } from "./error.ts";
 
-export type TokenKind =
+export type HclTokenKind =
   | "identifier"
   | "string"
   | "heredoc"
@@ -16,7 +16,7 @@ export type TokenKind =
   | "end";
 
 export interface Token {
-  readonly kind: TokenKind;
+  readonly kind: HclTokenKind;
   /** The decoded value for strings and heredocs, otherwise the source text. */
   readonly text: string;
   readonly raw: string;
@@ -64,7 +64,7 @@ class Lexer {
     this.#skipWhitespace();
     const position = { line: this.#line, column: this.#at - this.#lineStart + 1 };
     const start = this.#at;
-    const make = (kind: TokenKind, text: string): Token => ({
+    const make = (kind: HclTokenKind, text: string): Token => ({
       kind,
       text,
       raw: this.#text.slice(start, this.#at),
@@ -76,7 +76,7 @@ class Lexer {
     if (first === "<") return make("heredoc", this.#heredoc(position));
     if ("{}[]=,:".includes(first)) {
       this.#at += 1;
-      return make(first as TokenKind, first);
+      return make(first as HclTokenKind, first);
     }
     const number = this.#match(NUMBER);
     if (number !== undefined) return make("number", number[0]);

@@ -149,8 +149,8 @@ class Parser {
 }
 
 /**
- * Returns the items that a parsed value contributes to an enclosing list. The parser wraps each
- * object in a single-element list, and this function avoids nesting that wrapper.
+ * Returns the items to add to a list for one parsed value. The parser wraps each object in a
+ * single-element list, so objects are unwrapped here to avoid a nested list.
  */
 function asItems(value: JsonValue): readonly JsonValue[] {
   return Array.isArray(value) &&

@@ -78,8 +78,8 @@ export async function issueAgentCertificate(
   const keys = await generateKeyPair();
   const signer = loadSigningKey(ca);
   const issuer = new x509.X509Certificate(ca.certificate);
-  // Reuse the CA's key identifier instead of recomputing it, because its digest algorithm is
-  // unknown.
+  // Copy the key identifier from the CA certificate. It cannot be recomputed, because the hash
+  // algorithm that produced it is unknown.
   const issuerKeyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const algorithm = getSigningAlgorithm(signer);
   const certificate = await signCertificate({

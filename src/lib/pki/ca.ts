@@ -2,9 +2,9 @@ import type { AgentCaRequest, AgentCertificateRequest } from "./agent-certificat
 import type {
   CaInfo,
   CertificateAuthority,
+  CertificateIssueRequest,
   CertificateKeyPair,
   CertificateRequest,
-  IssueRequest,
 } from "./types.ts";
 
 /** Creates a self-signed CA with `name` as its common name. `now` is Unix time in milliseconds. */
@@ -27,7 +27,7 @@ export async function crossSign(
 /** Issues a certificate and key for both TLS server and client authentication. */
 export async function issueCertificate(
   ca: CertificateAuthority,
-  request: IssueRequest,
+  request: CertificateIssueRequest,
 ): Promise<CertificateKeyPair> {
   return (await loadX509()).issueCertificate(ca, request);
 }
@@ -44,7 +44,7 @@ export async function createCsr(): Promise<CertificateRequest> {
 export async function signCsr(
   ca: CertificateAuthority,
   request: string,
-  fields: IssueRequest,
+  fields: CertificateIssueRequest,
 ): Promise<string> {
   return (await loadX509()).signCsr(ca, request, fields);
 }

@@ -24,7 +24,7 @@ export { getCertificateLifetimeMs, isCertificateExpired, isRenewalDue } from "./
 export type {
   CaInfo,
   CertificateAuthority,
+  CertificateIssueRequest,
   CertificateKeyPair,
   CertificateRequest,
-  IssueRequest,
 } from "./types.ts";

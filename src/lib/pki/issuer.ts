@@ -1,6 +1,5 @@
-// All code that uses the X.509 library is loaded lazily through this module. The polyfill must run
-// before the library, and the bundler preserves that order only if this module imports the
-// polyfill.
+// This module is the lazily loaded entry point for all code that uses the X.509 library. It imports
+// the reflect-metadata polyfill first, so that the bundler places the polyfill before the library.
 import "./reflection.ts";
 
 export { createAgentCa, issueAgentCertificate } from "./agent-certificates.ts";

@@ -14,7 +14,7 @@ export interface CertificateRequest {
   readonly key: string;
 }
 
-export interface IssueRequest {
+export interface CertificateIssueRequest {
   /** The subject: the agent's identity, role and cluster. */
   readonly subject: {
     readonly commonName: string;

@@ -4,9 +4,9 @@ import { CA_LIFETIME_YEARS, CERTIFICATE_BACKDATE_MS } from "./limits.ts";
 import type {
   CaInfo,
   CertificateAuthority,
+  CertificateIssueRequest,
   CertificateKeyPair,
   CertificateRequest,
-  IssueRequest,
 } from "./types.ts";
 import {
   AuthorityKeyIdentifierExtension,
@@ -84,7 +84,7 @@ export async function crossSign(
 
 export async function issueCertificate(
   ca: CertificateAuthority,
-  request: IssueRequest,
+  request: CertificateIssueRequest,
 ): Promise<CertificateKeyPair> {
   const keys = await generateKeyPair();
   return { certificate: await certify(ca, keys.publicKey, request), key: await keyPem(keys) };
@@ -103,7 +103,7 @@ export async function createCsr(): Promise<CertificateRequest> {
 export async function signCsr(
   ca: CertificateAuthority,
   text: string,
-  request: IssueRequest,
+  request: CertificateIssueRequest,
 ): Promise<string> {
   let publicKey: webcrypto.CryptoKey | undefined;
   try {
@@ -153,7 +153,7 @@ function importSigningKey(key: string): Promise<webcrypto.CryptoKey> {
 async function certify(
   ca: CertificateAuthority,
   publicKey: webcrypto.CryptoKey,
-  { subject, addresses, now, lifetimeMs }: IssueRequest,
+  { subject, addresses, now, lifetimeMs }: CertificateIssueRequest,
 ): Promise<string> {
   const issuer = new X509Certificate(ca.certificate);
   const signingKey = await importSigningKey(ca.key);

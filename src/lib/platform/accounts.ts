@@ -1,9 +1,9 @@
 import { readFile } from "node:fs/promises";
 import { BadRequestError } from "../util/errors.ts";
-import type { Account, Accounts } from "./host-interfaces.ts";
+import type { UserAccount, UserDatabase } from "./host-interfaces.ts";
 
 /** Looks up local users and groups in /etc/passwd and /etc/group. */
-export class RealAccounts implements Accounts {
+export class PasswdUserDatabase implements UserDatabase {
   async ownNames(): Promise<readonly string[] | undefined> {
     const [uid, gid] = [String(process.getuid?.()), String(process.getgid?.())];
     if (uid === "0") return undefined;
@@ -18,7 +18,7 @@ export class RealAccounts implements Accounts {
     return users.flatMap((user) => [user, ...groups.map((group) => `${user}:${group}`)]);
   }
 
-  async find(user: string, groups: readonly string[]): Promise<Account> {
+  async find(user: string, groups: readonly string[]): Promise<UserAccount> {
     const [users, all] = await Promise.all(["/etc/passwd", "/etc/group"].map(readEntries));
     const [name = "", groupName] = user.split(/:(.*)/s);
     const known =
@@ -45,8 +45,8 @@ export class RealAccounts implements Accounts {
 }
 
 /**
- * Returns the GID for a user without a passwd entry: the agent's group for the agent's own user,
- * and `nogroup` otherwise. Docker's default of 0 is avoided because group 0 is privileged on the
+ * Returns the GID for a user that has no passwd entry. The agent's own user gets the agent's group,
+ * and any other user gets `nogroup`. Docker would use group 0, but that group is privileged on the
  * host.
  */
 function defaultGroup(uid: number): number {

@@ -21,10 +21,14 @@ export const CURRENT_VERSION_LINK = "..data";
 const DIRECTORY_MODE = 0o755;
 
 /**
- * Replaces all files of a directory in one step. Each version is a hidden subdirectory, and each
- * visible entry is a symbolic link through `CURRENT_VERSION_LINK`, which is renamed into place.
+ * Atomically replaces all files in a directory. Each version of the files is stored in a hidden
+ * subdirectory, and the visible entries are symlinks into `CURRENT_VERSION_LINK`. Switching
+ * versions takes a single rename of that link.
  */
-export async function replaceDirectory(path: string, content: DirectoryContent): Promise<void> {
+export async function replaceDirectoryAtomically(
+  path: string,
+  content: DirectoryContent,
+): Promise<void> {
   const digest = createHash("sha256").update(JSON.stringify(content)).digest("hex");
   const version = `..${digest.slice(0, 16)}`;
   const link = join(path, CURRENT_VERSION_LINK);

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { getSystemErrorCode } from "./dial/index.ts";
-import type { Cgroups, ProcessLimits, UnavailableLimits } from "./host-interfaces.ts";
+import type { CgroupManager, ProcessLimits, UnsupportedCgroupLimits } from "./host-interfaces.ts";
 import { CGROUP_EMPTY_TIMEOUT_MS, CGROUP_POLL_INTERVAL_MS } from "./limits.ts";
 import { sendSignal } from "./process-table.ts";
 
@@ -27,7 +27,7 @@ const SWAP_FILES = ["memory.swap.max", "memory.memsw.limit_in_bytes"];
 type Setting = readonly [controller: (typeof CONTROLLERS)[number], file: string, value: string];
 
 /** Puts tasks into Linux control groups, version 1 or 2. */
-export class RealCgroups implements Cgroups {
+export class LinuxCgroupManager implements CgroupManager {
   readonly #delegated: string | undefined;
   readonly #root: string;
 
@@ -39,7 +39,7 @@ export class RealCgroups implements Cgroups {
     this.#root = root;
   }
 
-  async checkLimits(): Promise<UnavailableLimits | undefined> {
+  async checkLimits(): Promise<UnsupportedCgroupLimits | undefined> {
     const { isV2, parent } = await this.#layout();
     const working: string[] = [];
     let cause: string | undefined;
@@ -137,9 +137,9 @@ export class RealCgroups implements Cgroups {
 }
 
 /**
- * Moves a helper process that outlives the agent out of the agent's cgroup, if a cgroup is
- * delegated for tasks. Otherwise the service manager would treat it as a leftover process of the
- * agent.
+ * Moves a helper process from the agent's cgroup to the delegated cgroup, if there is one. The
+ * helper outlives the agent, so the service manager would treat it as a leftover process if it
+ * stayed in the agent's cgroup.
  */
 export async function moveToHelperCgroup(pid: number): Promise<void> {
   const delegated = process.env[DELEGATED_VARIABLE];

@@ -35,7 +35,7 @@ const LOOKUP_ATTEMPTS = 3;
 const OTHERS_MAY_WRITE = 0o002;
 
 /** Whether this system reports the owners of local TCP connections. */
-export const REPORTS_CONNECTION_OWNERS: boolean = process.platform === "linux";
+export const SUPPORTS_SOCKET_OWNER_LOOKUP: boolean = process.platform === "linux";
 
 const owners = new WeakMap<Socket, Promise<ConnectionOwner>>();
 /** Local endpoints of the connections that health checks have open. */
@@ -52,7 +52,7 @@ export function getConnectionOwner(socket: Socket): Promise<ConnectionOwner> {
  * Marks an outgoing connection as a health check, so that the agent's API does not grant it the
  * privileges of the agent's own user.
  */
-export function markAsHealthCheck(socket: Socket): void {
+export function markAsHealthCheckConnection(socket: Socket): void {
   const endpoint = getEndpoint(socket.localAddress, socket.localPort);
   if (endpoint === undefined) return;
   const key = `${endpoint} ${getEndpoint(socket.remoteAddress, socket.remotePort)}`;
@@ -69,7 +69,7 @@ async function identify(socket: Socket): Promise<ConnectionOwner> {
   if (healthChecks.has(`${client} ${server}`)) return { kind: "health-check" };
   const address = canonicalAddress(socket.remoteAddress ?? "");
   if (!isLocalAddress(address)) return { kind: "remote" };
-  if (!REPORTS_CONNECTION_OWNERS) return { kind: "unsupported" };
+  if (!SUPPORTS_SOCKET_OWNER_LOOKUP) return { kind: "unsupported" };
   for (let attempt = 0; attempt < LOOKUP_ATTEMPTS; attempt++) {
     const uid = findSocketOwner(await readSocketTables(), client, server);
     // Discard the result if this socket has closed, because another process may have reused the
@@ -116,8 +116,8 @@ let lastRead: Promise<unknown> = Promise.resolve();
 let nextRead: Promise<string> | undefined;
 
 /**
- * Reads the kernel's TCP socket tables. Concurrent callers share one read that starts after their
- * calls, so at most one read is running and one is queued.
+ * Reads the kernel's TCP socket tables. A call that arrives during a read waits for the next read,
+ * so it never gets stale data. All waiting callers share that next read.
  */
 function readSocketTables(): Promise<string> {
   nextRead ??= lastRead.then(async () => {
@@ -133,8 +133,9 @@ function readSocketTables(): Promise<string> {
 }
 
 /**
- * Returns the uid that owns the socket connected from `client` to `server` (both `address:port`)
- * in the text of `/proc/net/tcp` or `tcp6`, or `undefined` if no process has it open.
+ * Searches the text of `/proc/net/tcp` or `tcp6` for the socket that connects `client` to `server`
+ * (both `address:port`). Returns the uid of its owner, or `undefined` if no process has the socket
+ * open.
  */
 export function findSocketOwner(
   tables: string,

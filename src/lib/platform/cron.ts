@@ -12,7 +12,7 @@ interface CronSchedule {
  * Returns the next scheduled time after `after` in Unix milliseconds, or `undefined` if there is
  * none. Throws `BadRequestError` for an invalid schedule.
  */
-export function nextCronTime(
+export function getNextCronTime(
   { expression, timeZone }: CronSchedule,
   after: number,
 ): number | undefined {
@@ -33,7 +33,10 @@ export function nextCronTime(
   }
 }
 
-/** In crontab(5), both day fields must match if either starts with `*`; otherwise one suffices. */
+/**
+ * Reports whether the day-of-month or day-of-week field starts with `*`. If so, crontab(5) requires
+ * both fields to match. Otherwise, a match in either field is enough.
+ */
 function hasWildcardDay(expression: string): boolean {
   const fields = expression.trim().split(/\s+/);
   const [, , dayOfMonth = "", , dayOfWeek = ""] = fields.length > 5 ? fields.slice(1) : fields;

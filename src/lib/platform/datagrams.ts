@@ -2,10 +2,10 @@ import dgram from "node:dgram";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { formatAddress, parseAddress } from "./dial/index.ts";
 import type { DatagramHandlers, DatagramSocket } from "./interfaces.ts";
-import { DATAGRAM_RECEIVE_BYTES } from "./limits.ts";
+import { UDP_RECEIVE_BUFFER_BYTES } from "./limits.ts";
 
 /** Binds a UDP socket with a receive buffer large enough to absorb event-loop stalls. */
-export function bindDatagrams(
+export function bindUdpSocket(
   address: string,
   handlers: DatagramHandlers,
 ): Promise<DatagramSocket> {
@@ -14,7 +14,7 @@ export function bindDatagrams(
     const family = host.includes(":") ? 6 : 4;
     const socket = dgram.createSocket({
       type: family === 6 ? "udp6" : "udp4",
-      recvBufferSize: DATAGRAM_RECEIVE_BYTES,
+      recvBufferSize: UDP_RECEIVE_BUFFER_BYTES,
       // Callers only pass IP addresses, so skip the DNS lookup.
       lookup: (name, _options, found) => found(null, name, family),
     });

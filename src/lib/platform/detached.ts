@@ -13,31 +13,31 @@ import { moveToHelperCgroup } from "./cgroups.ts";
 import { resolveExecutable } from "./executable.ts";
 import type {
   DetachedProcess,
-  DetachedProcesses,
-  DetachedRequest,
-  HeldProcess,
+  DetachedProcessOptions,
+  DetachedProcessRunner,
   SupervisedTask,
+  SuspendedProcess,
 } from "./host-interfaces.ts";
 import {
   DETACHED_PROCESS_POLL_INTERVAL_MS,
-  LOG_DRAIN_MS,
+  LOG_DRAIN_TIMEOUT_MS,
   PROCESS_TREE_KILL_TIMEOUT_MS,
 } from "./limits.ts";
-import { getProcessIdentity, isAlive } from "./process-identity.ts";
-import { buildLaunch, DEFAULT_PATH } from "./process-launch.ts";
+import { getProcessIdentity, isProcessAlive } from "./process-identity.ts";
+import { buildLaunchCommand, DEFAULT_PATH } from "./process-launch.ts";
 import { getParentPid, listProcesses, type ProcessEntry, sendSignal } from "./process-table.ts";
-import { supervisorArguments } from "./supervisor-script.ts";
+import { buildSupervisorArguments } from "./supervisor-script.ts";
 
 const PIPES = ["output.pipe", "errors.pipe"];
 
 /** Runs programs under a shell supervisor, so that they outlive the agent. */
-export class RealDetachedProcesses implements DetachedProcesses {
+export class OsDetachedProcessRunner implements DetachedProcessRunner {
   /** Supervisors that this process started, by identity. */
   readonly #children = new Map<string, ChildProcess>();
   /**
-   * The supervisors that this process has seen running. Session IDs are trusted only for these
-   * supervisors. Any other session may have ended while the agent was down, and an unrelated daemon
-   * may have reused its ID.
+   * The supervisors that this process has seen running. Only their session IDs are used to find a
+   * task's processes. The session of any other supervisor may have ended while the agent was down,
+   * and an unrelated daemon may now have the same session ID.
    */
   readonly #observed = new Set<string>();
   /**
@@ -46,14 +46,14 @@ export class RealDetachedProcesses implements DetachedProcesses {
    */
   readonly #exitCodes = new Map<string, number>();
 
-  async start(request: DetachedRequest): Promise<HeldProcess> {
+  async start(request: DetachedProcessOptions): Promise<SuspendedProcess> {
     const { command, env, workingDirectory, directory } = request;
     const [name = "", ...args] = command;
     const path = await resolveExecutable(name, {
       path: env["PATH"] ?? DEFAULT_PATH,
       directory: workingDirectory,
     });
-    const launch = await buildLaunch(
+    const launch = await buildLaunchCommand(
       [env["PATH"] === undefined ? path : name, ...args],
       env,
       request,
@@ -63,7 +63,11 @@ export class RealDetachedProcesses implements DetachedProcesses {
     await Promise.all(["output", "errors"].map((file) => appendFile(join(directory, file), "")));
     const child = spawn(
       "/bin/sh",
-      supervisorArguments(resolve(directory), computeTaskMark(directory), launch.argv),
+      buildSupervisorArguments(
+        resolve(directory),
+        computeTaskProcessMarker(directory),
+        launch.argv,
+      ),
       {
         detached: true,
         cwd: workingDirectory,
@@ -78,7 +82,8 @@ export class RealDetachedProcesses implements DetachedProcesses {
         { cause: error },
       );
     });
-    // A write error means that the supervisor was killed, which `ended` reports.
+    // Ignore write errors. They mean that the supervisor was killed, and its exit is reported
+    // separately.
     child.stdin.on("error", () => undefined);
     const firstLine = readLine(child.stdout);
     const pid = child.pid ?? 0;
@@ -137,7 +142,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
   }
 
   async isAlive({ identity }: DetachedProcess): Promise<boolean> {
-    const alive = await isAlive(identity);
+    const alive = await isProcessAlive(identity);
     if (alive) this.#observed.add(identity);
     return alive;
   }
@@ -207,7 +212,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
       survivors = await this.#members(task);
     }
     // The supervisor and the log writers exit by themselves once everything is written.
-    const drainDeadline = performance.now() + LOG_DRAIN_MS;
+    const drainDeadline = performance.now() + LOG_DRAIN_TIMEOUT_MS;
     for (
       let delayMs = 1;
       (await this.isLogging(task)) && performance.now() < drainDeadline;
@@ -228,7 +233,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
   async #members(task: SupervisedTask): Promise<readonly number[]> {
     const [supervisor] = await livePids([task.identity]);
     const writers = await livePids(task.logWriters);
-    const mark = computeTaskMark(task.directory);
+    const mark = computeTaskProcessMarker(task.directory);
     const session = this.#observed.has(task.identity) ? task.pid : undefined;
     const table = (await listProcesses()).filter(
       ({ pid, parent }) =>
@@ -250,7 +255,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
  * the limit, even after changing its title, environment or session. Any user can read the limit, so
  * neither root nor a cgroup is required.
  */
-export function computeTaskMark(directory: string): string {
+export function computeTaskProcessMarker(directory: string): string {
   if (process.platform !== "linux") return "";
   return String(
     2 ** 52 + createHash("sha256").update(resolve(directory)).digest().readUIntBE(0, 6),
@@ -270,7 +275,7 @@ function withDescendants(
 }
 
 async function livePids(identities: readonly string[]): Promise<readonly number[]> {
-  const alive = await Promise.all(identities.map(isAlive));
+  const alive = await Promise.all(identities.map(isProcessAlive));
   return identities
     .filter((_, index) => alive[index])
     .map((identity) => Number.parseInt(identity, 10));

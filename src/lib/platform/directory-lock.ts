@@ -9,10 +9,13 @@ import {
   LOCK_HOLDER_POLL_INTERVAL_MS,
   SOCKET_PATH_MAX_BYTES,
 } from "./limits.ts";
-import { getProcessIdentity, isAlive } from "./process-identity.ts";
+import { getProcessIdentity, isProcessAlive } from "./process-identity.ts";
 
 const LOCK_NAME = "lock";
-/** Identifies the locked directory, so that a lock file in a copy of the directory is ignored. */
+/**
+ * Name of the file that records which directory was locked. If the directory is copied, this file
+ * shows that the copied lock does not apply.
+ */
 const DIRECTORY_ID_NAME = "lock.folder";
 /**
  * The lock holder listens on this socket, so that a process in another container can detect that
@@ -141,7 +144,7 @@ async function removeStaleLock(path: string, stale: string): Promise<void> {
  * recently killed process time to exit.
  */
 async function staysAlive(held: string): Promise<boolean> {
-  for (let waitedMs = 0; await isAlive(held); waitedMs += LOCK_HOLDER_POLL_INTERVAL_MS) {
+  for (let waitedMs = 0; await isProcessAlive(held); waitedMs += LOCK_HOLDER_POLL_INTERVAL_MS) {
     if (waitedMs >= LOCK_HOLDER_EXIT_TIMEOUT_MS) return true;
     await sleep(LOCK_HOLDER_POLL_INTERVAL_MS);
   }

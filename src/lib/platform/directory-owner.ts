@@ -16,7 +16,8 @@ export async function runAsDirectoryOwner<T>(
   if (owner === undefined || uid === undefined || gid === undefined || uid === owner.uid)
     return work();
   if (uid !== 0) {
-    // Allow a root-owned volume, because its group or mode may grant access to the agent's user.
+    // If root owns the directory, as is common for mounted volumes, continue as the current user.
+    // The directory's group or mode may give that user access.
     if (owner.uid === 0) return work();
     throw new KvorumError(
       "config",

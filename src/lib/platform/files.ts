@@ -12,14 +12,16 @@ import {
 import { dirname } from "node:path";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
-import type { Files, FileWriter } from "./interfaces.ts";
+import type { FileSystem, FileWriter } from "./interfaces.ts";
 
-/** Files hold keys, tokens and stored values, so only the owner may access them. */
+/**
+ * Only the owner may access the agent's files, because they hold keys, tokens and stored values.
+ */
 const PRIVATE_FILE_MODE = 0o600;
 const PRIVATE_DIRECTORY_MODE = 0o700;
 
 /** The local file system. Failures have code `disk` and include the path. */
-export class RealFiles implements Files {
+export class LocalFileSystem implements FileSystem {
   async read(path: string): Promise<Buffer | undefined> {
     return withDiskError("read", path, () => unlessMissing(readFile(path)));
   }

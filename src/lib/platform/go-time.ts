@@ -1,15 +1,15 @@
 /** Formats a time as Go prints it: `2026-11-20 10:48:30 +0000 UTC`. */
-export function goTime(unixMs: number): string {
+export function formatGoTime(unixMs: number): string {
   return `${new Date(unixMs).toISOString().slice(0, 19).replace("T", " ")} +0000 UTC`;
 }
 
 /** Formats a time as Go does in JSON, without trailing zeros: `2026-11-20T10:48:30.12Z`. */
-export function goJsonTime(unixMs: number): string {
+export function formatGoJsonTime(unixMs: number): string {
   return new Date(unixMs).toISOString().replace(/\.?0+Z$/, "Z");
 }
 
 /** Formats a time with a fixed width, as in logs: `2026-11-20T10:48:30.120000000Z`. */
-export function goNanoTime(unixMs: number): string {
+export function formatFixedWidthNanoTime(unixMs: number): string {
   return new Date(unixMs).toISOString().replace("Z", "000000Z");
 }
 
@@ -22,7 +22,7 @@ export function parseJsonTime(text: string): number {
 }
 
 /** Parses an RFC 3339 timestamp. Returns Unix milliseconds, or `undefined` if it is invalid. */
-export function parseTime(text: string): number | undefined {
+export function parseRfc3339Time(text: string): number | undefined {
   if (!/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(text)) return undefined;
   const at = Date.parse(text);
   return Number.isNaN(at) ? undefined : at;

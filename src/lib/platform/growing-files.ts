@@ -1,6 +1,6 @@
 import { closeSync, ftruncateSync, openSync, readSync, watch, writeSync } from "node:fs";
 import { appendFile, type FileHandle, open, rename, stat, writeFile } from "node:fs/promises";
-import type { GrowingFiles } from "./host-interfaces.ts";
+import type { LogFileAccessor } from "./host-interfaces.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "./linux.ts";
 import { loadSystemCalls, type SystemCalls } from "./system-calls.ts";
 
@@ -9,7 +9,7 @@ const LINE_END = 10;
 const BLOCKS_BYTES = 64 * 1024;
 
 /** Reads and rotates local files that other processes append to. */
-export class RealGrowingFiles implements GrowingFiles {
+export class LocalLogFileAccessor implements LogFileAccessor {
   readonly #calls: () => Promise<Pick<SystemCalls, "fallocate"> | undefined>;
 
   constructor(calls: () => Promise<Pick<SystemCalls, "fallocate"> | undefined> = loadSystemCalls) {

@@ -3,17 +3,17 @@ import type { Socket } from "node:net";
 import { ByteCollector } from "../util/byte-collector.ts";
 import { realClock } from "./clock.ts";
 import { Deadline } from "./deadline.ts";
-import { DialError, type DialLimits } from "./dial/index.ts";
+import { DialError, type DialTimeoutOptions } from "./dial/index.ts";
 import { parseGoAddress } from "./go-address.ts";
 import {
   createGrpcFailure,
-  createResetResponse,
+  createStreamResetResponse,
   GRPC_STATUS,
   parseGrpcResponse,
 } from "./grpc-response.ts";
 import type { GrpcClient, GrpcRequest, GrpcResponse } from "./host-interfaces.ts";
 import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
-import { dialInNamespace, dialSecureInNamespace } from "./namespace-dial.ts";
+import { dialInNamespace, dialTlsInNamespace } from "./namespace-dial.ts";
 
 const DEADLINE_EXCEEDED = createGrpcFailure(
   GRPC_STATUS.deadlineExceeded,
@@ -45,18 +45,15 @@ export class RealGrpcClient implements GrpcClient {
 
 async function openConnection(
   { target, tls, skipVerify, identity, namespace }: GrpcRequest,
-  limits: DialLimits,
+  limits: DialTimeoutOptions,
 ): Promise<Socket> {
-  // Unix socket targets are unsupported, because the first slash in a check's target starts the
-  // service name.
+  // Unix socket targets are not supported. A gRPC check treats everything after the first slash in
+  // its target as the service name, so the socket path is lost.
   if (target.startsWith("unix:")) throw new DialError("dial", "dial unix: missing address");
   const address = parseGoAddress(target);
   if (typeof address === "string") throw new DialError("dial", address);
   return tls
-    ? dialSecureInNamespace(
-        { ...address, namespace, identity, skipVerify, protocols: ["h2"] },
-        limits,
-      )
+    ? dialTlsInNamespace({ ...address, namespace, identity, skipVerify, protocols: ["h2"] }, limits)
     : dialInNamespace({ ...address, namespace }, limits);
 }
 
@@ -94,7 +91,7 @@ function exchange(
     session.on("close", lost);
     deadline.addEventListener("abort", onDeadline);
     const reset = (error: number): void =>
-      hasSettings ? finish(createResetResponse(error)) : lost();
+      hasSettings ? finish(createStreamResetResponse(error)) : lost();
     collectResponse(session.request(buildHeaders(request)), { finish, lost, reset }).end(
       frameMessage(request.message),
     );

@@ -1,5 +1,5 @@
 import { STATUS_CODES } from "node:http";
-import { goQuote } from "../util/go-quote.ts";
+import { quoteGoString } from "../util/go-quote.ts";
 import type { GrpcResponse } from "./host-interfaces.ts";
 import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
 
@@ -17,7 +17,7 @@ export const GRPC_STATUS = {
 } as const;
 
 /** The data received on one HTTP/2 stream. */
-export interface GrpcExchange {
+export interface RawGrpcResponse {
   readonly headers: Readonly<Record<string, unknown>>;
   /** `undefined` if the stream ended without trailers. */
   readonly trailers: Readonly<Record<string, unknown>> | undefined;
@@ -65,7 +65,7 @@ export function parseGrpcResponse({
   trailers,
   headersOnly,
   body,
-}: GrpcExchange): GrpcResponse {
+}: RawGrpcResponse): GrpcResponse {
   const type = headers["content-type"];
   if (!/^application\/grpc($|[+;])/i.test(String(type ?? "")))
     return createGrpcFailure(...describeNonGrpcResponse(Number(headers[":status"] ?? 0), type));
@@ -81,7 +81,7 @@ export function parseGrpcResponse({
   if (!/^[+-]?\d+$/.test(statusText))
     return createGrpcFailure(
       GRPC_STATUS.internal,
-      `transport: malformed grpc-status: strconv.Atoi: parsing ${goQuote(statusText)}: invalid syntax`,
+      `transport: malformed grpc-status: strconv.Atoi: parsing ${quoteGoString(statusText)}: invalid syntax`,
     );
   return {
     code: Number(statusText),
@@ -91,7 +91,7 @@ export function parseGrpcResponse({
 }
 
 /** Returns the result that grpc-go reports when the peer resets the stream. */
-export function createResetResponse(error: number): GrpcResponse {
+export function createStreamResetResponse(error: number): GrpcResponse {
   const [name, code] = RESETS[error] ?? [
     `unknown error code 0x${error.toString(16)}`,
     GRPC_STATUS.unknown,
@@ -107,7 +107,7 @@ function describeNonGrpcResponse(status: number, type: unknown): [code: number, 
   const detail =
     type === undefined
       ? "missing content-type field"
-      : `received the unexpected content-type ${goQuote(String(type))}`;
+      : `received the unexpected content-type ${quoteGoString(String(type))}`;
   return [
     BY_HTTP_STATUS[status] ?? GRPC_STATUS.unknown,
     `${STATUS_CODES[status] ?? ""}: HTTP status code ${status}; transport: ${detail}`,

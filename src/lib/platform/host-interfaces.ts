@@ -10,7 +10,7 @@ export interface OutputTail {
 }
 
 /** A local user account. */
-export interface Account {
+export interface UserAccount {
   readonly uid: number;
   readonly gid: number;
   /** Supplementary group IDs. */
@@ -19,7 +19,7 @@ export interface Account {
   readonly home: string;
 }
 
-export interface Accounts {
+export interface UserDatabase {
   /**
    * Returns the `--user` values that refer to the agent's own user, or `undefined` if the agent
    * runs as root.
@@ -29,14 +29,14 @@ export interface Accounts {
    * Resolves a user (`user`, `uid`, `user:group` and so on) and supplementary groups by name or ID.
    * Rejects with `bad-request` and Docker's error message.
    */
-  find(user: string, groups: readonly string[]): Promise<Account>;
+  find(user: string, groups: readonly string[]): Promise<UserAccount>;
 }
 
 /** The working directory, user and restrictions of a process. */
 export interface ProcessContext {
   readonly workingDirectory: string;
   /** The user to run as, or `undefined` for the current user. */
-  readonly user: Account | undefined;
+  readonly user: UserAccount | undefined;
   readonly restrictions?: ProcessRestrictions | undefined;
 }
 
@@ -53,7 +53,7 @@ export interface ProcessRestrictions {
   readonly noNewPrivileges?: boolean;
 }
 
-export interface ProcessRequest {
+export interface RunProcessOptions {
   /** The program and its arguments. */
   readonly command: readonly string[];
   /**
@@ -94,7 +94,7 @@ export interface ProcessResult {
   readonly timedOut: boolean;
 }
 
-export interface Processes {
+export interface ProcessRunner {
   /** Returns the command that runs `line` in the user's shell (`$SHELL`, or `/bin/sh`). */
   shell(line: string): readonly string[];
   /** Writes a script to a temporary executable file. Disposing the result removes the file. */
@@ -103,7 +103,7 @@ export interface Processes {
    * Runs a program to completion, whatever its exit status. Rejects with `unavailable` and Go's
    * error message only if it cannot be started.
    */
-  run(request: ProcessRequest): Promise<ProcessResult>;
+  run(request: RunProcessOptions): Promise<ProcessResult>;
 }
 
 /** The supervisor of a program. An earlier run of the agent may have started it. */
@@ -121,14 +121,14 @@ export interface SupervisedTask extends DetachedProcess {
   readonly directory: string;
 }
 
-export interface DetachedRequest extends ProcessContext {
+export interface DetachedProcessOptions extends ProcessContext {
   /** The program and its arguments. */
   readonly command: readonly string[];
   /** The complete environment. */
   readonly env: Readonly<Record<string, string>>;
   /**
-   * An existing directory used only by this process. Output is appended to the files `output` and
-   * `errors` in it.
+   * An existing directory that is dedicated to the new process. The process's stdout and stderr are
+   * appended to the files `output` and `errors` in this directory.
    */
   readonly directory: string;
 }
@@ -137,7 +137,7 @@ export interface DetachedRequest extends ProcessContext {
  * A started process that does not run its program until `release` is called. If `release` is never
  * called, the process exits without running the program.
  */
-export interface HeldProcess extends DetachedProcess {
+export interface SuspendedProcess extends DetachedProcess {
   /** PID of the process that will exec the program. */
   readonly mainPid: number;
   /** Lets the program run. */
@@ -147,12 +147,13 @@ export interface HeldProcess extends DetachedProcess {
 }
 
 /** Runs programs that outlive this process, each in its own process group. */
-export interface DetachedProcesses {
+export interface DetachedProcessRunner {
   /**
-   * Starts a process that waits to be released, so that the caller can persist its identity first.
-   * Rejects with `unavailable` if the program cannot be run.
+   * Starts a process that does not run the program until `release` is called, so that the caller
+   * can first persist the process's identity. Rejects with `unavailable` if the program cannot be
+   * run.
    */
-  start(request: DetachedRequest): Promise<HeldProcess>;
+  start(request: DetachedProcessOptions): Promise<SuspendedProcess>;
   /**
    * Returns the PID of the program that was started with this directory, and the exit code if the
    * program has exited. If a signal killed the program, the exit code is 128 plus the signal
@@ -182,7 +183,7 @@ export interface DetachedProcesses {
 }
 
 /** Files to which other programs append. */
-export interface GrowingFiles {
+export interface LogFileAccessor {
   /** Returns the file's size, or 0 if it does not exist. */
   size(path: string): Promise<number>;
   /** Reads from offset `from` to the current end of the file. */
@@ -191,8 +192,9 @@ export interface GrowingFiles {
   replace(path: string, text: string): Promise<void>;
   /**
    * Rotates a file by moving its beginning to the file `older`, while writers keep appending.
-   * Afterward, `older` holds at most `maxBytes` and starts at a line boundary. Returns the moved
-   * byte range as offsets into the original file, whose remaining content starts at `to`.
+   * Afterward, `older` holds at most `maxBytes` and starts at a line boundary. Returns the start
+   * and end offsets of the moved bytes in the original file. The bytes from offset `to` onward
+   * remain in `path`.
    */
   moveBeginning(
     path: string,
@@ -217,7 +219,7 @@ export interface ProcessLimits {
   readonly cpuShares?: number;
 }
 
-export interface UnavailableLimits {
+export interface UnsupportedCgroupLimits {
   /** The system's error code, such as `EACCES`. */
   readonly cause: string;
   /** The cgroup controllers that are usable: `memory`, `cpu` or `pids`. */
@@ -225,12 +227,12 @@ export interface UnavailableLimits {
 }
 
 /** Applies resource limits to groups of processes. */
-export interface Cgroups {
+export interface CgroupManager {
   /**
    * Checks whether memory, CPU and PID limits can be applied. Returns `undefined` if all are
    * available, and a description of the problem otherwise.
    */
-  checkLimits(): Promise<UnavailableLimits | undefined>;
+  checkLimits(): Promise<UnsupportedCgroupLimits | undefined>;
   /**
    * Adds a process and its future children to the named group. Rejects with `unavailable` if this
    * process may not set limits.
@@ -251,16 +253,19 @@ export interface DirectoryContent {
     readonly base64: string;
     readonly mode: number;
   }[];
-  /** Relative paths of empty directories that remain across versions. */
+  /**
+   * Relative paths of empty directories that serve as mount points. They are preserved when the
+   * files are replaced.
+   */
   readonly mountPoints: readonly string[];
   readonly gid: number;
 }
 
 /** Writes files with restricted access. A uid or gid of -1 leaves that value unchanged. */
-export interface PrivateFiles {
+export interface PrivateFileWriter {
   /**
-   * The owner of every written file if this process lacks permission to change file ownership. It
-   * is `undefined` if the process has that permission.
+   * If this process cannot change file ownership, the user and group that will own every file that
+   * it writes. Otherwise `undefined`.
    */
   readonly fixedOwner: { readonly uid: number; readonly gid: number } | undefined;
   /**
@@ -288,7 +293,7 @@ export interface PrivateFiles {
   remove(path: string): Promise<void>;
 }
 
-export interface WebRequest {
+export interface HttpClientRequest {
   readonly method: string;
   readonly url: string;
   /** Header names are sent as written. `Host` overrides the URL's host. */
@@ -314,7 +319,7 @@ export interface WebRequest {
   readonly signal?: AbortSignal;
 }
 
-export interface WebResponse {
+export interface HttpClientResponse {
   readonly status: number;
   /**
    * The reason phrase, such as `Not Found`. Defaults to the standard phrase if the server sent
@@ -325,12 +330,12 @@ export interface WebResponse {
 }
 
 /** An HTTP client for external services. */
-export interface WebClient {
+export interface OutboundHttpClient {
   /**
    * Sends a request and follows up to ten redirects. Rejects with `unavailable` and Go's error
    * message if there is no response.
    */
-  ask(request: WebRequest): Promise<WebResponse>;
+  request(request: HttpClientRequest): Promise<HttpClientResponse>;
 }
 
 export interface GrpcRequest {
@@ -367,7 +372,7 @@ export interface GrpcClient {
 }
 
 /** The machine that this process runs on. */
-export interface Machine {
+export interface HostInfoProvider {
   /** Returns memory, CPU, OS and disk information with the field names of Consul's `agent/host`. */
   report(): Promise<JsonObject>;
   /** Returns runtime information with the field names of Consul's `agent/self`. */

@@ -1,16 +1,16 @@
-export { msUntilNextPeriod } from "./aligned.ts";
+export { getDelayUntilNextPeriodMs } from "./aligned.ts";
 export { CURRENT_VERSION_LINK } from "./atomic-directory.ts";
 export { realClock } from "./clock.ts";
 export { ConnectError } from "./connect-error.ts";
 export {
   type ConnectionOwner,
   getConnectionOwner,
-  REPORTS_CONNECTION_OWNERS,
+  SUPPORTS_SOCKET_OWNER_LOOKUP,
 } from "./connection-owner.ts";
-export { nextCronTime } from "./cron.ts";
+export { getNextCronTime } from "./cron.ts";
 export { Deadline } from "./deadline.ts";
 export {
-  connectTo,
+  connectToHost,
   createTimeoutSignal,
   describeDialError,
   formatAddress,
@@ -23,29 +23,29 @@ export {
 export { runAsDirectoryOwner } from "./directory-owner.ts";
 export { parseGoAddress } from "./go-address.ts";
 export {
-  goJsonTime,
-  goNanoTime,
-  goTime,
+  formatFixedWidthNanoTime,
+  formatGoJsonTime,
+  formatGoTime,
   parseJsonTime,
   parseLocalTime,
-  parseTime,
+  parseRfc3339Time,
 } from "./go-time.ts";
 export type * from "./host-interfaces.ts";
-export { httpDate } from "./http-date.ts";
+export { formatHttpDate } from "./http-date.ts";
 export type * from "./interfaces.ts";
 export { enableTcpKeepAlive } from "./keep-alive.ts";
 export { formatLogJson, formatLogLine, isLevelAtLeast } from "./log-format.ts";
 export { ProcessPauseTracker } from "./lost-time.ts";
-export type { MetricRules } from "./metric-filter.ts";
+export type { MetricFilterRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";
-export { dialInNamespace, type NamespaceTarget } from "./namespace-dial.ts";
+export { dialInNamespace, type NamespacedDialTarget } from "./namespace-dial.ts";
 export { NamespaceNetwork } from "./namespace-network.ts";
-export { pause } from "./pause.ts";
+export { sleepUnlessAborted } from "./pause.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
 export { startProcess } from "./processes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
-export { type RecurringOptions, RecurringTask } from "./recurring.ts";
+export { RecurringTask, type RecurringTaskOptions } from "./recurring.ts";
 export { ensureSocketRelay } from "./socket-relay.ts";
 export {
   type StandbyServerOptions,
@@ -59,6 +59,6 @@ export {
   type TlsPeer,
 } from "./tls-context.ts";
 export { openUnixDatagramSocket, type UnixDatagramSocket } from "./unix-datagram.ts";
-export { isSocketMissing, listenAtPath, type SocketAccess } from "./unix-socket.ts";
-export { getWorkingSet } from "./usage/cgroup.ts";
+export { isSocketMissing, listenOnUnixSocket, type UnixSocketPermissions } from "./unix-socket.ts";
+export { computeWorkingSetBytes } from "./usage/cgroup.ts";
 export type * from "./usage/interfaces.ts";

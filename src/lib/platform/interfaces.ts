@@ -24,7 +24,7 @@ export interface Clock {
   soon(run: () => void): void;
 }
 
-export interface Random {
+export interface RandomSource {
   /** Returns a uniformly distributed integer from 0 to `below` - 1. */
   int(below: number): number;
   bytes(count: number): Uint8Array;
@@ -56,11 +56,11 @@ export interface Connection {
    * Upgrades the connection to TLS. The caller must not write until `onSecure`. If the handshake
    * fails, the connection closes with the error. Simulated connections do not implement this.
    */
-  secure?(handshake: TlsHandshake): void;
+  secure?(handshake: TlsHandshakeOptions): void;
 }
 
 /** Options for upgrading a connection to TLS. */
-export interface TlsHandshake {
+export interface TlsHandshakeOptions {
   readonly context: TlsContext;
   /**
    * Bytes of the peer's first message that were already read, or `undefined` if this side is the
@@ -91,8 +91,8 @@ export interface Listener extends AsyncDisposable {
 }
 
 /**
- * The IP address and port of a datagram's peer. Send replies to the same object that came with the
- * request, because it can carry additional routing data.
+ * The IP address and port of a datagram's peer. To reply to a datagram, pass the peer object that
+ * was received with it rather than a copy, because the object can carry additional routing data.
  */
 export interface DatagramPeer {
   readonly host: string;
@@ -119,13 +119,13 @@ export interface Network {
    * Binds a datagram socket to `ip:port` (port 0 picks a free port). Rejects with `unavailable` if
    * the address is in use or not local.
    *
-   * If `answers` is set, the socket is used only to reply to requests. Each reply is sent from the
+   * If `repliesOnly` is set, the socket is used only to reply to requests. Each reply is sent from the
    * request's destination address, and incoming datagrams are truncated to `maxBytes`.
    */
   bindDatagrams(
     address: string,
     handlers: DatagramHandlers,
-    options?: { readonly answers?: boolean; readonly maxBytes?: number },
+    options?: { readonly repliesOnly?: boolean; readonly maxBytes?: number },
   ): Promise<DatagramSocket>;
   /**
    * Returns a host's IP addresses in order of preference. An IP address resolves to itself. Rejects
@@ -163,7 +163,7 @@ export interface FileWriter {
   close(): Promise<void>;
 }
 
-export interface Files {
+export interface FileSystem {
   /**
    * Returns the file's content, or `undefined` if it does not exist. Rejects with `disk` on other
    * failures.
@@ -228,7 +228,7 @@ export interface Logger {
 }
 
 /** The process-wide log stream, which consumers such as `agent/monitor` subscribe to. */
-export interface LogHub {
+export interface LogBroadcaster {
   readonly logger: Logger;
   /**
    * Calls `onLine` for every line at or above `level` until disposed. The callback must not throw
@@ -270,8 +270,8 @@ export interface Metrics {
   /** Calls `refresh` before the metrics are read, until the result is disposed of. */
   beforeReading?(refresh: () => void): Disposable;
   /**
-   * Adds the gauges that `list` returns to every Prometheus scrape, until the result is disposed of.
-   * Use it for series that come and go.
+   * Adds the gauges that `list` returns to every Prometheus scrape, until the returned object is
+   * disposed. Use this for series that are created and removed at runtime.
    */
   collect?(list: GaugeCollector): Disposable;
 }
@@ -309,7 +309,7 @@ export interface MetricsReport {
 }
 
 /** Read access to the recorded metrics. */
-export interface MetricsView {
+export interface MetricsReader {
   /**
    * Returns the last complete ten-second interval, or the current one during the first ten seconds.
    */
@@ -321,7 +321,7 @@ export interface MetricsView {
 }
 
 /** Reports event-loop stalls. */
-export interface LoopLag {
+export interface EventLoopLagMonitor {
   /**
    * Calls `listener` with the duration of each stall longer than 50 ms. The listener must not
    * throw.
@@ -332,7 +332,7 @@ export interface LoopLag {
 export type StopSignal = "SIGINT" | "SIGTERM" | "SIGHUP";
 
 /** OS signals. While a listener is registered, a signal does not terminate the process. */
-export interface Signals {
+export interface OsSignalSource {
   onSignal(listener: (signal: StopSignal) => void): Disposable;
 }
 
@@ -353,10 +353,10 @@ export interface AuditRecord {
 /** A node's only access to time, randomness, network, disk, logging and metrics. */
 export interface Platform {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly network: Network;
-  readonly files: Files;
-  readonly log: LogHub;
+  readonly files: FileSystem;
+  readonly log: LogBroadcaster;
   readonly metrics: Metrics;
   /** Writes an audit record. Undefined if audit logging is disabled. */
   readonly audit?: ((record: AuditRecord) => void) | undefined;

@@ -19,10 +19,10 @@ let calls: SystemCalls | undefined;
 let isLoadStarted = false;
 
 /**
- * Enables TCP keepalive with a five-minute timeout, so that connections survive the restart of a
- * network switch, as they do in Go servers. If native system calls are unavailable, falls back to
- * Node's keepalive. Node gives up 10 seconds after the first probe, so the fallback waits longer
- * before probing.
+ * Enables TCP keepalive with a five-minute timeout, as Go servers do, so that connections survive
+ * the restart of a network switch. If native system calls are unavailable, uses Node's built-in
+ * keepalive. That implementation drops the connection 10 seconds after the first unanswered probe,
+ * so it is given a longer idle time.
  */
 export function enableTcpKeepAlive(socket: Socket): void {
   if (!isLoadStarted) {

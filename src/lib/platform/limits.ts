@@ -33,10 +33,10 @@ export const SEND_HIGH_WATER_BYTES = 256 * 1024;
 export const METRICS_INTERVAL_MS = 10_000;
 
 /** Length of the time window over which Prometheus quantiles are computed. */
-export const QUANTILE_WINDOW_S = 60;
+export const QUANTILE_WINDOW_SECONDS = 60;
 
 /** Maximum observations stored per series for quantiles. Beyond this, a random sample is stored. */
-export const QUANTILE_SAMPLES = 512;
+export const MAX_QUANTILE_SAMPLES = 512;
 
 /**
  * Event-loop stalls longer than this threshold are reported. The threshold is one tenth of the
@@ -51,7 +51,8 @@ export const EVENT_LOOP_STALL_THRESHOLD_MS = 50;
 export const EVENT_LOOP_PROBE_INTERVAL_MS = 1_000;
 
 /**
- * Interval at which timeout-based failure detectors check whether this process was itself stalled.
+ * Interval at which this process checks whether it was paused, so that failure detectors do not
+ * blame peers for a local stall.
  */
 export const PROCESS_PAUSE_PROBE_INTERVAL_MS = 500;
 
@@ -59,11 +60,11 @@ export const PROCESS_PAUSE_PROBE_INTERVAL_MS = 500;
  * UDP receive buffer size, enough for a one-second stall in a gossip pool of 1,000 nodes. The
  * kernel may cap it.
  */
-export const DATAGRAM_RECEIVE_BYTES = 2 * 1024 * 1024;
+export const UDP_RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
 /** How long to keep reading output from a program's child processes after the program exits. */
-export const PROCESS_LINGER_MS = 100;
+export const PROCESS_OUTPUT_DRAIN_TIMEOUT_MS = 100;
 /** Grace period between SIGTERM and SIGKILL. */
-export const PROCESS_GRACE_MS = 2_000;
+export const PROCESS_KILL_GRACE_PERIOD_MS = 2_000;
 /** Timeout and poll interval for a cgroup to become empty after its processes are killed. */
 export const CGROUP_EMPTY_TIMEOUT_MS = 2_000;
 export const CGROUP_POLL_INTERVAL_MS = 5;
@@ -72,16 +73,16 @@ export const DETACHED_PROCESS_POLL_INTERVAL_MS = 250;
 /** Timeout for killed processes to exit. Only a process in uninterruptible sleep takes longer. */
 export const PROCESS_TREE_KILL_TIMEOUT_MS = 10_000;
 /** Timeout for a task's log writers to drain their pipes. */
-export const LOG_DRAIN_MS = 10_000;
+export const LOG_DRAIN_TIMEOUT_MS = 10_000;
 /**
  * Number of processes that a scan of /proc reads concurrently. This limit bounds the number of open
  * file descriptors.
  */
-export const PROCESS_SCAN_BATCH = 32;
+export const PROCESS_SCAN_CONCURRENCY = 32;
 /** Maximum number of redirects to follow. Same as Go. */
 export const MAX_HTTP_REDIRECTS = 10;
 /** Maximum size of the response headers. Same as Go. */
-export const WEB_HEADERS_MAX_BYTES = 10 * 1024 * 1024;
+export const MAX_HTTP_RESPONSE_HEADER_BYTES = 10 * 1024 * 1024;
 /** Maximum size of a received message. Same as grpc-go, whose error message includes the number. */
 export const GRPC_REPLY_MAX_BYTES = 4 * 1024 * 1024;
 
@@ -91,7 +92,7 @@ export const LOCK_HOLDER_EXIT_TIMEOUT_MS = 1_000;
 export const LOCK_HOLDER_POLL_INTERVAL_MS = 50;
 
 /** How often metrics are flushed to external sinks. Same as Consul. */
-export const TELEMETRY_FLUSH_MS = 100;
+export const TELEMETRY_FLUSH_INTERVAL_MS = 100;
 /** Maximum telemetry datagram size, chosen to fit within the MTU. Same as Consul. */
 export const TELEMETRY_DATAGRAM_BYTES = 1400;
 /**
@@ -112,7 +113,7 @@ export const TELEMETRY_RETRY_MS = 1_000;
 /** Maximum length of a Unix socket path (unix(7)). */
 export const SOCKET_PATH_MAX_BYTES = 107;
 /**
- * Timeout for a standby process to release its socket. The timeout is needed because the listener
- * may be an unrelated process that never responds.
+ * How long to wait for a standby server to release its Unix socket. A timeout is needed because the
+ * socket may belong to an unrelated process that never responds.
  */
 export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;

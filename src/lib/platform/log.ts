@@ -1,4 +1,4 @@
-import type { Clock, LogFields, Logger, LogHub, LogLevel, LogLine } from "./interfaces.ts";
+import type { Clock, LogBroadcaster, LogFields, Logger, LogLevel, LogLine } from "./interfaces.ts";
 import { isLevelAtLeast } from "./log-format.ts";
 
 interface Listener {
@@ -10,7 +10,7 @@ interface Listener {
  * Dispatches all log lines to the listeners. A line below every listener's level costs only two
  * comparisons.
  */
-export class RealLogHub implements LogHub {
+export class ProcessLogBroadcaster implements LogBroadcaster {
   readonly logger: Logger;
   readonly #clock: Clock;
   readonly #listeners = new Set<Listener>();
@@ -53,10 +53,10 @@ export class RealLogHub implements LogHub {
 }
 
 class NamedLogger implements Logger {
-  readonly #hub: RealLogHub;
+  readonly #hub: ProcessLogBroadcaster;
   readonly #name: string;
 
-  constructor(hub: RealLogHub, name: string) {
+  constructor(hub: ProcessLogBroadcaster, name: string) {
     this.#hub = hub;
     this.#name = name;
   }

@@ -1,9 +1,9 @@
-import { msUntilNextPeriod } from "./aligned.ts";
-import type { Histogram, LoopLag } from "./interfaces.ts";
+import { getDelayUntilNextPeriodMs } from "./aligned.ts";
+import type { EventLoopLagMonitor, Histogram } from "./interfaces.ts";
 import { EVENT_LOOP_PROBE_INTERVAL_MS, EVENT_LOOP_STALL_THRESHOLD_MS } from "./limits.ts";
 
 /** Measures event-loop lag once per second. */
-export class LoopLagProbe implements LoopLag, Disposable {
+export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {
   readonly #listeners = new Set<(lagMs: number) => void>();
   readonly #histogram: Histogram;
   #timer: NodeJS.Timeout | undefined;
@@ -25,7 +25,7 @@ export class LoopLagProbe implements LoopLag, Disposable {
   }
 
   #wait(now: number): void {
-    const waitMs = msUntilNextPeriod(now, EVENT_LOOP_PROBE_INTERVAL_MS);
+    const waitMs = getDelayUntilNextPeriodMs(now, EVENT_LOOP_PROBE_INTERVAL_MS);
     this.#dueAt = now + waitMs;
     this.#timer = setTimeout(() => this.#probe(), waitMs).unref();
   }

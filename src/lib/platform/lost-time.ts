@@ -1,4 +1,4 @@
-import { msUntilNextPeriod } from "./aligned.ts";
+import { getDelayUntilNextPeriodMs } from "./aligned.ts";
 import type { Clock } from "./interfaces.ts";
 import { PROCESS_PAUSE_PROBE_INTERVAL_MS } from "./limits.ts";
 
@@ -33,7 +33,7 @@ export class ProcessPauseTracker implements Disposable {
   }
 
   #wait(): void {
-    const waitMs = msUntilNextPeriod(this.#clock.now(), PROCESS_PAUSE_PROBE_INTERVAL_MS);
+    const waitMs = getDelayUntilNextPeriodMs(this.#clock.now(), PROCESS_PAUSE_PROBE_INTERVAL_MS);
     this.#dueAt = this.#clock.now() + waitMs;
     this.#timer = this.#clock.after(waitMs, () => {
       this.#probe();
@@ -42,8 +42,8 @@ export class ProcessPauseTracker implements Disposable {
   }
 
   /**
-   * Detects and records a stall. The check also runs whenever the total stall time is read, because
-   * a caller may read the total after a stall but before the probe timer fires.
+   * Detects and records a stall. This runs on a timer and also whenever the total stall time is
+   * read, so that the total includes a stall that has only just ended.
    */
   #probe(): void {
     const lateMs = this.#clock.now() - this.#dueAt;

@@ -1,14 +1,14 @@
 import { readFile, statfs } from "node:fs/promises";
 import os from "node:os";
 import type { JsonObject } from "../util/json.ts";
-import type { Machine } from "./host-interfaces.ts";
+import type { HostInfoProvider } from "./host-interfaces.ts";
 
 const KIB = 1024;
 
 /**
  * Reports the host's memory, CPUs, OS and root disk, with the field names of Consul's `agent/host`.
  */
-export class RealMachine implements Machine {
+export class OsHostInfoProvider implements HostInfoProvider {
   runtime(): Readonly<Record<string, string>> {
     const arch = os.arch();
     return {

@@ -1,5 +1,5 @@
 /** `telemetry.filter_default` and `telemetry.prefix_filter`. */
-export interface MetricRules {
+export interface MetricFilterRules {
   /** Whether a metric that matches no rule is allowed. */
   readonly passByDefault: boolean;
   /** Rules of the form `+prefix` or `-prefix`. Other entries are ignored. */
@@ -14,7 +14,7 @@ export class MetricFilter {
   readonly #passByDefault: boolean;
   readonly #rules: readonly { readonly prefix: string; readonly passes: boolean }[];
 
-  constructor({ passByDefault, rules }: MetricRules) {
+  constructor({ passByDefault, rules }: MetricFilterRules) {
     this.#passByDefault = passByDefault;
     this.#rules = rules
       .filter((rule) => /^[+-]./s.test(rule))

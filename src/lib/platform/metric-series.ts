@@ -50,19 +50,19 @@ class MetricAggregate {
 }
 
 /** Holds the external sink, if any, to which series forward their values. */
-export interface SampleSink {
+export interface TelemetrySinkHolder {
   sink: TelemetrySink | undefined;
 }
 
 export type MetricKind = "counter" | "gauge" | "histogram";
-export type Series = CounterSeries | GaugeSeries | HistogramSeries;
+export type AnyMetricSeries = CounterSeries | GaugeSeries | HistogramSeries;
 
 /** The series that share one Prometheus metric name. */
 export interface MetricFamily {
   readonly kind: MetricKind;
   readonly name: string;
   readonly help: string;
-  readonly series: Series[];
+  readonly series: AnyMetricSeries[];
 }
 
 /** One counter under one set of labels. */
@@ -75,11 +75,11 @@ export class CounterSeries implements Counter {
   muted = false;
   /** Total since the process started. */
   total = 0;
-  readonly #sinkHolder: SampleSink;
+  readonly #sinkHolder: TelemetrySinkHolder;
 
   constructor(
     name: string,
-    { labels, sink }: { readonly labels: MetricLabels; readonly sink: SampleSink },
+    { labels, sink }: { readonly labels: MetricLabels; readonly sink: TelemetrySinkHolder },
   ) {
     this.name = name;
     this.labels = labels;
@@ -107,11 +107,11 @@ export class GaugeSeries implements Gauge {
   value = 0;
   /** Whether a filter excludes this series. The value is then recorded but not forwarded. */
   muted = false;
-  readonly #sinkHolder: SampleSink;
+  readonly #sinkHolder: TelemetrySinkHolder;
 
   constructor(
     name: string,
-    { labels, sink }: { readonly labels: MetricLabels; readonly sink: SampleSink },
+    { labels, sink }: { readonly labels: MetricLabels; readonly sink: TelemetrySinkHolder },
   ) {
     this.name = name;
     this.labels = labels;
@@ -138,7 +138,7 @@ export class HistogramSeries implements Histogram {
   /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
   muted = false;
   readonly summary: SummarySeries;
-  readonly #sinkHolder: SampleSink;
+  readonly #sinkHolder: TelemetrySinkHolder;
 
   constructor(
     name: string,
@@ -149,7 +149,7 @@ export class HistogramSeries implements Histogram {
     }: {
       readonly labels: MetricLabels;
       readonly summary: SummarySeries;
-      readonly sink: SampleSink;
+      readonly sink: TelemetrySinkHolder;
     },
   ) {
     this.name = name;

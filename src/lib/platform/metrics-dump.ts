@@ -1,7 +1,10 @@
-import type { MetricsReport, MetricsSeries, MetricsView } from "./interfaces.ts";
+import type { MetricsReader, MetricsReport, MetricsSeries } from "./interfaces.ts";
 
 /** Writes the latest metrics as text on every SIGUSR1, as Consul does. */
-export function dumpMetricsOnSignal(view: MetricsView, write: (text: string) => void): Disposable {
+export function dumpMetricsOnSignal(
+  view: MetricsReader,
+  write: (text: string) => void,
+): Disposable {
   const dump = (): void => write(formatMetrics(view.report()));
   process.on("SIGUSR1", dump);
   return { [Symbol.dispose]: () => void process.off("SIGUSR1", dump) };

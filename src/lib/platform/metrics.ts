@@ -1,5 +1,5 @@
 import { assert } from "../util/assert.ts";
-import { goTime } from "./go-time.ts";
+import { formatGoTime } from "./go-time.ts";
 import type {
   Clock,
   Counter,
@@ -8,19 +8,19 @@ import type {
   Histogram,
   MetricLabels,
   Metrics,
+  MetricsReader,
   MetricsReport,
-  MetricsView,
 } from "./interfaces.ts";
 import { METRICS_INTERVAL_MS } from "./limits.ts";
 import { MetricFilter } from "./metric-filter.ts";
 import {
+  type AnyMetricSeries,
   CounterSeries,
   GaugeSeries,
   HistogramSeries,
   type MetricFamily,
   type MetricKind,
-  type SampleSink,
-  type Series,
+  type TelemetrySinkHolder,
 } from "./metric-series.ts";
 import { SummarySeries } from "./summary.ts";
 import type { TelemetrySink } from "./telemetry/sink.ts";
@@ -35,13 +35,13 @@ export interface MetricsOptions {
  * The metrics registry. Exposes the same data as Consul's JSON (`consul.raft.apply`, last ten
  * seconds) and as Prometheus text (`consul_raft_apply`, since startup).
  */
-export class RealMetrics implements Metrics, MetricsView {
+export class MetricsRegistry implements Metrics, MetricsReader {
   readonly #options: MetricsOptions;
   readonly #families = new Map<string, MetricFamily>();
-  readonly #series = new Map<string, Series>();
+  readonly #series = new Map<string, AnyMetricSeries>();
   readonly #beforeReading = new Set<() => void>();
   readonly #collectors = new Set<GaugeCollector>();
-  readonly #sinkHolder: SampleSink = { sink: undefined };
+  readonly #sinkHolder: TelemetrySinkHolder = { sink: undefined };
   #filter = new MetricFilter({ passByDefault: true, rules: [] });
   #interval: number;
   #reportedInterval: number;
@@ -98,7 +98,8 @@ export class RealMetrics implements Metrics, MetricsView {
   }
 
   /**
-   * Updates the on-demand gauges. Push-based sinks need this because they never read the metrics.
+   * Updates the gauges that are normally computed when metrics are read. Push-based sinks must call
+   * this explicitly, because they never trigger a read.
    */
   refresh(): void {
     for (const refresh of this.#beforeReading) refresh();
@@ -157,7 +158,7 @@ export class RealMetrics implements Metrics, MetricsView {
         METRICS_INTERVAL_MS,
       );
     return {
-      Timestamp: goTime(this.#reportedInterval * METRICS_INTERVAL_MS),
+      Timestamp: formatGoTime(this.#reportedInterval * METRICS_INTERVAL_MS),
       Gauges: all
         .filter((series) => series instanceof GaugeSeries)
         .map((series) => ({
@@ -185,7 +186,7 @@ export class RealMetrics implements Metrics, MetricsView {
   async #collectFamilies(
     isVisible: (labels: MetricLabels) => boolean,
   ): Promise<Iterable<MetricFamily>> {
-    const scrape = new RealMetrics(this.#options);
+    const scrape = new MetricsRegistry(this.#options);
     scrape.filter(this.#filter);
     for (const list of this.#collectors)
       for (const { name, help, labels, value } of await list())
@@ -194,14 +195,15 @@ export class RealMetrics implements Metrics, MetricsView {
   }
 
   /** Returns the series with this name and labels, creating it if necessary. */
-  #declare<T extends Series>(
+  #declare<T extends AnyMetricSeries>(
     kind: MetricKind,
     { name, help, labels }: Declaration,
     make: () => T,
   ): T {
     const key = `${kind} ${name} ${JSON.stringify(labels)}`;
     const known = this.#series.get(key);
-    if (known !== undefined) return known as T; // the kind is part of the key
+    // the cast is safe because the key includes the metric kind
+    if (known !== undefined) return known as T;
     const series = make();
     series.muted = !this.#passes(name, kind);
     const promName = this.#promName(name);

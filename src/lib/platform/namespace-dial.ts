@@ -6,17 +6,17 @@ import { realClock } from "./clock.ts";
 import { Deadline } from "./deadline.ts";
 import {
   DialError,
-  type DialLimits,
+  type DialTimeoutOptions,
   describeDialError,
   dial,
-  dialSecure,
+  dialTls,
   formatAddress,
   type TlsDialTarget,
 } from "./dial/index.ts";
 import { AF_INET, AF_INET6, CLONE_NEWNET, SOCK_NONBLOCK_CLOEXEC, SOCK_STREAM } from "./linux.ts";
 import { loadSystemCalls } from "./system-calls.ts";
 
-export interface NamespaceTarget {
+export interface NamespacedDialTarget {
   /** The host to connect to. It must be an IP address if `namespace` is set. */
   readonly host: string;
   readonly port: number;
@@ -29,8 +29,8 @@ export interface NamespaceTarget {
  * CAP_SYS_ADMIN. Rejects with `DialError`.
  */
 export async function dialInNamespace(
-  { host, port, namespace }: NamespaceTarget,
-  limits: DialLimits,
+  { host, port, namespace }: NamespacedDialTarget,
+  limits: DialTimeoutOptions,
 ): Promise<Socket> {
   if (namespace === undefined) return dial({ host, port }, limits);
   using deadline = new Deadline(realClock, limits.timeoutMs, limits.signal);
@@ -53,11 +53,11 @@ export async function dialInNamespace(
 }
 
 /** Like `dialInNamespace`, followed by a TLS handshake. */
-export function dialSecureInNamespace(
-  target: NamespaceTarget & TlsDialTarget,
-  limits: DialLimits,
+export function dialTlsInNamespace(
+  target: NamespacedDialTarget & TlsDialTarget,
+  limits: DialTimeoutOptions,
 ): Promise<Socket> {
-  return dialSecure(target, limits, () => dialInNamespace(target, limits));
+  return dialTls(target, limits, () => dialInNamespace(target, limits));
 }
 
 /**

@@ -1,8 +1,8 @@
 import net from "node:net";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { ConnectError } from "./connect-error.ts";
-import { bindDatagrams } from "./datagrams.ts";
-import { connectTo, formatAddress, parseAddress, systemResolver } from "./dial/index.ts";
+import { bindUdpSocket } from "./datagrams.ts";
+import { connectToHost, formatAddress, parseAddress, systemResolver } from "./dial/index.ts";
 import type {
   Connection,
   ConnectionHandlers,
@@ -13,7 +13,7 @@ import type {
 } from "./interfaces.ts";
 import { enableTcpKeepAlive } from "./keep-alive.ts";
 import { LISTEN_BACKLOG, SEND_HIGH_WATER_BYTES } from "./limits.ts";
-import { bindReplySocket } from "./reply-socket.ts";
+import { bindWildcardUdpSocket } from "./reply-socket.ts";
 import { SocketConnection } from "./socket-connection.ts";
 import { loadSystemCalls } from "./system-calls.ts";
 
@@ -33,14 +33,16 @@ export class RealNetwork implements Network {
   async bindDatagrams(
     address: string,
     handlers: DatagramHandlers,
-    { answers = false, maxBytes = REQUEST_MAX_BYTES } = {},
+    { repliesOnly = false, maxBytes = REQUEST_MAX_BYTES } = {},
   ): Promise<DatagramSocket> {
     const { host, port } = parseAddress(address);
     const calls =
-      answers && port > 0 && ["0.0.0.0", "::"].includes(host) ? await loadSystemCalls() : undefined;
+      repliesOnly && port > 0 && ["0.0.0.0", "::"].includes(host)
+        ? await loadSystemCalls()
+        : undefined;
     return calls === undefined
-      ? bindDatagrams(address, handlers)
-      : bindReplySocket(calls, address, { handlers, maxBytes });
+      ? bindUdpSocket(address, handlers)
+      : bindWildcardUdpSocket(calls, address, { handlers, maxBytes });
   }
 
   async resolve(host: string): Promise<readonly string[]> {
@@ -64,7 +66,7 @@ export class RealNetwork implements Network {
     onCancel?.(() => controller.abort(new Error("given up")));
     try {
       return attach(
-        await connectTo(host, port, {
+        await connectToHost(host, port, {
           timeoutMs,
           signal: controller.signal,
           socket: SOCKET_OPTIONS,

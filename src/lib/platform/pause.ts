@@ -1,7 +1,7 @@
 import type { Clock } from "./interfaces.ts";
 
 /** Resolves after `ms`, or as soon as `signal` aborts. */
-export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+export function sleepUnlessAborted(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       timer[Symbol.dispose]();

@@ -12,8 +12,8 @@ import {
 } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
-import { replaceDirectory } from "./atomic-directory.ts";
-import type { DirectoryContent, PrivateFiles } from "./host-interfaces.ts";
+import { replaceDirectoryAtomically } from "./atomic-directory.ts";
+import type { DirectoryContent, PrivateFileWriter } from "./host-interfaces.ts";
 
 /** Linux `statfs` types of the in-memory file systems tmpfs and ramfs. */
 const IN_MEMORY = [0x01021994, 0x858458f6];
@@ -26,7 +26,7 @@ interface Owner {
 }
 
 /** Writes local files with a specific owner and mode. */
-export class RealPrivateFiles implements PrivateFiles {
+export class LocalPrivateFileWriter implements PrivateFileWriter {
   readonly fixedOwner =
     process.getuid?.() === 0
       ? undefined
@@ -41,8 +41,8 @@ export class RealPrivateFiles implements PrivateFiles {
     ]) {
       if (parent === undefined || parent === "" || !(await isInMemory(parent))) continue;
       const directory = join(parent, name);
-      // Check the directory without creating it. The first write creates the directory, and that
-      // write may already be in progress.
+      // Only check the directory here. It is created by the first write, which may already be in
+      // progress.
       const found = await lstat(directory).catch(() => undefined);
       const isUsable =
         found === undefined ? await isWritable(parent) : found.isDirectory() && found.uid === uid;
@@ -67,7 +67,8 @@ export class RealPrivateFiles implements PrivateFiles {
   ): Promise<void> {
     await withDiskError(path, async () => {
       await mkdir(dirname(path), { recursive: true, mode: TRAVERSE_ONLY_MODE });
-      // Without root, a read-only file from an earlier attempt cannot be opened for writing.
+      // Remove the old file first. It may be read-only, and only root could then open it for
+      // writing.
       if (this.fixedOwner !== undefined) await rm(path, { force: true });
       // Overwrite an existing file in place, because a container may already have it mounted.
       await using file = await open(path, "w", 0o600);
@@ -78,7 +79,7 @@ export class RealPrivateFiles implements PrivateFiles {
   }
 
   replaceDirectory(path: string, content: DirectoryContent): Promise<void> {
-    return withDiskError(path, () => replaceDirectory(path, content));
+    return withDiskError(path, () => replaceDirectoryAtomically(path, content));
   }
 
   async remove(path: string): Promise<void> {

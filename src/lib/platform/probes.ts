@@ -4,7 +4,7 @@ import { isIPv6, type Socket } from "node:net";
 import { KvorumError } from "../util/errors.ts";
 import { realClock } from "./clock.ts";
 import { Deadline } from "./deadline.ts";
-import { dial, dialSecure, type TlsIdentity } from "./dial/index.ts";
+import { dial, dialTls, type TlsIdentity } from "./dial/index.ts";
 import { parseGoAddress } from "./go-address.ts";
 
 /** A health probe. Each probe rejects with the reason if the target is unhealthy. */
@@ -72,7 +72,7 @@ function connect(request: ProbeRequest, protocols: readonly string[] | undefined
   const { identity, skipVerify } = request;
   return protocols === undefined
     ? dial(address, request)
-    : dialSecure({ ...address, identity, skipVerify, protocols }, request);
+    : dialTls({ ...address, identity, skipVerify, protocols }, request);
 }
 
 function parseTarget(target: string): { readonly host: string; readonly port: number } {

@@ -14,7 +14,7 @@ export async function getProcessIdentity(pid: number): Promise<string> {
 }
 
 /** Reports whether the process with this identity is still running. */
-export async function isAlive(identity: string): Promise<boolean> {
+export async function isProcessAlive(identity: string): Promise<boolean> {
   const pid = Number.parseInt(identity, 10);
   if (!Number.isSafeInteger(pid) || pid <= 0) return false;
   try {

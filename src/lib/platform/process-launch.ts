@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
-import type { Account, ProcessContext, ProcessRestrictions } from "./host-interfaces.ts";
+import type { ProcessContext, ProcessRestrictions, UserAccount } from "./host-interfaces.ts";
 
 /** The search path for programs when PATH is not set. */
 export const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -18,14 +18,15 @@ export interface LaunchCommand {
 }
 
 /**
- * Builds a command line that runs `command` with exactly `env`, as the requested user and with the
- * requested restrictions. Rejects with `unavailable` if they cannot be applied.
+ * Builds a command line that runs `command` with exactly the variables in `env`. The command runs
+ * as the requested user and with the requested restrictions. Rejects with `unavailable` if these
+ * cannot be applied.
  *
- * Environment variables are passed as the values of E0, E1, ... and unpacked in the last step. This
- * keeps variables such as PATH and LD_PRELOAD from affecting the privileged steps, prevents the
- * shell from filtering them, and hides them from `ps`.
+ * Each variable is passed as the value of E0, E1, ... and is unpacked just before the command runs.
+ * This keeps variables such as PATH and LD_PRELOAD from affecting the privileged steps. It also
+ * prevents the shell from filtering the variables and `ps` from showing them.
  */
-export async function buildLaunch(
+export async function buildLaunchCommand(
   command: readonly string[],
   env: Readonly<Record<string, string>>,
   context: ProcessContext,
@@ -78,7 +79,7 @@ function privilegePrefix({ user, restrictions }: Partial<ProcessContext>): reado
 }
 
 function rootOptions(
-  user: Account | undefined,
+  user: UserAccount | undefined,
   restrictions: ProcessRestrictions | undefined,
 ): readonly string[] {
   const added = capabilityNames(restrictions?.capabilityAdd);
@@ -89,7 +90,8 @@ function rootOptions(
       user.groups.length === 0 ? "--clear-groups" : `--groups=${user.groups.join(",")}`;
     options.push(`--reuid=${user.uid}`, `--regid=${user.gid}`, groups);
   }
-  // As in Docker, an explicitly listed capability overrides ALL in the opposite (add or drop) list.
+  // As in Docker, a named capability takes precedence over ALL. For example, it can be added even
+  // if ALL is dropped.
   const changes = [
     ...dropped.map((name) => `-${name}`),
     ...added.filter((name) => name !== "all").map((name) => `+${name}`),
@@ -105,7 +107,7 @@ function rootOptions(
 }
 
 function unprivilegedOptions(
-  user: Account | undefined,
+  user: UserAccount | undefined,
   restrictions: ProcessRestrictions | undefined,
 ): readonly string[] {
   const uid = process.getuid?.();

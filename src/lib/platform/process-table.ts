@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { readdir, readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { getSystemErrorCode } from "./dial/index.ts";
-import { PROCESS_SCAN_BATCH } from "./limits.ts";
+import { PROCESS_SCAN_CONCURRENCY } from "./limits.ts";
 
 /** A live process of this machine. */
 export interface ProcessEntry {
@@ -10,7 +10,10 @@ export interface ProcessEntry {
   readonly parent: number;
   /** The session ID on Linux, and the process group ID elsewhere. */
   readonly session: number;
-  /** The soft RLIMIT_LOCKS, which marks the processes of a task. Empty if unknown. */
+  /**
+   * The soft RLIMIT_LOCKS value, which Kvorum uses to identify the task that a process belongs to.
+   * Empty if unknown.
+   */
   readonly lockLimit: string;
   /** KVORUM_TASK_ID in the process's environment. Empty if unknown. */
   readonly taskId: string;
@@ -19,7 +22,10 @@ export interface ProcessEntry {
 let running: Promise<unknown> = Promise.resolve();
 let queued: Promise<readonly ProcessEntry[]> | undefined;
 
-/** Lists processes in a scan that starts after this call. Concurrent callers share one scan. */
+/**
+ * Lists the machine's processes. The scan always starts after this call, so the result is never
+ * stale. Concurrent callers share one scan.
+ */
 export function listProcesses(): Promise<readonly ProcessEntry[]> {
   if (queued === undefined) {
     queued = running.then(() => {
@@ -50,8 +56,10 @@ export function sendSignal(pid: number, signal: number | NodeJS.Signals): boolea
 async function scanProc(): Promise<readonly ProcessEntry[]> {
   const pids = (await readdir("/proc")).filter((name) => /^\d+$/.test(name)).map(Number);
   const entries: ProcessEntry[] = [];
-  for (let start = 0; start < pids.length; start += PROCESS_SCAN_BATCH) {
-    const batch = await Promise.all(pids.slice(start, start + PROCESS_SCAN_BATCH).map(readEntry));
+  for (let start = 0; start < pids.length; start += PROCESS_SCAN_CONCURRENCY) {
+    const batch = await Promise.all(
+      pids.slice(start, start + PROCESS_SCAN_CONCURRENCY).map(readEntry),
+    );
     entries.push(...batch.filter((entry) => entry !== undefined));
   }
   return entries;

@@ -8,15 +8,19 @@ import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { selectShell } from "../util/shell.ts";
 import { getSystemErrorCode, Timer } from "./dial/index.ts";
 import { requireInPath } from "./executable.ts";
-import type { Processes, ProcessRequest, ProcessResult } from "./host-interfaces.ts";
-import { PROCESS_GRACE_MS, PROCESS_LINGER_MS } from "./limits.ts";
-import { buildLaunch, type LaunchCommand, withoutAdminCapabilities } from "./process-launch.ts";
+import type { ProcessResult, ProcessRunner, RunProcessOptions } from "./host-interfaces.ts";
+import { PROCESS_KILL_GRACE_PERIOD_MS, PROCESS_OUTPUT_DRAIN_TIMEOUT_MS } from "./limits.ts";
+import {
+  buildLaunchCommand,
+  type LaunchCommand,
+  withoutAdminCapabilities,
+} from "./process-launch.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
 /**
  * Runs local programs. Each gets its own process group, so that its descendants are killed with it.
  */
-export class RealProcesses implements Processes {
+export class OsProcessRunner implements ProcessRunner {
   shell(line: string): readonly string[] {
     return [selectShell(process.env), "-c", line];
   }
@@ -28,7 +32,7 @@ export class RealProcesses implements Processes {
     return { path, [Symbol.asyncDispose]: () => rm(directory, { recursive: true, force: true }) };
   }
 
-  async run(request: ProcessRequest): Promise<ProcessResult> {
+  async run(request: RunProcessOptions): Promise<ProcessResult> {
     const { stdin, timeoutMs, keepBytes, signal, onOutput, place, separateStderr } = request;
     const { argv, env } = await prepareLaunch(request);
     const [program = "", ...args] = argv;
@@ -83,11 +87,12 @@ export class RealProcesses implements Processes {
         );
       });
       // Background child processes may keep the pipes open after the program exits. Unless the
-      // caller streams the output, close the pipes after a short delay and leave those processes
-      // running. `setImmediate` lets pending output be read first if the event loop has stalled.
+      // caller streams the output, close the pipes after a short delay without killing those
+      // processes. The extra `setImmediate` ensures that pending output is read first, even after
+      // an event-loop stall.
       if (onOutput === undefined)
         child.on("exit", () =>
-          setTimeout(() => setImmediate(closePipes), PROCESS_LINGER_MS).unref(),
+          setTimeout(() => setImmediate(closePipes), PROCESS_OUTPUT_DRAIN_TIMEOUT_MS).unref(),
         );
       child.on("close", (code) => {
         timer?.[Symbol.dispose]();
@@ -112,11 +117,12 @@ export interface StartedProcess {
 }
 
 /**
- * Starts a program whose pipes the caller drives. Stops its process group if `signal` aborts before
- * the output ends. Rejects with `unavailable` if the program cannot be started.
+ * Starts a program and returns its stdin, stdout and stderr streams. Stops the program's process
+ * group if `signal` aborts before the output ends. Rejects with `unavailable` if the program cannot
+ * be started.
  */
 export async function startProcess(
-  request: Required<Pick<ProcessRequest, "command" | "env" | "place" | "signal">>,
+  request: Required<Pick<RunProcessOptions, "command" | "env" | "place" | "signal">>,
 ): Promise<StartedProcess> {
   const { argv, env } = await prepareLaunch(request);
   const [program = "", ...args] = argv;
@@ -145,9 +151,9 @@ async function prepareLaunch({
   env = {},
   place,
   privileged,
-}: Pick<ProcessRequest, "command" | "env" | "place" | "privileged">): Promise<LaunchCommand> {
+}: Pick<RunProcessOptions, "command" | "env" | "place" | "privileged">): Promise<LaunchCommand> {
   await requireInPath(command[0] ?? "", (place === undefined ? process.env : env)["PATH"] ?? "");
-  if (place !== undefined) return buildLaunch(command, env, place);
+  if (place !== undefined) return buildLaunchCommand(command, env, place);
   return { argv: privileged === true ? command : withoutAdminCapabilities(command), env };
 }
 
@@ -164,7 +170,7 @@ function terminateOnAbort(
   const end = (): void => {
     const group = pid();
     if (group !== undefined) signalGroup(group, "SIGTERM");
-    late = setTimeout(kill, PROCESS_GRACE_MS);
+    late = setTimeout(kill, PROCESS_KILL_GRACE_PERIOD_MS);
   };
   if (signal?.aborted === true) end();
   else signal?.addEventListener("abort", end, { once: true });

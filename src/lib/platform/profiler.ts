@@ -6,7 +6,7 @@ import { Timer } from "./dial/index.ts";
 import type { Profiler } from "./host-interfaces.ts";
 
 /** Profiles this process with V8's built-in tools. There is no overhead between profiles. */
-export class RealProfiler implements Profiler {
+export class V8Profiler implements Profiler {
   #busy = false;
 
   async processor(ms: number, onCancel: (cancel: () => void) => void): Promise<string> {

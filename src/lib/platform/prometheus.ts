@@ -6,7 +6,7 @@ import {
   Registry,
   Summary,
 } from "prom-client";
-import { unreachable } from "../util/assert.ts";
+import { assertNever } from "../util/assert.ts";
 import { CounterSeries, GaugeSeries, HistogramSeries, type MetricFamily } from "./metric-series.ts";
 
 /**
@@ -44,7 +44,7 @@ export async function formatPrometheusText(
         );
         break;
       default:
-        unreachable(kind);
+        assertNever(kind);
     }
   }
   return { contentType: registry.contentType, text: await registry.metrics() };

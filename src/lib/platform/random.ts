@@ -1,13 +1,13 @@
 import { randomBytes, randomFillSync } from "node:crypto";
 import { assert } from "../util/assert.ts";
-import type { Random } from "./interfaces.ts";
+import type { RandomSource } from "./interfaces.ts";
 import { RANDOM_POOL_BYTES } from "./limits.ts";
 
 const MAX_WORD = 2 ** 48;
 const WORD_BYTES = 6;
 
 /** Random numbers from the system's generator, fetched one page at a time. */
-export class SystemRandom implements Random {
+export class SystemRandom implements RandomSource {
   readonly #pool = Buffer.alloc(RANDOM_POOL_BYTES);
   #used = RANDOM_POOL_BYTES;
 

@@ -1,52 +1,52 @@
 import type { Scope } from "../util/scope.ts";
-import { RealAccounts } from "./accounts.ts";
+import { PasswdUserDatabase } from "./accounts.ts";
 import { formatAuditRecord } from "./audit-format.ts";
-import { RealCgroups } from "./cgroups.ts";
+import { LinuxCgroupManager } from "./cgroups.ts";
 import { realClock } from "./clock.ts";
-import { RealDetachedProcesses } from "./detached.ts";
-import { RealFiles } from "./files.ts";
-import { RealGrowingFiles } from "./growing-files.ts";
+import { OsDetachedProcessRunner } from "./detached.ts";
+import { LocalFileSystem } from "./files.ts";
+import { LocalLogFileAccessor } from "./growing-files.ts";
 import type {
-  Accounts,
-  Cgroups,
-  DetachedProcesses,
-  GrowingFiles,
+  CgroupManager,
+  DetachedProcessRunner,
   GrpcClient,
-  Machine,
-  PrivateFiles,
-  Processes,
+  HostInfoProvider,
+  LogFileAccessor,
+  OutboundHttpClient,
+  PrivateFileWriter,
+  ProcessRunner,
   Profiler,
-  WebClient,
+  UserDatabase,
 } from "./host-interfaces.ts";
 import type {
+  EventLoopLagMonitor,
   LogLevel,
-  LoopLag,
-  MetricsView,
+  MetricsReader,
+  OsSignalSource,
   Platform,
-  Signals,
   StopSignal,
 } from "./interfaces.ts";
-import { RealLogHub } from "./log.ts";
+import { ProcessLogBroadcaster } from "./log.ts";
 import { formatLogJson, formatLogLine } from "./log-format.ts";
-import { LoopLagProbe } from "./loop-lag.ts";
-import { RealMachine } from "./machine.ts";
-import { MetricFilter, type MetricRules } from "./metric-filter.ts";
-import { RealMetrics } from "./metrics.ts";
+import { EventLoopLagProbe } from "./loop-lag.ts";
+import { OsHostInfoProvider } from "./machine.ts";
+import { MetricFilter, type MetricFilterRules } from "./metric-filter.ts";
+import { MetricsRegistry } from "./metrics.ts";
 import { RealNetwork } from "./network.ts";
-import { RealPrivateFiles } from "./private-files.ts";
-import { RealProcesses } from "./processes.ts";
-import { RealProfiler } from "./profiler.ts";
+import { LocalPrivateFileWriter } from "./private-files.ts";
+import { OsProcessRunner } from "./processes.ts";
+import { V8Profiler } from "./profiler.ts";
 import { SystemRandom } from "./random.ts";
-import { declareRuntimeMetrics } from "./runtime-metrics.ts";
+import { registerRuntimeMetrics } from "./runtime-metrics.ts";
 import { TelemetryExporter, type TelemetryTargets } from "./telemetry/exporter.ts";
-import type { UsageMeter } from "./usage/interfaces.ts";
-import { createUsageMeter } from "./usage/meter.ts";
-import { RealWebClient } from "./web-client.ts";
+import type { ResourceUsageReader } from "./usage/interfaces.ts";
+import { createResourceUsageReader } from "./usage/meter.ts";
+import { NodeOutboundHttpClient } from "./web-client.ts";
 
 const STOP_SIGNALS: readonly StopSignal[] = ["SIGINT", "SIGTERM", "SIGHUP"];
 
 /** This process's signals. Default handling is restored when the last listener is removed. */
-const processSignals: Signals = {
+const processSignals: OsSignalSource = {
   onSignal(listener) {
     const handlers = STOP_SIGNALS.map((signal) => ({ signal, run: () => listener(signal) }));
     for (const { signal, run } of handlers) process.on(signal, run);
@@ -72,12 +72,12 @@ export interface RealPlatformOptions {
     /** Prefix of all metric names (`telemetry.metrics_prefix`). Defaults to `consul`. */
     readonly prefix?: string;
     /**
-     * Inserted after the prefix in gauge names in the JSON output, as in Consul. Omit it for
-     * `telemetry.disable_hostname`.
+     * The host name to insert after the prefix of gauge names in the JSON output, as Consul does.
+     * Omit it if `telemetry.disable_hostname` is set.
      */
     readonly hostName?: string;
     /** Selects the metrics to record (`telemetry.prefix_filter`). Defaults to all. */
-    readonly rules?: MetricRules;
+    readonly rules?: MetricFilterRules;
     /** External sinks that receive the metrics. Defaults to none. */
     readonly targets?: TelemetryTargets;
   };
@@ -85,45 +85,45 @@ export interface RealPlatformOptions {
 
 /** The production platform, with additional services that simulations do not provide. */
 export interface RealPlatform extends Platform {
-  readonly metricsView: MetricsView;
-  readonly loopLag: LoopLag;
-  readonly signals: Signals;
-  readonly processes: Processes;
-  readonly detached: DetachedProcesses;
-  readonly privateFiles: PrivateFiles;
-  readonly accounts: Accounts;
-  readonly limitedGroups: Cgroups;
-  readonly growingFiles: GrowingFiles;
-  readonly web: WebClient;
+  readonly metricsView: MetricsReader;
+  readonly loopLag: EventLoopLagMonitor;
+  readonly signals: OsSignalSource;
+  readonly processes: ProcessRunner;
+  readonly detached: DetachedProcessRunner;
+  readonly privateFiles: PrivateFileWriter;
+  readonly accounts: UserDatabase;
+  readonly limitedGroups: CgroupManager;
+  readonly growingFiles: LogFileAccessor;
+  readonly web: OutboundHttpClient;
   readonly grpc: GrpcClient;
-  readonly machine: Machine;
-  readonly usageMeter: UsageMeter;
+  readonly machine: HostInfoProvider;
+  readonly usageMeter: ResourceUsageReader;
   readonly profiler: Profiler;
   /** Changes the minimum level passed to `log.write`, when `log_level` is reloaded. */
   setLogLevel(level: LogLevel): void;
   /** Replaces the metric filter, when `telemetry.prefix_filter` is reloaded. */
-  setMetricRules(rules: MetricRules): void;
+  setMetricRules(rules: MetricFilterRules): void;
 }
 
 /** Creates the production platform. Its timers and observers stop when `scope` closes. */
 export function createRealPlatform(scope: Scope, options: RealPlatformOptions): RealPlatform {
-  const log = new RealLogHub(realClock, "agent");
+  const log = new ProcessLogBroadcaster(realClock, "agent");
   const format = options.log.json === true ? formatLogJson : formatLogLine;
   const listen = (level: LogLevel): Disposable =>
     log.listen(level, (line) => options.log.write(`${format(line)}\n`, line.level));
   let printing = listen(options.log.level);
   scope.defer(() => printing[Symbol.dispose]());
 
-  const metrics = new RealMetrics({
+  const metrics = new MetricsRegistry({
     clock: realClock,
     prefix: options.metrics?.prefix ?? "consul",
     hostName: options.metrics?.hostName,
   });
   if (options.metrics?.rules !== undefined) metrics.filter(new MetricFilter(options.metrics.rules));
-  scope.use(declareRuntimeMetrics(metrics));
+  scope.use(registerRuntimeMetrics(metrics));
   const network = new RealNetwork();
   const loopLag = scope.use(
-    new LoopLagProbe(metrics.histogram("runtime.loop_lag", "Event-loop lag in milliseconds")),
+    new EventLoopLagProbe(metrics.histogram("runtime.loop_lag", "Event-loop lag in milliseconds")),
   );
   const { targets } = options.metrics ?? {};
   if (
@@ -155,23 +155,23 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     clock: realClock,
     random: new SystemRandom(),
     network,
-    files: new RealFiles(),
+    files: new LocalFileSystem(),
     log,
     metrics,
     metricsView: metrics,
     loopLag,
     signals: processSignals,
-    processes: new RealProcesses(),
-    detached: new RealDetachedProcesses(),
-    privateFiles: new RealPrivateFiles(),
-    accounts: new RealAccounts(),
-    limitedGroups: new RealCgroups(),
-    growingFiles: new RealGrowingFiles(),
-    web: new RealWebClient(),
+    processes: new OsProcessRunner(),
+    detached: new OsDetachedProcessRunner(),
+    privateFiles: new LocalPrivateFileWriter(),
+    accounts: new PasswdUserDatabase(),
+    limitedGroups: new LinuxCgroupManager(),
+    growingFiles: new LocalLogFileAccessor(),
+    web: new NodeOutboundHttpClient(),
     grpc: lazyGrpcClient,
-    machine: new RealMachine(),
-    usageMeter: createUsageMeter(),
-    profiler: new RealProfiler(),
+    machine: new OsHostInfoProvider(),
+    usageMeter: createResourceUsageReader(),
+    profiler: new V8Profiler(),
     setLogLevel(level) {
       printing[Symbol.dispose]();
       printing = listen(level);

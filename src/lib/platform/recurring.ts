@@ -1,7 +1,7 @@
 import { crashOnBug } from "../util/assert.ts";
 import type { Clock } from "./interfaces.ts";
 
-export interface RecurringOptions {
+export interface RecurringTaskOptions {
   readonly clock: Pick<Clock, "after">;
   readonly run: () => Promise<void> | void;
   /** Returns the delay between the end of one run and the start of the next. */
@@ -15,20 +15,20 @@ export interface RecurringOptions {
  * `BugError` stops the process.
  */
 export class RecurringTask implements Disposable {
-  readonly #options: RecurringOptions;
+  readonly #options: RecurringTaskOptions;
   #timer: Disposable | undefined;
   #running = false;
   #stopped = false;
   /** Delay that was requested during the current run. Overrides `pauseMs` once. */
   #nextMs: number | undefined;
 
-  constructor(options: RecurringOptions) {
+  constructor(options: RecurringTaskOptions) {
     this.#options = options;
   }
 
   /**
-   * Reschedules the next run to start in `ms`, or `ms` after the current run ends if one is in
-   * progress.
+   * Schedules the next run to start after `ms` milliseconds. If a run is in progress, the delay
+   * starts when that run ends.
    */
   next(ms: number): void {
     if (this.#stopped) return;

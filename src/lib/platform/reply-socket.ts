@@ -2,7 +2,7 @@ import { isIPv6 } from "node:net";
 import { KvorumError } from "../util/errors.ts";
 import { formatAddress, parseAddress } from "./dial/index.ts";
 import type { DatagramHandlers, DatagramPeer, DatagramSocket } from "./interfaces.ts";
-import { DATAGRAM_RECEIVE_BYTES } from "./limits.ts";
+import { UDP_RECEIVE_BUFFER_BYTES } from "./limits.ts";
 import {
   AF_INET,
   AF_INET6,
@@ -35,7 +35,7 @@ interface PacketSource extends DatagramPeer {
   readonly control: Buffer;
 }
 
-export interface ReplySocketOptions {
+export interface WildcardUdpSocketOptions {
   readonly handlers: DatagramHandlers;
   /** Maximum size of an incoming datagram. Longer ones are truncated. */
   readonly maxBytes: number;
@@ -45,10 +45,10 @@ export interface ReplySocketOptions {
  * Binds a UDP socket on a wildcard address that replies from the address each request was sent to
  * (RFC 2181 §4). This needs IP_PKTINFO (ip(7)), which Node does not expose. Throws `unavailable`.
  */
-export function bindReplySocket(
+export function bindWildcardUdpSocket(
   calls: SystemCalls,
   address: string,
-  options: ReplySocketOptions,
+  options: WildcardUdpSocketOptions,
 ): DatagramSocket {
   const { host, port } = parseAddress(address);
   const isV6 = isIPv6(host);
@@ -62,7 +62,7 @@ export function bindReplySocket(
   if (fd < 0) return fail();
   const set = (level: number, name: number, value: number): number =>
     calls.setsockopt(fd, level, name, new Uint8Array(Int32Array.of(value).buffer), 4);
-  set(SOL_SOCKET, SO_RCVBUF, DATAGRAM_RECEIVE_BYTES);
+  set(SOL_SOCKET, SO_RCVBUF, UDP_RECEIVE_BUFFER_BYTES);
   const packetInfoResult = set(
     isV6 ? IPPROTO_IPV6 : IPPROTO_IP,
     isV6 ? IPV6_RECVPKTINFO : IP_PKTINFO,
@@ -95,7 +95,7 @@ class ReplySocket implements DatagramSocket {
   constructor(
     calls: SystemCalls,
     fd: number,
-    { address, handlers, maxBytes }: ReplySocketOptions & { readonly address: string },
+    { address, handlers, maxBytes }: WildcardUdpSocketOptions & { readonly address: string },
   ) {
     this.address = address;
     this.#calls = calls;

@@ -1,18 +1,18 @@
 import { readdirSync } from "node:fs";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
-import { msUntilNextPeriod } from "./aligned.ts";
-import type { RealMetrics } from "./metrics.ts";
+import { getDelayUntilNextPeriodMs } from "./aligned.ts";
+import type { MetricsRegistry } from "./metrics.ts";
 
 const ROTATE_INTERVAL_MS = 1000;
 
 /** Registers the process's runtime metrics, using Consul's names where an equivalent exists. */
-export function declareRuntimeMetrics(metrics: RealMetrics): Disposable {
+export function registerRuntimeMetrics(metrics: MetricsRegistry): Disposable {
   declareMemory(metrics);
   declareProcess(metrics);
   const gc = observeGarbageCollection(metrics);
   const schedule = (): NodeJS.Timeout =>
-    setTimeout(rotate, msUntilNextPeriod(performance.now(), ROTATE_INTERVAL_MS)).unref();
+    setTimeout(rotate, getDelayUntilNextPeriodMs(performance.now(), ROTATE_INTERVAL_MS)).unref();
   const rotate = (): void => {
     timer = schedule();
     metrics.rotateInterval();
@@ -26,7 +26,7 @@ export function declareRuntimeMetrics(metrics: RealMetrics): Disposable {
   };
 }
 
-function declareMemory(metrics: RealMetrics): void {
+function declareMemory(metrics: MetricsRegistry): void {
   const used = metrics.gauge("runtime.alloc_bytes", "Bytes of heap in use");
   const total = metrics.gauge("runtime.sys_bytes", "Resident set size in bytes");
   const limit = metrics.gauge("runtime.heap_limit_bytes", "Heap size limit in bytes");
@@ -40,7 +40,7 @@ function declareMemory(metrics: RealMetrics): void {
   });
 }
 
-function declareProcess(metrics: RealMetrics): void {
+function declareProcess(metrics: MetricsRegistry): void {
   const cpu = metrics.gauge(
     "process.cpu_seconds",
     "User and system CPU time since startup, in seconds",
@@ -67,7 +67,7 @@ function declareProcess(metrics: RealMetrics): void {
   });
 }
 
-function observeGarbageCollection(metrics: RealMetrics): PerformanceObserver {
+function observeGarbageCollection(metrics: MetricsRegistry): PerformanceObserver {
   const pause = metrics.histogram(
     "runtime.gc_pause_ns",
     "Garbage collection pauses in nanoseconds",

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { assert } from "../util/assert.ts";
 import { formatAddress } from "./dial/index.ts";
-import type { Connection, ConnectionHandlers, TlsHandshake } from "./interfaces.ts";
+import type { Connection, ConnectionHandlers, TlsHandshakeOptions } from "./interfaces.ts";
 import type { TlsPeer } from "./tls-context.ts";
 
 /** A TCP connection that can be upgraded to TLS. */
@@ -52,7 +52,7 @@ export class SocketConnection implements Connection {
     this.#socket.resume();
   }
 
-  secure({ context, first, serverName, onSecure }: TlsHandshake): void {
+  secure({ context, first, serverName, onSecure }: TlsHandshakeOptions): void {
     assert(!this.#isHandshaking, "only one TLS handshake may run on a connection");
     const tcp = this.#socket;
     this.#isHandshaking = true;

@@ -40,9 +40,10 @@ export interface SocketRelayOptions {
 
 /**
  * Starts a detached relay process that forwards one Unix socket to another, unless the relay is
- * already running. A bind-mounted socket stops working when its listener closes, so mounting the
- * relay's socket lets the mount survive restarts of the target. Rejects with `unavailable` if the
- * relay cannot start.
+ * already running. Rejects with `unavailable` if the relay cannot start.
+ *
+ * A socket that is bind-mounted into a container stops working when its listener closes. Containers
+ * therefore mount the relay's socket, which stays open while the target restarts.
  */
 export async function ensureSocketRelay({
   path,

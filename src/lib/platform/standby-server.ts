@@ -4,8 +4,8 @@ import { moveToHelperCgroup } from "./cgroups.ts";
 import { SOCKET_HANDOVER_TIMEOUT_MS } from "./limits.ts";
 
 /**
- * Request path that stops the standby server. It closes its socket before responding, so the caller
- * can bind immediately.
+ * The HTTP path that stops the standby server. The server closes its listening socket before it
+ * responds, so the caller can bind that socket immediately.
  */
 const STOP_PATH = "/StandIn.Relieve";
 const SERVER_SCRIPT = `

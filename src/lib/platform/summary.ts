@@ -1,6 +1,6 @@
 import type { MetricValue } from "prom-client";
 import type { Clock, MetricLabels } from "./interfaces.ts";
-import { QUANTILE_SAMPLES, QUANTILE_WINDOW_S } from "./limits.ts";
+import { MAX_QUANTILE_SAMPLES, QUANTILE_WINDOW_SECONDS } from "./limits.ts";
 
 const EMPTY = new Float64Array(0);
 
@@ -49,8 +49,8 @@ const QUANTILES = [0.5, 0.9, 0.99] as const; // Same as Consul.
 export class SummarySeries {
   readonly #labels: MetricLabels;
   readonly #clock: Clock;
-  #current = new Reservoir(QUANTILE_SAMPLES);
-  #previous = new Reservoir(QUANTILE_SAMPLES);
+  #current = new Reservoir(MAX_QUANTILE_SAMPLES);
+  #previous = new Reservoir(MAX_QUANTILE_SAMPLES);
   #currentSince: number;
   #count = 0;
   #sum = 0;
@@ -89,7 +89,7 @@ export class SummarySeries {
 
   #rotateWindow(): void {
     const now = this.#clock.now();
-    const halves = Math.floor((now - this.#currentSince) / (QUANTILE_WINDOW_S * 500));
+    const halves = Math.floor((now - this.#currentSince) / (QUANTILE_WINDOW_SECONDS * 500));
     if (halves === 0) return;
     [this.#current, this.#previous] = [this.#previous, this.#current];
     this.#current.clear();

@@ -7,10 +7,10 @@ const TRAPPED_SIGNALS = Object.entries(constants.signals)
   .join(" ");
 
 /**
- * Shell script that execs the program. It sets the RLIMIT_LOCKS value that identifies the task's
- * processes, reports its own PID and those of the log writers, and waits until the agent has
- * recorded them. If the agent dies first, the program never runs. The `ulimit` flag for file locks
- * is -x in bash and -w in dash.
+ * Shell script that execs the program. It first sets the RLIMIT_LOCKS value that identifies the
+ * task's processes (`ulimit -x` in bash, `-w` in dash). It then reports its own PID and the log
+ * writers' PIDs, and waits until the agent has recorded them. If the agent dies first, the program
+ * never runs.
  */
 const MAIN = [
   'exec 5>&1 >"$0/output.pipe" 2>"$0/errors.pipe"',
@@ -24,10 +24,12 @@ const MAIN = [
 /**
  * Shell script for the supervisor, which outlives the agent and records the program's exit code.
  *
- * The program writes to pipes, because opening /dev/stdout would truncate a regular file. The
- * pipes' mode lets a program running as another user reopen them, and the task directory's
- * permissions keep other processes out. A log writer retries after an error, so that a full disk
- * does not kill the program with SIGPIPE.
+ * The program's output goes through named pipes, because a program that opens /dev/stdout would
+ * truncate a regular log file. The pipes are world-writable so that a program running as another
+ * user can reopen them. The task directory's permissions block other processes.
+ *
+ * A log writer retries after an error instead of exiting, so that a full disk does not kill the
+ * program with SIGPIPE.
  */
 const SUPERVISOR = [
   `trap : ${TRAPPED_SIGNALS}`,
@@ -48,7 +50,7 @@ const SUPERVISOR = [
  * Returns the /bin/sh arguments that run `argv` under the supervisor. `mark` is the RLIMIT_LOCKS
  * value that identifies the task's processes, or empty outside Linux.
  */
-export function supervisorArguments(
+export function buildSupervisorArguments(
   directory: string,
   mark: string,
   argv: readonly string[],

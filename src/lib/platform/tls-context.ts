@@ -46,9 +46,10 @@ export interface TlsHandshakeCallbacks {
 }
 
 /**
- * Upgrades connections to TLS, as client or server. It verifies the peer's certificate and reports
- * the result, but never rejects a peer: the caller decides, so that it can send the reason. A
- * context is immutable; create a new one when certificates change.
+ * Upgrades connections to TLS, as client or server. The context reports whether the peer's
+ * certificate is valid, but never closes the connection. That is left to the caller, which can
+ * first send the peer a reason. A context is immutable, so create a new one when certificates
+ * change.
  */
 export class TlsContext {
   readonly canAccept: boolean;
@@ -68,7 +69,7 @@ export class TlsContext {
     graceMs,
   }: TlsContextOptions) {
     const options = {
-      // An empty list trusts no CA; it does not fall back to the system's.
+      // If this list is empty, no CA is trusted. Node does not fall back to the system CAs.
       ca: authorities.map((ca) => Buffer.from(ca)),
       ...(own === undefined ? {} : { cert: Buffer.from(own.cert), key: Buffer.from(own.key) }),
       minVersion,
@@ -216,7 +217,10 @@ function describeKeyPairError(error: unknown): string {
     : message;
 }
 
-/** Returns when a PEM certificate expires, as Unix time, and its whole period of validity. */
+/**
+ * Returns the expiry time of a PEM certificate as Unix time, and the certificate's total lifetime,
+ * both in milliseconds.
+ */
 export function getCertificateValidity(certificate: string | Uint8Array): {
   readonly expiresAt: number;
   readonly lifetimeMs: number;

@@ -2,11 +2,11 @@ import { statSync } from "node:fs";
 import { chmod, chown, lstat, rm } from "node:fs/promises";
 import { connect, type Server } from "node:net";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
-import { RealAccounts } from "./accounts.ts";
+import { PasswdUserDatabase } from "./accounts.ts";
 import { getSystemErrorCode } from "./dial/index.ts";
 
 /** Ownership and mode of a Unix socket. Empty fields keep the system defaults. */
-export interface SocketAccess {
+export interface UnixSocketPermissions {
   /** User name or numeric ID. */
   readonly user: string;
   readonly group: string;
@@ -19,10 +19,10 @@ export interface SocketAccess {
  * is in use. Rejects with `config` for an invalid user, group or mode, and otherwise with the
  * system error.
  */
-export async function listenAtPath(
+export async function listenOnUnixSocket(
   server: Server,
   path: string,
-  access?: SocketAccess,
+  access?: UnixSocketPermissions,
 ): Promise<void> {
   const applyAccess = access === undefined ? undefined : await prepareAccess(access);
   try {
@@ -67,20 +67,20 @@ async function isStaleSocket(path: string): Promise<boolean> {
 }
 
 /**
- * Validates and resolves the settings before the socket is opened. Returns a function that applies
- * them.
+ * Validates the socket's user, group and mode before the socket is opened. Returns a function that
+ * applies these settings to the socket file.
  */
 async function prepareAccess({
   user,
   group,
   mode,
-}: SocketAccess): Promise<(path: string) => Promise<void>> {
+}: UnixSocketPermissions): Promise<(path: string) => Promise<void>> {
   if (!/^[0-7]{0,4}$/.test(mode))
     throw new KvorumError(
       "config",
       `invalid unix_sockets.mode ${JSON.stringify(mode)}: expected an octal number such as 0660`,
     );
-  const accounts = new RealAccounts();
+  const accounts = new PasswdUserDatabase();
   const find = async (
     key: string,
     name: string,

@@ -4,11 +4,11 @@ import { bracketIpv6Url } from "../util/bracket-ipv6.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { redactUrl } from "../util/redact-url.ts";
 import { realClock } from "./clock.ts";
-import { markAsHealthCheck } from "./connection-owner.ts";
+import { markAsHealthCheckConnection } from "./connection-owner.ts";
 import { Deadline } from "./deadline.ts";
 import {
   DialError,
-  type DialLimits,
+  type DialTimeoutOptions,
   describeDialError,
   describeTlsError,
   dialUrl,
@@ -17,14 +17,18 @@ import {
   getUrlEndpoint,
   type UrlConnection,
 } from "./dial/index.ts";
-import type { WebClient, WebRequest, WebResponse } from "./host-interfaces.ts";
-import { MAX_HTTP_REDIRECTS, WEB_HEADERS_MAX_BYTES } from "./limits.ts";
-import { dialInNamespace, dialSecureInNamespace } from "./namespace-dial.ts";
+import type {
+  HttpClientRequest,
+  HttpClientResponse,
+  OutboundHttpClient,
+} from "./host-interfaces.ts";
+import { MAX_HTTP_REDIRECTS, MAX_HTTP_RESPONSE_HEADER_BYTES } from "./limits.ts";
+import { dialInNamespace, dialTlsInNamespace } from "./namespace-dial.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
 /** An HTTP client that opens a new connection for each request, as health checks require. */
-export class RealWebClient implements WebClient {
-  async ask(request: WebRequest): Promise<WebResponse> {
+export class NodeOutboundHttpClient implements OutboundHttpClient {
+  async request(request: HttpClientRequest): Promise<HttpClientResponse> {
     const deadline = performance.now() + request.timeoutMs;
     let next = request;
     for (let redirects = 0; ; redirects++) {
@@ -43,9 +47,9 @@ interface Redirect {
   readonly location: string;
 }
 
-type Outcome = (WebResponse & { readonly kind: "answer" }) | Redirect;
+type Outcome = (HttpClientResponse & { readonly kind: "answer" }) | Redirect;
 
-async function sendOnce(request: WebRequest, deadline: number): Promise<Outcome> {
+async function sendOnce(request: HttpClientRequest, deadline: number): Promise<Outcome> {
   const url = parseRequestUrl(request);
   const validation = METHOD.test(request.method)
     ? url
@@ -71,10 +75,14 @@ async function sendOnce(request: WebRequest, deadline: number): Promise<Outcome>
  * Sends one request and parses the response as leniently as Go's client. Once the status has
  * arrived, a truncated or endless body does not change the result.
  */
-async function exchange(request: WebRequest, url: URL, limits: DialLimits): Promise<Outcome> {
+async function exchange(
+  request: HttpClientRequest,
+  url: URL,
+  limits: DialTimeoutOptions,
+): Promise<Outcome> {
   const { socketPath } = request;
   const connection = socketPath === undefined ? await connect(request, url, limits) : undefined;
-  if (connection !== undefined) markAsHealthCheck(connection.socket);
+  if (connection !== undefined) markAsHealthCheckConnection(connection.socket);
   const headers = [
     ...withBasicAuth(withHost(request.headers, url), url),
     ...(connection?.proxy?.headers ?? []),
@@ -90,7 +98,7 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
       signal: limits.signal,
       // Lenient parsing is safe here, because each connection carries only one response.
       insecureHTTPParser: true,
-      maxHeaderSize: WEB_HEADERS_MAX_BYTES,
+      maxHeaderSize: MAX_HTTP_RESPONSE_HEADER_BYTES,
       ...(connection === undefined
         ? { agent: false, socketPath }
         : { createConnection: () => connection.socket }),
@@ -130,9 +138,9 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
 }
 
 async function connect(
-  { identity, skipVerify = false, direct }: WebRequest,
+  { identity, skipVerify = false, direct }: HttpClientRequest,
   url: URL,
-  limits: DialLimits,
+  limits: DialTimeoutOptions,
 ): Promise<UrlConnection> {
   if (direct === undefined) return dialUrl(url, { identity, skipVerify }, limits);
   const target = {
@@ -142,12 +150,12 @@ async function connect(
     skipVerify,
     protocols: ["http/1.1"],
   };
-  const dial = url.protocol === "https:" ? dialSecureInNamespace : dialInNamespace;
+  const dial = url.protocol === "https:" ? dialTlsInNamespace : dialInNamespace;
   return { socket: await dial(target, limits), proxy: undefined };
 }
 
 /** Adds a Host header if there is none. Node does not add one when headers are passed as a list. */
-function withHost(headers: WebRequest["headers"], url: URL): WebRequest["headers"] {
+function withHost(headers: HttpClientRequest["headers"], url: URL): HttpClientRequest["headers"] {
   return headers.some(([name]) => name.toLowerCase() === "host")
     ? headers
     : [["Host", url.host], ...headers];
@@ -155,9 +163,9 @@ function withHost(headers: WebRequest["headers"], url: URL): WebRequest["headers
 
 /** Sends the credentials in a URL as basic authentication, unless the request has its own. */
 function withBasicAuth(
-  headers: WebRequest["headers"],
+  headers: HttpClientRequest["headers"],
   { username, password }: URL,
-): WebRequest["headers"] {
+): HttpClientRequest["headers"] {
   if (
     username + password === "" ||
     headers.some(([name]) => name.toLowerCase() === "authorization")
@@ -179,7 +187,10 @@ const CREDENTIALS = ["authorization", "cookie", "cookie2", "www-authenticate"];
  * Builds the next request by Go's rules: 301, 302 and 303 switch to GET, while 307 and 308 repeat
  * the request. Credentials are not sent to other hosts.
  */
-function buildRedirectRequest(request: WebRequest, { status, location }: Redirect): WebRequest {
+function buildRedirectRequest(
+  request: HttpClientRequest,
+  { status, location }: Redirect,
+): HttpClientRequest {
   const before = new URL(bracketIpv6Url(request.url));
   const after = new URL(location, before);
   const dropped =
@@ -206,7 +217,7 @@ function isSameOrSubdomain(after: URL, before: URL): boolean {
 }
 
 /** Parses the request's URL. Returns Go's error message if it is invalid. */
-function parseRequestUrl(request: WebRequest): URL | string {
+function parseRequestUrl(request: HttpClientRequest): URL | string {
   const { url: text } = request;
   if (text.startsWith(":"))
     return `parse ${JSON.stringify(redactUrl(text))}: missing protocol scheme`;
@@ -221,7 +232,7 @@ function parseRequestUrl(request: WebRequest): URL | string {
   }
 }
 
-function describeRequestError(error: unknown, request: WebRequest, url: URL): string {
+function describeRequestError(error: unknown, request: HttpClientRequest, url: URL): string {
   const cause = getRootCause(error);
   const code = getSystemErrorCode(cause);
   if (getErrorMessage(cause).includes("wrong version number"))
@@ -241,7 +252,7 @@ function describeRequestError(error: unknown, request: WebRequest, url: URL): st
 }
 
 function createRequestError(
-  { method, url, socketPath }: WebRequest,
+  { method, url, socketPath }: HttpClientRequest,
   reason: string,
   cause?: unknown,
 ): KvorumError {

@@ -1,6 +1,9 @@
 import { TemplateError } from "./errors.ts";
 
-/** Longest text that a template function may build, and the default budget, in characters. */
+/**
+ * Maximum number of characters that a template function may produce. It is also the default limit
+ * of a `TemplateBudget`.
+ */
 export const MAX_TEMPLATE_LENGTH = 16 * 1024 * 1024;
 /** Largest width of a `printf` verb, as in Go. */
 export const MAX_FORMAT_WIDTH = 1_000_000;
@@ -31,7 +34,7 @@ export class TemplateBudget {
 }
 
 /** Formats and joins items. Throws `TemplateError` before the text exceeds the maximum length. */
-export function joinBounded<T>(
+export function joinWithLengthLimit<T>(
   items: readonly T[],
   separator: string,
   format: (item: T, index: number) => string,

@@ -1,10 +1,10 @@
-import { goQuote } from "../util/go-quote.ts";
-import { joinBounded, MAX_FORMAT_WIDTH, TemplateBudget } from "./budget.ts";
+import { quoteGoString } from "../util/go-quote.ts";
+import { joinWithLengthLimit, MAX_FORMAT_WIDTH, TemplateBudget } from "./budget.ts";
 import {
   formatTemplateValue,
-  isList,
-  isMap,
-  isStruct,
+  isTemplateList,
+  isTemplateMap,
+  isTemplateStruct,
   isTruthy,
   type TemplateFunction,
   type TemplateValue,
@@ -27,7 +27,7 @@ export const BUILT_IN_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map
   [
     "print",
     (...args) =>
-      joinBounded(
+      joinWithLengthLimit(
         args,
         "",
         (one, position) =>
@@ -36,7 +36,7 @@ export const BUILT_IN_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map
             : "") + formatTemplateValue(one),
       ),
   ],
-  ["println", (...args) => `${joinBounded(args, " ", formatTemplateValue)}\n`],
+  ["println", (...args) => `${joinWithLengthLimit(args, " ", formatTemplateValue)}\n`],
   ["printf", (format, ...args) => sprintf(String(format), args)],
   ["eq", (one, ...others) => others.some((other) => compare(one, other) === 0)],
   ["ne", (one, other) => compare(one, other) !== 0],
@@ -48,27 +48,29 @@ export const BUILT_IN_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map
 
 function getLength(value: TemplateValue): number {
   if (typeof value === "string") return new TextEncoder().encode(value).length;
-  if (isList(value)) return value.length;
-  if (isMap(value)) return value.size;
-  throw new Error(`len of type ${typeName(value)}`);
+  if (isTemplateList(value)) return value.length;
+  if (isTemplateMap(value)) return value.size;
+  throw new Error(`len of type ${getGoTypeName(value)}`);
 }
 
 function indexInto(from: TemplateValue, key: TemplateValue): TemplateValue {
-  if (isMap(from)) return from.get(String(key)) ?? "";
-  if (!isList(from))
+  if (isTemplateMap(from)) return from.get(String(key)) ?? "";
+  if (!isTemplateList(from))
     throw new Error(
-      from === undefined ? "index of untyped nil" : `can't index item of type ${typeName(from)}`,
+      from === undefined
+        ? "index of untyped nil"
+        : `can't index item of type ${getGoTypeName(from)}`,
     );
   const position = Number(key);
   if (typeof key === "string" || !Number.isInteger(position))
-    throw new Error(`cannot index slice/array with type ${typeName(key)}`);
+    throw new Error(`cannot index slice/array with type ${getGoTypeName(key)}`);
   if (position < 0 || position >= from.length) throw new Error(`index out of range: ${position}`);
   return from[position];
 }
 
 function slice(from: TemplateValue, begin: TemplateValue = 0, end?: TemplateValue): TemplateValue {
-  if (typeof from !== "string" && !isList(from))
-    throw new Error(`can't slice item of type ${typeName(from)}`);
+  if (typeof from !== "string" && !isTemplateList(from))
+    throw new Error(`can't slice item of type ${getGoTypeName(from)}`);
   const [first, last] = [Number(begin), end === undefined ? from.length : Number(end)];
   if (first < 0 || last > from.length)
     throw new Error(`index out of range: ${first < 0 ? first : last}`);
@@ -94,9 +96,9 @@ function compare(one: TemplateValue, other: TemplateValue): number {
   return Math.sign(a - b);
 }
 
-export function typeName(value: TemplateValue): string {
-  if (isList(value)) return "[]interface {}";
-  if (isMap(value)) return "map[string]interface {}";
+export function getGoTypeName(value: TemplateValue): string {
+  if (isTemplateList(value)) return "[]interface {}";
+  if (isTemplateMap(value)) return "map[string]interface {}";
   switch (typeof value) {
     case "string":
       return "string";
@@ -108,7 +110,7 @@ export function typeName(value: TemplateValue): string {
     case "undefined":
       return "nil";
     default:
-      return (isStruct(value) ? value[Symbol.toStringTag] : undefined) ?? "struct";
+      return (isTemplateStruct(value) ? value[Symbol.toStringTag] : undefined) ?? "struct";
   }
 }
 
@@ -134,13 +136,13 @@ function sprintf(format: string, args: readonly TemplateValue[]): string {
     },
   );
   if (next === args.length) return text;
-  return `${text}%!(EXTRA ${joinBounded(args.slice(next), ", ", (one) => `${typeName(one)}=${formatTemplateValue(one)}`)})`;
+  return `${text}%!(EXTRA ${joinWithLengthLimit(args.slice(next), ", ", (one) => `${getGoTypeName(one)}=${formatTemplateValue(one)}`)})`;
 }
 
 function formatVerb(verb: string, value: TemplateValue, precision: string | undefined): string {
   switch (verb) {
     case "q":
-      return goQuote(formatTemplateValue(value));
+      return quoteGoString(formatTemplateValue(value));
     case "x":
       return typeof value === "number" || typeof value === "bigint"
         ? value.toString(16)
@@ -155,6 +157,6 @@ function formatVerb(verb: string, value: TemplateValue, precision: string | unde
         ? value.slice(0, Number(precision))
         : formatTemplateValue(value);
     default:
-      return `%!${verb}(${typeName(value)}=${formatTemplateValue(value)})`;
+      return `%!${verb}(${getGoTypeName(value)}=${formatTemplateValue(value)})`;
   }
 }

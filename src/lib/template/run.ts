@@ -1,20 +1,20 @@
-import { unreachable } from "../util/assert.ts";
+import { assertNever } from "../util/assert.ts";
 import { TEMPLATE_STEP_COST, TemplateBudget } from "./budget.ts";
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
-import { BUILT_IN_FUNCTIONS, typeName } from "./functions.ts";
+import { BUILT_IN_FUNCTIONS, getGoTypeName } from "./functions.ts";
 import type {
-  Command,
-  Node,
-  Operand,
   Template,
   TemplateBranch,
+  TemplateCommand,
+  TemplateNode,
+  TemplateOperand,
   TemplatePipeline,
 } from "./syntax.ts";
 import {
   formatTemplateValue,
-  isList,
-  isMap,
-  isStruct,
+  isTemplateList,
+  isTemplateMap,
+  isTemplateStruct,
   isTruthy,
   type TemplateFunction,
   type TemplateValue,
@@ -22,8 +22,8 @@ import {
 
 /** An evaluation error and the operand that caused it. */
 class EvaluationError extends Error {
-  readonly operand: Operand;
-  constructor(message: string, operand: Operand) {
+  readonly operand: TemplateOperand;
+  constructor(message: string, operand: TemplateOperand) {
     super(message);
     this.operand = operand;
   }
@@ -69,7 +69,7 @@ class TemplateEvaluator {
     this.#variables = [["$", data]];
   }
 
-  list(nodes: readonly Node[], dot: TemplateValue): string {
+  list(nodes: readonly TemplateNode[], dot: TemplateValue): string {
     this.#budget.spend(TEMPLATE_STEP_COST * (nodes.length + 1));
     return nodes.map((node) => this.#node(node, dot)).join("");
   }
@@ -79,7 +79,7 @@ class TemplateEvaluator {
     return value;
   }
 
-  #node(node: Node, dot: TemplateValue): string {
+  #node(node: TemplateNode, dot: TemplateValue): string {
     switch (node.kind) {
       case "text":
         return this.#charge(node.text);
@@ -100,7 +100,7 @@ class TemplateEvaluator {
       case "range":
         return this.#range(node, dot);
       default:
-        return unreachable(node);
+        return assertNever(node);
     }
   }
 
@@ -150,7 +150,7 @@ class TemplateEvaluator {
 
   /** Evaluates one command. The previous command's result is passed as the last argument. */
   #command(
-    [head, ...operands]: Command,
+    [head, ...operands]: TemplateCommand,
     { dot, piped }: { readonly dot: TemplateValue; readonly piped: readonly TemplateValue[] },
   ): TemplateValue {
     if (head === undefined) return undefined;
@@ -177,7 +177,7 @@ class TemplateEvaluator {
     }
   }
 
-  #operand(operand: Operand, dot: TemplateValue): TemplateValue {
+  #operand(operand: TemplateOperand, dot: TemplateValue): TemplateValue {
     switch (operand.kind) {
       case "constant":
         return operand.value;
@@ -194,7 +194,7 @@ class TemplateEvaluator {
       case "function":
         return this.#command([operand], { dot, piped: [] });
       default:
-        return unreachable(operand);
+        return assertNever(operand);
     }
   }
 }
@@ -202,21 +202,21 @@ class TemplateEvaluator {
 function resolveFields(
   from: TemplateValue,
   path: readonly string[],
-  operand: Operand,
+  operand: TemplateOperand,
 ): TemplateValue {
   let value = from;
   for (const name of path) {
-    if (isMap(value)) {
+    if (isTemplateMap(value)) {
       if (!value.has(name))
         throw new EvaluationError(`map has no entry for key ${JSON.stringify(name)}`, operand);
       value = value.get(name);
-    } else if (isStruct(value) && Object.hasOwn(value, name)) {
+    } else if (isTemplateStruct(value) && Object.hasOwn(value, name)) {
       value = value[name];
     } else {
       throw new EvaluationError(
         value === undefined
           ? `nil data; no entry for key ${JSON.stringify(name)}`
-          : `can't evaluate field ${name} in type ${typeName(value)}`,
+          : `can't evaluate field ${name} in type ${getGoTypeName(value)}`,
         operand,
       );
     }
@@ -228,11 +228,11 @@ function getRangeEntries(
   value: TemplateValue,
 ): readonly (readonly [TemplateValue, TemplateValue])[] | undefined {
   if (value === undefined) return [];
-  if (isList(value)) return value.map((one, index) => [index, one]);
-  if (!isMap(value)) return undefined;
+  if (isTemplateList(value)) return value.map((one, index) => [index, one]);
+  if (!isTemplateMap(value)) return undefined;
   return [...value].sort(([one], [other]) => (one < other ? -1 : 1));
 }
 
-function getFirstOperand({ commands }: TemplatePipeline): Operand {
+function getFirstOperand({ commands }: TemplatePipeline): TemplateOperand {
   return commands[0]?.[0] ?? { kind: "constant", value: undefined, at: 0, end: 0, errorAt: 0 };
 }

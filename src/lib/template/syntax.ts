@@ -1,5 +1,10 @@
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
-import { type TemplatePart, TemplateSyntaxError, type Token, tokenizeTemplate } from "./tokens.ts";
+import {
+  type TemplatePart,
+  TemplateSyntaxError,
+  type TemplateToken,
+  tokenizeTemplate,
+} from "./tokens.ts";
 
 interface SourceSpan {
   /** Start offset in the template. Errors quote the text from here to `end`. */
@@ -13,7 +18,7 @@ interface SourceSpan {
 }
 
 /** An expression that yields a value. `path` lists the fields to access on it, in order. */
-export type Operand = SourceSpan &
+export type TemplateOperand = SourceSpan &
   (
     | { readonly kind: "constant"; readonly value: string | number | boolean | undefined }
     | { readonly kind: "dot"; readonly path: readonly string[] }
@@ -21,29 +26,29 @@ export type Operand = SourceSpan &
     | { readonly kind: "pipe"; readonly pipe: TemplatePipeline; readonly path: readonly string[] }
     | { readonly kind: "function"; readonly name: string }
   );
-export type Command = readonly Operand[];
+export type TemplateCommand = readonly TemplateOperand[];
 /** A pipeline in which each command passes its result to the next. */
 export interface TemplatePipeline {
   /** Variables that receive the result. A `range` can have two: key and value. */
   readonly variables: readonly string[];
   readonly declares: boolean;
-  readonly commands: readonly Command[];
+  readonly commands: readonly TemplateCommand[];
 }
-export type Node =
+export type TemplateNode =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "print"; readonly pipe: TemplatePipeline }
   | TemplateBranch;
 export interface TemplateBranch {
   readonly kind: "if" | "with" | "range";
   readonly pipe: TemplatePipeline;
-  readonly then: readonly Node[];
-  readonly otherwise: readonly Node[];
+  readonly then: readonly TemplateNode[];
+  readonly otherwise: readonly TemplateNode[];
 }
 
 export interface Template {
   readonly name: string;
   readonly text: string;
-  readonly nodes: readonly Node[];
+  readonly nodes: readonly TemplateNode[];
 }
 
 export const MAX_TEMPLATE_DEPTH = 100;
@@ -54,7 +59,7 @@ export const MAX_TEMPLATE_DEPTH = 100;
  */
 export function parseTemplate(name: string, text: string): Template {
   try {
-    return { name, text, nodes: parseNodes(text) };
+    return { name, text, nodes: parseTemplateNodes(text) };
   } catch (error) {
     if (!(error instanceof TemplateSyntaxError)) throw error;
     const [where] = formatTemplatePosition(name, text, error.at).split(/:\d+$/);
@@ -66,7 +71,7 @@ export function parseTemplate(name: string, text: string): Template {
  * Parses a template into its syntax tree. Throws `TemplateSyntaxError`, whose message has no
  * location.
  */
-export function parseNodes(text: string): readonly Node[] {
+export function parseTemplateNodes(text: string): readonly TemplateNode[] {
   const { nodes, stopped } = new TemplateParser(tokenizeTemplate(text), text.length).list(0);
   if (stopped !== undefined)
     throw new TemplateSyntaxError(`unexpected {{${stopped.word}}}`, stopped.at);
@@ -77,7 +82,7 @@ interface Terminator {
   readonly word: "end" | "else";
   readonly at: number;
   /** The tokens that follow `else`. */
-  readonly rest: readonly Token[];
+  readonly rest: readonly TemplateToken[];
 }
 
 class TemplateParser {
@@ -92,12 +97,12 @@ class TemplateParser {
 
   /** Parses nodes up to the next `end` or `else`, or the end of the input. */
   list(depth: number): {
-    readonly nodes: readonly Node[];
+    readonly nodes: readonly TemplateNode[];
     readonly stopped: Terminator | undefined;
   } {
     if (depth > MAX_TEMPLATE_DEPTH)
       throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
-    const nodes: Node[] = [];
+    const nodes: TemplateNode[] = [];
     for (;;) {
       const part = this.#parts[this.#next++];
       if (part === undefined) return { nodes, stopped: undefined };
@@ -118,9 +123,9 @@ class TemplateParser {
 
   #branch(
     kind: "if" | "with" | "range",
-    tokens: readonly Token[],
+    tokens: readonly TemplateToken[],
     { at, depth }: { readonly at: number; readonly depth: number },
-  ): Node {
+  ): TemplateNode {
     const pipe = new PipelineParser(tokens, at).parse();
     const { nodes: then, stopped } = this.list(depth + 1);
     if (stopped === undefined) throw new TemplateSyntaxError("unexpected EOF", this.#end);
@@ -146,7 +151,7 @@ class TemplateParser {
   }
 }
 
-function trimSpaces(tokens: readonly Token[]): readonly Token[] {
+function trimSpaces(tokens: readonly TemplateToken[]): readonly TemplateToken[] {
   const from = tokens[0]?.kind === "space" ? 1 : 0;
   return tokens.slice(
     from,
@@ -155,11 +160,11 @@ function trimSpaces(tokens: readonly Token[]): readonly Token[] {
 }
 
 class PipelineParser {
-  readonly #tokens: readonly Token[];
+  readonly #tokens: readonly TemplateToken[];
   readonly #end: number;
   #next = 0;
 
-  constructor(tokens: readonly Token[], end: number) {
+  constructor(tokens: readonly TemplateToken[], end: number) {
     this.#tokens = tokens;
     this.#end = end;
   }
@@ -176,7 +181,7 @@ class PipelineParser {
     if (depth > MAX_TEMPLATE_DEPTH)
       throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
     const { variables, declares } = this.#variables();
-    const commands: Operand[][] = [[]];
+    const commands: TemplateOperand[][] = [[]];
     for (;;) {
       this.#skipSpace();
       const token = this.#tokens[this.#next];
@@ -214,7 +219,7 @@ class PipelineParser {
     return { variables: [], declares: false };
   }
 
-  #operand(depth: number): Operand {
+  #operand(depth: number): TemplateOperand {
     const token = this.#tokens[this.#next++];
     if (token === undefined) throw new TemplateSyntaxError("missing value for command", this.#end);
     const { at, text } = token;
@@ -256,7 +261,7 @@ class PipelineParser {
     }
   }
 
-  #brackets({ at }: Token, depth: number): Operand {
+  #brackets({ at }: TemplateToken, depth: number): TemplateOperand {
     const pipe = this.#pipe(depth + 1);
     const close = this.#tokens[this.#next++];
     if (close?.text !== ")") throw new TemplateSyntaxError("unclosed left paren", this.#end);

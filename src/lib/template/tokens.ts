@@ -1,5 +1,5 @@
 /** A token within an action, and its offset in the template. */
-export interface Token {
+export interface TemplateToken {
   readonly kind:
     | "text"
     | "character"
@@ -18,7 +18,7 @@ export type TemplatePart =
   | { readonly kind: "text"; readonly text: string }
   | {
       readonly kind: "action";
-      readonly tokens: readonly Token[];
+      readonly tokens: readonly TemplateToken[];
       readonly at: number;
       readonly end: number;
     };
@@ -34,7 +34,7 @@ export class TemplateSyntaxError extends Error {
   }
 }
 
-const TOKEN_PATTERNS: readonly (readonly [Token["kind"], RegExp])[] = [
+const TOKEN_PATTERNS: readonly (readonly [TemplateToken["kind"], RegExp])[] = [
   ["space", /(?:[ \t\r\n](?!-\}\}))+/y],
   ["text", /"(?:\\.|[^"\\\n])*"|`[^`]*`/y],
   ["character", /'(?:\\.|[^'\\\n])+'/y],
@@ -79,8 +79,8 @@ export function tokenizeTemplate(text: string): readonly TemplatePart[] {
 function scanAction(
   text: string,
   from: number,
-): { readonly tokens: readonly Token[]; readonly end: number; readonly trims: boolean } {
-  const tokens: Token[] = [];
+): { readonly tokens: readonly TemplateToken[]; readonly end: number; readonly trims: boolean } {
+  const tokens: TemplateToken[] = [];
   for (let at = from; ; ) {
     if (text.startsWith("}}", at)) return { tokens, end: at + 2, trims: false };
     if (/^[ \t\r\n]-\}\}/.test(text.slice(at, at + 4))) return { tokens, end: at + 4, trims: true };
@@ -91,7 +91,7 @@ function scanAction(
   }
 }
 
-function scanToken(text: string, at: number): Token {
+function scanToken(text: string, at: number): TemplateToken {
   for (const [kind, pattern] of TOKEN_PATTERNS) {
     pattern.lastIndex = at;
     const found = pattern.exec(text);

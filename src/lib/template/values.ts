@@ -17,33 +17,34 @@ export interface TemplateStruct {
   readonly [field: string]: TemplateValue;
 }
 
-export function isList(value: TemplateValue): value is readonly TemplateValue[] {
+export function isTemplateList(value: TemplateValue): value is readonly TemplateValue[] {
   return Array.isArray(value);
 }
 
-export function isMap(value: TemplateValue): value is ReadonlyMap<string, TemplateValue> {
+export function isTemplateMap(value: TemplateValue): value is ReadonlyMap<string, TemplateValue> {
   return value instanceof Map;
 }
 
-export function isStruct(value: TemplateValue): value is TemplateStruct {
-  return typeof value === "object" && !isList(value) && !isMap(value);
+export function isTemplateStruct(value: TemplateValue): value is TemplateStruct {
+  return typeof value === "object" && !isTemplateList(value) && !isTemplateMap(value);
 }
 
 /** Applies Go's truthiness rule: empty, zero and nil values are false. */
 export function isTruthy(value: TemplateValue): boolean {
-  if (isList(value)) return value.length > 0;
-  if (isMap(value)) return value.size > 0;
+  if (isTemplateList(value)) return value.length > 0;
+  if (isTemplateMap(value)) return value.size > 0;
   return typeof value === "object" || Boolean(value);
 }
 
 /** Formats a value like Go's `%v`. */
 export function formatTemplateValue(value: TemplateValue): string {
   if (value === undefined) return "<no value>";
-  if (isList(value)) return `[${value.map(formatTemplateValue).join(" ")}]`;
-  if (isMap(value)) {
+  if (isTemplateList(value)) return `[${value.map(formatTemplateValue).join(" ")}]`;
+  if (isTemplateMap(value)) {
     const names = [...value.keys()].sort();
     return `map[${names.map((name) => `${name}:${formatTemplateValue(value.get(name))}`).join(" ")}]`;
   }
-  if (isStruct(value)) return `{${Object.values(value).map(formatTemplateValue).join(" ")}}`;
+  if (isTemplateStruct(value))
+    return `{${Object.values(value).map(formatTemplateValue).join(" ")}}`;
   return String(value);
 }

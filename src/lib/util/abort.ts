@@ -4,7 +4,7 @@ import { CancelledError } from "./errors.ts";
  * Waits for a promise. Rejects with `CancelledError` if `signal` aborts first, without canceling
  * the underlying operation.
  */
-export function unlessAborted<T>(result: Promise<T>, signal: AbortSignal): Promise<T> {
+export function raceWithAbortSignal<T>(result: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(new CancelledError());
     if (signal.aborted) abort();

@@ -23,6 +23,6 @@ export function crashOnBug(error: unknown): void {
 }
 
 /** Marks the default case of an exhaustive switch, so that a missing variant fails to compile. */
-export function unreachable(value: never): never {
+export function assertNever(value: never): never {
   throw new BugError(`Unreachable: ${JSON.stringify(value)}`);
 }

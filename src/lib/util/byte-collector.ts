@@ -68,7 +68,7 @@ export async function collectBytes(
  * Copies bytes into a buffer of exactly their size, so that a cache that accounts by length does
  * not retain a larger parent buffer.
  */
-export function exactCopy(bytes: Uint8Array): Buffer {
+export function copyToUnpooledBuffer(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);
   return copy;

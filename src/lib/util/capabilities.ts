@@ -1,7 +1,8 @@
 /**
- * Reports whether adding a Linux capability grants extra privileges. `NET_BIND_SERVICE` does not:
- * containers have it by default, and many Helm charts drop all capabilities and then add it back.
+ * Reports whether adding a Linux capability grants extra privileges. Only `NET_BIND_SERVICE` is
+ * exempt, because containers have it by default. Many Helm charts drop all capabilities and then
+ * add this one back.
  */
-export function isPowerfulCapability(capability: string): boolean {
+export function isPrivilegedCapability(capability: string): boolean {
   return capability.toUpperCase().replace(/^CAP_/, "") !== "NET_BIND_SERVICE";
 }

@@ -1,9 +1,9 @@
 /**
- * Wraps `run` so that runs never overlap. All calls made during a run share one follow-up run, so
- * every caller gets a run that started after its call. A failure rejects only the callers of that
- * run.
+ * Wraps `run` so that it never executes concurrently. Calls that arrive during an execution are
+ * coalesced into one follow-up execution, so no caller gets a stale result. If an execution fails,
+ * only the callers that were waiting for it are rejected.
  */
-export function coalesceRuns(run: () => Promise<void>): () => Promise<void> {
+export function coalesceConcurrentCalls(run: () => Promise<void>): () => Promise<void> {
   let current: Promise<void> | undefined;
   let next: Promise<void> | undefined;
   const begin = (): Promise<void> => {

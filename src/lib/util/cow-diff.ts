@@ -5,7 +5,7 @@ import type { FrozenTree } from "./cow-tree.ts";
  * A key whose value differs between two snapshots. `before` is undefined for an added key, and
  * `after` for a removed key.
  */
-export interface Difference<V> {
+export interface TreeDiffEntry<V> {
   readonly key: string;
   readonly before: V | undefined;
   readonly after: V | undefined;
@@ -18,7 +18,7 @@ export interface Difference<V> {
 export function* diffTrees<V>(
   before: FrozenTree<V>,
   after: FrozenTree<V>,
-): Generator<Difference<V>> {
+): Generator<TreeDiffEntry<V>> {
   const old = new Cursor(before.root);
   const now = new Cursor(after.root);
   while (!old.ended || !now.ended) {
@@ -42,8 +42,8 @@ export function* diffTrees<V>(
 }
 
 /** Compares two leaves that end with the same key. This is the fast path for the common case. */
-function diffLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
-  const found: Difference<V>[] = [];
+function diffLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): TreeDiffEntry<V>[] {
+  const found: TreeDiffEntry<V>[] = [];
   for (let oldAt = 0, nowAt = 0; oldAt < old.keys.length; ) {
     const oldKey = old.keys[oldAt] as string;
     const nowKey = now.keys[nowAt] as string;
@@ -59,8 +59,11 @@ function diffLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
   return found;
 }
 
-/** Compares the next entries and advances. Each cursor must be at an entry or at its end. */
-function* diffNextEntry<V>(old: Cursor<V>, now: Cursor<V>): Generator<Difference<V>> {
+/**
+ * Compares the entries at the two cursors and advances past the smaller key, or past both if the
+ * keys are equal. Each cursor must point to an entry or be exhausted.
+ */
+function* diffNextEntry<V>(old: Cursor<V>, now: Cursor<V>): Generator<TreeDiffEntry<V>> {
   const before = old.entry;
   const after = now.entry;
   const order =

@@ -13,9 +13,11 @@ const MERGED_MAX_ENTRIES = 48;
 export type WeightFunction<V> = (value: V) => number;
 
 /**
- * A node of a `CowTree`. Only the tree version (`edition`) that created the node may modify it;
- * later versions share it and copy it on write. In a leaf, `keys` and `values` are parallel arrays.
- * In a branch, `keys[i]` is a lower bound for the keys of `children[i]`, and `keys[0]` is unused.
+ * A node of a `CowTree`. Only the tree version (`generation`) that created the node may modify it.
+ * Later versions share the node and copy it on write.
+ *
+ * In a leaf, `keys` and `values` are parallel arrays. In a branch, `keys[i]` is a lower bound for
+ * the keys of `children[i]`, and `keys[0]` is unused.
  */
 export interface TreeNode<V> {
   readonly generation: number;
@@ -40,8 +42,8 @@ export function createTreeNode<V>(generation: number, leaf: boolean): TreeNode<V
   };
 }
 
-/** Returns the node if it belongs to this edition, and a writable copy otherwise. */
-export function makeWritable<V>(node: TreeNode<V>, generation: number): TreeNode<V> {
+/** Returns the node itself if it belongs to this generation, and a writable copy otherwise. */
+export function ensureWritableNode<V>(node: TreeNode<V>, generation: number): TreeNode<V> {
   if (node.generation === generation) return node;
   return {
     generation,
@@ -54,7 +56,7 @@ export function makeWritable<V>(node: TreeNode<V>, generation: number): TreeNode
 }
 
 /** Returns the index of the first key that is greater than or equal to `key`. */
-export function lowerBound(keys: readonly string[], key: string): number {
+export function findLowerBound(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;
   while (low < high) {
@@ -78,9 +80,9 @@ export function findChildIndex(keys: readonly string[], key: string): number {
 }
 
 /**
- * Splits a full, writable node and returns the new right node. If the new key goes at the end, the
- * left node keeps all of its entries. Sorted inserts, such as a snapshot restore, therefore produce
- * full nodes.
+ * Splits a full, writable node and returns the new right node. If the key being inserted sorts
+ * last, the left node keeps all of its entries. This keeps nodes full when keys are inserted in
+ * order, as in a snapshot restore.
  */
 export function splitNode<V>(
   node: TreeNode<V>,

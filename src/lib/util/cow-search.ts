@@ -1,20 +1,20 @@
 import {
   createTreeNode,
   findChildIndex,
-  lowerBound,
+  findLowerBound,
   type TreeNode,
   type WeightFunction,
 } from "./cow-node.ts";
 
 /** Returns the value stored under `key`. */
-export function findValue<V>(root: TreeNode<V>, key: string): V | undefined {
+export function findTreeValue<V>(root: TreeNode<V>, key: string): V | undefined {
   let node = root;
   while (!node.leaf) {
     const child = node.children[findChildIndex(node.keys, key)];
     if (child === undefined) return undefined;
     node = child;
   }
-  const at = lowerBound(node.keys, key);
+  const at = findLowerBound(node.keys, key);
   return node.keys[at] === key ? node.values[at] : undefined;
 }
 
@@ -27,7 +27,7 @@ export function findMaxWeightInRange<V>(
 ): number {
   let max = 0;
   if (node.leaf) {
-    for (let at = lowerBound(node.keys, from); at < node.keys.length; at++) {
+    for (let at = findLowerBound(node.keys, from); at < node.keys.length; at++) {
       const value = node.values[at];
       if (value === undefined || (to !== undefined && (node.keys[at] ?? "") >= to)) break;
       max = Math.max(max, weigh(value));
@@ -49,7 +49,7 @@ export function findMaxWeightInRange<V>(
 
 /** Returns the smallest key that is greater than or equal to `key`. */
 export function findCeilingKey<V>(node: TreeNode<V>, key: string): string | undefined {
-  if (node.leaf) return node.keys[lowerBound(node.keys, key)];
+  if (node.leaf) return node.keys[findLowerBound(node.keys, key)];
   for (let at = findChildIndex(node.keys, key); at < node.children.length; at++) {
     const child = node.children[at];
     const found = child === undefined ? undefined : findCeilingKey(child, key);
@@ -60,7 +60,7 @@ export function findCeilingKey<V>(node: TreeNode<V>, key: string): string | unde
 
 /** Returns the largest key that is less than `key`. */
 export function findLowerKey<V>(node: TreeNode<V>, key: string): string | undefined {
-  if (node.leaf) return node.keys[lowerBound(node.keys, key) - 1];
+  if (node.leaf) return node.keys[findLowerBound(node.keys, key) - 1];
   for (let at = findChildIndex(node.keys, key); at >= 0; at--) {
     const child = node.children[at];
     const found = child === undefined ? undefined : findLowerKey(child, key);
@@ -73,13 +73,13 @@ export function findLowerKey<V>(node: TreeNode<V>, key: string): string | undefi
  * Visits entries in order, starting at `from`. Stops and returns false as soon as `visit` returns
  * false.
  */
-export function scanFrom<V>(
+export function scanTreeFromKey<V>(
   node: TreeNode<V>,
   from: string,
   visit: (key: string, value: V) => boolean,
 ): boolean {
   if (node.leaf) {
-    for (let at = lowerBound(node.keys, from); at < node.keys.length; at++) {
+    for (let at = findLowerBound(node.keys, from); at < node.keys.length; at++) {
       const key = node.keys[at];
       const value = node.values[at];
       if (key === undefined || value === undefined || !visit(key, value)) return false;
@@ -89,7 +89,8 @@ export function scanFrom<V>(
   const first = findChildIndex(node.keys, from);
   for (let at = first; at < node.children.length; at++) {
     const child = node.children[at];
-    if (child === undefined || !scanFrom(child, at === first ? from : "", visit)) return false;
+    if (child === undefined || !scanTreeFromKey(child, at === first ? from : "", visit))
+      return false;
   }
   return true;
 }
@@ -98,21 +99,21 @@ export function scanFrom<V>(
  * Appends the values with `from <= key < to` in key order. Only the two boundary leaves need a
  * search.
  */
-export function collectValues<V>(
+export function collectValuesInRange<V>(
   node: TreeNode<V>,
   from: string,
   to: string | undefined,
   into: V[],
 ): void {
   if (node.leaf) {
-    const end = to === undefined ? node.keys.length : lowerBound(node.keys, to);
-    for (let at = lowerBound(node.keys, from); at < end; at++) into.push(node.values[at] as V);
+    const end = to === undefined ? node.keys.length : findLowerBound(node.keys, to);
+    for (let at = findLowerBound(node.keys, from); at < end; at++) into.push(node.values[at] as V);
     return;
   }
   const first = findChildIndex(node.keys, from);
   const last = to === undefined ? node.children.length - 1 : findChildIndex(node.keys, to);
   for (let at = first; at <= last; at++)
-    collectValues(
+    collectValuesInRange(
       node.children[at] as TreeNode<V>,
       at === first ? from : "",
       at === last ? to : undefined,
@@ -135,7 +136,7 @@ export function* iterateRange<V>(
       ancestors.push({ node, next: at + 1 });
       node = node.children[at] ?? createTreeNode<V>(0, true);
     }
-    for (let at = lowerBound(node.keys, start); at < node.keys.length; at++) {
+    for (let at = findLowerBound(node.keys, start); at < node.keys.length; at++) {
       const key = node.keys[at];
       const value = node.values[at];
       if (key === undefined || value === undefined || (to !== undefined && key >= to)) return;

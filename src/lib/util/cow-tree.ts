@@ -2,10 +2,10 @@ import { assert } from "./assert.ts";
 import {
   countEntries,
   createTreeNode,
+  ensureWritableNode,
   findChildIndex,
-  lowerBound,
+  findLowerBound,
   MAX_NODE_ENTRIES,
-  makeWritable,
   rebalanceChild,
   splitNode,
   type TreeNode,
@@ -13,13 +13,13 @@ import {
   type WeightFunction,
 } from "./cow-node.ts";
 import {
-  collectValues,
+  collectValuesInRange,
   findCeilingKey,
   findLowerKey,
   findMaxWeightInRange,
-  findValue,
+  findTreeValue,
   iterateRange,
-  scanFrom,
+  scanTreeFromKey,
 } from "./cow-search.ts";
 
 /**
@@ -60,8 +60,8 @@ export class CowTree<V> {
   #size = 0;
   readonly #weigh: WeightFunction<V> | undefined;
   /**
-   * The value that the last `set` replaced. Stored in a field so that the recursion needs only one
-   * return value.
+   * The value that the last `set` replaced. The recursive insert stores it here to avoid returning
+   * two values.
    */
   #replaced: V | undefined;
 
@@ -74,13 +74,13 @@ export class CowTree<V> {
   }
 
   get(key: string): V | undefined {
-    return findValue(this.#root, key);
+    return findTreeValue(this.#root, key);
   }
 
   /** Stores a value, which must not be `undefined`, and returns the previous value. */
   set(key: string, value: V): V | undefined {
     assert(value !== undefined, "a tree value must not be undefined");
-    const root = makeWritable(this.#root, this.#edition);
+    const root = ensureWritableNode(this.#root, this.#edition);
     this.#replaced = undefined;
     const right = this.#insert(root, key, value);
     if (right === undefined) this.#root = root;
@@ -97,9 +97,9 @@ export class CowTree<V> {
 
   /** Removes a key and returns its value. */
   delete(key: string): V | undefined {
-    const value = findValue(this.#root, key);
+    const value = findTreeValue(this.#root, key);
     if (value === undefined) return undefined;
-    const root = makeWritable(this.#root, this.#edition);
+    const root = ensureWritableNode(this.#root, this.#edition);
     this.#remove(root, key);
     this.#root = collapse(root, this.#edition);
     this.#size -= 1;
@@ -117,10 +117,10 @@ export class CowTree<V> {
       this.#size = 0;
       return all;
     }
-    const to = prefixEnd(prefix);
+    const to = getPrefixRangeEnd(prefix);
     const first = this.ceiling(prefix);
     if (first === undefined || (to !== undefined && first >= to)) return 0;
-    const root = makeWritable(this.#root, this.#edition);
+    const root = ensureWritableNode(this.#root, this.#edition);
     const removed = this.#removeRange(root, prefix, to, { low: undefined, high: undefined });
     this.#root = collapse(root, this.#edition);
     this.#size -= removed;
@@ -132,7 +132,7 @@ export class CowTree<V> {
     assert(this.#weigh !== undefined, "maxUnder requires a tree with weights");
     return prefix === ""
       ? this.#root.max
-      : findMaxWeightInRange(this.#root, prefix, prefixEnd(prefix), this.#weigh);
+      : findMaxWeightInRange(this.#root, prefix, getPrefixRangeEnd(prefix), this.#weigh);
   }
 
   /** Returns the smallest key that is greater than or equal to `key`. */
@@ -150,13 +150,13 @@ export class CowTree<V> {
    * modified during the scan.
    */
   scan(from: string, visit: (key: string, value: V) => boolean): void {
-    scanFrom(this.#root, from, visit);
+    scanTreeFromKey(this.#root, from, visit);
   }
 
   /** Returns the values under a prefix in key order. */
   valuesUnder(prefix: string): V[] {
     const values: V[] = [];
-    if (this.#size > 0) collectValues(this.#root, prefix, prefixEnd(prefix), values);
+    if (this.#size > 0) collectValuesInRange(this.#root, prefix, getPrefixRangeEnd(prefix), values);
     return values;
   }
 
@@ -170,7 +170,7 @@ export class CowTree<V> {
     return {
       root,
       size,
-      get: (key) => findValue(root, key),
+      get: (key) => findTreeValue(root, key),
       entries: (from = "", to?: string) => iterateRange(root, from, to),
     };
   }
@@ -190,7 +190,7 @@ export class CowTree<V> {
   /** Inserts an entry under a writable node. Returns the right half if the node was split. */
   #insert(node: TreeNode<V>, key: string, value: V): TreeNode<V> | undefined {
     if (!node.leaf) return this.#insertBelow(node, key, value);
-    const at = lowerBound(node.keys, key);
+    const at = findLowerBound(node.keys, key);
     const weight = this.#weigh === undefined ? 0 : this.#weigh(value);
     if (node.keys[at] === key) {
       this.#replaced = node.values[at];
@@ -245,7 +245,7 @@ export class CowTree<V> {
 
   #remove(node: TreeNode<V>, key: string): void {
     if (node.leaf) {
-      const at = lowerBound(node.keys, key);
+      const at = findLowerBound(node.keys, key);
       node.keys.splice(at, 1);
       node.values.splice(at, 1);
     } else {
@@ -263,8 +263,8 @@ export class CowTree<V> {
     bounds: { low: string | undefined; high: string | undefined },
   ): number {
     if (node.leaf) {
-      const start = lowerBound(node.keys, from);
-      const end = to === undefined ? node.keys.length : lowerBound(node.keys, to);
+      const start = findLowerBound(node.keys, from);
+      const end = to === undefined ? node.keys.length : findLowerBound(node.keys, to);
       node.keys.splice(start, end - start);
       node.values.splice(start, end - start);
       updateMaxWeight(node, this.#weigh);
@@ -300,7 +300,7 @@ export class CowTree<V> {
   #writableChild(node: TreeNode<V>, at: number): TreeNode<V> {
     const child = node.children[at];
     assert(child !== undefined, "a branch has a child for every key");
-    const owned = makeWritable(child, this.#edition);
+    const owned = ensureWritableNode(child, this.#edition);
     node.children[at] = owned;
     return owned;
   }
@@ -310,7 +310,7 @@ export class CowTree<V> {
  * Returns the smallest string that is greater than all strings with this prefix, or `undefined` if
  * there is none.
  */
-export function prefixEnd(prefix: string): string | undefined {
+export function getPrefixRangeEnd(prefix: string): string | undefined {
   for (let at = prefix.length - 1; at >= 0; at--) {
     const unit = prefix.charCodeAt(at);
     if (unit < 0xffff) return prefix.slice(0, at) + String.fromCharCode(unit + 1);

@@ -7,7 +7,7 @@ const BEYOND_64 = 10n ** BigInt(DIGITS_64);
  * the 64-bit range, because parsing a million client-supplied digits would block the event loop for
  * half a second.
  */
-export function parseBoundedDigits(digits: string): bigint {
+export function parseSaturatingBigInt(digits: string): bigint {
   if (digits.length <= DIGITS_64) return BigInt(digits);
   const bare = digits.replace(/^0+/, "");
   return bare.length > DIGITS_64 ? BEYOND_64 : BigInt(bare === "" ? "0" : bare);

@@ -1,4 +1,4 @@
-import { parseBoundedDigits } from "./digits.ts";
+import { parseSaturatingBigInt } from "./digits.ts";
 
 /**
  * A duration in nanoseconds. Go's range needs a `bigint`, because a `number` is exact only up to
@@ -47,7 +47,7 @@ export function parseDuration(text: string): Nanoseconds {
       throw new DurationError(`time: unknown unit ${quote(name)} in duration ${quote(text)}`);
     rest = rest.slice(name.length);
     total +=
-      parseBoundedDigits(whole === "" ? "0" : whole) * unit +
+      parseSaturatingBigInt(whole === "" ? "0" : whole) * unit +
       fractionToNanoseconds(fraction ?? "", unit);
     if (total > LARGEST) throw invalid(text);
   }

@@ -50,8 +50,8 @@ export class KvorumError extends Error {
   override readonly name: string = "KvorumError";
   readonly code: ErrorCode;
   /**
-   * Additional context, such as the missing permission, that cannot go in the message because
-   * clients compare that text. Usually empty.
+   * Optional context, such as the missing permission. It is kept out of the message because clients
+   * match the message text exactly.
    */
   readonly detail: string;
 

@@ -6,6 +6,6 @@ const MIN_SLICE_LENGTH = 13;
  * keeps the whole message in memory. Slices are also slow to compare with `<`, which matters
  * because a tree lookup makes about 20 comparisons.
  */
-export function flatString<Text extends string>(text: Text): Text {
+export function flattenString<Text extends string>(text: Text): Text {
   return text.length < MIN_SLICE_LENGTH ? text : ([text.charAt(0), text.slice(1)].join("") as Text);
 }

@@ -14,7 +14,7 @@ const SHORT: Readonly<Record<string, string>> = {
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
 /** Quotes bytes like Go's `%q` (`strconv.Quote`), escaping everything that is not printable. */
-export function goQuoteBytes(bytes: ByteString): string {
+export function quoteGoBytes(bytes: ByteString): string {
   const buffer = byteStringToBytes(bytes);
   let out = '"';
   for (let at = 0; at < buffer.length; ) {
@@ -31,7 +31,7 @@ export function goQuoteBytes(bytes: ByteString): string {
 }
 
 /** Quotes a string like Go's `%q`. */
-export function goQuote(text: string): string {
+export function quoteGoString(text: string): string {
   return `"${[...text].map(quoteChar).join("")}"`;
 }
 

@@ -1,4 +1,4 @@
-import { exactCopy } from "./byte-collector.ts";
+import { copyToUnpooledBuffer } from "./byte-collector.ts";
 import type { ByteString } from "./byte-string.ts";
 
 const INITIAL_CAPACITY_BYTES = 64 * 1024;
@@ -89,7 +89,7 @@ export class JsonByteWriter {
   take(): Buffer {
     const written = this.#bytes.subarray(0, this.#size);
     this.#size = 0;
-    if (written.length < ZERO_COPY_MIN_BYTES) return exactCopy(written);
+    if (written.length < ZERO_COPY_MIN_BYTES) return copyToUnpooledBuffer(written);
     this.#bytes = Buffer.allocUnsafeSlow(INITIAL_CAPACITY_BYTES);
     return written;
   }

@@ -1,5 +1,5 @@
 import type { JsonObject, JsonValue } from "./json.ts";
-import { describePosition } from "./text-file.ts";
+import { formatLineAndColumn } from "./text-file.ts";
 
 /** Invalid JSON. The message matches Go's encoding/json, because Consul clients see it. */
 export class JsonSyntaxError extends Error {
@@ -29,7 +29,7 @@ export function parseJson(text: string): JsonValue {
 }
 
 /** Parses text that contains exactly one JSON value, like Go's `json.Unmarshal`. */
-export function parseWholeJson(text: string): JsonValue {
+export function parseSingleJsonValue(text: string): JsonValue {
   const parser = new Parser(text);
   if (parser.atEnd()) throw new JsonSyntaxError("unexpected end of JSON input");
   const value = parser.value("looking for beginning of value", 0);
@@ -38,16 +38,16 @@ export function parseWholeJson(text: string): JsonValue {
 }
 
 /**
- * Like `parseWholeJson`, but errors name the line and column. Use it for files that users write.
+ * Like `parseSingleJsonValue`, but errors name the line and column. Use it for files that users write.
  */
 export function parseJsonFile(text: string): JsonValue {
   try {
-    return parseWholeJson(text);
+    return parseSingleJsonValue(text);
   } catch (error) {
     if (!(error instanceof JsonSyntaxError) || error.offset === undefined) throw error;
     if (error.offset >= text.length) throw new JsonSyntaxError("unexpected end of JSON input");
     throw new JsonSyntaxError(
-      `${error.message} at ${describePosition(text, error.offset)}`,
+      `${error.message} at ${formatLineAndColumn(text, error.offset)}`,
       error.offset,
     );
   }

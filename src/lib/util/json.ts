@@ -17,7 +17,8 @@ export interface JsonObject {
 }
 
 const PLAIN = /^[\x20\x21\x23-\x25\x27-\x3b\x3d\x3f-\x5b\x5d-\x7f]*$/;
-// The second alternative matches control characters (below U+0020).
+// Matches characters that may need escaping. `[^ -\uffff]` matches the control characters below
+// U+0020.
 const SPECIAL = /["\\<>&\u2028\u2029\ud800-\udfff]|[^ -\uffff]/;
 const SURROGATE = /[\ud800-\udfff]/;
 const UNLIKE_GO = /[<>&\u2028\u2029]|\\[bfu]/;

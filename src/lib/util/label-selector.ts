@@ -1,4 +1,4 @@
-import { unreachable } from "./assert.ts";
+import { assertNever } from "./assert.ts";
 
 export interface LabelRequirement {
   readonly Key: string;
@@ -7,7 +7,7 @@ export interface LabelRequirement {
 }
 
 /** Reports whether labels satisfy every requirement. */
-export function matchesRequirements(
+export function matchesLabelRequirements(
   requirements: readonly LabelRequirement[],
   labels: Readonly<Record<string, string>>,
 ): boolean {
@@ -34,7 +34,7 @@ function matchesRequirement(
     case "less":
       return parseInteger(value) < parseInteger(Values[0]);
     default:
-      return unreachable(Operator);
+      return assertNever(Operator);
   }
 }
 

@@ -1,12 +1,12 @@
 import { assert } from "./assert.ts";
 
 /**
- * A value that is either available immediately or delivered asynchronously by a `Later` or a
+ * A value that is either available immediately or delivered asynchronously by a `SyncFuture` or a
  * promise.
  */
-export type MaybeAsync<T> = T | Later<T> | Promise<T>;
+export type MaybeAsync<T> = T | SyncFuture<T> | Promise<T>;
 
-/** Receives the result of a `Later`. */
+/** Receives the result of a `SyncFuture`. */
 interface Continuation<T> {
   take(value: T): void;
   fail(error: unknown): void;
@@ -15,12 +15,14 @@ interface Continuation<T> {
 /**
  * A future with a single consumer, whose callback runs synchronously when the future settles.
  *
- * When a thousand requests wait for the same change, the first request gets its response before the
- * second is processed. Promises would interleave all the requests one microtask at a time, which
- * would delay every response. Thousands of futures can be pending, so each step allocates only one
- * object and no closures.
+ * This reduces latency when many requests wait for the same change, because each request is
+ * completed before the next one is processed. With promises, the requests would advance in
+ * lockstep, one microtask at a time, and all of them would finish late.
+ *
+ * Thousands of futures can be pending, so each chained step allocates only one object and no
+ * closures.
  */
-export class Later<T> implements PromiseLike<T> {
+export class SyncFuture<T> implements PromiseLike<T> {
   #outcome: { readonly value: T } | { readonly error: unknown } | undefined;
   #next: Continuation<T> | undefined;
 
@@ -46,8 +48,8 @@ export class Later<T> implements PromiseLike<T> {
     this.#subscribe({ take: done, fail: failed });
   }
 
-  /** Returns a `Later` for the result of `transform`, which fails if `transform` throws. */
-  map<U>(transform: (value: T) => U): Later<U> {
+  /** Returns a `SyncFuture` for the result of `transform`, which fails if `transform` throws. */
+  map<U>(transform: (value: T) => U): SyncFuture<U> {
     const mapped = new MappedLater(transform);
     this.#subscribe(mapped);
     return mapped;
@@ -75,8 +77,8 @@ export class Later<T> implements PromiseLike<T> {
   }
 }
 
-/** A `Later` that transforms the result of another. */
-class MappedLater<T, U> extends Later<U> implements Continuation<T> {
+/** A `SyncFuture` that transforms the result of another. */
+class MappedLater<T, U> extends SyncFuture<U> implements Continuation<T> {
   readonly #transform: (value: T) => U;
 
   constructor(transform: (value: T) => U) {
@@ -101,13 +103,13 @@ export function mapWhenReady<T, U>(
   value: MaybeAsync<T>,
   transform: (value: T) => U,
 ): MaybeAsync<U> {
-  if (value instanceof Later) return value.map(transform);
+  if (value instanceof SyncFuture) return value.map(transform);
   return value instanceof Promise ? value.then(transform) : transform(value);
 }
 
-/** Converts a `Later` to a promise. Other values are unchanged. */
+/** Converts a `SyncFuture` to a promise. Other values are unchanged. */
 export function toAwaitable<T>(value: MaybeAsync<T>): T | Promise<T> {
-  return value instanceof Later ? value.promise() : value;
+  return value instanceof SyncFuture ? value.promise() : value;
 }
 
 /**
@@ -134,8 +136,8 @@ export function observeOutcome<T>(
     done();
     return value;
   };
-  if (result instanceof Later) {
-    const forwarded = new Later<T>();
+  if (result instanceof SyncFuture) {
+    const forwarded = new SyncFuture<T>();
     result.on(
       (value) => forwarded.settle(pass(value)),
       (error) => {

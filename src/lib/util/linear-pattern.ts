@@ -49,7 +49,7 @@ const STEPS_MAX = 10_000;
  * A regular expression in Go's RE2 syntax, safe for untrusted patterns. Matching takes time
  * proportional to pattern size times text length.
  */
-export class LinearPattern {
+export class Re2Pattern {
   readonly #pattern: RE2JS;
 
   private constructor(pattern: RE2JS) {
@@ -57,9 +57,9 @@ export class LinearPattern {
   }
 
   /** Compiles a pattern. Returns `undefined` if it is invalid or too large. */
-  static parse(pattern: string): LinearPattern | undefined {
+  static parse(pattern: string): Re2Pattern | undefined {
     const compiled = compile(pattern);
-    return typeof compiled === "string" ? undefined : new LinearPattern(compiled);
+    return typeof compiled === "string" ? undefined : new Re2Pattern(compiled);
   }
 
   /** Returns Go's error message for an invalid pattern, or `undefined` if it is valid. */

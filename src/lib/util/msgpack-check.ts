@@ -1,6 +1,7 @@
 /**
- * Maximum nesting depth. It allows the 1,000 levels that client JSON may have, plus the rows and
- * responses that wrap that JSON. The decoder's stack overflows at a few thousand levels.
+ * Maximum nesting depth. Client JSON may be 1,000 levels deep, and the extra levels are for the
+ * records and responses that contain it. The decoder would overflow the stack at a few thousand
+ * levels.
  */
 const MAX_DEPTH = 1_100;
 
@@ -11,10 +12,10 @@ const MAX_DEPTH = 1_100;
 const PROTO = Buffer.from("__proto__");
 
 /**
- * Validates MessagePack without decoding it, and returns the first problem found. Valid input is
- * exactly one complete value within the depth limit, with string keys, no collection longer than
- * the remaining bytes, and no extension except `undefined` (type 0). `hasProto` tells the caller to
- * use a decoder that is safe for `__proto__` keys.
+ * Validates MessagePack without decoding it, and returns the first problem found. The input must be
+ * exactly one complete value within the depth limit. Map keys must be strings, collection lengths
+ * must fit in the remaining bytes, and the only allowed extension is `undefined` (type 0). If
+ * `hasProto` is true, the caller must use a decoder that is safe for `__proto__` keys.
  */
 export function checkMsgpack(bytes: Uint8Array): {
   readonly error: string | undefined;

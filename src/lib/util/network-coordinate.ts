@@ -16,14 +16,14 @@ export const COORDINATE_DIMENSIONS = 8;
 const NANOS = 1e9;
 
 /** Returns the estimated round-trip time in seconds, truncated to whole nanoseconds as in Serf. */
-export function distanceSeconds(a: Coordinate, b: Coordinate): number {
-  const raw = rawDistanceSeconds(a, b);
+export function estimateRttSeconds(a: Coordinate, b: Coordinate): number {
+  const raw = computeRawDistanceSeconds(a, b);
   const adjusted = raw + a.adjustment + b.adjustment;
   return Math.trunc((adjusted > 0 ? adjusted : raw) * NANOS) / NANOS;
 }
 
 /** Returns the distance in seconds without adjustments or rounding. */
-export function rawDistanceSeconds(a: Coordinate, b: Coordinate): number {
+export function computeRawDistanceSeconds(a: Coordinate, b: Coordinate): number {
   return (
     Math.sqrt(a.vec.reduce((sum, each, at) => sum + (each - (b.vec[at] ?? 0)) ** 2, 0)) +
     a.height +

@@ -1,6 +1,6 @@
 import type { ByteString } from "./byte-string.ts";
 import { KvorumError } from "./errors.ts";
-import { flatString } from "./flat-string.ts";
+import { flattenString } from "./flat-string.ts";
 
 /**
  * Validates plain data from disk or from another server and returns it typed. Throws `SchemaError`
@@ -34,42 +34,42 @@ export class SchemaError extends KvorumError {
   }
 }
 
-export const text: Schema<string> = (value, path) =>
-  typeof value === "string" ? flatString(value) : throwSchemaError("text", path);
-export const flag: Schema<boolean> = (value, path) =>
+export const stringSchema: Schema<string> = (value, path) =>
+  typeof value === "string" ? flattenString(value) : throwSchemaError("text", path);
+export const booleanSchema: Schema<boolean> = (value, path) =>
   typeof value === "boolean" ? value : throwSchemaError("true or false", path);
 /** Accepts any number, including infinities. */
-export const real: Schema<number> = (value, path) =>
+export const numberSchema: Schema<number> = (value, path) =>
   typeof value === "number" ? value : throwSchemaError("a number", path);
 /** Accepts a finite number, which may be fractional or negative. */
-export const finite: Schema<number> = (value, path) =>
+export const finiteNumberSchema: Schema<number> = (value, path) =>
   typeof value === "number" && Number.isFinite(value)
     ? value
     : throwSchemaError("a finite number", path);
-export const integer: Schema<number> = (value, path) =>
+export const integerSchema: Schema<number> = (value, path) =>
   typeof value === "number" && Number.isSafeInteger(value)
     ? value
     : throwSchemaError("a whole number", path);
 /** Accepts a non-negative integer. */
-export const count: Schema<number> = (value, path) =>
+export const nonNegativeIntSchema: Schema<number> = (value, path) =>
   typeof value === "number" && Number.isSafeInteger(value) && value >= 0
     ? value
     : throwSchemaError("a whole number from 0", path);
-export const bytes: Schema<Uint8Array> = (value, path) =>
+export const bytesSchema: Schema<Uint8Array> = (value, path) =>
   value instanceof Uint8Array ? value : throwSchemaError("bytes", path);
 /** Accepts a uint64. Zero, the most common value, may be encoded as a plain number. */
-export const uint64: Schema<bigint> = (value, path) => {
+export const uint64Schema: Schema<bigint> = (value, path) => {
   if (value === 0) return 0n;
   return typeof value === "bigint" && value >= 0n && value < 1n << 64n
     ? value
     : throwSchemaError("a uint64", path);
 };
 /** Accepts any value, for settings that are stored without being interpreted. */
-export const plain: Schema<unknown> = (value) => value;
+export const unknownSchema: Schema<unknown> = (value) => value;
 
 /** Accepts a byte string, in which no character exceeds 0xff. */
-export const byteString: Schema<ByteString> = (value, path) => {
-  const input = text(value, path);
+export const byteStringSchema: Schema<ByteString> = (value, path) => {
+  const input = stringSchema(value, path);
   for (let at = 0; at < input.length; at++)
     if (input.charCodeAt(at) > 0xff) return throwSchemaError("bytes as text", path);
   return input as ByteString; // Validated above.
@@ -90,7 +90,7 @@ export function list<T>(schema: Schema<T>): Schema<readonly T[]> {
 export function dictionary<T>(schema: Schema<T>): Schema<Readonly<Record<string, T>>> {
   return (value, path) =>
     Object.fromEntries(
-      Object.entries(object(value, path)).map(([key, each]) => [
+      Object.entries(expectObject(value, path)).map(([key, each]) => [
         key,
         schema(each, `${path}.${key}`),
       ]),
@@ -109,7 +109,7 @@ export function oneOf<T extends string>(...words: readonly T[]): Schema<T> {
 export function record<T extends object>(members: FieldSchemas<NoInfer<T>>): Schema<T> {
   const entries = Object.entries(members) as [string, Schema<unknown>][];
   return (value, path) => {
-    const input = object(value, path);
+    const input = expectObject(value, path);
     const result: Record<string, unknown> = {};
     for (const [key, schema] of entries) {
       const member = schema(input[key], `${path}.${key}`);
@@ -123,24 +123,24 @@ export function record<T extends object>(members: FieldSchemas<NoInfer<T>>): Sch
  * Validates only the listed fields and returns the object unchanged. The caller must validate the
  * rest.
  */
-export function withFields<T extends object>(
+export function validateListedFields<T extends object>(
   members: Partial<FieldSchemas<NoInfer<T>>>,
 ): Schema<T> {
   const entries = Object.entries(members) as [string, Schema<unknown>][];
   return (value, path) => {
-    const input = object(value, path);
+    const input = expectObject(value, path);
     for (const [name, schema] of entries) schema(input[name], `${path}.${name}`);
     return input as T;
   };
 }
 
 /** Decodes a discriminated union, selecting the schema by the field `tag`. */
-export function variants<T extends object>(
+export function discriminatedUnion<T extends object>(
   tag: string,
   schemas: Readonly<Record<string, Schema<T>>>,
 ): Schema<T> {
   return (value, path) => {
-    const name = object(value, path)[tag];
+    const name = expectObject(value, path)[tag];
     const schema =
       typeof name === "string" && Object.hasOwn(schemas, name) ? schemas[name] : undefined;
     return schema === undefined
@@ -150,7 +150,7 @@ export function variants<T extends object>(
 }
 
 /** Accepts any object, for decoders that inspect it before choosing a schema. */
-export function object(value: unknown, path: string): Readonly<Record<string, unknown>> {
+export function expectObject(value: unknown, path: string): Readonly<Record<string, unknown>> {
   const isObject =
     typeof value === "object" &&
     value !== null &&

@@ -1,11 +1,12 @@
 type Members = Record<string, unknown>;
 
 /**
- * Deduplicates memory by replacing parts of `fresh` with the equal parts of `similar`. Modifies
- * `fresh` in place, and returns `similar` if the two are fully equal. Key order is significant, so
- * the result encodes exactly as `fresh` did.
+ * Saves memory by making `fresh` reference the parts of `similar` that are equal to its own.
+ * Modifies `fresh` in place, and returns `similar` if the two are fully equal. Objects count as
+ * equal only if their keys are in the same order, so the result serializes exactly like the
+ * original.
  */
-export function shareEqualValues<T>(fresh: T, similar: unknown): T {
+export function dedupeEqualValues<T>(fresh: T, similar: unknown): T {
   if (Object.is(fresh, similar)) return similar as T;
   if (Array.isArray(fresh))
     return Array.isArray(similar) && shareItems(fresh, similar) ? (similar as T) : fresh;
@@ -17,7 +18,7 @@ export function shareEqualValues<T>(fresh: T, similar: unknown): T {
 function shareItems(fresh: unknown[], similar: readonly unknown[]): boolean {
   let equal = fresh.length === similar.length;
   for (let at = 0; at < fresh.length; at++) {
-    fresh[at] = shareEqualValues(fresh[at], similar[at]);
+    fresh[at] = dedupeEqualValues(fresh[at], similar[at]);
     equal &&= Object.is(fresh[at], similar[at]);
   }
   return equal;
@@ -30,7 +31,7 @@ function shareMembers(fresh: Members, similar: Members): boolean {
   for (const name in fresh) {
     if (names[at++] !== name) return false;
     const other = similar[name];
-    if (Object.is(shareEqualValues(fresh[name], other), other)) fresh[name] = other;
+    if (Object.is(dedupeEqualValues(fresh[name], other), other)) fresh[name] = other;
     else equal = false;
   }
   return equal && at === names.length;

@@ -13,9 +13,9 @@ interface ConcurrencyLimiterOptions {
 export type LimitedJobRunner = <T>(work: () => Promise<T>) => Promise<T>;
 
 /**
- * A concurrency limiter that queues excess jobs. A job that runs longer than `patienceMs` loses its
- * slot, so that a hung job cannot block the queue. The next job from the same client then bypasses
- * the limit.
+ * A concurrency limiter that queues excess jobs. A job that runs longer than `maxWaitMs` loses its
+ * slot, so that a hung job cannot block the queue. After that happens, the next job from the same
+ * client runs without waiting for a slot.
  */
 export class ConcurrencyLimiter {
   readonly #options: ConcurrencyLimiterOptions;

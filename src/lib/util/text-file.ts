@@ -16,7 +16,7 @@ export function decodeText(bytes: Uint8Array, name: string): string {
     const valid = decodeValidPrefix(bytes, encoding);
     const hint = encoding === "UTF-8" ? " (it may be Latin-1 or a Windows code page)" : "";
     throw new FileError(
-      `${name} is not valid ${encoding} at ${describePosition(valid, valid.length)}${hint}; save it as UTF-8`,
+      `${name} is not valid ${encoding} at ${formatLineAndColumn(valid, valid.length)}${hint}; save it as UTF-8`,
       { cause: error },
     );
   }
@@ -33,7 +33,7 @@ export function decodeAsciiText(bytes: Uint8Array, name: string): string {
 }
 
 /** Returns `line L, column C` for an offset into the text. Both count from 1. */
-export function describePosition(text: string, offset: number): string {
+export function formatLineAndColumn(text: string, offset: number): string {
   const lines = text.slice(0, offset).split("\n");
   return `line ${lines.length}, column ${[...(lines.at(-1) ?? "")].length + 1}`;
 }

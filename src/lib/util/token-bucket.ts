@@ -4,7 +4,7 @@ interface Clock {
 }
 
 /** A rate limit: the average tokens per second (`Infinity` for unlimited) and the burst size. */
-export interface Rate {
+export interface RateLimit {
   readonly perSecond: number;
   readonly burst: number;
 }
@@ -12,11 +12,11 @@ export interface Rate {
 /** A token bucket rate limiter. */
 export class TokenBucket {
   readonly #clock: Clock;
-  #rate: Rate;
+  #rate: RateLimit;
   #tokens: number;
   #filledAt: number;
 
-  constructor(rate: Rate, clock: Clock) {
+  constructor(rate: RateLimit, clock: Clock) {
     this.#clock = clock;
     this.#rate = rate;
     this.#tokens = rate.burst;
@@ -24,7 +24,7 @@ export class TokenBucket {
   }
 
   /** Changes the rate. Accumulated tokens are kept, up to the new burst size. */
-  setRate(rate: Rate): void {
+  setRate(rate: RateLimit): void {
     this.#refill();
     this.#rate = rate;
     this.#tokens = Math.min(this.#tokens, rate.burst);

@@ -75,7 +75,7 @@ export function createAuthorizer(
       if (rule.resource === "service")
         intentions.add(rule, rule.intentions ?? (rule.access === "deny" ? "deny" : "read"));
     }
-    for (const [resource, access] of Object.entries(policy.whole) as [
+    for (const [resource, access] of Object.entries(policy.global) as [
       GlobalResource,
       AccessLevel,
     ][])
@@ -121,7 +121,7 @@ export function createAuthorizer(
         service,
         access,
       ),
-    hasHostRule: policies.some((policy) => policy.whole.host !== undefined),
+    hasHostRule: policies.some((policy) => policy.global.host !== undefined),
     get allowsSnapshots() {
       return recordDecision(decide(whole.acl, "write"), "acl", undefined, "write");
     },

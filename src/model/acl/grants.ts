@@ -1,6 +1,6 @@
 import { type Authorizer, type AuthorizerOptions, createAuthorizer } from "./authorizer.ts";
 import { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
-import { parseRules } from "./rules.ts";
+import { parseAclRules } from "./rules.ts";
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
 export interface AclGrants {
@@ -19,7 +19,7 @@ export function createAuthorizerFromGrants(
 ): Authorizer {
   if (isManagement) return createAuthorizer([], "allow", { accessorId });
   const policies = [
-    ...rules.map(parseRules),
+    ...rules.map(parseAclRules),
     ...services.map(buildServiceIdentityRules),
     ...nodes.map(buildNodeIdentityRules),
   ];

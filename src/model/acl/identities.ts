@@ -24,7 +24,7 @@ export function buildServiceIdentityRules(service: string): PolicyRules {
       rule("service", "", true, "read"),
       rule("node", "", true, "read"),
     ],
-    whole: {},
+    global: {},
   };
 }
 
@@ -34,6 +34,6 @@ export function buildServiceIdentityRules(service: string): PolicyRules {
 export function buildNodeIdentityRules(node: string): PolicyRules {
   return {
     named: [rule("node", node, false, "write"), rule("service", "", true, "read")],
-    whole: {},
+    global: {},
   };
 }

@@ -7,7 +7,7 @@ export {
   type GlobalResource,
   type NamedResource,
   type PolicyRules,
-  parseRules,
+  parseAclRules,
 } from "./rules.ts";
 export {
   getTemplatedPolicyError,
@@ -17,4 +17,4 @@ export {
   renderTemplatedPolicy,
   requiresNameVariable,
 } from "./templates.ts";
-export { convertLegacyRulesToPolicy, translateRules } from "./translate.ts";
+export { convertLegacyRulesToPolicy, translateLegacyAclRules } from "./translate.ts";

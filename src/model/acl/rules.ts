@@ -39,7 +39,7 @@ export interface NamedRule {
 }
 export interface PolicyRules {
   readonly named: readonly NamedRule[];
-  readonly whole: { readonly [R in GlobalResource]?: AccessLevel };
+  readonly global: { readonly [R in GlobalResource]?: AccessLevel };
 }
 
 /**
@@ -62,7 +62,7 @@ const GO_FIELDS: {
  * Parses policy rules in HCL or JSON. Ignores unknown resource types, as Consul 1.8 does. Throws
  * `KvorumError` with code `internal` and Consul's message.
  */
-export function parseRules(text: string): PolicyRules {
+export function parseAclRules(text: string): PolicyRules {
   const tree = parseRuleTree(text);
   const whole: { [R in GlobalResource]?: AccessLevel } = {};
   for (const resource of GLOBAL_RESOURCES) {
@@ -78,7 +78,7 @@ export function parseRules(text: string): PolicyRules {
     ...parseNamedRules(tree[resource], resource, false),
     ...parseNamedRules(tree[`${resource}_prefix`], resource, true),
   ]);
-  return { named, whole };
+  return { named, global: whole };
 }
 
 function parseRuleTree(text: string): JsonObject {

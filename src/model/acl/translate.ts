@@ -1,12 +1,12 @@
 import { type HclToken, hclTokens } from "../../lib/hcl/index.ts";
-import { NAMED_RESOURCES, parseRules } from "./rules.ts";
+import { NAMED_RESOURCES, parseAclRules } from "./rules.ts";
 
 /**
  * Translates legacy rules (before Consul 1.4, when every name was a prefix) to the current syntax,
  * formatted as Consul does. Drops comments. Throws `KvorumError` if the rules cannot be parsed.
  */
-export function translateRules(text: string): string {
-  parseRules(text);
+export function translateLegacyAclRules(text: string): string {
+  parseAclRules(text);
   const lines: string[] = [];
   let depth = 0;
   let line = "";
@@ -59,7 +59,7 @@ function toPrefixKeyword(token: HclToken): string {
  * JSON. Throws `KvorumError` if they cannot be parsed.
  */
 export function convertLegacyRulesToPolicy(text: string): string {
-  const { named, whole } = parseRules(text);
+  const { named, global: whole } = parseAclRules(text);
   const sections = NAMED_RESOURCES.map((resource) => {
     const rules = named.filter((rule) => rule.resource === resource);
     const blocks = rules.map(({ name, access, intentions }) => ({

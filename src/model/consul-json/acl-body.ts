@@ -1,10 +1,10 @@
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { AclAuthMethodRow, AclPolicyRow } from "../acl.ts";
 import type {
+  AclPermissionsInput,
   AclRoleInput,
   AclTokenInput,
   BindingRuleInput,
-  GrantsInput,
   LegacyTokenInput,
 } from "../acl-calls.ts";
 import type { RowInput } from "../changes.ts";
@@ -16,48 +16,48 @@ import {
   goBool,
   goBytes,
   goDuration,
+  goMap,
+  goSlice,
   goString,
+  goStruct,
   JsonDecodeError,
-  list,
-  map,
   raftIndexField,
-  struct,
 } from "./go-struct.ts";
-import { enterpriseField, TENANCY_FIELDS } from "./unsupported.ts";
+import { TENANCY_FIELDS, unsupportedEnterpriseField } from "./unsupported.ts";
 
-const link = struct("structs.ACLTokenPolicyLink", { ID: goString, Name: goString });
-const serviceIdentity = struct("structs.ACLServiceIdentity", {
+const link = goStruct("structs.ACLTokenPolicyLink", { ID: goString, Name: goString });
+const serviceIdentity = goStruct("structs.ACLServiceIdentity", {
   ServiceName: goString,
-  Datacenters: list(goString, "string"),
+  Datacenters: goSlice(goString, "string"),
 });
-const nodeIdentity = struct("structs.ACLNodeIdentity", {
+const nodeIdentity = goStruct("structs.ACLNodeIdentity", {
   NodeName: goString,
   Datacenter: goString,
 });
-const templateVariables = struct("structs.ACLTemplatedPolicyVariables", { Name: goString });
-const templatedPolicy = struct("structs.ACLTemplatedPolicy", {
+const templateVariables = goStruct("structs.ACLTemplatedPolicyVariables", { Name: goString });
+const templatedPolicy = goStruct("structs.ACLTemplatedPolicy", {
   TemplateID: goString,
   TemplateName: goString,
   TemplateVariables: templateVariables,
-  Datacenters: list(goString, "string"),
+  Datacenters: goSlice(goString, "string"),
 });
 const granted = {
-  Policies: list(link, "structs.ACLTokenPolicyLink"),
-  ServiceIdentities: list(serviceIdentity, "*structs.ACLServiceIdentity"),
-  NodeIdentities: list(nodeIdentity, "*structs.ACLNodeIdentity"),
-  TemplatedPolicies: list(templatedPolicy, "*structs.ACLTemplatedPolicy"),
+  Policies: goSlice(link, "structs.ACLTokenPolicyLink"),
+  ServiceIdentities: goSlice(serviceIdentity, "*structs.ACLServiceIdentity"),
+  NodeIdentities: goSlice(nodeIdentity, "*structs.ACLNodeIdentity"),
+  TemplatedPolicies: goSlice(templatedPolicy, "*structs.ACLTemplatedPolicy"),
 };
 const stored = { Hash: goBytes, CreateIndex: raftIndexField, ModifyIndex: raftIndexField };
 
-const tokenBody = struct("structs.ACLToken", {
+const tokenBody = goStruct("structs.ACLToken", {
   ...TENANCY_FIELDS,
-  AuthMethodNamespace: enterpriseField,
+  AuthMethodNamespace: unsupportedEnterpriseField,
   ID: goString,
   AccessorID: goString,
   SecretID: goString,
   Description: goString,
   ...granted,
-  Roles: list(link, "structs.ACLTokenRoleLink"),
+  Roles: goSlice(link, "structs.ACLTokenRoleLink"),
   Rules: goString,
   Local: goBool,
   AuthMethod: goString,
@@ -66,16 +66,16 @@ const tokenBody = struct("structs.ACLToken", {
   CreateTime: goString,
   ...stored,
 });
-const policyBody = struct("structs.ACLPolicy", {
+const policyBody = goStruct("structs.ACLPolicy", {
   ...TENANCY_FIELDS,
   ID: goString,
   Name: goString,
   Description: goString,
   Rules: goString,
-  Datacenters: list(goString, "string"),
+  Datacenters: goSlice(goString, "string"),
   ...stored,
 });
-const roleBody = struct("structs.ACLRole", {
+const roleBody = goStruct("structs.ACLRole", {
   ...TENANCY_FIELDS,
   ID: goString,
   Name: goString,
@@ -83,20 +83,20 @@ const roleBody = struct("structs.ACLRole", {
   ...granted,
   ...stored,
 });
-const methodBody = struct("structs.ACLAuthMethod", {
+const methodBody = goStruct("structs.ACLAuthMethod", {
   ...TENANCY_FIELDS,
-  NamespaceRules: enterpriseField,
+  NamespaceRules: unsupportedEnterpriseField,
   Name: goString,
   Type: goString,
   DisplayName: goString,
   Description: goString,
   MaxTokenTTL: goDuration,
   TokenLocality: goString,
-  Config: map(goAny, "interface {}"),
+  Config: goMap(goAny, "interface {}"),
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
-const ruleBody = struct("structs.ACLBindingRule", {
+const ruleBody = goStruct("structs.ACLBindingRule", {
   ...TENANCY_FIELDS,
   ID: goString,
   Description: goString,
@@ -108,7 +108,7 @@ const ruleBody = struct("structs.ACLBindingRule", {
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
-const legacyBody = struct(
+const legacyBody = goStruct(
   "structs.ACL",
   {
     ID: goString,
@@ -120,10 +120,10 @@ const legacyBody = struct(
   },
   { loose: true },
 );
-const loginBody = struct("structs.ACLLoginParams", {
+const loginBody = goStruct("structs.ACLLoginParams", {
   AuthMethod: goString,
   BearerToken: goString,
-  Meta: map(goString, "string"),
+  Meta: goMap(goString, "string"),
 });
 
 /** Go's zero time. */
@@ -209,7 +209,7 @@ export function decodeLegacyToken(body: JsonValue): LegacyTokenInput {
   return { id, name, type: type || "client", rules };
 }
 
-export function decodeLogin(body: JsonValue): {
+export function decodeLoginRequest(body: JsonValue): {
   readonly authMethod: string;
   readonly bearerToken: string;
   readonly meta: Readonly<Record<string, string>>;
@@ -223,10 +223,10 @@ export function decodeLogin(body: JsonValue): {
 }
 
 type Links = DecodedValue<typeof granted.Policies>;
-const toLinks = (links: Links): GrantsInput["policies"] =>
+const toLinks = (links: Links): AclPermissionsInput["policies"] =>
   (links ?? []).map(({ ID: id, Name: name }) => ({ id, name }));
 
-function toGrants(decoded: DecodedStruct<typeof granted>): GrantsInput {
+function toGrants(decoded: DecodedStruct<typeof granted>): AclPermissionsInput {
   const templatedPolicies = (decoded.TemplatedPolicies ?? []).map((policy) => ({
     templateName: policy.TemplateName,
     name: policy.TemplateVariables.Name,
@@ -247,8 +247,8 @@ function toGrants(decoded: DecodedStruct<typeof granted>): GrantsInput {
   };
 }
 
-const authorizations = list(
-  struct("structs.ACLAuthorizationRequest", {
+const authorizations = goSlice(
+  goStruct("structs.ACLAuthorizationRequest", {
     Resource: goString,
     Segment: goString,
     Access: goString,
@@ -264,7 +264,7 @@ export function decodeAuthorizations(
   );
 }
 
-const ownToken = struct("api.AgentToken", { Token: goString });
+const ownToken = goStruct("api.AgentToken", { Token: goString });
 
 /** Decodes a request that sets one of the agent's own tokens at runtime. */
 export function decodeAgentToken(body: JsonValue): string {
@@ -276,7 +276,7 @@ export function decodeTemplateVariable(body: JsonValue): string {
   return decodeJson(templateVariables, body).Name;
 }
 
-const bootstrapBody = struct("api.BootstrapRequest", { BootstrapSecret: goString });
+const bootstrapBody = goStruct("api.BootstrapRequest", { BootstrapSecret: goString });
 
 /** Decodes a bootstrap request, and returns the requested secret or an empty string. */
 export function decodeBootstrapSecret(body: JsonValue): string {

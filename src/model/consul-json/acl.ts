@@ -3,15 +3,15 @@ import type {
   AclAuthMethodRow,
   AclBindingRuleRow,
   AclLink,
+  AclPermissions,
   AclPolicyRow,
   AclRoleRow,
   AclTokenRow,
-  Grants,
   ImportedAclRow,
   TemplatedPolicy,
 } from "../acl.ts";
 import type { ObjectRow } from "../changes.ts";
-import { writeList, writeStringList } from "./write.ts";
+import { writeJsonList, writeStringList } from "./write.ts";
 
 /** The placeholder that is returned in place of a secret that the caller may not read. */
 const HIDDEN_SECRET = "<hidden>";
@@ -127,17 +127,20 @@ function writeHashAndIndexes(
 }
 
 function writeGrants(
-  { policies, serviceIdentities, nodeIdentities, templatedPolicies = [] }: Grants,
+  { policies, serviceIdentities, nodeIdentities, templatedPolicies = [] }: AclPermissions,
   names: Names,
   roles: readonly AclLink[] = [],
 ): string {
   const links = (links: readonly AclLink[]): string =>
-    writeList(links, ({ id }) => `{"ID":${quoteJson(id)},"Name":${quoteJson(names[id] ?? "")}}`);
-  const services = writeList(serviceIdentities, ({ serviceName, datacenters }) => {
+    writeJsonList(
+      links,
+      ({ id }) => `{"ID":${quoteJson(id)},"Name":${quoteJson(names[id] ?? "")}}`,
+    );
+  const services = writeJsonList(serviceIdentities, ({ serviceName, datacenters }) => {
     const where = datacenters.length === 0 ? "" : `,"Datacenters":${writeStringList(datacenters)}`;
     return `{"ServiceName":${quoteJson(serviceName)}${where}}`;
   });
-  const nodes = writeList(
+  const nodes = writeJsonList(
     nodeIdentities,
     ({ nodeName, datacenter }) =>
       `{"NodeName":${quoteJson(nodeName)},"Datacenter":${quoteJson(datacenter)}}`,
@@ -149,7 +152,7 @@ function writeGrants(
     nodeIdentities.length === 0 ? "" : `,"NodeIdentities":${nodes}`,
     templatedPolicies.length === 0
       ? ""
-      : `,"TemplatedPolicies":${writeList(templatedPolicies, writeTemplatedPolicy)}`,
+      : `,"TemplatedPolicies":${writeJsonList(templatedPolicies, writeTemplatedPolicy)}`,
   ].join("");
 }
 

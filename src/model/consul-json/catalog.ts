@@ -8,33 +8,36 @@ import type {
 import { writeChecks } from "./check.ts";
 import { memoizeEncoder } from "./memoize.ts";
 import { writePortsField } from "./ports.ts";
-import { writeConnect, writeProxy } from "./proxy.ts";
-import { writeList, writeMap, writeStringList, writeStringMap } from "./write.ts";
+import { writeConnectSettings, writeProxySettings } from "./proxy.ts";
+import { writeJsonList, writeJsonMap, writeStringList, writeStringMap } from "./write.ts";
 
 /**
  * How Consul encodes unset tags: an empty list in catalog responses, and `null` in transaction
  * responses.
  */
-export type UnsetTagsEncoding = "[]" | "null";
+export type NilTagsJsonEncoding = "[]" | "null";
 
 export function writeNode(node: CatalogNode): string {
   return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"CreateIndex":${node.createIndex},"ModifyIndex":${node.modifyIndex}}`;
 }
 
 export const writeNodes = memoizeEncoder((nodes: readonly CatalogNode[]): string =>
-  writeList(nodes, writeNode),
+  writeJsonList(nodes, writeNode),
 );
 
 /**
  * Encodes a service without its node's fields, for `catalog/node`, `health/service` and
  * transactions.
  */
-export function writeService(service: ServiceInstance, nilTags: UnsetTagsEncoding = "[]"): string {
+export function writeService(
+  service: ServiceInstance,
+  nilTags: NilTagsJsonEncoding = "[]",
+): string {
   const kind = service.kind === "" ? "" : `"Kind":${quoteJson(service.kind)},`;
   const tagged = hasMembers(service.taggedAddresses)
     ? `"TaggedAddresses":${writeAddresses(service)},`
     : "";
-  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeStringList(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeStringMap(service.meta)},"Port":${service.port}${writePortsField(service, "Ports")}${writeSocketPath(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeProxy(service.proxy)},"Connect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
+  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeStringList(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeStringMap(service.meta)},"Port":${service.port}${writePortsField(service, "Ports")}${writeSocketPath(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeProxySettings(service.proxy)},"Connect":${writeConnectSettings(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
 /**
@@ -45,11 +48,11 @@ export function writeServiceNode(instance: ServiceWithNode): string {
   const tagged = hasMembers(service.taggedAddresses)
     ? `"ServiceTaggedAddresses":${writeAddresses(service)},`
     : "";
-  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writePortsField(service, "ServicePorts")}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxy(service.proxy)},"ServiceConnect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
+  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writePortsField(service, "ServicePorts")}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxySettings(service.proxy)},"ServiceConnect":${writeConnectSettings(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
 export const writeServiceNodes = memoizeEncoder((instances: readonly ServiceWithNode[]): string =>
-  writeList(instances, writeServiceNode),
+  writeJsonList(instances, writeServiceNode),
 );
 
 /**
@@ -61,7 +64,7 @@ export function writeNodeServices(
 ): string {
   if (found === undefined) return "null";
   const byId = Object.fromEntries(found.services.map((service) => [service.id, service]));
-  return `{"Node":${writeNode(found.node)},"Services":${writeMap(byId, (service) => writeService(service))}}`;
+  return `{"Node":${writeNode(found.node)},"Services":${writeJsonMap(byId, (service) => writeService(service))}}`;
 }
 
 /**
@@ -76,20 +79,20 @@ export function writeNodeServiceList(
   const services =
     found.services.length === 0 && !filtered
       ? "null"
-      : writeList(found.services, (service) => writeService(service));
+      : writeJsonList(found.services, (service) => writeService(service));
   return `{"Node":${writeNode(found.node)},"Services":${services}}`;
 }
 
 /** Encodes the `catalog/services` response, which maps service names to their tags. */
 export const writeServiceTags = memoizeEncoder(
   (services: Readonly<Record<string, readonly string[]>>): string =>
-    writeMap(services, writeStringList),
+    writeJsonMap(services, writeStringList),
 );
 
 /** Encodes the `health/service` response: instances with their service and node checks. */
 export const writeInstancesWithChecks = memoizeEncoder(
   (instances: readonly InstanceWithChecks[]): string =>
-    writeList(
+    writeJsonList(
       instances,
       (one) =>
         `{"Node":${writeNode(one.node)},"Service":${writeService(one.service)},"Checks":${writeChecks(one.checks)}}`,
@@ -106,7 +109,7 @@ function writeWeights(service: ServiceInstance): string {
 }
 
 function writeAddresses(service: ServiceInstance): string {
-  return writeMap(
+  return writeJsonMap(
     service.taggedAddresses,
     (at) => `{"Address":${quoteJson(at.address)},"Port":${at.port}}`,
   );

@@ -8,14 +8,14 @@ import {
   goBool,
   goDuration,
   goInt,
+  goMap,
+  goSlice,
   goString,
-  list,
-  map,
-  struct,
+  goStruct,
 } from "./go-struct.ts";
 import { memoizeEncoder } from "./memoize.ts";
 import { unimplementedField } from "./unsupported.ts";
-import { writeList, writeStringList } from "./write.ts";
+import { writeJsonList, writeStringList } from "./write.ts";
 
 /**
  * Encodes a check as Consul 1.8.7 does. Unset tags are an empty list by default, and `null` in
@@ -27,7 +27,7 @@ export function writeCheck(check: Check, nilTags: "[]" | "null" = "[]"): string 
 }
 
 export function writeChecks(checks: readonly Check[]): string {
-  return writeList(checks, (check) => writeCheck(check));
+  return writeJsonList(checks, (check) => writeCheck(check));
 }
 
 /** Memoized `writeChecks`, for responses that are sent to many clients. */
@@ -37,13 +37,13 @@ export const writeCheckList = memoizeEncoder(writeChecks);
  * Encodes a `Check.definition` value that the `definition` decoder produced. Returns `{}` if the
  * value is absent.
  */
-function writeDefinition(definition: unknown): string {
-  return typeof definition === "object" && definition !== null
-    ? writeJson(definition as JsonObject)
+function writeDefinition(checkDefinitionField: unknown): string {
+  return typeof checkDefinitionField === "object" && checkDefinitionField !== null
+    ? writeJson(checkDefinitionField as JsonObject)
     : "{}";
 }
 
-const definitionBody = struct(
+const definitionBody = goStruct(
   "structs.HealthCheckDefinition",
   {
     Interval: goDuration,
@@ -52,11 +52,11 @@ const definitionBody = struct(
     DeregisterCriticalServiceAfter: goDuration,
     HTTP: goString,
     TLSSkipVerify: goBool,
-    Header: map(list(goString, "string"), "[]string"),
+    Header: goMap(goSlice(goString, "string"), "[]string"),
     Method: goString,
     Body: goString,
     TCP: goString,
-    ScriptArgs: list(goString, "string"),
+    ScriptArgs: goSlice(goString, "string"),
     DockerContainerID: goString,
     Shell: goString,
     GRPC: goString,
@@ -86,7 +86,7 @@ type DefinitionBody = DecodedValue<typeof definitionBody>;
  * Decodes a check's `Definition` into its non-empty fields, in Consul's order and format, or
  * `undefined` if all are empty. Unknown fields are ignored.
  */
-export const definition: GoFieldDecoder<JsonObject | undefined> = {
+export const checkDefinitionField: GoFieldDecoder<JsonObject | undefined> = {
   zero: undefined,
   read: (value, location) =>
     value === null ? undefined : normalizeDefinition(definitionBody.read(value, location)),
@@ -138,9 +138,9 @@ function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
  * Infers a check's type from its definition. Returns an empty string if the definition is not
  * runnable.
  */
-export function inferCheckType(definition: JsonObject | undefined): string {
+export function inferCheckType(checkDefinitionField: JsonObject | undefined): string {
   const { Interval, GRPC, HTTP, TTL, TCP, AliasNode, AliasService, ScriptArgs, DockerContainerID } =
-    definition ?? {};
+    checkDefinitionField ?? {};
   if (GRPC !== undefined && Interval !== undefined) return "grpc";
   if (HTTP !== undefined && Interval !== undefined) return "http";
   if (TTL !== undefined) return "ttl";

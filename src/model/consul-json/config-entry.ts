@@ -6,7 +6,7 @@ import {
   quoteJson,
 } from "../../lib/util/json.ts";
 import type { ConfigEntryRow } from "../config-entries.ts";
-import { decodeJson, goString, JsonDecodeError, struct } from "./go-struct.ts";
+import { decodeJson, goString, goStruct, JsonDecodeError } from "./go-struct.ts";
 
 /** Fields with user-defined contents. The keys inside these fields are not renamed. */
 const OPAQUE_FIELDS = new Set(["Meta", "Config", "Arguments", "Add", "Set"]);
@@ -26,7 +26,7 @@ const ACRONYMS = new Set([
   "url",
 ]);
 
-const header = struct(
+const header = goStruct(
   "structs.ConfigEntry",
   { Kind: goString, Name: goString, Namespace: goString, Partition: goString },
   { loose: true },

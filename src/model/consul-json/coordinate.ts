@@ -4,18 +4,18 @@ import type { DatacenterCoordinates, NodeCoordinate } from "../coordinate.ts";
 import {
   decodeJson,
   goFloat64,
+  goSlice,
   goString,
+  goStruct,
   JsonDecodeError,
-  list,
   optional,
-  struct,
 } from "./go-struct.ts";
-import { enterpriseField } from "./unsupported.ts";
-import { writeList } from "./write.ts";
+import { unsupportedEnterpriseField } from "./unsupported.ts";
+import { writeJsonList } from "./write.ts";
 
 /** Encodes the `coordinate/nodes` and `coordinate/node` responses. */
 export function writeCoordinates(coordinates: readonly NodeCoordinate[]): string {
-  return writeList(
+  return writeJsonList(
     coordinates,
     ({ node, segment, coord }) =>
       `{"Node":${quoteJson(node)},"Segment":${quoteJson(segment)},"Coord":${writeCoordinate(coord)}}`,
@@ -24,7 +24,7 @@ export function writeCoordinates(coordinates: readonly NodeCoordinate[]): string
 
 /** Encodes the `coordinate/datacenters` response. */
 export function writeDatacenterCoordinates(datacenters: readonly DatacenterCoordinates[]): string {
-  return writeList(
+  return writeJsonList(
     datacenters,
     ({ datacenter, areaId, coordinates }) =>
       `{"Datacenter":${quoteJson(datacenter)},"AreaID":${quoteJson(areaId)},"Coordinates":${coordinates.length === 0 ? "null" : writeCoordinates(coordinates)}}`,
@@ -35,14 +35,14 @@ export function writeCoordinate({ vec, error, adjustment, height }: Coordinate):
   return `{"Vec":[${vec.join(",")}],"Error":${error},"Adjustment":${adjustment},"Height":${height}}`;
 }
 
-const coordinate = struct("coordinate.Coordinate", {
-  Vec: list(goFloat64, "float64"),
+const coordinate = goStruct("coordinate.Coordinate", {
+  Vec: goSlice(goFloat64, "float64"),
   Error: goFloat64,
   Adjustment: goFloat64,
   Height: goFloat64,
 });
-const body = struct("structs.CoordinateUpdateRequest", {
-  Partition: enterpriseField,
+const body = goStruct("structs.CoordinateUpdateRequest", {
+  Partition: unsupportedEnterpriseField,
   Datacenter: goString,
   Node: goString,
   Segment: goString,

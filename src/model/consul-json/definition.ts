@@ -9,15 +9,15 @@ import {
   goBool,
   goDuration,
   goInt,
+  goMap,
+  goSlice,
   goString,
-  list,
-  map,
+  goStruct,
   optional,
-  struct,
 } from "./go-struct.ts";
 import { encodePorts, portsField, toServicePorts } from "./ports.ts";
 import { proxySettingsField } from "./proxy.ts";
-import { meshField, TENANCY_FIELDS, unimplementedField } from "./unsupported.ts";
+import { TENANCY_FIELDS, unimplementedField, unsupportedMeshField } from "./unsupported.ts";
 
 /**
  * The fields that standalone and nested checks have in common. Their behavior was verified against
@@ -36,9 +36,9 @@ const CHECK_FIELDS = {
   Name: goString,
   Notes: goString,
   Status: goString,
-  ScriptArgs: list(goString, "string"),
+  ScriptArgs: goSlice(goString, "string"),
   HTTP: goString,
-  Header: map(list(goString, "string"), "[]string"),
+  Header: goMap(goSlice(goString, "string"), "[]string"),
   Method: goString,
   Body: goString,
   TCP: goString,
@@ -78,12 +78,12 @@ const SERVICE_ALIASES: Readonly<Record<string, string>> = {
 };
 
 const CHECK_NAMES = { spellings: CHECK_ALIASES } as const;
-const standaloneCheck = struct(
+const standaloneCheck = goStruct(
   "structs.CheckDefinition",
   { ID: goString, ServiceID: goString, Token: goString, ...CHECK_FIELDS },
   CHECK_NAMES,
 );
-const nestedCheck = struct(
+const nestedCheck = goStruct(
   "structs.CheckType",
   {
     CheckID: goString,
@@ -95,24 +95,24 @@ const nestedCheck = struct(
   CHECK_NAMES,
 );
 
-const address = struct("structs.ServiceAddress", { Address: goString, Port: goInt });
-const weights = struct("structs.Weights", { Passing: goInt, Warning: goInt });
+const address = goStruct("structs.ServiceAddress", { Address: goString, Port: goInt });
+const weights = goStruct("structs.Weights", { Passing: goInt, Warning: goInt });
 
 const SERVICE_FIELDS = {
   ...TENANCY_FIELDS,
-  Locality: meshField,
+  Locality: unsupportedMeshField,
   Ports: portsField,
   Kind: goString,
   ID: goString,
   Name: goString,
-  Tags: list(goString, "string"),
+  Tags: goSlice(goString, "string"),
   Address: goString,
-  TaggedAddresses: map(address, "structs.ServiceAddress"),
-  Meta: map(goString, "string"),
+  TaggedAddresses: goMap(address, "structs.ServiceAddress"),
+  Meta: goMap(goString, "string"),
   Port: goInt,
   SocketPath: goString,
   Check: optional(nestedCheck),
-  Checks: list(nestedCheck, "*structs.CheckType"),
+  Checks: goSlice(nestedCheck, "*structs.CheckType"),
   Weights: optional(weights),
   Token: goString,
   EnableTagOverride: goBool,
@@ -131,7 +131,7 @@ const connect: GoFieldDecoder<ServiceDefinition["connect"]> = {
     return { native: decoded.Native, sidecar: decoded.SidecarService };
   },
 };
-const serviceFields = struct(
+const serviceFields = goStruct(
   "structs.ServiceDefinition",
   { ...SERVICE_FIELDS, Connect: connect },
   { spellings: SERVICE_ALIASES },
@@ -146,7 +146,7 @@ const service: GoFieldDecoder<ServiceDefinition> = {
  * service definition that ignores unknown fields.
  */
 function connectFields() {
-  return struct(
+  return goStruct(
     "structs.ServiceConnect",
     { Native: goBool, SidecarService: optional(service) },
     { loose: true, spellings: { sidecar_service: "SidecarService" } },
@@ -175,7 +175,7 @@ export function decodeCheckDefinition(body: JsonValue): CheckDefinition {
   };
 }
 
-const update = struct("agent.checkUpdate", { Status: goString, Output: goString });
+const update = goStruct("agent.checkUpdate", { Status: goString, Output: goString });
 
 /** Decodes an `agent/check/update` body. Throws `JsonDecodeError`. */
 export function decodeCheckUpdate(body: JsonValue): {

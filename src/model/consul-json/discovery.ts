@@ -5,17 +5,17 @@ import type { PreparedQuery } from "../operator.ts";
 import type { ReadMeta } from "../options.ts";
 import { writeNode, writeService } from "./catalog.ts";
 import { writeCheck } from "./check.ts";
-import { writeQuery } from "./query.ts";
-import { writeList, writeStringList, writeStringMap } from "./write.ts";
+import { writePreparedQuery } from "./query.ts";
+import { writeJsonList, writeStringList, writeStringMap } from "./write.ts";
 
 /** Encodes the `internal/ui/node` response, in which unset tags are `null`. */
 export function writeNodeDetails({ node, services, checks }: CatalogNodeDetails): string {
-  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"Services":${writeList(services, (service) => writeService(service, "null"))},"Checks":${writeList(checks, (check) => writeCheck(check, "null"))}}`;
+  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"Services":${writeJsonList(services, (service) => writeService(service, "null"))},"Checks":${writeJsonList(checks, (check) => writeCheck(check, "null"))}}`;
 }
 
 /** Encodes the `internal/ui/nodes` response. */
 export function writeNodeDetailsList(nodes: readonly CatalogNodeDetails[]): string {
-  return writeList(nodes, writeNodeDetails);
+  return writeJsonList(nodes, writeNodeDetails);
 }
 
 /** The summary of one service in the web UI. */
@@ -44,7 +44,7 @@ export function writeServiceSummaries(instances: readonly InstanceWithChecks[]):
     summaries.set(service, summary);
     addTo(summary, instance);
   }
-  return writeList(
+  return writeJsonList(
     [...summaries].sort(([a], [b]) => (a < b ? -1 : 1)),
     ([name, summary]) => writeSummary(name, summary),
   );
@@ -95,9 +95,9 @@ export function writeQueryExecution(
   { found, failovers, meta }: QueryExecution,
   consistency: string,
 ): string {
-  const nodes = writeList(found.instances, ({ node, service, checks }) => {
+  const nodes = writeJsonList(found.instances, ({ node, service, checks }) => {
     const shown =
-      checks.length === 0 ? "null" : writeList(checks, (check) => writeCheck(check, "null"));
+      checks.length === 0 ? "null" : writeJsonList(checks, (check) => writeCheck(check, "null"));
     return `{"Node":${writeNode(node)},"Service":${writeService(service, "null")},"Checks":${shown}}`;
   });
   return `{"Service":${quoteJson(found.service)},"Nodes":${nodes},"DNS":{"TTL":${quoteJson(found.ttl)}},"Datacenter":${quoteJson(found.datacenter)},"Failovers":${failovers},${writeMeta(meta, consistency)}}`;
@@ -109,5 +109,5 @@ export function writeQueryExplanation(
   meta: ReadMeta,
   consistency: string,
 ): string {
-  return `{"Query":${writeQuery(query)},${writeMeta(meta, consistency)}}`;
+  return `{"Query":${writePreparedQuery(query)},${writeMeta(meta, consistency)}}`;
 }

@@ -1,5 +1,5 @@
 import { DurationError, formatDuration, parseDuration } from "../../lib/util/duration.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { formatGoTypeError } from "../../lib/util/go-type-error.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 
@@ -16,7 +16,7 @@ export class UnknownFieldError extends JsonDecodeError {
   readonly field: string;
 
   constructor(field: string) {
-    super(`json: unknown field ${goQuote(field)}`);
+    super(`json: unknown field ${quoteGoString(field)}`);
     this.field = field;
   }
 }
@@ -65,7 +65,7 @@ export const goString: GoFieldDecoder<string> = {
   zero: "",
   read(value, location) {
     if (value === null) return "";
-    if (typeof value !== "string") throw typeMismatchError(value, location, "string");
+    if (typeof value !== "string") throw createTypeMismatchError(value, location, "string");
     return value;
   },
 };
@@ -74,7 +74,7 @@ export const goBool: GoFieldDecoder<boolean> = {
   zero: false,
   read(value, location) {
     if (value === null) return false;
-    if (typeof value !== "boolean") throw typeMismatchError(value, location, "bool");
+    if (typeof value !== "boolean") throw createTypeMismatchError(value, location, "bool");
     return value;
   },
 };
@@ -85,7 +85,7 @@ export const goInt: GoFieldDecoder<number> = {
   read(value, location) {
     if (value === null) return 0;
     if (typeof value !== "number" || !Number.isSafeInteger(value))
-      throw typeMismatchError(value, location, "int");
+      throw createTypeMismatchError(value, location, "int");
     return value;
   },
 };
@@ -96,20 +96,21 @@ export const goFloat64: GoFieldDecoder<number> = {
   read(value, location) {
     if (value === null) return 0;
     if (typeof value !== "number" && typeof value !== "bigint")
-      throw typeMismatchError(value, location, "float64");
+      throw createTypeMismatchError(value, location, "float64");
     return toFloat64(value);
   },
 };
 
 const UINT64_MAX = (1n << 64n) - 1n;
 
-export const uint64: GoFieldDecoder<bigint> = {
+export const goUint64: GoFieldDecoder<bigint> = {
   zero: 0n,
   read(value, location) {
     if (value === null) return 0n;
     const integer =
       typeof value === "bigint" ? value : Number.isInteger(value) ? BigInt(Number(value)) : -1n;
-    if (integer < 0n || integer > UINT64_MAX) throw typeMismatchError(value, location, "uint64");
+    if (integer < 0n || integer > UINT64_MAX)
+      throw createTypeMismatchError(value, location, "uint64");
     return integer;
   },
 };
@@ -117,10 +118,10 @@ export const uint64: GoFieldDecoder<bigint> = {
 /** A Raft index: a uint64, clamped to the largest safe integer. */
 export const raftIndexField: GoFieldDecoder<number> = {
   zero: 0,
-  read: (value, location) => clampIndex(uint64.read(value, location)),
+  read: (value, location) => clampToSafeInteger(goUint64.read(value, location)),
 };
 
-export function clampIndex(value: bigint): number {
+export function clampToSafeInteger(value: bigint): number {
   return value > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(value);
 }
 
@@ -167,11 +168,11 @@ const octet: GoFieldDecoder<number> = {
   zero: 0,
   read(value, location) {
     if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 255)
-      throw typeMismatchError(value, location, "uint8");
+      throw createTypeMismatchError(value, location, "uint8");
     return value;
   },
 };
-const octets = list(octet, "uint8");
+const octets = goSlice(octet, "uint8");
 
 /**
  * A Go `[]byte`: either padded base64, in which line breaks are ignored, or an array of numbers.
@@ -181,7 +182,7 @@ export const goBytes: GoFieldDecoder<Uint8Array> = {
   read(value, location) {
     if (value === null) return this.zero;
     if (isJsonArray(value)) return Uint8Array.from(octets.read(value, location) ?? []);
-    if (typeof value !== "string") throw typeMismatchError(value, location, "[]uint8");
+    if (typeof value !== "string") throw createTypeMismatchError(value, location, "[]uint8");
     const plain = value.replace(/[\r\n]/g, "");
     if (plain.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(plain)) {
       const invalidOffset = plain.search(/[^A-Za-z0-9+/]/);
@@ -196,7 +197,7 @@ export const goBytes: GoFieldDecoder<Uint8Array> = {
 /** Any JSON value, with object keys sorted as Go encodes them. */
 export const goAny: GoFieldDecoder<JsonValue> = { zero: null, read: (value) => sortedJson(value) };
 
-export function list<T>(
+export function goSlice<T>(
   of: GoFieldDecoder<T>,
   goType: string,
 ): GoFieldDecoder<readonly T[] | undefined> {
@@ -204,13 +205,13 @@ export function list<T>(
     zero: undefined,
     read(value, location) {
       if (value === null) return undefined;
-      if (!isJsonArray(value)) throw typeMismatchError(value, location, `[]${goType}`);
+      if (!isJsonArray(value)) throw createTypeMismatchError(value, location, `[]${goType}`);
       return value.map((item) => (item === null ? of.zero : of.read(item, location)));
     },
   };
 }
 
-export function map<T>(
+export function goMap<T>(
   of: GoFieldDecoder<T>,
   goType: string,
 ): GoFieldDecoder<Readonly<Record<string, T>> | undefined> {
@@ -218,7 +219,8 @@ export function map<T>(
     zero: undefined,
     read(value, location) {
       if (value === null) return undefined;
-      if (!isJsonObject(value)) throw typeMismatchError(value, location, `map[string]${goType}`);
+      if (!isJsonObject(value))
+        throw createTypeMismatchError(value, location, `map[string]${goType}`);
       const read = Object.keys(value).map((name): [string, T] => [
         name,
         of.read(value[name] ?? null, location),
@@ -242,7 +244,7 @@ export interface StructOptions {
  * rejected unless `loose` is set. `name` is the Go type name that error messages show. Field paths
  * in those messages start with the last component of `name`.
  */
-export function struct<F extends Fields>(
+export function goStruct<F extends Fields>(
   name: string,
   fields: F,
   options: StructOptions = {},
@@ -258,7 +260,7 @@ export function struct<F extends Fields>(
     zero,
     read(value, location) {
       if (value === null) return zero;
-      if (!isJsonObject(value)) throw typeMismatchError(value, location, name);
+      if (!isJsonObject(value)) throw createTypeMismatchError(value, location, name);
       const out: Record<string, unknown> = { ...zero };
       const aliased: Record<string, unknown> = {};
       for (const inputName of Object.keys(value)) {
@@ -307,7 +309,7 @@ export function formatJsonDuration(value: bigint): string {
 }
 
 /** Creates the error for a type mismatch. */
-export function typeMismatchError(
+export function createTypeMismatchError(
   value: JsonValue,
   location: FieldLocation,
   goType: string,

@@ -15,14 +15,14 @@ export {
   decodeBindingRule,
   decodeBootstrapSecret,
   decodeLegacyToken,
-  decodeLogin,
+  decodeLoginRequest,
   decodePolicy,
   decodeRole,
   decodeTemplateVariable,
   decodeToken,
 } from "./acl-body.ts";
 export {
-  type UnsetTagsEncoding,
+  type NilTagsJsonEncoding,
   writeInstancesWithChecks,
   writeNode,
   writeNodeServiceList,
@@ -57,7 +57,7 @@ export {
 } from "./discovery.ts";
 export { JsonDecodeError, UnknownFieldError } from "./go-struct.ts";
 export { writeKeyringResponses } from "./gossip.ts";
-export { writeKeys, writeKvEntry, writeOneKvEntry } from "./kv.ts";
+export { writeKvEntry, writeKvKeyList, writeSingleKvEntryList } from "./kv.ts";
 export { KvListCache } from "./kv-lists.ts";
 export {
   type LocalServiceHealth,
@@ -74,8 +74,8 @@ export {
   writeOperatorHealth,
   writeRaftConfiguration,
 } from "./operator.ts";
-export { decodeQuery, writeQueries, writeQuery } from "./query.ts";
+export { decodePreparedQuery, writePreparedQueries, writePreparedQuery } from "./query.ts";
 export { decodeDeregistration, decodeRegistration } from "./registration.ts";
 export { decodeSessionBody, type SessionBody, writeSession, writeSessions } from "./session.ts";
 export { decodeTxn, type TxnBody, writeTxnErrors, writeTxnResults } from "./txn.ts";
-export { writeList, writeStringList } from "./write.ts";
+export { writeJsonList, writeStringList } from "./write.ts";

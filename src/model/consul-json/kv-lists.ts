@@ -1,4 +1,4 @@
-import { flatString } from "../../lib/util/flat-string.ts";
+import { flattenString } from "../../lib/util/flat-string.ts";
 import { quoteJsonBytes } from "../../lib/util/json.ts";
 import { JsonByteWriter } from "../../lib/util/json-bytes.ts";
 import type { KvEntry } from "../kv.ts";
@@ -90,7 +90,7 @@ export class KvListCache {
       return;
     }
     // Copy the name, because a sliced string would keep the entire request line in memory.
-    this.#cache.set(flatString(name), encoded);
+    this.#cache.set(flattenString(name), encoded);
     this.#cachedBytes += encoded.retainedBytes;
     for (const oldest of this.#cache.keys()) {
       if (this.#cachedBytes <= this.#maxBytes) return;

@@ -2,7 +2,7 @@ import { type ByteString, byteStringToBase64 } from "../../lib/util/byte-string.
 import { quoteJsonBytes } from "../../lib/util/json.ts";
 import type { KvEntry } from "../kv.ts";
 import { memoizeLastEncoding } from "./memoize.ts";
-import { writeList } from "./write.ts";
+import { writeJsonList } from "./write.ts";
 
 /**
  * Encodes a KV entry as Consul 1.8.7 does. The JSON is built by hand because this is the hottest
@@ -16,8 +16,10 @@ export function writeKvEntry(entry: KvEntry, withValue = true): string {
 }
 
 /** Encodes a list that contains a single entry. */
-export const writeOneKvEntry = memoizeLastEncoding((entry: KvEntry) => `[${writeKvEntry(entry)}]`);
+export const writeSingleKvEntryList = memoizeLastEncoding(
+  (entry: KvEntry) => `[${writeKvEntry(entry)}]`,
+);
 
-export function writeKeys(keys: readonly ByteString[]): string {
-  return writeList(keys, quoteJsonBytes);
+export function writeKvKeyList(keys: readonly ByteString[]): string {
+  return writeJsonList(keys, quoteJsonBytes);
 }

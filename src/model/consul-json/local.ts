@@ -9,7 +9,7 @@ import {
 import type { LocalCheck, LocalService } from "../agent.ts";
 import { writeCheck } from "./check.ts";
 import { writePortsField } from "./ports.ts";
-import { writeList, writeMap, writeStringList, writeStringMap } from "./write.ts";
+import { writeJsonList, writeJsonMap, writeStringList, writeStringMap } from "./write.ts";
 
 /** The health of a service instance, according to its agent's local checks. */
 export interface LocalServiceHealth {
@@ -21,8 +21,9 @@ export interface LocalServiceHealth {
 
 /** Encodes the `agent/services` response, keyed by service ID. */
 export function writeAgentServices(services: readonly LocalService[]): string {
-  return writeMap(Object.fromEntries(services.map((service) => [service.id, service])), (service) =>
-    writeAgentService(service),
+  return writeJsonMap(
+    Object.fromEntries(services.map((service) => [service.id, service])),
+    (service) => writeAgentService(service),
   );
 }
 
@@ -46,7 +47,7 @@ export function writeAgentService(service: LocalService, contentHash = ""): stri
 
 /** Encodes the `agent/checks` response, keyed by check ID. */
 export function writeAgentChecks(checks: readonly LocalCheck[]): string {
-  return writeMap(Object.fromEntries(checks.map((check) => [check.checkId, check])), (check) =>
+  return writeJsonMap(Object.fromEntries(checks.map((check) => [check.checkId, check])), (check) =>
     writeCheck({ ...check, createIndex: 0, modifyIndex: 0 }),
   );
 }
@@ -57,12 +58,12 @@ export function writeAgentChecks(checks: readonly LocalCheck[]): string {
  */
 export function writeLocalServiceHealth(health: LocalServiceHealth | undefined): string {
   if (health === undefined) return `{"AggregatedStatus":"critical","Service":null,"Checks":null}`;
-  const checks = writeList(health.checks, writeHealthCheck);
+  const checks = writeJsonList(health.checks, writeHealthCheck);
   return `{"AggregatedStatus":${quoteJson(health.status)},"Service":${writeAgentService(health.service)},"Checks":${checks}}`;
 }
 
 export function writeLocalServiceHealthList(healths: readonly LocalServiceHealth[]): string {
-  return writeList(healths, writeLocalServiceHealth);
+  return writeJsonList(healths, writeLocalServiceHealth);
 }
 
 const EMPTY_DEFINITION =
@@ -78,7 +79,7 @@ function writeHealthCheck(check: LocalCheck): string {
 }
 
 function writeTagged({ taggedAddresses }: LocalService): string {
-  return writeMap(
+  return writeJsonMap(
     taggedAddresses,
     (at) => `{"Address":${quoteJson(at.address)},"Port":${at.port}}`,
   );

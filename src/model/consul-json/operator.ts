@@ -1,12 +1,12 @@
 import { durationToMs, formatDurationMs } from "../../lib/util/duration.ts";
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { AutopilotConfig, OperatorHealth, RaftConfigurationInfo } from "../operator.ts";
-import { decodeJson, goBool, goDuration, goString, raftIndexField, struct } from "./go-struct.ts";
-import { writeList } from "./write.ts";
+import { decodeJson, goBool, goDuration, goString, goStruct, raftIndexField } from "./go-struct.ts";
+import { writeJsonList } from "./write.ts";
 
 /** Encodes the `operator/raft/configuration` response. */
 export function writeRaftConfiguration(info: RaftConfigurationInfo): string {
-  const servers = writeList(
+  const servers = writeJsonList(
     info.servers,
     (server) =>
       `{"ID":${quoteJson(server.id)},"Node":${quoteJson(server.node)},"Address":${quoteJson(server.address)},"Leader":${server.leader},"ProtocolVersion":${quoteJson(server.protocolVersion)},"Voter":${server.voter}}`,
@@ -21,7 +21,7 @@ export function writeAutopilotConfig(config: AutopilotConfig): string {
 
 /** Encodes the `operator/autopilot/health` response. */
 export function writeOperatorHealth(health: OperatorHealth): string {
-  const servers = writeList(
+  const servers = writeJsonList(
     health.servers,
     (server) =>
       `{"ID":${quoteJson(server.id)},"Name":${quoteJson(server.name)},"Address":${quoteJson(server.address)},"SerfStatus":"${server.serfStatus}","Version":${quoteJson(server.version)},"Leader":${server.leader},"LastContact":"${formatDurationMs(server.lastContactMs)}","LastTerm":${server.lastTerm},"LastIndex":${server.lastIndex},"Healthy":${server.healthy},"Voter":${server.voter},"StableSince":${quoteJson(server.stableSince)}}`,
@@ -29,7 +29,7 @@ export function writeOperatorHealth(health: OperatorHealth): string {
   return `{"Healthy":${health.healthy},"FailureTolerance":${health.failureTolerance},"Servers":${servers}}`;
 }
 
-const autopilotBody = struct("api.AutopilotConfiguration", {
+const autopilotBody = goStruct("api.AutopilotConfiguration", {
   CleanupDeadServers: goBool,
   LastContactThreshold: goDuration,
   MaxTrailingLogs: raftIndexField,
@@ -62,7 +62,7 @@ export function decodeAutopilotConfig(
   };
 }
 
-const keyringBody = struct("agent.keyringArgs", {
+const keyringBody = goStruct("agent.keyringArgs", {
   Key: goString,
   Token: goString,
   RelayFactor: raftIndexField,

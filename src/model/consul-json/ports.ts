@@ -1,13 +1,13 @@
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import type { ServiceInstance, ServicePort } from "../catalog.ts";
-import { goBool, goInt, goString, JsonDecodeError, list, struct } from "./go-struct.ts";
+import { goBool, goInt, goSlice, goString, goStruct, JsonDecodeError } from "./go-struct.ts";
 
 const MAX_PORT = 65_535;
 
 /** Decodes the `Ports` of a service. */
-export const portsField = list(
-  struct("structs.ServicePort", { Name: goString, Port: goInt, Default: goBool }),
+export const portsField = goSlice(
+  goStruct("structs.ServicePort", { Name: goString, Port: goInt, Default: goBool }),
   "structs.ServicePort",
 );
 
@@ -44,9 +44,11 @@ function validateNamedPorts(ports: readonly ServicePort[]): void {
   for (const { name, port } of ports) {
     if (name.trim() === "") throw new JsonDecodeError("Invalid Ports: every port needs a Name");
     if (names.has(name))
-      throw new JsonDecodeError(`Invalid Ports: the name ${goQuote(name)} is used twice`);
+      throw new JsonDecodeError(`Invalid Ports: the name ${quoteGoString(name)} is used twice`);
     if (port < 1 || port > MAX_PORT)
-      throw new JsonDecodeError(`Invalid Ports: ${goQuote(name)} must be from 1 to ${MAX_PORT}`);
+      throw new JsonDecodeError(
+        `Invalid Ports: ${quoteGoString(name)} must be from 1 to ${MAX_PORT}`,
+      );
     names.add(name);
   }
 }

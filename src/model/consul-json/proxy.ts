@@ -5,47 +5,51 @@ import {
   goAny,
   goBool,
   goInt,
+  goMap,
+  goSlice,
   goString,
-  list,
-  map,
+  goStruct,
   optional,
-  struct,
 } from "./go-struct.ts";
-import { enterpriseField, meshField, peeringField } from "./unsupported.ts";
+import {
+  unsupportedEnterpriseField,
+  unsupportedMeshField,
+  unsupportedPeeringField,
+} from "./unsupported.ts";
 
 const EMPTY_PROXY = `{"MeshGateway":{},"Expose":{}}`;
 
 /** Encodes `ServiceInstance.proxy`. An absent value is encoded as empty proxy settings. */
-export function writeProxy(settings: unknown): string {
+export function writeProxySettings(settings: unknown): string {
   return typeof settings === "object" && settings !== null
     ? writeJson(settings as JsonObject)
     : EMPTY_PROXY;
 }
 
 /** Encodes `ServiceInstance.connect`. An absent value is encoded as `{}`. */
-export function writeConnect(settings: unknown): string {
+export function writeConnectSettings(settings: unknown): string {
   return typeof settings === "object" && settings !== null
     ? writeJson(settings as JsonObject)
     : "{}";
 }
 
-const meshGateway = struct("structs.MeshGatewayConfig", { Mode: goString });
+const meshGateway = goStruct("structs.MeshGatewayConfig", { Mode: goString });
 const UPSTREAM = {
-  DestinationPartition: enterpriseField,
-  DestinationPeer: peeringField,
-  LocalBindSocketPath: meshField,
-  LocalBindSocketMode: meshField,
-  CentrallyConfigured: meshField,
+  DestinationPartition: unsupportedEnterpriseField,
+  DestinationPeer: unsupportedPeeringField,
+  LocalBindSocketPath: unsupportedMeshField,
+  LocalBindSocketMode: unsupportedMeshField,
+  CentrallyConfigured: unsupportedMeshField,
   DestinationType: goString,
   DestinationNamespace: goString,
   DestinationName: goString,
   Datacenter: goString,
   LocalBindAddress: goString,
   LocalBindPort: goInt,
-  Config: map(goAny, "interface {}"),
+  Config: goMap(goAny, "interface {}"),
   MeshGateway: meshGateway,
 } as const;
-const upstream = struct("structs.Upstream", UPSTREAM, {
+const upstream = goStruct("structs.Upstream", UPSTREAM, {
   spellings: {
     destination_type: "DestinationType",
     destination_namespace: "DestinationNamespace",
@@ -61,30 +65,30 @@ const EXPOSE_PATH = {
   Protocol: goString,
   ParsedFromCheck: goBool,
 } as const;
-const exposePath = struct("structs.ExposePath", EXPOSE_PATH, {
+const exposePath = goStruct("structs.ExposePath", EXPOSE_PATH, {
   spellings: { listener_port: "ListenerPort", local_path_port: "LocalPathPort" },
 });
 const PROXY = {
-  EnvoyExtensions: meshField,
-  LocalServiceSocketPath: meshField,
-  Mode: meshField,
-  TransparentProxy: meshField,
-  AccessLogs: meshField,
+  EnvoyExtensions: unsupportedMeshField,
+  LocalServiceSocketPath: unsupportedMeshField,
+  Mode: unsupportedMeshField,
+  TransparentProxy: unsupportedMeshField,
+  AccessLogs: unsupportedMeshField,
   DestinationServiceName: goString,
   DestinationServiceID: goString,
   LocalServiceAddress: goString,
   LocalServicePort: goInt,
-  Config: map(goAny, "interface {}"),
+  Config: goMap(goAny, "interface {}"),
   MeshGateway: meshGateway,
 } as const;
-const proxyBody = struct(
+const proxyBody = goStruct(
   "structs.ConnectProxyConfig",
   {
     ...PROXY,
-    Upstreams: list(upstream, "structs.Upstream"),
-    Expose: struct("structs.ExposeConfig", {
+    Upstreams: goSlice(upstream, "structs.Upstream"),
+    Expose: goStruct("structs.ExposeConfig", {
       Checks: goBool,
-      Paths: list(exposePath, "structs.ExposePath"),
+      Paths: goSlice(exposePath, "structs.ExposePath"),
     }),
   },
   {
@@ -98,12 +102,12 @@ const proxyBody = struct(
 );
 
 /** Proxy settings in transactions, which accept only the API client's field names. */
-const txnProxyBody = struct("api.AgentServiceConnectProxyConfig", {
+const txnProxyBody = goStruct("api.AgentServiceConnectProxyConfig", {
   ...PROXY,
-  Upstreams: list(struct("api.Upstream", UPSTREAM), "api.Upstream"),
-  Expose: struct("api.ExposeConfig", {
+  Upstreams: goSlice(goStruct("api.Upstream", UPSTREAM), "api.Upstream"),
+  Expose: goStruct("api.ExposeConfig", {
     Checks: goBool,
-    Paths: list(struct("api.ExposePath", EXPOSE_PATH), "api.ExposePath"),
+    Paths: goSlice(goStruct("api.ExposePath", EXPOSE_PATH), "api.ExposePath"),
   }),
 });
 
@@ -132,7 +136,7 @@ export const connectSettingsField: GoFieldDecoder<JsonObject | undefined> = {
   zero: undefined,
   read(value, location) {
     const decoded = optional(
-      struct(
+      goStruct(
         "structs.ServiceConnect",
         { Native: goBool, SidecarService: goAny },
         { loose: true, spellings: { sidecar_service: "SidecarService" } },

@@ -5,60 +5,60 @@ import {
   decodeJson,
   goBool,
   goInt,
+  goMap,
+  goSlice,
   goString,
-  list,
-  map,
+  goStruct,
   raftIndexField,
-  struct,
 } from "./go-struct.ts";
 import {
-  enterpriseField,
-  peeringField,
   TENANCY_FIELDS,
   unimplementedField,
+  unsupportedEnterpriseField,
+  unsupportedPeeringField,
 } from "./unsupported.ts";
-import { writeList, writeStringList, writeStringMap } from "./write.ts";
+import { writeJsonList, writeStringList, writeStringMap } from "./write.ts";
 
 /** Encodes a prepared query as Consul 1.8.7 does. */
-export function writeQuery(query: PreparedQuery): string {
+export function writePreparedQuery(query: PreparedQuery): string {
   const { service, template } = query;
   const failover = `{"NearestN":${service.failover.nearestN},"Datacenters":${writeStringList(service.failover.datacenters)}}`;
   return `{"ID":${quoteJson(query.id)},"Name":${quoteJson(query.name)},"Session":${quoteJson(query.session)},"Token":${quoteJson(query.token)},"Template":{"Type":${quoteJson(template.type)},"Regexp":${quoteJson(template.regexp)},"RemoveEmptyTags":${template.removeEmptyTags}},"Service":{"Service":${quoteJson(service.service)},"Failover":${failover},"OnlyPassing":${service.onlyPassing},"IgnoreCheckIDs":${writeStringList(service.ignoreCheckIds)},"Near":${quoteJson(service.near)},"Tags":${writeStringList(service.tags)},"NodeMeta":${writeStringMap(service.nodeMeta)},"ServiceMeta":${writeStringMap(service.serviceMeta)},"Connect":${service.connect}},"DNS":{"TTL":${quoteJson(query.dns.ttl)}},"CreateIndex":${query.createIndex},"ModifyIndex":${query.modifyIndex}}`;
 }
 
-export function writeQueries(queries: readonly PreparedQuery[]): string {
-  return writeList(queries, writeQuery);
+export function writePreparedQueries(queries: readonly PreparedQuery[]): string {
+  return writeJsonList(queries, writePreparedQuery);
 }
 
-const queryBody = struct("structs.PreparedQuery", {
+const queryBody = goStruct("structs.PreparedQuery", {
   ID: goString,
   Name: goString,
   Session: goString,
   Token: goString,
-  Template: struct("structs.QueryTemplateOptions", {
+  Template: goStruct("structs.QueryTemplateOptions", {
     Type: goString,
     Regexp: goString,
     RemoveEmptyTags: goBool,
   }),
-  Service: struct("structs.ServiceQuery", {
+  Service: goStruct("structs.ServiceQuery", {
     ...TENANCY_FIELDS,
-    SamenessGroup: enterpriseField,
-    Peer: peeringField,
+    SamenessGroup: unsupportedEnterpriseField,
+    Peer: unsupportedPeeringField,
     Service: goString,
-    Failover: struct("structs.QueryDatacenterOptions", {
+    Failover: goStruct("structs.QueryDatacenterOptions", {
       Targets: unimplementedField,
       NearestN: goInt,
-      Datacenters: list(goString, "string"),
+      Datacenters: goSlice(goString, "string"),
     }),
     OnlyPassing: goBool,
-    IgnoreCheckIDs: list(goString, "types.CheckID"),
+    IgnoreCheckIDs: goSlice(goString, "types.CheckID"),
     Near: goString,
-    Tags: list(goString, "string"),
-    NodeMeta: map(goString, "string"),
-    ServiceMeta: map(goString, "string"),
+    Tags: goSlice(goString, "string"),
+    NodeMeta: goMap(goString, "string"),
+    ServiceMeta: goMap(goString, "string"),
     Connect: goBool,
   }),
-  DNS: struct("structs.QueryDNSOptions", { TTL: goString }),
+  DNS: goStruct("structs.QueryDNSOptions", { TTL: goString }),
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
@@ -66,7 +66,7 @@ const queryBody = struct("structs.PreparedQuery", {
 /**
  * Decodes a `/v1/query` body. The server validates required fields later. Throws `JsonDecodeError`.
  */
-export function decodeQuery(
+export function decodePreparedQuery(
   body: JsonValue,
   options?: DecodeOptions,
 ): Omit<PreparedQuery, "createIndex" | "modifyIndex"> {

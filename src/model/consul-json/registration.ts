@@ -1,30 +1,35 @@
 import type { JsonValue } from "../../lib/util/json.ts";
-import type { CatalogNode, Check, Registration, ServiceInstance } from "../catalog.ts";
+import type { CatalogNode, CatalogRegistration, Check, ServiceInstance } from "../catalog.ts";
 import { getWeightsError } from "../service-rules.ts";
-import { definition, inferCheckType } from "./check.ts";
+import { checkDefinitionField, inferCheckType } from "./check.ts";
 import {
   type DecodedValue,
   type DecodeOptions,
   decodeJson,
   goBool,
   goInt,
+  goMap,
+  goSlice,
   goString,
-  list,
-  map,
+  goStruct,
   optional,
   raftIndexField,
-  struct,
 } from "./go-struct.ts";
 import { portsField, toServicePorts } from "./ports.ts";
 import { connectSettingsField, proxySettingsField } from "./proxy.ts";
-import { enterpriseField, meshField, peeringField, TENANCY_FIELDS } from "./unsupported.ts";
+import {
+  TENANCY_FIELDS,
+  unsupportedEnterpriseField,
+  unsupportedMeshField,
+  unsupportedPeeringField,
+} from "./unsupported.ts";
 
-const address = struct("structs.ServiceAddress", { Address: goString, Port: goInt });
-const weights = struct("structs.Weights", { Passing: goInt, Warning: goInt });
-const service = struct("structs.NodeService", {
+const address = goStruct("structs.ServiceAddress", { Address: goString, Port: goInt });
+const weights = goStruct("structs.Weights", { Passing: goInt, Warning: goInt });
+const service = goStruct("structs.NodeService", {
   ...TENANCY_FIELDS,
-  PeerName: peeringField,
-  Locality: meshField,
+  PeerName: unsupportedPeeringField,
+  Locality: unsupportedMeshField,
   Ports: portsField,
   SocketPath: goString,
   Datacenter: goString,
@@ -32,10 +37,10 @@ const service = struct("structs.NodeService", {
   Kind: goString,
   ID: goString,
   Service: goString,
-  Tags: list(goString, "string"),
+  Tags: goSlice(goString, "string"),
   Address: goString,
-  TaggedAddresses: map(address, "structs.ServiceAddress"),
-  Meta: map(goString, "string"),
+  TaggedAddresses: goMap(address, "structs.ServiceAddress"),
+  Meta: goMap(goString, "string"),
   Port: goInt,
   Weights: optional(weights),
   EnableTagOverride: goBool,
@@ -44,10 +49,10 @@ const service = struct("structs.NodeService", {
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
-const check = struct("structs.HealthCheck", {
+const check = goStruct("structs.HealthCheck", {
   ...TENANCY_FIELDS,
-  PeerName: peeringField,
-  ExposedPort: meshField,
+  PeerName: unsupportedPeeringField,
+  ExposedPort: unsupportedMeshField,
   Node: goString,
   CheckID: goString,
   Name: goString,
@@ -56,32 +61,32 @@ const check = struct("structs.HealthCheck", {
   Output: goString,
   ServiceID: goString,
   ServiceName: goString,
-  ServiceTags: list(goString, "string"),
+  ServiceTags: goSlice(goString, "string"),
   Type: goString,
-  Definition: definition,
+  Definition: checkDefinitionField,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
-const registration = struct("structs.RegisterRequest", {
-  Partition: enterpriseField,
-  PeerName: peeringField,
-  Locality: meshField,
+const registration = goStruct("structs.RegisterRequest", {
+  Partition: unsupportedEnterpriseField,
+  PeerName: unsupportedPeeringField,
+  Locality: unsupportedMeshField,
   Datacenter: goString,
   ID: goString,
   Node: goString,
   Address: goString,
-  TaggedAddresses: map(goString, "string"),
-  NodeMeta: map(goString, "string"),
+  TaggedAddresses: goMap(goString, "string"),
+  NodeMeta: goMap(goString, "string"),
   Service: optional(service),
   Check: optional(check),
-  Checks: list(check, "structs.HealthCheck"),
+  Checks: goSlice(check, "structs.HealthCheck"),
   SkipNodeUpdate: goBool,
   Token: goString,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
-const deregistration = struct("structs.DeregisterRequest", {
-  PeerName: peeringField,
+const deregistration = goStruct("structs.DeregisterRequest", {
+  PeerName: unsupportedPeeringField,
   ...TENANCY_FIELDS,
   Datacenter: goString,
   Node: goString,
@@ -104,7 +109,7 @@ export function decodeRegistration(
 ): {
   readonly datacenter: string;
   readonly token: string;
-  readonly registration: Registration;
+  readonly registration: CatalogRegistration;
 } {
   const decoded = decodeJson(registration, body, options);
   const node: Omit<CatalogNode, "createIndex" | "modifyIndex"> = {

@@ -1,26 +1,26 @@
 import { isJsonArray, isJsonObject, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { Session } from "../session.ts";
 import {
+  createTypeMismatchError,
   decodeDuration,
   decodeJson,
   type GoFieldDecoder,
+  goSlice,
   goString,
-  list,
+  goStruct,
   optional,
   raftIndexField,
-  struct,
   toInt64,
-  typeMismatchError,
 } from "./go-struct.ts";
-import { enterpriseField } from "./unsupported.ts";
-import { writeList, writeStringList } from "./write.ts";
+import { unsupportedEnterpriseField } from "./unsupported.ts";
+import { writeJsonList, writeStringList } from "./write.ts";
 
 /** Encodes a session as Consul 1.8.7 does. */
 export function writeSession(session: Session): string {
   const serviceChecks =
     session.serviceChecks === undefined
       ? "null"
-      : writeList(
+      : writeJsonList(
           session.serviceChecks,
           (check) => `{"ID":${quoteJson(check.id)},"Namespace":${quoteJson(check.namespace)}}`,
         );
@@ -32,7 +32,7 @@ export function writeSession(session: Session): string {
 }
 
 export function writeSessions(sessions: readonly Session[]): string {
-  return writeList(sessions, writeSession);
+  return writeJsonList(sessions, writeSession);
 }
 
 /** A decoded `session/create` body. Omitted fields are `undefined`. */
@@ -76,20 +76,20 @@ const DEFAULT_CHECK = "serfHealth";
 const checkIds: GoFieldDecoder<readonly string[] | undefined> = {
   zero: undefined,
   read(value, location) {
-    const decoded = list(goString, "string").read(value, location) ?? [];
+    const decoded = goSlice(goString, "string").read(value, location) ?? [];
     return isJsonArray(value) && value[0] === null ? [DEFAULT_CHECK, ...decoded.slice(1)] : decoded;
   },
 };
-const serviceCheck = struct(
+const serviceCheck = goStruct(
   "structs.ServiceCheck",
   { ID: goString, Namespace: goString },
   { loose: true },
 );
-const sessionBody = struct(
+const sessionBody = goStruct(
   "struct { LockDelay interface {}; *structs.Alias }",
   {
-    Namespace: enterpriseField,
-    Partition: enterpriseField,
+    Namespace: unsupportedEnterpriseField,
+    Partition: unsupportedEnterpriseField,
     ID: goString,
     Name: optional(goString),
     Node: optional(goString),
@@ -98,7 +98,7 @@ const sessionBody = struct(
     TTL: optional(goString),
     NodeChecks: checkIds,
     Checks: checkIds,
-    ServiceChecks: list(serviceCheck, "structs.ServiceCheck"),
+    ServiceChecks: goSlice(serviceCheck, "structs.ServiceCheck"),
     CreateIndex: raftIndexField,
     ModifyIndex: raftIndexField,
   },
@@ -111,7 +111,7 @@ const sessionBody = struct(
  */
 export function decodeSessionBody(body: JsonValue): SessionBody {
   if (body !== null && !isJsonObject(body))
-    throw typeMismatchError(
+    throw createTypeMismatchError(
       body,
       { struct: "", path: "" },
       "struct { LockDelay interface {}; *structs.Alias }",

@@ -1,84 +1,89 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import { getCatalogNodeError, getServiceInstanceError } from "../service-rules.ts";
 import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";
 import { writeNode, writeService } from "./catalog.ts";
-import { definition, writeCheck } from "./check.ts";
+import { checkDefinitionField, writeCheck } from "./check.ts";
 import {
+  createTypeMismatchError,
   type DecodedValue,
   decodeJson,
   goBool,
   goBytes,
   goInt,
+  goMap,
+  goSlice,
   goString,
-  list,
-  map,
+  goStruct,
+  goUint64,
   optional,
   raftIndexField,
-  struct,
-  typeMismatchError,
-  uint64,
 } from "./go-struct.ts";
 import { writeKvEntry } from "./kv.ts";
 import { portsField } from "./ports.ts";
 import { txnProxyField } from "./proxy.ts";
 import { toCatalogCheck, toServiceInstance } from "./registration.ts";
-import { enterpriseField, meshField, peeringField, TENANCY_FIELDS } from "./unsupported.ts";
-import { writeList } from "./write.ts";
+import {
+  TENANCY_FIELDS,
+  unsupportedEnterpriseField,
+  unsupportedMeshField,
+  unsupportedPeeringField,
+} from "./unsupported.ts";
+import { writeJsonList } from "./write.ts";
 
-const kvOp = struct("api.KVTxnOp", {
+const kvOp = goStruct("api.KVTxnOp", {
   ...TENANCY_FIELDS,
   Verb: goString,
   Key: goString,
   Value: goBytes,
-  Flags: uint64,
+  Flags: goUint64,
   Index: raftIndexField,
   Session: goString,
 });
-const node = struct("api.Node", {
-  Partition: enterpriseField,
-  PeerName: peeringField,
-  Locality: meshField,
+const node = goStruct("api.Node", {
+  Partition: unsupportedEnterpriseField,
+  PeerName: unsupportedPeeringField,
+  Locality: unsupportedMeshField,
   ID: goString,
   Node: goString,
   Address: goString,
   Datacenter: goString,
-  TaggedAddresses: map(goString, "string"),
-  Meta: map(goString, "string"),
+  TaggedAddresses: goMap(goString, "string"),
+  Meta: goMap(goString, "string"),
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
-const serviceAddress = struct("api.ServiceAddress", { Address: goString, Port: goInt });
-const service = struct("api.AgentService", {
+const serviceAddress = goStruct("api.ServiceAddress", { Address: goString, Port: goInt });
+const service = goStruct("api.AgentService", {
   ...TENANCY_FIELDS,
-  PeerName: peeringField,
-  Locality: meshField,
+  PeerName: unsupportedPeeringField,
+  Locality: unsupportedMeshField,
   Ports: portsField,
   SocketPath: goString,
   Datacenter: goString,
   Kind: goString,
   ID: goString,
   Service: goString,
-  Tags: list(goString, "string"),
-  Meta: map(goString, "string"),
+  Tags: goSlice(goString, "string"),
+  Meta: goMap(goString, "string"),
   Port: goInt,
   Address: goString,
-  TaggedAddresses: map(serviceAddress, "api.ServiceAddress"),
-  Weights: optional(struct("api.AgentWeights", { Passing: goInt, Warning: goInt })),
+  TaggedAddresses: goMap(serviceAddress, "api.ServiceAddress"),
+  Weights: optional(goStruct("api.AgentWeights", { Passing: goInt, Warning: goInt })),
   EnableTagOverride: goBool,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
   ContentHash: goString,
   Proxy: txnProxyField,
   Connect: optional(
-    struct("api.AgentServiceConnect", { Native: goBool, SidecarService: meshField }),
+    goStruct("api.AgentServiceConnect", { Native: goBool, SidecarService: unsupportedMeshField }),
   ),
 });
-const check = struct("api.HealthCheck", {
+const check = goStruct("api.HealthCheck", {
   ...TENANCY_FIELDS,
-  PeerName: peeringField,
-  ExposedPort: meshField,
+  PeerName: unsupportedPeeringField,
+  ExposedPort: unsupportedMeshField,
   Node: goString,
   CheckID: goString,
   Name: goString,
@@ -87,28 +92,28 @@ const check = struct("api.HealthCheck", {
   Output: goString,
   ServiceID: goString,
   ServiceName: goString,
-  ServiceTags: list(goString, "string"),
+  ServiceTags: goSlice(goString, "string"),
   Type: goString,
-  Definition: definition,
+  Definition: checkDefinitionField,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
-const txnOp = struct("api.TxnOp", {
+const txnOp = goStruct("api.TxnOp", {
   KV: optional(kvOp),
-  Node: optional(struct("api.NodeTxnOp", { Verb: goString, Node: node })),
+  Node: optional(goStruct("api.NodeTxnOp", { Verb: goString, Node: node })),
   Service: optional(
-    struct("api.ServiceTxnOp", { Verb: goString, Node: goString, Service: service }),
+    goStruct("api.ServiceTxnOp", { Verb: goString, Node: goString, Service: service }),
   ),
-  Check: optional(struct("api.CheckTxnOp", { Verb: goString, Check: check })),
+  Check: optional(goStruct("api.CheckTxnOp", { Verb: goString, Check: check })),
 });
-const txnOps = list(txnOp, "api.TxnOp");
+const txnOps = goSlice(txnOp, "api.TxnOp");
 type DecodedTxnOp = DecodedValue<typeof txnOp>;
 
 /** A decoded transaction request. */
 export interface TxnBody {
   readonly ops: readonly TxnOp[];
   /** Number of operations in the request, including empty ones. */
-  readonly given: number;
+  readonly requestedCount: number;
   readonly writes: boolean;
 }
 
@@ -136,10 +141,10 @@ const CATALOG_VERBS: readonly string[] = [
  */
 export function decodeTxn(body: JsonValue, datacenter: string): TxnBody {
   if (body !== null && !isJsonArray(body))
-    throw typeMismatchError(body, { struct: "", path: "" }, "api.TxnOps");
+    throw createTypeMismatchError(body, { struct: "", path: "" }, "api.TxnOps");
   const decoded = decodeJson(txnOps, body) ?? [];
   const ops = decoded.map((one) => toTxnOp(one, datacenter)).filter((op) => op !== undefined);
-  return { ops, given: decoded.length, writes: decoded.some(isWrite) };
+  return { ops, requestedCount: decoded.length, writes: decoded.some(isWrite) };
 }
 
 function isWrite(decoded: DecodedTxnOp): boolean {
@@ -182,7 +187,7 @@ function toKvOp(decoded: NonNullable<DecodedTxnOp["KV"]>): TxnOp {
     default:
       return {
         kind: "refused",
-        what: decoded.Key === "" ? "Must provide key" : `unknown KV verb ${goQuote(verb)}`,
+        what: decoded.Key === "" ? "Must provide key" : `unknown KV verb ${quoteGoString(verb)}`,
       };
   }
 }
@@ -200,7 +205,7 @@ function toNodeOp(decoded: NonNullable<DecodedTxnOp["Node"]>, datacenter: string
       kind: "refused",
       what:
         getCatalogNodeError({ id: input.ID, node: input.Node }) ??
-        `unknown Node verb ${goQuote(decoded.Verb)}`,
+        `unknown Node verb ${quoteGoString(decoded.Verb)}`,
     };
   return {
     kind: "node",
@@ -225,7 +230,7 @@ function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
       kind: "refused",
       what:
         getServiceInstanceError({ id: input.ID, service: input.Service, address: input.Address }) ??
-        `unknown Service verb ${goQuote(decoded.Verb)}`,
+        `unknown Service verb ${quoteGoString(decoded.Verb)}`,
     };
   const instance = toServiceInstance(decoded.Node, {
     ...input,
@@ -240,7 +245,7 @@ function toCheckOp(decoded: NonNullable<DecodedTxnOp["Check"]>): TxnOp {
   const { Check: input } = decoded;
   const verb = asCatalogVerb(decoded.Verb);
   if (verb === undefined)
-    return { kind: "refused", what: `unknown Check verb ${goQuote(decoded.Verb)}` };
+    return { kind: "refused", what: `unknown Check verb ${quoteGoString(decoded.Verb)}` };
   // As in Consul, a transaction does not infer a missing type from the definition.
   const stored = { ...toCatalogCheck(input), type: input.Type };
   return { kind: "check", verb, index: input.ModifyIndex, check: stored };
@@ -248,11 +253,11 @@ function toCheckOp(decoded: NonNullable<DecodedTxnOp["Check"]>): TxnOp {
 
 /** Encodes the `Results` array, whose items have the form `{"KV":…}`, `{"Node":…}` and so on. */
 export function writeTxnResults(results: readonly TxnResult[]): string {
-  return writeList(results, writeTxnResult);
+  return writeJsonList(results, writeTxnResult);
 }
 
 export function writeTxnErrors(errors: readonly TxnError[]): string {
-  return writeList(
+  return writeJsonList(
     errors,
     (error) => `{"OpIndex":${error.opIndex},"What":${quoteJson(error.what)}}`,
   );

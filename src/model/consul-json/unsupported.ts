@@ -6,7 +6,10 @@ import { type GoFieldDecoder, JsonDecodeError, UnknownFieldError } from "./go-st
  * and `defaultValue`, because clients send such fields even when they are unset. Any other value
  * causes an error that names the field.
  */
-export function unsupported(reason: string, defaultValue = ""): GoFieldDecoder<undefined> {
+export function createUnsupportedFieldDecoder(
+  reason: string,
+  defaultValue = "",
+): GoFieldDecoder<undefined> {
   return {
     zero: undefined,
     read(value, { path, loose = false }) {
@@ -21,10 +24,15 @@ function isEmptyValue(value: JsonValue | undefined): boolean {
   return isJsonObject(value) ? Object.values(value).every(isEmptyValue) : !value;
 }
 
-export const enterpriseField = unsupported("it is a Consul Enterprise feature", "default");
-export const meshField = unsupported("Kvorum has no service mesh");
-export const peeringField = unsupported("Kvorum has no cluster peering");
-export const unimplementedField = unsupported("Kvorum does not implement it");
+export const unsupportedEnterpriseField = createUnsupportedFieldDecoder(
+  "it is a Consul Enterprise feature",
+  "default",
+);
+export const unsupportedMeshField = createUnsupportedFieldDecoder("Kvorum has no service mesh");
+export const unsupportedPeeringField = createUnsupportedFieldDecoder(
+  "Kvorum has no cluster peering",
+);
+export const unimplementedField = createUnsupportedFieldDecoder("Kvorum does not implement it");
 
 /**
  * Rejects a non-default namespace with the same error as Consul 1.8.7. HTTP routes append their own
@@ -37,4 +45,7 @@ const namespaceField: GoFieldDecoder<undefined> = {
     throw new UnknownFieldError("Namespace");
   },
 };
-export const TENANCY_FIELDS = { Namespace: namespaceField, Partition: enterpriseField } as const;
+export const TENANCY_FIELDS = {
+  Namespace: namespaceField,
+  Partition: unsupportedEnterpriseField,
+} as const;

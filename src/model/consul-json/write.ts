@@ -7,10 +7,10 @@ export function writeStringList(texts: readonly string[] | undefined): string {
 
 /** Encodes a string map with sorted keys, as Go does. `undefined` becomes `null`. */
 export function writeStringMap(map: Readonly<Record<string, string>> | undefined): string {
-  return writeMap(map, quoteJson);
+  return writeJsonMap(map, quoteJson);
 }
 
-export function writeMap<T>(
+export function writeJsonMap<T>(
   map: Readonly<Record<string, T>> | undefined,
   write: (value: T) => string,
 ): string {
@@ -19,7 +19,7 @@ export function writeMap<T>(
   return `{${members.map(([name, value]) => `${quoteJson(name)}:${write(value)}`).join(",")}}`;
 }
 
-export function writeList<T>(items: readonly T[], write: (item: T) => string): string {
+export function writeJsonList<T>(items: readonly T[], write: (item: T) => string): string {
   let out = "[";
   for (let at = 0; at < items.length; at++) {
     const item = items[at];

@@ -1,11 +1,11 @@
 import type { FilterExpression } from "./expression.ts";
 import { MAX_CACHED_FILTER_LENGTH, MAX_CACHED_FILTERS } from "./limits.ts";
-import { parseExpression } from "./parse.ts";
+import { parseFilterExpression } from "./parse.ts";
 import type { FilterPredicate, FilterType } from "./types.ts";
 
 /** Compiles an expression to a predicate for the specified row type. Throws `FilterError`. */
 export function compileFilter<T>(expression: string, kind: FilterType<T>): FilterPredicate<T> {
-  return compile(parseExpression(expression), kind);
+  return compile(parseFilterExpression(expression), kind);
 }
 
 function compile<T>(expression: FilterExpression, kind: FilterType<T>): FilterPredicate<T> {

@@ -9,14 +9,14 @@ export {
   serviceNodeFilterType,
 } from "./rows.ts";
 export {
-  booleanType,
+  booleanFilterType,
+  createListFilterType,
+  createMapFilterType,
+  createStructFilterType,
   type FilterPredicate,
   type FilterType,
-  field,
-  integerType,
-  listOf,
-  mapOf,
-  stringListType,
-  stringType,
-  struct,
+  filterField,
+  integerFilterType,
+  stringFilterType,
+  stringListFilterType,
 } from "./types.ts";

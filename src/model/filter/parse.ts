@@ -1,7 +1,7 @@
 import { FilterSyntaxError } from "./errors.ts";
 import type { FilterComparison, FilterExpression, FilterOperator } from "./expression.ts";
 import { MAX_EXPRESSION_LENGTH, MAX_FILTER_DEPTH } from "./limits.ts";
-import { Scanner } from "./scanner.ts";
+import { FilterScanner } from "./scanner.ts";
 import { unquote } from "./unquote.ts";
 
 const LETTER = /[a-zA-Z]/;
@@ -12,7 +12,7 @@ const DIGIT = /[0-9]/;
  * Parses a filter expression with the grammar of Consul 1.8.7. Throws `FilterSyntaxError` with the
  * position and reason.
  */
-export function parseExpression(text: string): FilterExpression {
+export function parseFilterExpression(text: string): FilterExpression {
   if (text.length > MAX_EXPRESSION_LENGTH)
     throw new FilterSyntaxError(
       `the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`,
@@ -26,10 +26,10 @@ export function parseExpression(text: string): FilterExpression {
  * example, `not in Node` is parsed as an `in` test whose value is the string "not".
  */
 class Parser {
-  readonly #scanner: Scanner;
+  readonly #scanner: FilterScanner;
 
   constructor(text: string) {
-    this.#scanner = new Scanner(text);
+    this.#scanner = new FilterScanner(text);
   }
 
   parse(): FilterExpression {

@@ -1,11 +1,11 @@
 import {
-  booleanType,
+  booleanFilterType,
+  createListFilterType,
+  createStructFilterType,
   type FilterType,
-  field,
-  integerType,
-  listOf,
-  stringType,
-  struct,
+  filterField,
+  integerFilterType,
+  stringFilterType,
 } from "./types.ts";
 
 /** Proxy settings as raw JSON. Filters treat a missing field as its Go zero value. */
@@ -20,36 +20,36 @@ function getProperty(name: string): (settings: Settings) => unknown {
 
 function stringField(name: string): FilterType<Settings> {
   const read = getProperty(name);
-  return field((settings: Settings) => {
+  return filterField((settings: Settings) => {
     const value = read(settings);
     return typeof value === "string" ? value : "";
-  }, stringType);
+  }, stringFilterType);
 }
 
 function integerField(name: string): FilterType<Settings> {
   const read = getProperty(name);
-  return field((settings: Settings) => Number(read(settings) ?? 0), integerType);
+  return filterField((settings: Settings) => Number(read(settings) ?? 0), integerFilterType);
 }
 
 function booleanField(name: string): FilterType<Settings> {
   const read = getProperty(name);
-  return field((settings: Settings) => read(settings) === true, booleanType);
+  return filterField((settings: Settings) => read(settings) === true, booleanFilterType);
 }
 
 function structField(name: string, kind: FilterType<Settings>): FilterType<Settings> {
-  return field(getProperty(name), kind);
+  return filterField(getProperty(name), kind);
 }
 
 function structListField(name: string, kind: FilterType<Settings>): FilterType<Settings> {
   const read = getProperty(name);
-  return field((settings: Settings): readonly Settings[] | undefined => {
+  return filterField((settings: Settings): readonly Settings[] | undefined => {
     const value = read(settings);
     return Array.isArray(value) ? value : undefined;
-  }, listOf(kind));
+  }, createListFilterType(kind));
 }
 
-const meshGateway = struct<Settings>({ Mode: stringField("Mode") });
-const upstream = struct<Settings>({
+const meshGateway = createStructFilterType<Settings>({ Mode: stringField("Mode") });
+const upstream = createStructFilterType<Settings>({
   DestinationType: stringField("DestinationType"),
   DestinationNamespace: stringField("DestinationNamespace"),
   DestinationName: stringField("DestinationName"),
@@ -58,7 +58,7 @@ const upstream = struct<Settings>({
   LocalBindPort: integerField("LocalBindPort"),
   MeshGateway: structField("MeshGateway", meshGateway),
 });
-const exposedPath = struct<Settings>({
+const exposedPath = createStructFilterType<Settings>({
   ListenerPort: integerField("ListenerPort"),
   Path: stringField("Path"),
   LocalPathPort: integerField("LocalPathPort"),
@@ -67,7 +67,7 @@ const exposedPath = struct<Settings>({
 });
 
 /** Filter type of a service's `Proxy` field. */
-export const proxyFilterType: FilterType<Settings> = struct<Settings>({
+export const proxyFilterType: FilterType<Settings> = createStructFilterType<Settings>({
   DestinationServiceName: stringField("DestinationServiceName"),
   DestinationServiceID: stringField("DestinationServiceID"),
   LocalServiceAddress: stringField("LocalServiceAddress"),
@@ -76,7 +76,7 @@ export const proxyFilterType: FilterType<Settings> = struct<Settings>({
   MeshGateway: structField("MeshGateway", meshGateway),
   Expose: structField(
     "Expose",
-    struct<Settings>({
+    createStructFilterType<Settings>({
       Checks: booleanField("Checks"),
       Paths: structListField("Paths", exposedPath),
     }),
@@ -84,6 +84,6 @@ export const proxyFilterType: FilterType<Settings> = struct<Settings>({
 });
 
 /** Filter type of a service's `Connect` field. */
-export const connectFilterType: FilterType<Settings> = struct<Settings>({
+export const connectFilterType: FilterType<Settings> = createStructFilterType<Settings>({
   Native: booleanField("Native"),
 });

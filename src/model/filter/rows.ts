@@ -7,15 +7,15 @@ import type {
 } from "../index.ts";
 import { connectFilterType, proxyFilterType } from "./proxy.ts";
 import {
-  booleanType,
+  booleanFilterType,
+  createListFilterType,
+  createMapFilterType,
+  createStructFilterType,
   type FilterType,
-  field,
-  integerType,
-  listOf,
-  mapOf,
-  stringListType,
-  stringType,
-  struct,
+  filterField,
+  integerFilterType,
+  stringFilterType,
+  stringListFilterType,
 } from "./types.ts";
 
 /** A node with its services and checks, as returned by the UI endpoints. */
@@ -25,93 +25,105 @@ interface NodeDetails {
   readonly checks: readonly Check[];
 }
 
-const taggedPort = struct<{ readonly address: string; readonly port: number }>({
-  Address: field((at) => at.address, stringType),
-  Port: field((at) => at.port, integerType),
+const taggedPort = createStructFilterType<{ readonly address: string; readonly port: number }>({
+  Address: filterField((at) => at.address, stringFilterType),
+  Port: filterField((at) => at.port, integerFilterType),
 });
-const weights = struct<ServiceInstance["weights"]>({
-  Passing: field((value) => value.passing, integerType),
-  Warning: field((value) => value.warning, integerType),
+const weights = createStructFilterType<ServiceInstance["weights"]>({
+  Passing: filterField((value) => value.passing, integerFilterType),
+  Warning: filterField((value) => value.warning, integerFilterType),
 });
 
 /** Filterable fields of a `catalog/nodes` result. */
-export const nodeFilterType: FilterType<CatalogNode> = struct({
-  ID: field((row) => row.id, stringType),
-  Node: field((row) => row.node, stringType),
-  Address: field((row) => row.address, stringType),
-  Datacenter: field((row) => row.datacenter, stringType),
-  TaggedAddresses: field((row) => row.taggedAddresses, mapOf(stringType)),
-  Meta: field((row) => row.meta, mapOf(stringType)),
+export const nodeFilterType: FilterType<CatalogNode> = createStructFilterType({
+  ID: filterField((row) => row.id, stringFilterType),
+  Node: filterField((row) => row.node, stringFilterType),
+  Address: filterField((row) => row.address, stringFilterType),
+  Datacenter: filterField((row) => row.datacenter, stringFilterType),
+  TaggedAddresses: filterField((row) => row.taggedAddresses, createMapFilterType(stringFilterType)),
+  Meta: filterField((row) => row.meta, createMapFilterType(stringFilterType)),
 });
 
 /** Filterable fields of a service in a `catalog/node` result. */
-export const serviceFilterType: FilterType<ServiceInstance> = struct({
-  Kind: field((row) => row.kind, stringType),
-  ID: field((row) => row.id, stringType),
-  Service: field((row) => row.service, stringType),
-  Tags: field((row) => row.tags, stringListType),
-  Address: field((row) => row.address, stringType),
-  TaggedAddresses: field((row) => row.taggedAddresses, mapOf(taggedPort)),
-  Meta: field((row) => row.meta, mapOf(stringType)),
-  Port: field((row) => row.port, integerType),
-  Weights: field((row) => row.weights, weights),
-  EnableTagOverride: field((row) => row.enableTagOverride, booleanType),
-  Proxy: field((row) => row.proxy, proxyFilterType),
-  Connect: field((row) => row.connect, connectFilterType),
+export const serviceFilterType: FilterType<ServiceInstance> = createStructFilterType({
+  Kind: filterField((row) => row.kind, stringFilterType),
+  ID: filterField((row) => row.id, stringFilterType),
+  Service: filterField((row) => row.service, stringFilterType),
+  Tags: filterField((row) => row.tags, stringListFilterType),
+  Address: filterField((row) => row.address, stringFilterType),
+  TaggedAddresses: filterField((row) => row.taggedAddresses, createMapFilterType(taggedPort)),
+  Meta: filterField((row) => row.meta, createMapFilterType(stringFilterType)),
+  Port: filterField((row) => row.port, integerFilterType),
+  Weights: filterField((row) => row.weights, weights),
+  EnableTagOverride: filterField((row) => row.enableTagOverride, booleanFilterType),
+  Proxy: filterField((row) => row.proxy, proxyFilterType),
+  Connect: filterField((row) => row.connect, connectFilterType),
 });
 
 /** Filterable fields of a `catalog/service` result, which flattens node and service fields. */
-export const serviceNodeFilterType: FilterType<ServiceWithNode> = struct({
-  ID: field(({ node }) => node.id, stringType),
-  Node: field(({ node }) => node.node, stringType),
-  Address: field(({ node }) => node.address, stringType),
-  Datacenter: field(({ node }) => node.datacenter, stringType),
-  TaggedAddresses: field(({ node }) => node.taggedAddresses, mapOf(stringType)),
-  NodeMeta: field(({ node }) => node.meta, mapOf(stringType)),
-  ServiceKind: field(({ service }) => service.kind, stringType),
-  ServiceID: field(({ service }) => service.id, stringType),
-  ServiceName: field(({ service }) => service.service, stringType),
-  ServiceTags: field(({ service }) => service.tags, stringListType),
-  ServiceAddress: field(({ service }) => service.address, stringType),
-  ServiceTaggedAddresses: field(({ service }) => service.taggedAddresses, mapOf(taggedPort)),
-  ServiceWeights: field(({ service }) => service.weights, weights),
-  ServiceMeta: field(({ service }) => service.meta, mapOf(stringType)),
-  ServicePort: field(({ service }) => service.port, integerType),
-  ServiceEnableTagOverride: field(({ service }) => service.enableTagOverride, booleanType),
-  ServiceProxy: field(({ service }) => service.proxy, proxyFilterType),
-  ServiceConnect: field(({ service }) => service.connect, connectFilterType),
+export const serviceNodeFilterType: FilterType<ServiceWithNode> = createStructFilterType({
+  ID: filterField(({ node }) => node.id, stringFilterType),
+  Node: filterField(({ node }) => node.node, stringFilterType),
+  Address: filterField(({ node }) => node.address, stringFilterType),
+  Datacenter: filterField(({ node }) => node.datacenter, stringFilterType),
+  TaggedAddresses: filterField(
+    ({ node }) => node.taggedAddresses,
+    createMapFilterType(stringFilterType),
+  ),
+  NodeMeta: filterField(({ node }) => node.meta, createMapFilterType(stringFilterType)),
+  ServiceKind: filterField(({ service }) => service.kind, stringFilterType),
+  ServiceID: filterField(({ service }) => service.id, stringFilterType),
+  ServiceName: filterField(({ service }) => service.service, stringFilterType),
+  ServiceTags: filterField(({ service }) => service.tags, stringListFilterType),
+  ServiceAddress: filterField(({ service }) => service.address, stringFilterType),
+  ServiceTaggedAddresses: filterField(
+    ({ service }) => service.taggedAddresses,
+    createMapFilterType(taggedPort),
+  ),
+  ServiceWeights: filterField(({ service }) => service.weights, weights),
+  ServiceMeta: filterField(({ service }) => service.meta, createMapFilterType(stringFilterType)),
+  ServicePort: filterField(({ service }) => service.port, integerFilterType),
+  ServiceEnableTagOverride: filterField(
+    ({ service }) => service.enableTagOverride,
+    booleanFilterType,
+  ),
+  ServiceProxy: filterField(({ service }) => service.proxy, proxyFilterType),
+  ServiceConnect: filterField(({ service }) => service.connect, connectFilterType),
 });
 
 /** Filterable fields of a health check. As in Consul, the check definition is not filterable. */
-export const checkFilterType: FilterType<Check> = struct({
-  Node: field((row) => row.node, stringType),
-  CheckID: field((row) => row.checkId, stringType),
-  Name: field((row) => row.name, stringType),
-  Status: field((row) => row.status, stringType),
-  Notes: field((row) => row.notes, stringType),
-  Output: field((row) => row.output, stringType),
-  ServiceID: field((row) => row.serviceId, stringType),
-  ServiceName: field((row) => row.serviceName, stringType),
-  ServiceTags: field((row) => row.serviceTags, stringListType),
-  Type: field((row) => row.type, stringType),
+export const checkFilterType: FilterType<Check> = createStructFilterType({
+  Node: filterField((row) => row.node, stringFilterType),
+  CheckID: filterField((row) => row.checkId, stringFilterType),
+  Name: filterField((row) => row.name, stringFilterType),
+  Status: filterField((row) => row.status, stringFilterType),
+  Notes: filterField((row) => row.notes, stringFilterType),
+  Output: filterField((row) => row.output, stringFilterType),
+  ServiceID: filterField((row) => row.serviceId, stringFilterType),
+  ServiceName: filterField((row) => row.serviceName, stringFilterType),
+  ServiceTags: filterField((row) => row.serviceTags, stringListFilterType),
+  Type: filterField((row) => row.type, stringFilterType),
 });
 
 /** Filterable fields of a `health/service` result. */
-export const serviceHealthFilterType: FilterType<InstanceWithChecks> = struct({
-  Node: field((row) => row.node, nodeFilterType),
-  Service: field((row) => row.service, serviceFilterType),
-  Checks: field((row) => row.checks, listOf(checkFilterType)),
+export const serviceHealthFilterType: FilterType<InstanceWithChecks> = createStructFilterType({
+  Node: filterField((row) => row.node, nodeFilterType),
+  Service: filterField((row) => row.service, serviceFilterType),
+  Checks: filterField((row) => row.checks, createListFilterType(checkFilterType)),
 });
 
 /**
  * Filterable fields of an `internal/ui/nodes` result. As in Consul, there is no datacenter field.
  */
-export const nodeDetailsFilterType: FilterType<NodeDetails> = struct({
-  ID: field(({ node }) => node.id, stringType),
-  Node: field(({ node }) => node.node, stringType),
-  Address: field(({ node }) => node.address, stringType),
-  TaggedAddresses: field(({ node }) => node.taggedAddresses, mapOf(stringType)),
-  Meta: field(({ node }) => node.meta, mapOf(stringType)),
-  Services: field((row) => row.services, listOf(serviceFilterType)),
-  Checks: field((row) => row.checks, listOf(checkFilterType)),
+export const nodeDetailsFilterType: FilterType<NodeDetails> = createStructFilterType({
+  ID: filterField(({ node }) => node.id, stringFilterType),
+  Node: filterField(({ node }) => node.node, stringFilterType),
+  Address: filterField(({ node }) => node.address, stringFilterType),
+  TaggedAddresses: filterField(
+    ({ node }) => node.taggedAddresses,
+    createMapFilterType(stringFilterType),
+  ),
+  Meta: filterField(({ node }) => node.meta, createMapFilterType(stringFilterType)),
+  Services: filterField((row) => row.services, createListFilterType(serviceFilterType)),
+  Checks: filterField((row) => row.checks, createListFilterType(checkFilterType)),
 });

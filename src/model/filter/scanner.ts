@@ -8,7 +8,7 @@ const WHITESPACE = "[ \\t\\r\\n]";
  * expected at the furthest position that it reached, so that it can build the same PEG-style error
  * messages (Ford 2004) as Consul's parser.
  */
-export class Scanner {
+export class FilterScanner {
   readonly text: string;
   at = 0;
   #furthest = 0;

@@ -1,5 +1,5 @@
-import { goQuote } from "../../lib/util/go-quote.ts";
-import { LinearPattern } from "../../lib/util/linear-pattern.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
 import { FilterError } from "./errors.ts";
 import type { FilterComparison, FilterOperator } from "./expression.ts";
 import { parseFilterBoolean, parseFilterInteger } from "./numbers.ts";
@@ -24,7 +24,7 @@ function matchesMissingKey(operator: FilterOperator): boolean {
   return operator !== "Equal" && operator !== "In" && operator !== "Is Not Empty";
 }
 
-export const stringType: FilterType<string> = {
+export const stringFilterType: FilterType<string> = {
   compile(match, at) {
     checkSelectorEnd(match, at);
     const { operator, value } = match;
@@ -33,10 +33,10 @@ export const stringType: FilterType<string> = {
     if (operator === "In") return (actual) => actual.includes(value);
     if (operator === "Not In") return (actual) => !actual.includes(value);
     if (operator !== "Matches" && operator !== "Not Matches") throw invalidOperatorError(match);
-    const pattern = LinearPattern.parse(value);
+    const pattern = Re2Pattern.parse(value);
     if (pattern === undefined)
       throw new FilterError(
-        `Failed to compile regular expression ${goQuote(value)}: ${LinearPattern.validate(value) ?? "too large"}`,
+        `Failed to compile regular expression ${quoteGoString(value)}: ${Re2Pattern.validate(value) ?? "too large"}`,
       );
     return operator === "Matches"
       ? (actual) => pattern.test(actual)
@@ -44,25 +44,25 @@ export const stringType: FilterType<string> = {
   },
 };
 
-export const integerType: FilterType<number> = {
+export const integerFilterType: FilterType<number> = {
   compile: (match, at) => compileEquality(match, at, parseFilterInteger(match.value)),
 };
 
-export const booleanType: FilterType<boolean> = {
+export const booleanFilterType: FilterType<boolean> = {
   compile: (match, at) => compileEquality(match, at, parseFilterBoolean(match.value)),
 };
 
 function compileEquality<T extends number | boolean>(
   match: FilterComparison,
   at: number,
-  expected: T | { readonly fault: string },
+  expected: T | { readonly error: string },
 ): FilterPredicate<T> {
   checkSelectorEnd(match, at);
   if (match.operator !== "Equal" && match.operator !== "Not Equal")
     throw invalidOperatorError(match);
   if (typeof expected === "object")
     throw new FilterError(
-      `Failed to coerce value ${goQuote(match.value)} for selector ${quoteSelector(match.selector)}: ${expected.fault}`,
+      `Failed to coerce value ${quoteGoString(match.value)} for selector ${quoteSelector(match.selector)}: ${expected.error}`,
     );
   return match.operator === "Equal"
     ? (actual) => actual === expected
@@ -70,7 +70,7 @@ function compileEquality<T extends number | boolean>(
 }
 
 /** A list of strings. An unset list is treated as empty. */
-export const stringListType: FilterType<readonly string[] | undefined> = {
+export const stringListFilterType: FilterType<readonly string[] | undefined> = {
   compile(match, at) {
     checkSelectorEnd(match, at);
     const { operator, value } = match;
@@ -81,7 +81,9 @@ export const stringListType: FilterType<readonly string[] | undefined> = {
 };
 
 /** A map. Supports key membership and emptiness tests, and selecting a value by key. */
-export function mapOf<V>(kind: FilterType<V>): FilterType<Readonly<Record<string, V>> | undefined> {
+export function createMapFilterType<V>(
+  kind: FilterType<V>,
+): FilterType<Readonly<Record<string, V>> | undefined> {
   return {
     compile(match, at) {
       const key = match.selector[at];
@@ -111,7 +113,7 @@ export function mapOf<V>(kind: FilterType<V>): FilterType<Readonly<Record<string
  * The filter type for a list of structs. The list can be tested for emptiness. A comparison on a
  * struct field matches if it holds for any element.
  */
-export function listOf<T>(kind: FilterType<T>): FilterType<readonly T[] | undefined> {
+export function createListFilterType<T>(kind: FilterType<T>): FilterType<readonly T[] | undefined> {
   return {
     compile(match, at) {
       if (match.selector.length === at)
@@ -125,20 +127,20 @@ export function listOf<T>(kind: FilterType<T>): FilterType<readonly T[] | undefi
 /** Struct fields, keyed by selector name. */
 export type FilterFields<T> = Readonly<Record<string, FilterType<T>>>;
 
-export function struct<T>(fields: FilterFields<T>): FilterType<T> {
+export function createStructFilterType<T>(fields: FilterFields<T>): FilterType<T> {
   return {
     compile(match, at) {
       const name = match.selector[at];
       if (name === undefined) throw invalidOperatorError(match);
-      const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
-      if (field === undefined) throw invalidSelectorError(match, at);
-      return field.compile(match, at + 1);
+      const filterField = Object.hasOwn(fields, name) ? fields[name] : undefined;
+      if (filterField === undefined) throw invalidSelectorError(match, at);
+      return filterField.compile(match, at + 1);
     },
   };
 }
 
 /** Defines a field by its accessor and type. */
-export function field<T, V>(read: (row: T) => V, kind: FilterType<V>): FilterType<T> {
+export function filterField<T, V>(read: (row: T) => V, kind: FilterType<V>): FilterType<T> {
   return {
     compile(match, at) {
       const test = kind.compile(match, at);
@@ -172,5 +174,5 @@ function invalidOperatorError({ operator, selector }: FilterComparison): FilterE
 }
 
 function quoteSelector(selector: readonly string[]): string {
-  return goQuote(selector.join("."));
+  return quoteGoString(selector.join("."));
 }

@@ -8,7 +8,10 @@ export interface HorizontalPodAutoscaler extends KubeObject<"HorizontalPodAutosc
     readonly minReplicas?: number;
     readonly maxReplicas: number;
     readonly metrics?: readonly HpaMetric[];
-    readonly behavior?: { readonly scaleUp?: HpaRules; readonly scaleDown?: HpaRules };
+    readonly behavior?: {
+      readonly scaleUp?: HpaScalingRules;
+      readonly scaleDown?: HpaScalingRules;
+    };
   };
   readonly status?: HpaStatus;
 }
@@ -31,7 +34,7 @@ export interface HpaMetricValue {
   readonly averageValue?: Quantity;
 }
 
-export interface HpaRules {
+export interface HpaScalingRules {
   readonly stabilizationWindowSeconds?: number;
   readonly selectPolicy?: "Max" | "Min" | "Disabled";
   readonly policies?: readonly {

@@ -1,11 +1,11 @@
-import { isPowerfulCapability } from "../../lib/util/capabilities.ts";
+import { isPrivilegedCapability } from "../../lib/util/capabilities.ts";
 import { isProcessImage } from "../../lib/util/process-image.ts";
-import type { AnyObject } from "./kinds.ts";
+import type { AnyKubeObject } from "./kinds.ts";
 import { type CommonSecurityContext, listContainers, type PodSpec } from "./pod.ts";
 
 /** Returns the pod spec in a pod or a workload, with its field path. */
 export function findPodSpec(
-  object: AnyObject,
+  object: AnyKubeObject,
 ): { readonly spec: PodSpec; readonly path: string } | undefined {
   switch (object.kind) {
     case "Pod":
@@ -31,7 +31,7 @@ export function findPodSpec(
  * Returns the name of a setting that gives the pod access to its host, or `undefined` if the pod
  * uses no such setting.
  */
-export function findHostAccess(spec: PodSpec): string | undefined {
+export function findHostAccessSetting(spec: PodSpec): string | undefined {
   const contexts = listContainers(spec).map(({ securityContext }) => securityContext ?? {});
   const settings = {
     "image: process": listContainers(spec).some(({ image }) => isProcessImage(image)),
@@ -42,7 +42,7 @@ export function findHostAccess(spec: PodSpec): string | undefined {
     sysctls: (spec.securityContext?.sysctls?.length ?? 0) > 0,
     privileged: contexts.some(({ privileged }) => privileged),
     "capabilities.add": contexts.some(({ capabilities }) =>
-      capabilities?.add?.some(isPowerfulCapability),
+      capabilities?.add?.some(isPrivilegedCapability),
     ),
     Unconfined: [spec.securityContext ?? {}, ...contexts].some(isUnconfined),
   };

@@ -50,7 +50,7 @@ function clusterScoped(group: string, plural: string): KindInfo {
 }
 
 /** Every kind that can be stored. Kind names are unique across groups. */
-export const KINDS = {
+export const RESOURCE_KINDS = {
   ConfigMap: namespaced("", "configmaps"),
   Endpoints: namespaced("", "endpoints"),
   Event: namespaced("", "events"),
@@ -88,8 +88,8 @@ export const KINDS = {
   StorageClass: clusterScoped("storage.k8s.io", "storageclasses"),
 } as const;
 
-export type Kind = keyof typeof KINDS;
-export const KIND_NAMES = Object.keys(KINDS) as readonly Kind[];
+export type Kind = keyof typeof RESOURCE_KINDS;
+export const KIND_NAMES = Object.keys(RESOURCE_KINDS) as readonly Kind[];
 
 type TypedObject =
   | ConfigMap
@@ -123,19 +123,19 @@ type TypedObject =
  * The TypeScript type for objects of kind `K`. Kinds that no controller reads are typed as a
  * generic `KubeObject`.
  */
-export type ObjectOf<K extends Kind> = K extends TypedObject["kind"]
+export type KubeObjectOfKind<K extends Kind> = K extends TypedObject["kind"]
   ? Extract<TypedObject, { readonly kind: K }>
   : KubeObject<K>;
 
 /** An object of any kind, as a union that `kind` discriminates. */
-export type AnyObject = ObjectOf<Kind>;
+export type AnyKubeObject = KubeObjectOfKind<Kind>;
 
-export function isKind(name: string): name is Kind {
-  return Object.hasOwn(KINDS, name);
+export function isResourceKind(name: string): name is Kind {
+  return Object.hasOwn(RESOURCE_KINDS, name);
 }
 
 /** Returns the `apiVersion` of a kind's stored objects, such as `v1` or `apps/v1`. */
 export function getApiVersion(kind: Kind): string {
-  const { group, version } = KINDS[kind];
+  const { group, version } = RESOURCE_KINDS[kind];
   return group === "" ? version : `${group}/${version}`;
 }

@@ -1,4 +1,4 @@
-/** A dictionary with user-chosen keys. Read it with `getOwn`, since a key may be `__proto__`. */
+/** A dictionary with user-chosen keys. Read it with `getOwnEntry`, since a key may be `__proto__`. */
 export type StringMap = Readonly<Record<string, string>>;
 /** An RFC 3339 time in UTC with whole seconds. See `formatTime`. */
 export type Time = string;
@@ -91,7 +91,7 @@ export interface SelectorRequirement {
 }
 
 /** Returns a dictionary's own entry, never an inherited property such as `constructor`. */
-export function getOwn<T>(
+export function getOwnEntry<T>(
   map: Readonly<Record<string, T>> | undefined,
   key: string,
 ): T | undefined {

@@ -74,7 +74,7 @@ export interface Container {
   readonly livenessProbe?: Probe;
   readonly readinessProbe?: Probe;
   readonly startupProbe?: Probe;
-  readonly lifecycle?: { readonly postStart?: Handler; readonly preStop?: Handler };
+  readonly lifecycle?: { readonly postStart?: ProbeHandler; readonly preStop?: ProbeHandler };
   readonly securityContext?: SecurityContext;
   readonly stdin?: boolean;
   readonly stdinOnce?: boolean;
@@ -141,7 +141,7 @@ export interface VolumeMount {
 }
 
 /** The action of a probe or lifecycle hook. Exactly one field is set. */
-export interface Handler {
+export interface ProbeHandler {
   readonly exec?: { readonly command?: readonly string[] };
   readonly httpGet?: {
     readonly path: string;
@@ -155,7 +155,7 @@ export interface Handler {
   readonly sleep?: { readonly seconds: number };
 }
 
-export interface Probe extends Handler {
+export interface Probe extends ProbeHandler {
   readonly initialDelaySeconds?: number;
   readonly timeoutSeconds: number;
   readonly periodSeconds: number;

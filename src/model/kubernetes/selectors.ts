@@ -1,4 +1,4 @@
-import { type LabelRequirement, matchesRequirements } from "../../lib/util/label-selector.ts";
+import { type LabelRequirement, matchesLabelRequirements } from "../../lib/util/label-selector.ts";
 import type { LabelSelector, SelectorRequirement, StringMap } from "./meta.ts";
 
 const OPERATORS = {
@@ -11,7 +11,7 @@ const OPERATORS = {
 } as const;
 
 /** Converts a selector to the requirements of the workload model. */
-export function listRequirements(selector: LabelSelector): readonly LabelRequirement[] {
+export function toLabelRequirements(selector: LabelSelector): readonly LabelRequirement[] {
   const equalities = Object.entries(selector.matchLabels ?? {}).map(
     ([key, value]): SelectorRequirement => ({ key, operator: "In", values: [value] }),
   );
@@ -30,7 +30,9 @@ export function matchesSelector(
   selector: LabelSelector | undefined,
   labels: StringMap | undefined,
 ): boolean {
-  return selector !== undefined && matchesRequirements(listRequirements(selector), labels ?? {});
+  return (
+    selector !== undefined && matchesLabelRequirements(toLabelRequirements(selector), labels ?? {})
+  );
 }
 
 /** Formats a selector in the syntax of `kubectl --selector`, sorted by key. */

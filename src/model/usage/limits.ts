@@ -27,7 +27,7 @@ export const SAMPLE_JITTER_MS = 2_000;
  * The number of sampling intervals after which a sample is stale. Several are allowed so that one
  * late report does not make a node's usage unavailable.
  */
-export const STALE_AFTER_INTERVALS = 4;
+export const MISSED_SAMPLES_BEFORE_STALE = 4;
 
 /** Maximum number of ended tasks whose history a node retains. Bounds the cost of crash loops. */
 export const MAX_ENDED_TASKS_PER_NODE = 200;

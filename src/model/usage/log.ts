@@ -3,7 +3,7 @@ import type { NodeSample, TaskIdentity, TaskSample, UsageBackfill } from "./meth
 import { UsageSeries } from "./series.ts";
 import { NODE_METRICS, type ResourceUsage, TASK_METRICS } from "./types.ts";
 
-export interface TaskUsageLog extends TaskIdentity {
+export interface TaskUsageBuffer extends TaskIdentity {
   readonly series: UsageSeries;
   /** When the task was last sampled. */
   updatedAt: number;
@@ -22,16 +22,16 @@ export function sumUsage(parts: readonly ResourceUsage[]): ResourceUsage {
  * The resource usage of a node and its tasks over the last hour. The node's agent records this
  * history, and the leader keeps a copy. Times are monotonic milliseconds.
  */
-export class NodeUsageLog {
+export class NodeUsageBuffer {
   readonly series: UsageSeries = new UsageSeries(NODE_METRICS.length);
-  readonly #tasks = new Map<string, TaskUsageLog>();
+  readonly #tasks = new Map<string, TaskUsageBuffer>();
   #latest: { readonly at: number; readonly sample: NodeSample } | undefined;
 
   get latest(): { readonly at: number; readonly sample: NodeSample } | undefined {
     return this.#latest;
   }
 
-  get tasks(): ReadonlyMap<string, Readonly<TaskUsageLog>> {
+  get tasks(): ReadonlyMap<string, Readonly<TaskUsageBuffer>> {
     return this.#tasks;
   }
 
@@ -65,7 +65,7 @@ export class NodeUsageLog {
   }
 
   /** Encodes the history of the node and of the specified tasks. */
-  encode(now: number, tasks: readonly Readonly<TaskUsageLog>[]): UsageBackfill {
+  encode(now: number, tasks: readonly Readonly<TaskUsageBuffer>[]): UsageBackfill {
     return {
       series: this.series.encode(now),
       tasks: tasks.map(({ id, serviceId, name, series, updatedAt }) => ({
@@ -84,7 +84,7 @@ export class NodeUsageLog {
       this.#getOrCreateTask(task, now - task.ageMs).series.merge(now, task.series);
   }
 
-  #getOrCreateTask({ id, serviceId, name }: TaskIdentity, updatedAt: number): TaskUsageLog {
+  #getOrCreateTask({ id, serviceId, name }: TaskIdentity, updatedAt: number): TaskUsageBuffer {
     const known = this.#tasks.get(id);
     if (known !== undefined) return known;
     const series = new UsageSeries(TASK_METRICS.length);

@@ -1,15 +1,15 @@
 import {
-  bytes,
+  bytesSchema,
   dictionary,
-  finite,
+  finiteNumberSchema,
   list,
   optional,
   record,
   type Schema,
-  text,
+  stringSchema,
   throwSchemaError,
 } from "../../lib/util/schema.ts";
-import { defineLeaderQueryMethod, defineWriteMethod, returns } from "../method.ts";
+import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
 import { getInstanceName } from "../workload/instances.ts";
 import type { TaskRow } from "../workload/rows.ts";
 import type {
@@ -65,12 +65,12 @@ interface TaskBackfill extends TaskIdentity {
 }
 
 const amount: Schema<number> = (value, path) => {
-  const number = finite(value, path);
+  const number = finiteNumberSchema(value, path);
   return number >= 0 ? number : throwSchemaError("a number that is not negative", path);
 };
 const resources = { cpuCores: amount, memoryBytes: amount };
-const identity = { id: text, serviceId: text, name: text };
-const reporter = { agentId: text, node: text };
+const identity = { id: stringSchema, serviceId: stringSchema, name: stringSchema };
+const reporter = { agentId: stringSchema, node: stringSchema };
 
 const sample = record<NodeSample>({
   windowMs: amount,
@@ -81,14 +81,14 @@ const sample = record<NodeSample>({
     record<TaskSample>({
       ...identity,
       windowMs: amount,
-      containers: list(record<ContainerUsage>({ ...resources, name: text })),
+      containers: list(record<ContainerUsage>({ ...resources, name: stringSchema })),
     }),
   ),
 });
 
 const backfill = record<UsageBackfill>({
-  series: bytes,
-  tasks: list(record<TaskBackfill>({ ...identity, ageMs: amount, series: bytes })),
+  series: bytesSchema,
+  tasks: list(record<TaskBackfill>({ ...identity, ageMs: amount, series: bytesSchema })),
 });
 
 /**
@@ -102,32 +102,32 @@ export const USAGE_METHODS = {
    */
   "Usage.Report": defineWriteMethod(
     { ...reporter, sample },
-    returns<{ readonly needsHistory: boolean }>(),
+    declareResponseType<{ readonly needsHistory: boolean }>(),
   ),
   /** Fills the gaps in the leader's copy of an agent's history. */
-  "Usage.Backfill": defineWriteMethod({ ...reporter, backfill }, returns<void>()),
-  "Usage.Nodes": defineLeaderQueryMethod({}, returns<readonly NodeUsage[]>()),
+  "Usage.Backfill": defineWriteMethod({ ...reporter, backfill }, declareResponseType<void>()),
+  "Usage.Nodes": defineLeaderQueryMethod({}, declareResponseType<readonly NodeUsage[]>()),
   /** An empty namespace selects all services. */
   "Usage.Services": defineLeaderQueryMethod(
-    { namespace: text },
-    returns<readonly ServiceUsage[]>(),
+    { namespace: stringSchema },
+    declareResponseType<readonly ServiceUsage[]>(),
   ),
   /**
    * Returns the usage of running tasks. `service` and `node` filter by name or ID, and an empty
    * filter matches all tasks.
    */
   "Usage.Tasks": defineLeaderQueryMethod(
-    { namespace: text, service: text, node: text },
-    returns<readonly TaskUsage[]>(),
+    { namespace: stringSchema, service: stringSchema, node: stringSchema },
+    declareResponseType<readonly TaskUsage[]>(),
   ),
   /** Returns `undefined` if the node does not exist. */
   "Usage.NodeHistory": defineLeaderQueryMethod(
-    { node: text, windowMs: amount },
-    returns<NodeUsageHistory | undefined>(),
+    { node: stringSchema, windowMs: amount },
+    declareResponseType<NodeUsageHistory | undefined>(),
   ),
   /** Returns `undefined` if the service does not exist. */
   "Usage.ServiceHistory": defineLeaderQueryMethod(
-    { service: text, windowMs: amount },
-    returns<ServiceUsageHistory | undefined>(),
+    { service: stringSchema, windowMs: amount },
+    declareResponseType<ServiceUsageHistory | undefined>(),
   ),
 } as const;

@@ -91,8 +91,8 @@ export interface TaskUsage {
 }
 
 /** One value for each timestamp, or `null` where there is no sample. */
-export type UsageColumn = readonly (number | null)[];
-export type TaskUsageColumns = Readonly<Record<TaskMetric, UsageColumn>>;
+export type UsageSeriesValues = readonly (number | null)[];
+export type TaskUsageColumns = Readonly<Record<TaskMetric, UsageSeriesValues>>;
 
 export interface UsageTimeline {
   /** Evenly spaced Unix times in seconds, oldest first. */
@@ -100,7 +100,9 @@ export interface UsageTimeline {
   readonly stepSeconds: number;
 }
 
-export interface NodeUsageHistory extends UsageTimeline, Readonly<Record<NodeMetric, UsageColumn>> {
+export interface NodeUsageHistory
+  extends UsageTimeline,
+    Readonly<Record<NodeMetric, UsageSeriesValues>> {
   readonly name: string;
   readonly capacity: NodeCapacity | null;
 }
@@ -118,7 +120,7 @@ export interface ServiceUsageHistory extends UsageTimeline, TaskUsageColumns {
   readonly id: string;
   readonly name: string;
   /** The number of tasks that contribute to each sum. */
-  readonly measuredTasks: UsageColumn;
+  readonly measuredTasks: UsageSeriesValues;
   /** The histories of individual tasks, with running tasks first. The list may be truncated. */
   readonly tasks: readonly TaskUsageHistory[];
   /** The number of tasks that are in the sums, but not in `tasks`. */

@@ -1,4 +1,4 @@
-import type { Owner } from "./ownership.ts";
+import type { ObjectOwner } from "./ownership.ts";
 import type { RouteSpec } from "./routing.ts";
 import type { NetworkSpec, SwarmRows } from "./rows.ts";
 import type { ConfigSpec, SecretSpec, ServiceSpec, VolumeSpec } from "./spec.ts";
@@ -27,20 +27,20 @@ export interface ApplyRequest {
    * The owner to set on the objects, including existing objects that have no owner. The request
    * fails if an object has a different owner.
    */
-  readonly owner?: Owner;
+  readonly owner?: ObjectOwner;
   readonly networks?: readonly NetworkSpec[];
   readonly secrets?: readonly SecretSpec[];
   readonly configs?: readonly ConfigSpec[];
   readonly volumes?: readonly VolumeSpec[];
   readonly services?: readonly ServiceSpec[];
   readonly routes?: readonly RouteSpec[];
-  readonly remove?: readonly ObjectRemoval[];
+  readonly remove?: readonly ObjectRemovalRequest[];
   /** Validates the request and returns the plan without writing anything. */
   readonly dryRun?: boolean;
 }
 
 /** Removing an object that does not exist has no effect. */
-export interface ObjectRemoval extends ObjectReference {
+export interface ObjectRemovalRequest extends ObjectReference {
   /**
    * If true, an object that is still in use is not removed, and the request returns a warning
    * instead of failing.

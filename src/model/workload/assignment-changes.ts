@@ -1,16 +1,16 @@
-import type { Assignments } from "./calls.ts";
-import type { DataReference } from "./container.ts";
+import type { NodeAssignments } from "./calls.ts";
+import type { SecretOrConfigRef } from "./container.ts";
 import { listContainers } from "./instances.ts";
 import type { SecretRow } from "./rows.ts";
-import { getDataKey, listDataReferences } from "./task-features.ts";
+import { getSecretOrConfigKey, listSecretAndConfigRefs } from "./task-features.ts";
 
-type Row = Pick<Assignments["tasks"][number], "id" | "modifyIndex">;
+type Row = Pick<NodeAssignments["tasks"][number], "id" | "modifyIndex">;
 
 /**
  * Builds a changes-only response for a node that already has its assignments as of index `since`.
  * For unchanged rows, the response contains only the ID and version.
  */
-export function diffAssignments(assignments: Assignments, since: number): Assignments {
+export function diffAssignments(assignments: NodeAssignments, since: number): NodeAssignments {
   const unchanged: (readonly [id: string, modifyIndex: number])[] = [];
   const isChanged = ({ id, modifyIndex }: Row): boolean => {
     if (modifyIndex <= since) unchanged.push([id, modifyIndex]);
@@ -33,9 +33,9 @@ export function diffAssignments(assignments: Assignments, since: number): Assign
  * assignments.
  */
 export function applyAssignmentChanges(
-  { delta: _past, ...known }: Assignments,
-  { unchanged, ...response }: Assignments,
-): Assignments | undefined {
+  { delta: _past, ...known }: NodeAssignments,
+  { unchanged, ...response }: NodeAssignments,
+): NodeAssignments | undefined {
   if (unchanged === undefined) return response;
   if (unchanged === "all") return { ...known, node: response.node };
   const versions = new Map(unchanged);
@@ -57,37 +57,37 @@ export function applyAssignmentChanges(
 
 /**
  * Returns the IDs of the secrets, configs and networks that the tasks reference. References that
- * use a name instead of an ID are returned in `named`, keyed by `getDataKey`.
+ * use a name instead of an ID are returned in `named`, keyed by `getSecretOrConfigKey`.
  */
-export function getTaskDependencyIds(tasks: Assignments["tasks"]): Readonly<
+export function getTaskDependencyIds(tasks: NodeAssignments["tasks"]): Readonly<
   Record<"secrets" | "configs" | "networks", ReadonlySet<string>>
 > & {
-  readonly named: ReadonlyMap<string, DataReference>;
+  readonly named: ReadonlyMap<string, SecretOrConfigRef>;
 } {
   const used = {
     secrets: new Set<string>(),
     configs: new Set<string>(),
     networks: new Set<string>(),
-    named: new Map<string, DataReference>(),
+    named: new Map<string, SecretOrConfigRef>(),
   };
   for (const { spec, networks } of tasks) {
     for (const { Secrets, Configs } of listContainers(spec)) {
       for (const { SecretID } of Secrets ?? []) used.secrets.add(SecretID);
       for (const { ConfigID } of Configs ?? []) used.configs.add(ConfigID);
     }
-    for (const reference of listDataReferences(spec))
-      used.named.set(getDataKey(reference), reference);
+    for (const reference of listSecretAndConfigRefs(spec))
+      used.named.set(getSecretOrConfigKey(reference), reference);
     for (const { networkId } of networks) used.networks.add(networkId);
   }
   return used;
 }
 
 /** Returns the IDs of the secrets, configs and networks in the assignments. */
-export function getHeldDependencyIds({
+export function getAssignedDependencyIds({
   secrets,
   configs,
   networks,
-}: Assignments): readonly string[] {
+}: NodeAssignments): readonly string[] {
   return [...secrets, ...configs, ...networks].map(({ id }) => id);
 }
 
@@ -96,21 +96,21 @@ export function getHeldDependencyIds({
  * tasks and is updated in place.
  */
 export function applyAssignmentDelta(
-  known: Assignments,
-  response: Assignments,
-  byId: Map<string, Assignments["tasks"][number]>,
-): Assignments {
+  known: NodeAssignments,
+  response: NodeAssignments,
+  byId: Map<string, NodeAssignments["tasks"][number]>,
+): NodeAssignments {
   for (const id of response.delta?.removed ?? []) byId.delete(id);
   for (const task of response.delta?.tasks ?? []) byId.set(task.id, task);
   const tasks = [...byId.values()];
-  if (getHeldDependencyIds(known).length === 0) return { ...response, tasks };
+  if (getAssignedDependencyIds(known).length === 0) return { ...response, tasks };
   const used = getTaskDependencyIds(tasks);
-  const renewed = new Set(getHeldDependencyIds(response));
+  const renewed = new Set(getAssignedDependencyIds(response));
   const isRetainedData =
-    (Kind: DataReference["Kind"]) =>
+    (Kind: SecretOrConfigRef["Kind"]) =>
     ({ id, spec }: SecretRow): boolean =>
       !renewed.has(id) &&
-      (used[`${Kind}s`].has(id) || used.named.has(getDataKey({ Kind, Name: spec.Name })));
+      (used[`${Kind}s`].has(id) || used.named.has(getSecretOrConfigKey({ Kind, Name: spec.Name })));
   return {
     ...response,
     tasks,

@@ -5,7 +5,7 @@ import type { TaskSpec } from "./spec.ts";
 export type ScalingResource = "cpu" | "memory";
 
 /** The usage per task that an autoscaler aims for. An `amount` is in cores or bytes. */
-export type UsageTarget = { readonly percent: number } | { readonly amount: number };
+export type AutoscalingTargetValue = { readonly percent: number } | { readonly amount: number };
 
 /** A change of the replica count that the autoscaler made. */
 export interface AutoscaleRecord {
@@ -43,7 +43,7 @@ export function getResourceAmount(
  * Returns the amount that a percentage target is relative to: the task's resource reservation if it
  * has one, and otherwise its limit.
  */
-export function findUsageBase(
+export function findUtilizationBaseline(
   { Resources }: TaskSpec,
   resource: ScalingResource,
 ): { readonly name: "reservation" | "limit"; readonly amount: number } | undefined {
@@ -57,8 +57,8 @@ export function findUsageBase(
  * Converts a target to cores or bytes. Returns `undefined` if the target is a percentage and `base`
  * is undefined.
  */
-export function resolveUsageTarget(
-  target: UsageTarget,
+export function resolveAutoscalingTarget(
+  target: AutoscalingTargetValue,
   base: number | undefined,
 ): number | undefined {
   if ("amount" in target) return target.amount;
@@ -66,7 +66,7 @@ export function resolveUsageTarget(
 }
 
 /** Parses a CPU target such as `70%`, `0.5` or `250m`. */
-export function parseCpuTarget(text: string): ParsedLabel<UsageTarget> {
+export function parseCpuTarget(text: string): ParsedLabel<AutoscalingTargetValue> {
   const [, number = "0", unit = ""] = /^(\d+(?:\.\d*)?|\.\d+) ?([%m]?)$/.exec(text.trim()) ?? [];
   const value = Number(number);
   if (value === 0 || !Number.isFinite(value))
@@ -79,7 +79,7 @@ export function parseCpuTarget(text: string): ParsedLabel<UsageTarget> {
  * Parses a memory target such as `80%` or `256M`. Rejects a number without a unit, because it is
  * ambiguous.
  */
-export function parseMemoryTarget(text: string): ParsedLabel<UsageTarget> {
+export function parseMemoryTarget(text: string): ParsedLabel<AutoscalingTargetValue> {
   const [size, number = "0", unit] =
     /^(\d+(?:\.\d*)?|\.\d+) ?(%|[kmgt]i?b?)$/i.exec(text.trim()) ?? [];
   const value = size === undefined || unit === "%" ? Number(number) : parseByteSize(size);

@@ -47,7 +47,7 @@ export interface AssignedNode {
 }
 
 /** The tasks that a node must run, and their dependencies. */
-export interface Assignments {
+export interface NodeAssignments {
   /** `undefined` if the node is not, or is no longer, in the cluster. */
   readonly node: AssignedNode | undefined;
   readonly tasks: readonly TaskRow[];
@@ -72,7 +72,7 @@ export interface Assignments {
 }
 
 /** The assignments of a node that is not in the cluster. */
-export const NO_ASSIGNMENTS: Assignments = {
+export const EMPTY_ASSIGNMENTS: NodeAssignments = {
   node: undefined,
   tasks: [],
   secrets: [],
@@ -116,7 +116,7 @@ export interface NodeNetworks {
 }
 
 /** The state of a network as programmed in a node's kernel. */
-export interface ProgrammedNetwork {
+export interface KernelNetworkState {
   /** Maps the address of each remote container to the address of its node. */
   readonly addresses: Readonly<Record<string, string>>;
   /** Maps each service's virtual IP to the addresses of its backend tasks. */
@@ -170,11 +170,11 @@ export interface NodeAdmissionResult {
   /** All managers, with the addresses on which they accept join requests. */
   readonly managers: readonly { readonly nodeId: string; readonly address: string }[];
   /** Credentials for a joining node, if ACLs are enabled. */
-  readonly access?: NodeAccess;
+  readonly access?: NodeAclCredentials;
 }
 
 /** An agent's ACL token and the cluster's ACL settings. */
-export interface NodeAccess {
+export interface NodeAclCredentials {
   readonly secretId: string;
   /**
    * The version that the join token had when this ACL token was issued. See `Swarm.JoinVersion`.

@@ -1,8 +1,8 @@
 import { isProcessImage } from "../../lib/util/process-image.ts";
-import type { Capability, MissingCapability, NetworkRow, NodeRow, TaskRow } from "./rows.ts";
+import type { MissingCapability, NetworkRow, NodeCapability, NodeRow, TaskRow } from "./rows.ts";
 
 /** The display name of each capability, for use in messages. */
-export const CAPABILITY_TITLES: Readonly<Record<Capability, string>> = {
+export const CAPABILITY_DISPLAY_NAMES: Readonly<Record<NodeCapability, string>> = {
   containers: "containers",
   processes: "process tasks",
   "process-limits": "resource limits for processes",
@@ -18,8 +18,8 @@ export const CAPABILITY_TITLES: Readonly<Record<Capability, string>> = {
  */
 export function listMissingCapabilities({
   description,
-}: NodeRow): readonly (readonly [Capability, MissingCapability])[] {
-  const names = Object.keys(CAPABILITY_TITLES) as Capability[];
+}: NodeRow): readonly (readonly [NodeCapability, MissingCapability])[] {
+  const names = Object.keys(CAPABILITY_DISPLAY_NAMES) as NodeCapability[];
   return names.flatMap((name) => {
     const missing = description?.MissingCapabilities?.[name];
     return missing === undefined ? [] : [[name, missing] as const];
@@ -35,7 +35,10 @@ export function getDriverCapability({ spec }: Pick<TaskRow, "spec">): "container
  * Reports whether the task is a container whose state is unknown because its Docker Engine is
  * unreachable.
  */
-export function isOnLostEngine(task: Pick<TaskRow, "spec">, node: NodeRow | undefined): boolean {
+export function isTaskEngineUnreachable(
+  task: Pick<TaskRow, "spec">,
+  node: NodeRow | undefined,
+): boolean {
   return node?.description?.EngineOutage === "lost" && getDriverCapability(task) === "containers";
 }
 
@@ -43,13 +46,13 @@ export function isOnLostEngine(task: Pick<TaskRow, "spec">, node: NodeRow | unde
  * Reports whether a task's node is down or its Docker Engine is unreachable, so the task's status
  * may be stale.
  */
-export function isOnLostNode(
+export function isTaskNodeUnreachable(
   task: Pick<TaskRow, "spec" | "nodeId">,
   node: NodeRow | undefined,
 ): boolean {
   return (
     task.nodeId !== "" &&
-    (node === undefined || node.status.state === "down" || isOnLostEngine(task, node))
+    (node === undefined || node.status.state === "down" || isTaskEngineUnreachable(task, node))
   );
 }
 

@@ -17,7 +17,7 @@ export interface ContainerOptions {
   /** The image platform to pull, such as `linux/arm64`. */
   readonly Platform?: string;
   /** Secrets that hold registry credentials in the format of Docker's `config.json`. */
-  readonly PullSecrets?: readonly DataReference[];
+  readonly PullSecrets?: readonly SecretOrConfigRef[];
   /**
    * Selects the expansion mode. The default mode, `templates`, expands `{{…}}` in the environment,
    * host name and mounts. The `variables` mode expands `$(NAME)` in `EnvSources` values, `Command`
@@ -100,7 +100,7 @@ export interface Probe extends ContainerAction {
  * version. Unless the reference is optional, the container does not start until the object and the
  * requested keys exist.
  */
-export interface DataReference {
+export interface SecretOrConfigRef {
   readonly Kind: "secret" | "config";
   readonly Name: string;
   readonly Optional?: boolean;
@@ -118,7 +118,7 @@ export interface EnvSource {
   readonly Name: string;
   readonly Value?: string;
   readonly Field?: TaskField;
-  readonly Data?: DataReference;
+  readonly Data?: SecretOrConfigRef;
   readonly Key?: string;
 }
 
@@ -151,7 +151,7 @@ export interface FileSource {
   readonly Mode: number;
   readonly Value?: string;
   readonly Field?: TaskField;
-  readonly Data?: DataReference;
+  readonly Data?: SecretOrConfigRef;
   readonly Key?: string;
 }
 

@@ -1,20 +1,25 @@
 import {
-  count,
+  booleanSchema,
   dictionary,
-  flag,
   list,
+  nonNegativeIntSchema,
   oneOf,
   optional,
   record,
   type Schema,
-  text,
+  stringSchema,
 } from "../../lib/util/schema.ts";
-import { defineWriteMethod, returns } from "../method.ts";
+import { declareResponseType, defineWriteMethod } from "../method.ts";
 import type { ApplyResult } from "./apply.ts";
 import type { ControlResult } from "./control.ts";
-import type { RebalancePlan, VolumeRelease } from "./explanation.ts";
+import type { RebalancePlan, VolumeReleaseResponse } from "./explanation.ts";
 import { nodeSpecSchema, swarmSpecSchema } from "./schemas/cluster.ts";
-import { optionalInt, optionalText, rejectUnknownFields, uint64 } from "./schemas/common.ts";
+import {
+  optionalIntSchema,
+  optionalStringSchema,
+  rejectUnknownFields,
+  uint64NumberSchema,
+} from "./schemas/common.ts";
 import {
   applyRequestSchema,
   configSpecSchema,
@@ -29,20 +34,20 @@ export interface CreatedObject {
   readonly warnings: readonly string[];
 }
 
-const yields = <T>() => returns<ControlResult<T>>();
+const yields = <T>() => declareResponseType<ControlResult<T>>();
 const serviceSpec = rejectUnknownFields(serviceSpecSchema);
 const rollbackTarget: Schema<"previous" | number> = (value, path) =>
-  value === "previous" ? value : count(value, path);
+  value === "previous" ? value : nonNegativeIntSchema(value, path);
 /**
  * An update to a secret or config. Only the labels can change, so `name` and `data` must match the
  * stored object.
  */
 const dataUpdate = {
-  target: text,
-  version: uint64,
-  name: text,
-  data: optionalText,
-  labels: dictionary(text),
+  target: stringSchema,
+  version: uint64NumberSchema,
+  name: stringSchema,
+  data: optionalStringSchema,
+  labels: dictionary(stringSchema),
 };
 
 /**
@@ -57,7 +62,7 @@ export const CONTROL_METHODS = {
    * Returns the leader's copy of a service spec, so that the caller can base an update on it.
    * Registry credentials are omitted.
    */
-  "Service.GetSpec": defineWriteMethod({ target: text }, yields<ServiceSpec>()),
+  "Service.GetSpec": defineWriteMethod({ target: stringSchema }, yields<ServiceSpec>()),
   /** Creates a service. Generates a name if the spec has none. */
   "Service.Create": defineWriteMethod({ spec: serviceSpec }, yields<CreatedObject>()),
   /**
@@ -66,48 +71,48 @@ export const CONTROL_METHODS = {
    */
   "Service.Update": defineWriteMethod(
     {
-      target: text,
-      version: uint64,
+      target: stringSchema,
+      version: uint64NumberSchema,
       spec: serviceSpec,
       credentialsFrom: oneOf("spec", "previous-spec"),
       rollback: optional(rollbackTarget),
     },
     yields<{ readonly warnings: readonly string[] }>(),
   ),
-  "Service.Remove": defineWriteMethod({ target: text }, yields<void>()),
+  "Service.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
   /** Resumes an update that paused after deploying its canary tasks. */
-  "Service.Promote": defineWriteMethod({ target: text }, yields<void>()),
+  "Service.Promote": defineWriteMethod({ target: stringSchema }, yields<void>()),
   /**
    * Unbinds a replica slot from the node that holds its volumes. If `slot` is absent, unbinds every
    * slot that is waiting for its node. If `node` is set, the slots are rebound to that node.
    */
   "Service.Release": defineWriteMethod(
-    { target: text, slot: optional(count), node: optionalText },
-    yields<VolumeRelease>(),
+    { target: stringSchema, slot: optional(nonNegativeIntSchema), node: optionalStringSchema },
+    yields<VolumeReleaseResponse>(),
   ),
   /**
    * Starts rebalancing the tasks of the services in `targets`. An empty list selects all services.
    */
-  "Service.Rebalance": defineWriteMethod({ targets: list(text) }, yields<RebalancePlan>()),
+  "Service.Rebalance": defineWriteMethod({ targets: list(stringSchema) }, yields<RebalancePlan>()),
   "Node.Update": defineWriteMethod(
-    { target: text, version: uint64, spec: nodeSpecSchema },
+    { target: stringSchema, version: uint64NumberSchema, spec: nodeSpecSchema },
     yields<void>(),
   ),
-  "Node.Remove": defineWriteMethod({ target: text, force: flag }, yields<void>()),
+  "Node.Remove": defineWriteMethod({ target: stringSchema, force: booleanSchema }, yields<void>()),
   "Secret.Create": defineWriteMethod({ spec: secretSpecSchema }, yields<CreatedObject>()),
   "Secret.Update": defineWriteMethod(dataUpdate, yields<void>()),
-  "Secret.Remove": defineWriteMethod({ target: text }, yields<void>()),
+  "Secret.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
   "Config.Create": defineWriteMethod({ spec: configSpecSchema }, yields<CreatedObject>()),
   "Config.Update": defineWriteMethod(dataUpdate, yields<void>()),
-  "Config.Remove": defineWriteMethod({ target: text }, yields<void>()),
+  "Config.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
   "Network.Create": defineWriteMethod({ spec: networkSpecSchema }, yields<CreatedObject>()),
-  "Network.Remove": defineWriteMethod({ target: text }, yields<void>()),
+  "Network.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
   /**
    * Removes the unused networks that match the filters, and returns their names. `until` is a Unix
    * time in milliseconds.
    */
   "Network.Prune": defineWriteMethod(
-    { selector: labelSelectorSchema, until: optionalInt },
+    { selector: labelSelectorSchema, until: optionalIntSchema },
     yields<readonly string[]>(),
   ),
   /**
@@ -116,14 +121,14 @@ export const CONTROL_METHODS = {
    */
   "Cluster.Update": defineWriteMethod(
     {
-      version: uint64,
+      version: uint64NumberSchema,
       spec: swarmSpecSchema,
       rotate: record<Readonly<Record<"workerToken" | "managerToken" | "unlockKey", boolean>>>({
-        workerToken: flag,
-        managerToken: flag,
-        unlockKey: flag,
+        workerToken: booleanSchema,
+        managerToken: booleanSchema,
+        unlockKey: booleanSchema,
       }),
-      unlockKey: optionalText,
+      unlockKey: optionalStringSchema,
     },
     yields<void>(),
   ),
@@ -131,7 +136,7 @@ export const CONTROL_METHODS = {
    * Sets whether cluster administration requires an ACL token or privileged local access to a
    * manager.
    */
-  "Cluster.Restrict": defineWriteMethod({ enabled: flag }, yields<void>()),
+  "Cluster.Restrict": defineWriteMethod({ enabled: booleanSchema }, yields<void>()),
 } as const;
 
 type Methods = typeof CONTROL_METHODS;
@@ -140,19 +145,19 @@ export type ControlRequest<M extends ControlMethod> = Omit<
   ReturnType<Methods[M]["request"]>,
   "options"
 >;
-export type ControlValue<M extends ControlMethod> = Extract<
+export type ControlResponseValue<M extends ControlMethod> = Extract<
   NonNullable<Methods[M]["response"]["type"]>["of"],
   { readonly value: unknown }
 >["value"];
 
 /** Calls a control method on the leader. */
-export type ControlCaller = <M extends ControlMethod>(
+export type ControlRpcClient = <M extends ControlMethod>(
   method: M,
   request: ControlRequest<M>,
-) => Promise<ControlResult<ControlValue<M>>>;
+) => Promise<ControlResult<ControlResponseValue<M>>>;
 
 /** Builds a table with one entry per control method, by calling `create` for each method. */
-export function forEachControlMethod<T>(
+export function buildControlMethodTable<T>(
   create: (method: ControlMethod) => T,
 ): Readonly<Record<ControlMethod, T>> {
   const methods = Object.keys(CONTROL_METHODS) as ControlMethod[];

@@ -1,4 +1,4 @@
-import { joinBounded, TemplateBudget } from "../../lib/template/budget.ts";
+import { joinWithLengthLimit, TemplateBudget } from "../../lib/template/budget.ts";
 import { executeTemplate } from "../../lib/template/run.ts";
 import { parseTemplate } from "../../lib/template/syntax.ts";
 import type { TemplateFunction, TemplateValue } from "../../lib/template/values.ts";
@@ -13,7 +13,7 @@ import type { ContainerSpec, Labels, Mount } from "./spec.ts";
 const MAX_SPEC_EXPANSION_LENGTH = 4 * 1024 * 1024;
 
 /** The values available to templates in a service spec, as documented by Docker. */
-export interface ExpansionContext {
+export interface SpecTemplateContext {
   readonly service: { readonly id: string; readonly name: string; readonly labels: Labels };
   readonly node: {
     readonly id: string;
@@ -28,7 +28,7 @@ export interface ExpansionContext {
  * The values available to the template in a secret or config. The template can refer to other
  * secrets and configs by their target file names.
  */
-export interface PayloadContext extends ExpansionContext {
+export interface PayloadTemplateContext extends SpecTemplateContext {
   readonly env: readonly string[];
   readonly secrets: ReadonlyMap<string, string>;
   readonly configs: ReadonlyMap<string, string>;
@@ -38,7 +38,7 @@ export interface PayloadContext extends ExpansionContext {
  * Returns the name of a task and its container: `service.slot.taskID`, or `service.nodeID.taskID`
  * for a global service.
  */
-export function taskName({
+export function buildTaskName({
   serviceName,
   slot,
   nodeId,
@@ -51,7 +51,10 @@ export function taskName({
  * Expands the templates in the host name, environment and mounts. Throws `bad-request` with Swarm's
  * error message.
  */
-export function expandContainerSpec(spec: ContainerSpec, context: ExpansionContext): ContainerSpec {
+export function expandContainerSpec(
+  spec: ContainerSpec,
+  context: SpecTemplateContext,
+): ContainerSpec {
   const budget = new TemplateBudget(MAX_SPEC_EXPANSION_LENGTH);
   const expand = (text: string): string =>
     text.includes("{{")
@@ -86,7 +89,7 @@ export function expandContainerSpec(spec: ContainerSpec, context: ExpansionConte
 }
 
 /** Expands a templated secret or config. Throws `bad-request` if the template is invalid. */
-export function expandPayload(payload: string, context: PayloadContext): string {
+export function expandPayload(payload: string, context: PayloadTemplateContext): string {
   const env = new Map(
     context.env.map((line) => line.split(/=(.*)/s).slice(0, 2) as [string, string]),
   );
@@ -107,11 +110,11 @@ export function expandPayload(payload: string, context: PayloadContext): string 
 
 /** Template functions. `join` takes the separator as its first argument. */
 const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map([
-  ["join", (separator, ...parts) => joinBounded(parts, String(separator), String)],
+  ["join", (separator, ...parts) => joinWithLengthLimit(parts, String(separator), String)],
 ]);
 
 function buildTemplateData(
-  { service, node, task }: ExpansionContext,
+  { service, node, task }: SpecTemplateContext,
   type = "*template.Context",
 ): TemplateValue {
   const slot = task.slot === 0 ? node.id : String(task.slot);

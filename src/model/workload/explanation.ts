@@ -1,18 +1,18 @@
 import type { AutoscalingExplanation } from "./autoscaling.ts";
-import type { TaskReasonBy, TaskState } from "./rows.ts";
+import type { TaskDecisionSource, TaskState } from "./rows.ts";
 
 /**
  * The response of `GET /swarm/why`, which explains task placement or the routing of a service's
  * port.
  */
-export interface SwarmExplanation {
+export interface SwarmExplainResponse {
   readonly kind: "service" | "task" | "node" | "port";
   /** ID of the explained object. For a port, this is the ID of its service. */
   readonly id: string;
   readonly name: string;
   /** A summary of the overall status. */
   readonly summary: string;
-  readonly tasks: readonly ExplainedTask[];
+  readonly tasks: readonly TaskPlacementExplanation[];
   /** Number of tasks omitted from the list. */
   readonly omitted: number;
   /** For a service, true while its update is paused until the canary tasks are promoted. */
@@ -21,7 +21,7 @@ export interface SwarmExplanation {
   readonly autoscaling?: AutoscalingExplanation;
 }
 
-export interface ExplainedTask {
+export interface TaskPlacementExplanation {
   readonly id: string;
   /** The short task name, such as `web.1`. */
   readonly name: string;
@@ -34,7 +34,7 @@ export interface ExplainedTask {
   /** The text that Docker shows in the ERROR column. */
   readonly error: string;
   /** The source, time and store index of the decision, if they were recorded. */
-  readonly by?: TaskReasonBy;
+  readonly by?: TaskDecisionSource;
   readonly at?: number;
   readonly index?: number;
   /** For an unassigned task: the number of nodes that each filter excluded, and suggested fixes. */
@@ -55,7 +55,7 @@ export interface RebalancePlan {
 }
 
 /** The response of `POST /services/{id}/release`. */
-export interface VolumeRelease {
+export interface VolumeReleaseResponse {
   /** `from` and `to` are host names. `to` is empty if the scheduler chooses the node. */
   readonly released: readonly {
     readonly slot: string;

@@ -8,7 +8,7 @@ const INSTANCE_SUFFIX_LENGTH = 7;
 export const TASK_CHECK_NAME = "Health check of the task";
 
 /** Returns a task's zero-based position among the replicas of its service. */
-export function getOrdinal({ slot }: Pick<TaskRow, "slot">): number {
+export function getReplicaOrdinal({ slot }: Pick<TaskRow, "slot">): number {
   return Math.max(0, slot - 1);
 }
 
@@ -20,7 +20,9 @@ export function getInstanceName(task: Pick<TaskRow, "id" | "slot" | "spec">): st
   const instance = task.spec.Instance;
   if (instance === undefined || instance.Suffix === "none") return instance?.Prefix;
   const suffix =
-    instance.Suffix === "ordinal" ? getOrdinal(task) : task.id.slice(-INSTANCE_SUFFIX_LENGTH);
+    instance.Suffix === "ordinal"
+      ? getReplicaOrdinal(task)
+      : task.id.slice(-INSTANCE_SUFFIX_LENGTH);
   return `${instance.Prefix}-${suffix}`;
 }
 
@@ -39,7 +41,7 @@ export function isTaskReady({ status }: Pick<TaskRow, "status">): boolean {
  * Returns the Unix time in milliseconds at which a task became ready, or `undefined` if it is not
  * ready.
  */
-export function getReadySince(task: Pick<TaskRow, "status">): number | undefined {
+export function getTaskReadyTime(task: Pick<TaskRow, "status">): number | undefined {
   const { readyChangedAt, startedAt, at } = task.status;
   return isTaskReady(task) ? (readyChangedAt ?? startedAt ?? at) : undefined;
 }
@@ -53,7 +55,7 @@ export function listPersistentVolumes(
 ): readonly { readonly name: string; readonly volumeName: string }[] {
   return (task.spec.Volumes ?? []).flatMap(({ Name, Persistent }) => {
     if (Persistent === undefined) return [];
-    const suffix = Persistent.PerSlot === true ? `-${getOrdinal(task)}` : "";
+    const suffix = Persistent.PerSlot === true ? `-${getReplicaOrdinal(task)}` : "";
     return [{ name: Name, volumeName: `${Persistent.Name}${suffix}` }];
   });
 }

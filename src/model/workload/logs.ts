@@ -38,7 +38,7 @@ export interface TaskLogChunk {
 export type LogSource = { readonly serviceId: string } | { readonly taskId: string };
 
 /** An event in the stream of task logs collected from all nodes. */
-export type TaskLogs =
+export type TaskLogEvent =
   | { readonly kind: "lines"; readonly taskId: string; readonly lines: readonly LogLine[] }
   /** Reading this task's logs failed, either at the start or partway through. */
   | { readonly kind: "fault"; readonly taskId: string; readonly fault: string }

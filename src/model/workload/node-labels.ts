@@ -1,4 +1,4 @@
-import { matchesRequirements } from "../../lib/util/label-selector.ts";
+import { matchesLabelRequirements } from "../../lib/util/label-selector.ts";
 import type { NodeRow } from "./rows.ts";
 import type { Labels, Placement } from "./spec.ts";
 
@@ -42,5 +42,5 @@ export function getNodeLabels(node: NodeRow): Labels {
 export function matchesNodeSelectors(placement: Placement | undefined, node: NodeRow): boolean {
   const selectors = placement?.NodeSelectors;
   if (selectors === undefined || selectors.length === 0) return true;
-  return selectors.some((selector) => matchesRequirements(selector, getNodeLabels(node)));
+  return selectors.some((selector) => matchesLabelRequirements(selector, getNodeLabels(node)));
 }

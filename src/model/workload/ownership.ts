@@ -2,7 +2,7 @@
  * The Compose project or Kubernetes object that created an object. Objects without an owner are
  * managed through the Docker API.
  */
-export interface Owner {
+export interface ObjectOwner {
   readonly FrontEnd: "compose" | "kubernetes";
   /** The kind of the owning object, such as `Deployment` or `project`. */
   readonly Kind: string;
@@ -12,8 +12,8 @@ export interface Owner {
 }
 
 /** Fields that group an object with others and record which front end manages it. */
-export interface Ownership {
+export interface OwnershipMetadata {
   /** A Kubernetes namespace or a Compose project. Names remain unique across namespaces. */
   readonly Namespace?: string;
-  readonly Owner?: Owner;
+  readonly Owner?: ObjectOwner;
 }

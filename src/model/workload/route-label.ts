@@ -10,14 +10,14 @@ export const ROUTE_TLS_LABEL = "kvorum.route.tls";
 const ROUTE_PATTERN = /^((?:\*\.)?[\w-]+(?:\.[\w-]+)*)?(\/[^\s?#]*)?:(\d{1,5})$/;
 const MAX_PORT = 65_535;
 
-export interface LabelRoute {
+export interface LabelDefinedRoute {
   readonly host: string;
   readonly path: string;
   readonly port: number;
 }
 
 /** Returns the valid routes in a service's labels. */
-export function listLabelRoutes(labels: Labels): readonly LabelRoute[] {
+export function parseRoutesFromLabels(labels: Labels): readonly LabelDefinedRoute[] {
   return splitRoutes(labels).flatMap((text) => parseRoute(text) ?? []);
 }
 
@@ -37,7 +37,7 @@ export function getRouteLabelError(labels: Labels): string | undefined {
 export function listTaskPorts({ spec, endpoint }: ServiceRow): readonly PortConfig[] {
   const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
   if (!(ROUTE_LABEL in spec.Labels) || networks.length > 0) return endpoint.ports;
-  const routed = new Set(listLabelRoutes(spec.Labels).map(({ port }) => port));
+  const routed = new Set(parseRoutesFromLabels(spec.Labels).map(({ port }) => port));
   for (const { TargetPort = 0, Protocol = "tcp" } of endpoint.ports)
     if (Protocol === "tcp") routed.delete(TargetPort);
   const added = [...routed].map(
@@ -51,7 +51,7 @@ export function listTaskPorts({ spec, endpoint }: ServiceRow): readonly PortConf
  * route.
  */
 export function toRouteSpec(name: string, labels: Labels): RouteSpec | undefined {
-  const routes = listLabelRoutes(labels);
+  const routes = parseRoutesFromLabels(labels);
   if (routes.length === 0) return undefined;
   const secret = labels[ROUTE_TLS_LABEL]?.trim();
   return {
@@ -80,7 +80,7 @@ function splitRoutes(labels: Labels): readonly string[] {
   return (labels[ROUTE_LABEL] ?? "").split(/[\s,]+/).filter((text) => text !== "");
 }
 
-function parseRoute(text: string): LabelRoute | undefined {
+function parseRoute(text: string): LabelDefinedRoute | undefined {
   const [, host = "", path = "/", digits] = ROUTE_PATTERN.exec(text) ?? [];
   const port = Number(digits);
   return port >= 1 && port <= MAX_PORT ? { host: host.toLowerCase(), path, port } : undefined;

@@ -2,7 +2,7 @@ import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type { ResourceRow } from "../resources.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
 import type { ContainerStatus } from "./container.ts";
-import type { Ownership } from "./ownership.ts";
+import type { OwnershipMetadata } from "./ownership.ts";
 import type { EndpointRow, RouteRow } from "./routing.ts";
 import type {
   ConfigSpec,
@@ -119,7 +119,7 @@ export interface NodeRow extends Row {
 }
 
 /** A feature of a node that tasks can depend on. */
-export type Capability =
+export type NodeCapability =
   | "containers"
   | "processes"
   | "process-limits"
@@ -146,7 +146,7 @@ export interface MissingCapability {
  * The capabilities that a node lacks. Older agents do not report these, so the scheduler assumes
  * that they can run any task.
  */
-export type MissingCapabilities = { readonly [C in Capability]?: MissingCapability };
+export type MissingCapabilities = { readonly [C in NodeCapability]?: MissingCapability };
 
 export interface NodeDescription {
   readonly Hostname: string;
@@ -350,11 +350,11 @@ export interface TaskRow extends Row {
   /** Earliest start time, used for delayed restarts. */
   readonly notBefore: number | undefined;
   /** The latest decision about the task, as reported by `why`. */
-  readonly reason: TaskReason | undefined;
+  readonly reason: TaskDecisionRecord | undefined;
   /**
    * Restart history of earlier tasks in this slot with the same spec. Absent if there were none.
    */
-  readonly restarts?: TaskRestarts;
+  readonly restarts?: TaskRestartHistory;
   /**
    * The ID of the volume object that each persistent `TaskVolume` refers to. This field is set when
    * the task is scheduled.
@@ -362,7 +362,7 @@ export interface TaskRow extends Row {
   readonly volumes?: readonly { readonly name: string; readonly volumeId: string }[];
 }
 
-export interface TaskRestarts {
+export interface TaskRestartHistory {
   readonly count: number;
   /** Times of the most recent restarts in Unix milliseconds, newest first. */
   readonly times: readonly number[];
@@ -424,7 +424,7 @@ export interface TaskNetwork {
  * The source of a decision about a task. `policy` means that the restart policy allows no
  * replacement task.
  */
-export type TaskReasonBy =
+export type TaskDecisionSource =
   | "user"
   | "update"
   | "rollback"
@@ -440,10 +440,10 @@ export type TaskReasonBy =
   | "scheduler";
 
 /** A structured record of a decision about a task, from which explanations are generated. */
-export interface TaskReason {
+export interface TaskDecisionRecord {
   readonly kind: "placed" | "pending" | "stopped";
   readonly at: number;
-  readonly by: TaskReasonBy;
+  readonly by: TaskDecisionSource;
   readonly message: string;
   /** The store index that the decision was based on. */
   readonly index?: number;
@@ -479,7 +479,7 @@ export interface AttachedContainer {
    */
   readonly isNode?: boolean;
 }
-export interface NetworkSpec extends Ownership {
+export interface NetworkSpec extends OwnershipMetadata {
   readonly Name: string;
   readonly Labels: Labels;
   readonly Driver: string;

@@ -1,5 +1,5 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
-import { parseCpuTarget, parseMemoryTarget, type UsageTarget } from "./autoscaling.ts";
+import { type AutoscalingTargetValue, parseCpuTarget, parseMemoryTarget } from "./autoscaling.ts";
 import type { ParsedLabel } from "./common.ts";
 import { getRouteLabelError, ROUTE_LABEL, ROUTE_TLS_LABEL } from "./route-label.ts";
 import type { Labels } from "./spec.ts";
@@ -67,8 +67,8 @@ export interface ServiceOptions {
   readonly autoscaleMin?: number;
   /** The maximum number of replicas. A service autoscales if this option is set. */
   readonly autoscaleMax?: number;
-  readonly autoscaleCpu?: UsageTarget;
-  readonly autoscaleMemory?: UsageTarget;
+  readonly autoscaleCpu?: AutoscalingTargetValue;
+  readonly autoscaleMemory?: AutoscalingTargetValue;
   /** How long usage must stay low before the autoscaler removes replicas. */
   readonly autoscaleWindowMs?: number;
 }

@@ -7,11 +7,11 @@
 import type { LabelRequirement } from "../../lib/util/label-selector.ts";
 import type { Labels, Resources } from "./common.ts";
 import type { ContainerOptions, TaskOptions } from "./container.ts";
-import type { Ownership } from "./ownership.ts";
+import type { OwnershipMetadata } from "./ownership.ts";
 
 export type { GenericResource, Labels, Resources } from "./common.ts";
 
-export interface Annotations extends Ownership {
+export interface Annotations extends OwnershipMetadata {
   readonly Name: string;
   readonly Labels: Labels;
 }
@@ -313,7 +313,7 @@ export interface SecretSpec extends Annotations {
   readonly Data?: string;
   /**
    * Maps keys to base64-encoded values. Unlike `Data`, these entries can be updated, and the row's
-   * `modifyIndex` serves as their version. A task that uses a `DataReference` receives the latest
+   * `modifyIndex` serves as their version. A task that uses a `SecretOrConfigRef` receives the latest
    * version.
    */
   readonly Entries?: Labels;
@@ -329,7 +329,7 @@ export interface VolumeSpec extends Annotations {
 }
 
 /** The desired cluster configuration, which `docker swarm update` edits. */
-export interface SwarmSpec extends Omit<Annotations, keyof Ownership> {
+export interface SwarmSpec extends Omit<Annotations, keyof OwnershipMetadata> {
   readonly Orchestration: { readonly TaskHistoryRetentionLimit?: number };
   readonly Raft: {
     readonly SnapshotInterval?: number;

@@ -1,20 +1,20 @@
 import {
-  bytes,
-  count,
-  finite,
-  flag,
-  integer,
+  booleanSchema,
+  bytesSchema,
+  discriminatedUnion,
+  expectObject,
+  finiteNumberSchema,
+  integerSchema,
   list,
-  object,
+  nonNegativeIntSchema,
   oneOf,
   optional,
   record,
   type Schema,
-  text,
+  stringSchema,
   throwSchemaError,
-  variants,
 } from "../../lib/util/schema.ts";
-import { defineWriteMethod, returns } from "../method.ts";
+import { declareResponseType, defineWriteMethod } from "../method.ts";
 import type { TaskLogOptions } from "./logs.ts";
 
 /** Maximum size of the frames in one `Stream.Send` call, as measured by `getFrameSize`. */
@@ -68,7 +68,7 @@ export type StreamFrame =
  * An authorized stream request that is offered to a node. The node uses `key` to access its end of
  * the stream.
  */
-export interface StreamOffer {
+export interface PendingTaskStream {
   readonly key: string;
   readonly request: StreamRequest;
 }
@@ -83,7 +83,7 @@ export interface ReceivedFrames {
  * The result of sending frames. `full` means that the buffer was full and nothing was sent, so the
  * caller should retry.
  */
-export type SendOutcome = "sent" | "full" | "closed";
+export type StreamSendResult = "sent" | "full" | "closed";
 
 export function getFrameSize(frame: StreamFrame): number {
   const payload = "data" in frame ? frame.data : "message" in frame ? frame.message : "";
@@ -95,18 +95,22 @@ type Action<Kind> = Extract<StreamAction, { readonly kind: Kind }>;
 
 const dataFrame = record<Extract<StreamFrame, { readonly data: Uint8Array }>>({
   kind: oneOf("data", "stderr"),
-  data: bytes,
+  data: bytesSchema,
 });
 const emptyFrame = record<{ readonly kind: "ready" | "end" }>({ kind: oneOf("ready", "end") });
 
-const streamFrameSchema = variants<StreamFrame>("kind", {
+const streamFrameSchema = discriminatedUnion<StreamFrame>("kind", {
   data: dataFrame,
   stderr: dataFrame,
   ready: emptyFrame,
   end: emptyFrame,
-  resize: record<Frame<"resize">>({ kind: oneOf("resize"), columns: count, rows: count }),
-  exit: record<Frame<"exit">>({ kind: oneOf("exit"), code: integer }),
-  error: record<Frame<"error">>({ kind: oneOf("error"), message: text }),
+  resize: record<Frame<"resize">>({
+    kind: oneOf("resize"),
+    columns: nonNegativeIntSchema,
+    rows: nonNegativeIntSchema,
+  }),
+  exit: record<Frame<"exit">>({ kind: oneOf("exit"), code: integerSchema }),
+  error: record<Frame<"error">>({ kind: oneOf("error"), message: stringSchema }),
 });
 
 /** Converts a frame for the HTTP API, where data is base64. */
@@ -115,8 +119,8 @@ export function encodeJsonFrame(frame: StreamFrame): object {
 }
 
 export const jsonFrameSchema: Schema<StreamFrame> = (value, path) => {
-  const frame = object(value, path);
-  const data = optional(text)(frame["data"], `${path}.data`);
+  const frame = expectObject(value, path);
+  const data = optional(stringSchema)(frame["data"], `${path}.data`);
   if (data !== undefined && !/^[\w+/-]*={0,2}$/.test(data))
     throwSchemaError("base64", `${path}.data`);
   return streamFrameSchema(
@@ -126,33 +130,35 @@ export const jsonFrameSchema: Schema<StreamFrame> = (value, path) => {
 };
 
 export const streamRequestSchema = record<StreamRequest>({
-  taskId: text,
-  container: optional(text),
-  instance: optional(record<{ namespace: string; name: string }>({ namespace: text, name: text })),
-  action: variants<StreamAction>("kind", {
+  taskId: stringSchema,
+  container: optional(stringSchema),
+  instance: optional(
+    record<{ namespace: string; name: string }>({ namespace: stringSchema, name: stringSchema }),
+  ),
+  action: discriminatedUnion<StreamAction>("kind", {
     exec: record<ExecAction>({
       kind: oneOf("exec"),
-      command: list(text),
-      stdin: flag,
-      tty: flag,
-      env: optional(list(text)),
-      user: optional(text),
-      directory: optional(text),
+      command: list(stringSchema),
+      stdin: booleanSchema,
+      tty: booleanSchema,
+      env: optional(list(stringSchema)),
+      user: optional(stringSchema),
+      directory: optional(stringSchema),
     }),
-    attach: record<Action<"attach">>({ kind: oneOf("attach"), stdin: flag }),
-    connect: record<Action<"connect">>({ kind: oneOf("connect"), port: count }),
+    attach: record<Action<"attach">>({ kind: oneOf("attach"), stdin: booleanSchema }),
+    connect: record<Action<"connect">>({ kind: oneOf("connect"), port: nonNegativeIntSchema }),
     logs: record<Action<"logs">>({
       kind: oneOf("logs"),
-      timestamps: flag,
+      timestamps: booleanSchema,
       options: record<TaskLogOptions>({
-        stdout: flag,
-        stderr: flag,
-        tail: integer,
-        sinceMs: finite,
-        untilMs: finite,
-        follow: flag,
-        container: optional(text),
-        previous: optional(flag),
+        stdout: booleanSchema,
+        stderr: booleanSchema,
+        tail: integerSchema,
+        sinceMs: finiteNumberSchema,
+        untilMs: finiteNumberSchema,
+        follow: booleanSchema,
+        container: optional(stringSchema),
+        previous: optional(booleanSchema),
       }),
     }),
   }),
@@ -165,27 +171,30 @@ export const streamRequestSchema = record<StreamRequest>({
  */
 export const STREAM_METHODS = {
   /** Returns the client's key once the task's node has accepted the stream. */
-  "Stream.Open": defineWriteMethod({ request: streamRequestSchema }, returns<string>()),
+  "Stream.Open": defineWriteMethod({ request: streamRequestSchema }, declareResponseType<string>()),
   /**
    * Waits for new streams to a node's tasks. The leader keeps offering a stream until the node uses
    * the stream's key.
    */
-  "Stream.Accept": defineWriteMethod({ nodeId: text }, returns<readonly StreamOffer[]>()),
+  "Stream.Accept": defineWriteMethod(
+    { nodeId: stringSchema },
+    declareResponseType<readonly PendingTaskStream[]>(),
+  ),
   /** Waits for buffer space and queues frames for the other end. */
   "Stream.Send": defineWriteMethod(
-    { key: text, frames: list(streamFrameSchema) },
-    returns<SendOutcome>(),
+    { key: stringSchema, frames: list(streamFrameSchema) },
+    declareResponseType<StreamSendResult>(),
   ),
   /** Waits for frames from the other end. */
-  "Stream.Receive": defineWriteMethod({ key: text }, returns<ReceivedFrames>()),
+  "Stream.Receive": defineWriteMethod({ key: stringSchema }, declareResponseType<ReceivedFrames>()),
   /**
    * Keeps the caller's end of the stream open while waiting for the other end to close. Returns
    * false once the other end has closed.
    */
-  "Stream.KeepAlive": defineWriteMethod({ key: text }, returns<boolean>()),
+  "Stream.KeepAlive": defineWriteMethod({ key: stringSchema }, declareResponseType<boolean>()),
   /**
    * Closes the caller's end of the stream. If the node closes its end, the client still receives
    * the frames that the node has already sent.
    */
-  "Stream.Close": defineWriteMethod({ key: text }, returns<void>()),
+  "Stream.Close": defineWriteMethod({ key: stringSchema }, declareResponseType<void>()),
 };

@@ -1,4 +1,4 @@
-import type { DataReference } from "./container.ts";
+import type { SecretOrConfigRef } from "./container.ts";
 import { listContainers } from "./instances.ts";
 import type { TaskRow } from "./rows.ts";
 import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
@@ -37,7 +37,7 @@ const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
 export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
   const container = spec.ContainerSpec ?? {};
   const usesLevel1 =
-    isSupervised(spec) ||
+    needsContainerSupervisor(spec) ||
     LEVEL_1_TASK_FIELDS.some((field) => spec[field] !== undefined) ||
     LEVEL_1_CONTAINER_FIELDS.some((field) => Boolean(container[field])) ||
     LEVEL_1_PRIVILEGES.some((field) => Boolean(container.Privileges?.[field])) ||
@@ -58,7 +58,7 @@ function hasLevel1MountOptions({ VolumeOptions, BindOptions }: Mount): boolean {
  * `TaskStatus.containers` in its reports. An unsupervised task consists of a single container, as
  * in Swarm.
  */
-export function isSupervised(spec: TaskSpec): boolean {
+export function needsContainerSupervisor(spec: TaskSpec): boolean {
   const { Probes, Hooks, EnvSources, PullSecrets } = spec.ContainerSpec ?? {};
   return (
     (spec.ContainerRestart ?? Probes ?? Hooks) !== undefined ||
@@ -74,8 +74,8 @@ export function getContainerName({ Name }: ContainerSpec): string {
 }
 
 /** Returns the secrets and configs that a task refers to by name, possibly with duplicates. */
-export function listDataReferences(spec: TaskSpec): readonly DataReference[] {
-  if (!isSupervised(spec)) return [];
+export function listSecretAndConfigRefs(spec: TaskSpec): readonly SecretOrConfigRef[] {
+  if (!needsContainerSupervisor(spec)) return [];
   const containers = listContainers(spec);
   const sources = [
     ...containers.flatMap(({ EnvSources = [] }) => EnvSources),
@@ -88,6 +88,6 @@ export function listDataReferences(spec: TaskSpec): readonly DataReference[] {
 }
 
 /** Identifies a secret or config by kind and name. Names are case-insensitive. */
-export function getDataKey({ Kind, Name }: DataReference): string {
+export function getSecretOrConfigKey({ Kind, Name }: SecretOrConfigRef): string {
   return `${Kind} ${Name.toLowerCase()}`;
 }

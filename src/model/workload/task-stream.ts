@@ -1,20 +1,20 @@
 import { runInBackground } from "../../lib/util/background.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Backend } from "../backend.ts";
+import type { RpcBackend } from "../backend.ts";
 import {
   getFrameSize,
   MAX_STREAM_SEND_BYTES,
   type ReceivedFrames,
-  type SendOutcome,
   type StreamFrame,
   type StreamRequest,
+  type StreamSendResult,
 } from "./streams.ts";
 
 const MAX_FRAME_DATA_BYTES = MAX_STREAM_SEND_BYTES / 4;
 
 /** The calls for one end of a stream. See `STREAM_METHODS`. */
 export interface StreamTransport {
-  send(frames: readonly StreamFrame[]): Promise<SendOutcome>;
+  send(frames: readonly StreamFrame[]): Promise<StreamSendResult>;
   receive(): Promise<ReceivedFrames>;
   keepAlive(): Promise<boolean>;
   close(): Promise<void>;
@@ -102,7 +102,7 @@ export class TaskStream {
 
   async #sendBatches(frames: readonly StreamFrame[]): Promise<void> {
     for (const batch of splitIntoBatches(frames)) {
-      let outcome: SendOutcome = "full";
+      let outcome: StreamSendResult = "full";
       while (outcome === "full" && !this.signal.aborted)
         outcome = await this.#transport.send(batch);
       if (outcome === "closed") this.#ended.abort();
@@ -121,7 +121,11 @@ export class TaskStream {
   }
 }
 
-export function createStreamTransport(backend: Backend, key: string, token = ""): StreamTransport {
+export function createStreamTransport(
+  backend: RpcBackend,
+  key: string,
+  token = "",
+): StreamTransport {
   const request = { key, options: { datacenter: "", token } };
   return {
     send: async (frames) => backend.call("Stream.Send", { ...request, frames }),
@@ -133,7 +137,7 @@ export function createStreamTransport(backend: Backend, key: string, token = "")
 
 /** Opens a stream to a task, and resolves once its node has started the action. */
 export async function openTaskStream(
-  backend: Backend,
+  backend: RpcBackend,
   request: StreamRequest,
   token: string,
 ): Promise<TaskStream> {

@@ -3,7 +3,7 @@ import type { TaskNetwork } from "./rows.ts";
 import type { Labels, PortConfig } from "./spec.ts";
 
 /** Routing information for a service: the tasks behind its published ports and DNS names. */
-export interface TrafficService {
+export interface ServiceRoutingInfo {
   readonly id: string;
   readonly name: string;
   /** Only the labels that control port publishing. */
@@ -13,11 +13,11 @@ export interface TrafficService {
   /** Virtual IPs including prefix lengths. Empty in `dnsrr` mode. */
   readonly virtualIps: readonly { readonly networkId: string; readonly address: string }[];
   /** Tasks that are ready and not about to stop. */
-  readonly tasks: readonly TrafficTask[];
+  readonly tasks: readonly TaskRoutingInfo[];
   /** Set if the service runs Kubernetes pods. */
   readonly runsPods?: true;
   /** Set if the entry describes an endpoint instead of a service. */
-  readonly endpoint?: TrafficEndpoint;
+  readonly endpoint?: EndpointRoutingInfo;
 }
 
 /**
@@ -25,7 +25,7 @@ export interface TrafficService {
  * and `host` is the address that the task listens on. The task's `ports` map each endpoint port
  * (`TargetPort`) to the port that the task listens on (`PublishedPort`).
  */
-export interface TrafficEndpoint {
+export interface EndpointRoutingInfo {
   /**
    * If several endpoints publish the same port, the endpoint with the lowest `createIndex` gets the
    * port.
@@ -51,12 +51,12 @@ export interface TrafficEndpoint {
  * The configuration of the ingress proxy. If two entries match equally well, the earlier one takes
  * precedence.
  */
-export interface TrafficIngress {
-  readonly routes: readonly TrafficRoute[];
-  readonly certificates: readonly TrafficCertificate[];
+export interface IngressProxyConfig {
+  readonly routes: readonly IngressRoute[];
+  readonly certificates: readonly IngressCertificate[];
 }
 
-export interface TrafficRoute {
+export interface IngressRoute {
   readonly host: string;
   readonly path: string;
   readonly match: RouteRule["Match"];
@@ -67,7 +67,7 @@ export interface TrafficRoute {
   readonly backend?: { readonly id: string; readonly port: number };
 }
 
-export interface TrafficCertificate {
+export interface IngressCertificate {
   /** The name of the secret. */
   readonly name: string;
   /** Server names in the format of `RouteRule.Host`. */
@@ -77,7 +77,7 @@ export interface TrafficCertificate {
   readonly key: string;
 }
 
-export interface TrafficTask {
+export interface TaskRoutingInfo {
   readonly id: string;
   /** The container name, such as `web.1.ID`. */
   readonly name: string;
@@ -92,7 +92,7 @@ export interface TrafficTask {
 }
 
 /** A node's request for routing updates. */
-export interface TrafficRequest {
+export interface RoutingUpdateRequest {
   readonly nodeId: string;
   /** The state version that the node already has, or empty for none. */
   readonly seen: string;
@@ -123,12 +123,12 @@ export interface NodeAddresses {
 }
 
 /** Routing changes since the previous response. */
-export interface TrafficChanges {
+export interface RoutingTableUpdate {
   /** The version of this state, to send in the next request. */
   readonly seen: string;
   /** True for a full snapshot, which replaces the agent's previous state. */
   readonly whole: boolean;
-  readonly services: readonly TrafficService[];
+  readonly services: readonly ServiceRoutingInfo[];
   /** IDs of services that no longer have any ports or names. */
   readonly removed: readonly string[];
   /**
@@ -140,14 +140,14 @@ export interface TrafficChanges {
    * The ingress configuration, which is present only if it has changed. If a full snapshot omits
    * this field, there are no routes.
    */
-  readonly ingress?: TrafficIngress;
+  readonly ingress?: IngressProxyConfig;
   /**
    * Incremental updates to services that the agent already has: the changed tasks and the IDs of
    * removed ones.
    */
   readonly changed?: readonly {
     readonly id: string;
-    readonly tasks: readonly TrafficTask[];
+    readonly tasks: readonly TaskRoutingInfo[];
     readonly gone: readonly string[];
   }[];
 }

@@ -1,4 +1,4 @@
-import { pause } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
   type AutoscalingExplanation,
@@ -7,9 +7,9 @@ import {
   type ServiceRow,
 } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 import { diffRows } from "../kubernetes/owned-rows.ts";
-import { Waker } from "../waker.ts";
+import { InterruptibleSleeper } from "../waker.ts";
 import type { AutoscaleController } from "./controller.ts";
 import { AUTOSCALE_INTERVAL_MS } from "./limits.ts";
 
@@ -37,10 +37,10 @@ export class Autoscaler {
 
   async #run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#context.platform;
-    const wake = new Waker(clock);
+    const wake = new InterruptibleSleeper(clock);
     signal.addEventListener("abort", wake.call);
     const labeled = new Set<string>();
-    let previous: SwarmView["services"] | undefined;
+    let previous: SwarmStateView["services"] | undefined;
     while (!signal.aborted) {
       const { services, resources } = this.#context.view();
       for (const { key, after } of diffRows(previous, services)) {
@@ -61,7 +61,7 @@ export class Autoscaler {
         this.#controller = new AutoscaleController(this.#context);
       }
       await this.#controller.reconcile([...labeled], signal);
-      await pause(clock, AUTOSCALE_INTERVAL_MS, signal);
+      await sleepUnlessAborted(clock, AUTOSCALE_INTERVAL_MS, signal);
     }
   }
 }

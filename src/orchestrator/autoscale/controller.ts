@@ -12,17 +12,17 @@ import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
 import { decideReplicas, type ScalingDecision } from "./decide.ts";
-import { describeReason, summarizeDecision } from "./describe.ts";
+import { describeScalingReason, summarizeScalingDecision } from "./describe.ts";
 import {
-  recordChange,
+  createScalingHistory,
   recordRecommendation,
+  recordScaleEvent,
   type ScalingHistory,
-  startHistory,
 } from "./history.ts";
 import type { HpaReconciler } from "./hpa.ts";
-import { findRolloutObstacle, observeTasks } from "./observe.ts";
+import { collectTaskObservations, findRolloutScalingConstraint } from "./observe.ts";
 import type { ScalingPolicy } from "./policy.ts";
-import { readServiceTarget, type ScalingTarget } from "./targets.ts";
+import { readServiceScalingTarget, type ScalingTarget } from "./targets.ts";
 
 interface ServiceState {
   readonly history: ScalingHistory;
@@ -51,7 +51,7 @@ export class AutoscaleController {
       min: policy.min,
       max: policy.max,
       replicas: spec.Mode.Replicated?.Replicas ?? 1,
-      summary: summarizeDecision(decision, policy),
+      summary: summarizeScalingDecision(decision, policy),
       ...(lastAutoscale && { lastChange: lastAutoscale }),
     };
   }
@@ -66,7 +66,9 @@ export class AutoscaleController {
       await this.#scale(target);
     };
     const steps = [
-      ...serviceIds.map((id) => () => scale(readServiceTarget(context.view().services.get(id)))),
+      ...serviceIds.map(
+        (id) => () => scale(readServiceScalingTarget(context.view().services.get(id))),
+      ),
       ...(await this.#listHpaSteps(scale)),
     ];
     const slices = new TimeSlicer(context.platform.clock);
@@ -100,12 +102,13 @@ export class AutoscaleController {
     const capacity = Math.max(current, MAX_REPLICAS_PER_NODE * Math.max(1, view.nodes.size));
     const max = Math.min(target.policy.max, capacity);
     const policy = { ...target.policy, max, min: Math.min(target.policy.min, max) };
-    const before = this.#states.get(service.id)?.history ?? startHistory(current, now);
+    const before = this.#states.get(service.id)?.history ?? createScalingHistory(current, now);
     const decision = decideReplicas({
       policy,
       current,
-      tasks: observeTasks(view, usage, service.id, at),
-      obstacle: target.hasConflict === true ? "conflict" : findRolloutObstacle(service, at),
+      tasks: collectTaskObservations(view, usage, service.id, at),
+      obstacle:
+        target.hasConflict === true ? "conflict" : findRolloutScalingConstraint(service, at),
       history: before,
       now,
     });
@@ -113,7 +116,7 @@ export class AutoscaleController {
     this.#states.set(service.id, { history, policy, decision });
 
     const to = decision.replicas;
-    const record = { at, from: current, to, reason: describeReason(decision, policy) };
+    const record = { at, from: current, to, reason: describeScalingReason(decision, policy) };
     const changes = [
       ...(to === current ? [] : [buildScaleChange(service, record)]),
       ...(target.listChanges?.(decision) ?? []),
@@ -123,7 +126,7 @@ export class AutoscaleController {
     // the updated state.
     const { conflicts } = await this.#context.write(changes, { whole: true });
     if (conflicts.length > 0 || to === current) return;
-    const changed = recordChange(history, policy, to - current, now);
+    const changed = recordScaleEvent(history, policy, to - current, now);
     this.#states.set(service.id, { history: changed, policy, decision });
     const { from, reason } = record;
     logger.info("Scaled a service", { service: service.spec.Name, from, to, reason });

@@ -1,4 +1,4 @@
-import { limitRate, type ScalingHistory, stabilize } from "./history.ts";
+import { applyScalingRateLimits, type ScalingHistory, stabilizeRecommendation } from "./history.ts";
 import type { ScalingPolicy } from "./policy.ts";
 import { type MetricReading, recommendReplicas, type TaskObservation } from "./recommend.ts";
 
@@ -100,8 +100,12 @@ function dampen(
 ): Pick<ScalingDecision, "replicas" | "constraint" | "waitMs"> {
   if (wanted === current) return { replicas: current };
   const rules = wanted > current ? policy.up : policy.down;
-  const stable = stabilize(history, policy, { current, wanted, now });
-  const replicas = limitRate(history, rules, { current, wanted: stable.replicas, now });
+  const stable = stabilizeRecommendation(history, policy, { current, wanted, now });
+  const replicas = applyScalingRateLimits(history, rules, {
+    current,
+    wanted: stable.replicas,
+    now,
+  });
   if (rules.select === "disabled") return { replicas, constraint: "disabled" };
   if (replicas !== stable.replicas) return { replicas, constraint: "rate" };
   return replicas === wanted ? { replicas } : { ...stable, constraint: "window" };

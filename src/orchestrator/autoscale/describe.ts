@@ -5,23 +5,23 @@ import type { ScalingPolicy } from "./policy.ts";
 import type { MetricReading } from "./recommend.ts";
 
 /** Returns a decision and its reason, such as `keeping 3 replicas: CPU is at …`. */
-export function summarizeDecision(decision: ScalingDecision, policy: ScalingPolicy): string {
+export function summarizeScalingDecision(decision: ScalingDecision, policy: ScalingPolicy): string {
   const { current, replicas } = decision;
   const action = replicas === current ? "keeping" : `scaling from ${current} to`;
-  return `${action} ${countOf(replicas, "replica")}: ${describeReason(decision, policy)}`;
+  return `${action} ${countOf(replicas, "replica")}: ${describeScalingReason(decision, policy)}`;
 }
 
-export function describeReason(decision: ScalingDecision, policy: ScalingPolicy): string {
+export function describeScalingReason(decision: ScalingDecision, policy: ScalingPolicy): string {
   const { deciding, constraint } = decision;
   const parts = [
-    deciding && describeReading(deciding),
+    deciding && describeMetricReading(deciding),
     constraint && describeConstraint(constraint, decision, policy),
   ];
   return parts.filter((part) => part !== undefined).join(", but ");
 }
 
 /** Describes a metric's value and its effect on the replica count. */
-export function describeReading({
+export function describeMetricReading({
   metric,
   average,
   missing,

@@ -15,7 +15,7 @@ export interface ScalingHistory {
  * Creates a scaling history whose first recommendation is the current replica count. As a result, a
  * new leader waits for a full stabilization window before it scales down.
  */
-export function startHistory(replicas: number, now: number): ScalingHistory {
+export function createScalingHistory(replicas: number, now: number): ScalingHistory {
   return { recommendations: [{ at: now, replicas }], changes: [] };
 }
 
@@ -32,7 +32,7 @@ export function recordRecommendation(
 }
 
 /** Records that the replica count has changed by `delta`. */
-export function recordChange(
+export function recordScaleEvent(
   history: ScalingHistory,
   { up, down }: ScalingPolicy,
   delta: number,
@@ -48,7 +48,7 @@ export function recordChange(
  * conservative recent recommendation. Also returns the time until the window allows a change in
  * that direction.
  */
-export function stabilize(
+export function stabilizeRecommendation(
   { recommendations }: ScalingHistory,
   policy: ScalingPolicy,
   { current, wanted, now }: ScalingStep,
@@ -76,7 +76,7 @@ export interface ScalingStep {
  * Returns the replica count closest to `wanted` that the rate limits allow, taking recent scaling
  * into account.
  */
-export function limitRate(
+export function applyScalingRateLimits(
   { changes }: ScalingHistory,
   { rates, select }: ScalingRules,
   { current, wanted, now }: ScalingStep,

@@ -3,15 +3,15 @@ import {
   findSupportedMetric,
   type HorizontalPodAutoscaler,
   type HpaMetric,
-  type HpaRules,
+  type HpaScalingRules,
   listHpaMetrics,
   type PodSpec,
   parseQuantity,
 } from "../../model/kubernetes/index.ts";
 import { toResources } from "../kubernetes/translate/units.ts";
 import {
-  DEFAULT_DOWN_RULES,
-  DEFAULT_UP_RULES,
+  DEFAULT_SCALE_DOWN_RULES,
+  DEFAULT_SCALE_UP_RULES,
   type ScalingMetric,
   type ScalingPolicy,
   type ScalingRules,
@@ -36,8 +36,8 @@ export function toScalingPolicy({ spec }: HorizontalPodAutoscaler, pod: PodSpec)
       .map(
         ({ type, resource, containerResource }) => (resource ?? containerResource)?.name ?? type,
       ),
-    up: toScalingRules(behavior?.scaleUp, DEFAULT_UP_RULES),
-    down: toScalingRules(behavior?.scaleDown, DEFAULT_DOWN_RULES),
+    up: toScalingRules(behavior?.scaleUp, DEFAULT_SCALE_UP_RULES),
+    down: toScalingRules(behavior?.scaleDown, DEFAULT_SCALE_DOWN_RULES),
   };
 }
 
@@ -68,7 +68,7 @@ function sumRequests(
   return total || undefined;
 }
 
-function toScalingRules(rules: HpaRules | undefined, defaults: ScalingRules): ScalingRules {
+function toScalingRules(rules: HpaScalingRules | undefined, defaults: ScalingRules): ScalingRules {
   const { stabilizationWindowSeconds: seconds, selectPolicy = "Max", policies = [] } = rules ?? {};
   const rates = policies.map(({ type, value, periodSeconds }) => ({
     unit: type === "Pods" ? ("replicas" as const) : ("percent" as const),

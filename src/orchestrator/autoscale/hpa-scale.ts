@@ -3,7 +3,7 @@ import {
   type ManagedFieldsEntry,
   type ScalableObject,
 } from "../../model/kubernetes/index.ts";
-import { asFields, omitFields } from "../../model/kubernetes/schema/index.ts";
+import { omitFields, toObjectOrEmpty } from "../../model/kubernetes/schema/index.ts";
 
 /** The field manager that tools expect to own the replica count of an autoscaled workload. */
 const FIELD_MANAGER = "kube-controller-manager";
@@ -37,8 +37,8 @@ export function withReplicas<T extends ScalableObject>(
 
 /** Removes `spec.replicas` from an entry. Returns no entry if that was its only field. */
 function releaseReplicas(entry: ManagedFieldsEntry): readonly ManagedFieldsEntry[] {
-  const fields = asFields(entry.fieldsV1);
-  const spec = omitFields(asFields(fields["f:spec"]), "f:replicas");
+  const fields = toObjectOrEmpty(entry.fieldsV1);
+  const spec = omitFields(toObjectOrEmpty(fields["f:spec"]), "f:replicas");
   const fieldsV1 =
     Object.keys(spec).length > 0 ? { ...fields, "f:spec": spec } : omitFields(fields, "f:spec");
   return Object.keys(fieldsV1).length > 0 ? [{ ...entry, fieldsV1 }] : [];

@@ -7,16 +7,16 @@ import {
   type HpaMetricStatus,
   type HpaStatus,
 } from "../../model/kubernetes/index.ts";
-import { stampConditions, toConditionStatus } from "../kubernetes/objects.ts";
+import { setConditionTransitionTimes, toConditionStatus } from "../kubernetes/objects.ts";
 import type { ScalingDecision } from "./decide.ts";
-import { describeReading, describeReason } from "./describe.ts";
+import { describeMetricReading, describeScalingReason } from "./describe.ts";
 import type { ScalingPolicy } from "./policy.ts";
 import type { MetricReading } from "./recommend.ts";
 
 type Verdict = readonly [holds: boolean, reason: string, message: string];
 
 /** Builds the status for a decision. The reasons of the conditions are those of Kubernetes. */
-export function buildStatus(
+export function buildHpaStatus(
   { status }: HorizontalPodAutoscaler,
   decision: ScalingDecision,
   policy: ScalingPolicy,
@@ -35,18 +35,21 @@ export function buildStatus(
     desiredReplicas: replicas,
     ...(lastScaleTime && { lastScaleTime }),
     ...(currentMetrics.length > 0 && { currentMetrics }),
-    conditions: stampConditions(conditions, status?.conditions, now),
+    conditions: setConditionTransitionTimes(conditions, status?.conditions, now),
   };
 }
 
 /** Builds the status of an autoscaler whose target cannot be scaled. */
-export function buildFailedStatus(
+export function buildFailedHpaStatus(
   { status }: HorizontalPodAutoscaler,
   message: string,
   now: number,
 ): HpaStatus {
   const condition = toCondition("AbleToScale", [false, "FailedGetScale", message]);
-  return { desiredReplicas: 0, conditions: stampConditions([condition], status?.conditions, now) };
+  return {
+    desiredReplicas: 0,
+    conditions: setConditionTransitionTimes([condition], status?.conditions, now),
+  };
 }
 
 export function differsOnlyInMetrics(before: HpaStatus | undefined, after: HpaStatus): boolean {
@@ -74,7 +77,8 @@ function checkAbleToScale({
 
 function checkScalingActive(decision: ScalingDecision, policy: ScalingPolicy): Verdict {
   const { constraint, readings, current, replicas } = decision;
-  const describe = (): string => describeReason({ ...decision, deciding: undefined }, policy);
+  const describe = (): string =>
+    describeScalingReason({ ...decision, deciding: undefined }, policy);
   if (constraint === "off") return [false, "ScalingDisabled", describe()];
   if (constraint === "conflict") return [false, "AmbiguousSelector", describe()];
   if (constraint === "unsupported") return [false, "InvalidMetricSourceType", describe()];
@@ -82,7 +86,7 @@ function checkScalingActive(decision: ScalingDecision, policy: ScalingPolicy): V
   if (failed === undefined || (replicas > current && decision.deciding !== undefined))
     return [true, "ValidMetricFound", "the replica count follows the usage of the pods"];
   const source = failed.metric.container === undefined ? "Resource" : "ContainerResource";
-  return [false, `FailedGet${source}Metric`, describeReading(failed)];
+  return [false, `FailedGet${source}Metric`, describeMetricReading(failed)];
 }
 
 function checkScalingLimited({ constraint, current, recommended }: ScalingDecision): Verdict {

@@ -8,13 +8,13 @@ import type { OrchestratorContext } from "../../server/index.ts";
 import { recordEvent, recordWarning } from "../kubernetes/events.ts";
 import { isTerminating } from "../kubernetes/objects.ts";
 import { OwnedRowIndex } from "../kubernetes/owned-rows.ts";
-import { Pass } from "../kubernetes/pass.ts";
+import { ReconcileContext } from "../kubernetes/pass.ts";
 import type { ScalingDecision } from "./decide.ts";
-import { describeReason } from "./describe.ts";
+import { describeScalingReason } from "./describe.ts";
 import { toScalingPolicy } from "./hpa-policy.ts";
 import { withReplicas } from "./hpa-scale.ts";
-import { buildFailedStatus, buildStatus, differsOnlyInMetrics } from "./hpa-status.ts";
-import { STATUS_REFRESH_MS } from "./limits.ts";
+import { buildFailedHpaStatus, buildHpaStatus, differsOnlyInMetrics } from "./hpa-status.ts";
+import { HPA_STATUS_UPDATE_INTERVAL_MS } from "./limits.ts";
 import type { ScalingPolicy } from "./policy.ts";
 import type { ScalingTarget } from "./targets.ts";
 
@@ -58,14 +58,24 @@ export class HpaReconciler {
     });
   }
 
-  #createPass(namespace: string): Pass {
+  #createPass(namespace: string): ReconcileContext {
     const { clock, random } = this.#context.platform;
     const view = this.#context.view();
-    return new Pass({ view, namespace, now: clock.wall(), random, owned: new OwnedRowIndex() });
+    return new ReconcileContext({
+      view,
+      namespace,
+      now: clock.wall(),
+      random,
+      owned: new OwnedRowIndex(),
+    });
   }
 
-  async #reportFailure(pass: Pass, hpa: HorizontalPodAutoscaler, message: string): Promise<void> {
-    pass.put({ ...hpa, status: buildFailedStatus(hpa, message, pass.now) });
+  async #reportFailure(
+    pass: ReconcileContext,
+    hpa: HorizontalPodAutoscaler,
+    message: string,
+  ): Promise<void> {
+    pass.put({ ...hpa, status: buildFailedHpaStatus(hpa, message, pass.now) });
     recordWarning(pass, hpa, "FailedGetScale", message);
     const changes = pass.listChanges();
     if (changes.length > 0) await this.#context.write(changes, { whole: true });
@@ -77,7 +87,7 @@ function getTargetKey({ metadata, spec }: HorizontalPodAutoscaler): string {
 }
 
 function buildTarget(
-  pass: Pass,
+  pass: ReconcileContext,
   hpa: HorizontalPodAutoscaler,
   object: ScalableObject,
   service: ServiceRow,
@@ -90,7 +100,7 @@ function buildTarget(
     listChanges(decision) {
       if (decision.replicas !== decision.current) {
         pass.put(withReplicas(object, decision.replicas, pass.now));
-        const message = `New size: ${decision.replicas}; reason: ${describeReason(decision, policy)}`;
+        const message = `New size: ${decision.replicas}; reason: ${describeScalingReason(decision, policy)}`;
         recordEvent(pass, hpa, { type: "Normal", reason: "SuccessfulRescale", message });
       }
       stageStatus(pass, hpa, decision, policy);
@@ -100,13 +110,13 @@ function buildTarget(
 }
 
 function stageStatus(
-  pass: Pass,
+  pass: ReconcileContext,
   hpa: HorizontalPodAutoscaler,
   decision: ScalingDecision,
   policy: ScalingPolicy,
 ): void {
-  const status = buildStatus(hpa, decision, policy, pass.now);
+  const status = buildHpaStatus(hpa, decision, policy, pass.now);
   const row = getResource(pass.view.resources, KIND, pass.namespace, hpa.metadata.name);
-  const isFresh = pass.now - (row?.updatedAt ?? 0) < STATUS_REFRESH_MS;
+  const isFresh = pass.now - (row?.updatedAt ?? 0) < HPA_STATUS_UPDATE_INTERVAL_MS;
   if (!isFresh || !differsOnlyInMetrics(hpa.status, status)) pass.put({ ...hpa, status });
 }

@@ -1,7 +1,7 @@
 /** Time between two decisions for a service. Agents sample usage at the same interval. */
 export const AUTOSCALE_INTERVAL_MS = 5_000;
 /** Samples from a task's first seconds are ignored, because they measure its startup. */
-export const WARM_UP_MS = 15_000;
+export const TASK_WARM_UP_PERIOD_MS = 15_000;
 /**
  * Once a task is older than this, becoming ready no longer starts a new warm-up period. Otherwise
  * an overloaded task with a flapping readiness probe would never be measured.
@@ -20,6 +20,6 @@ export const DEFAULT_SCALE_DOWN_WINDOW_MS = 300_000;
  */
 export const SERVICE_SCALE_UP_WINDOW_MS = 12_000;
 /** A rollout blocks scaling down for at most this long, because a stalled one never ends. */
-export const MAX_ROLLOUT_HOLD_MS = 900_000;
+export const MAX_ROLLOUT_SCALE_DOWN_DELAY_MS = 900_000;
 /** Minimum time between status writes of a HorizontalPodAutoscaler if only its metrics changed. */
-export const STATUS_REFRESH_MS = 15_000;
+export const HPA_STATUS_UPDATE_INTERVAL_MS = 15_000;

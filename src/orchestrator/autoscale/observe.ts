@@ -1,29 +1,33 @@
 import {
-  getReadySince,
-  isOnLostNode,
+  getTaskReadyTime,
+  isTaskNodeUnreachable,
   type ServiceRow,
   type TaskRow,
   type TaskUsageSample,
   type TaskUsageSource,
 } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "../plan/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
 import type { ScalingInput } from "./decide.ts";
-import { MAX_ROLLOUT_HOLD_MS, STARTUP_PERIOD_MS, WARM_UP_MS } from "./limits.ts";
+import {
+  MAX_ROLLOUT_SCALE_DOWN_DELAY_MS,
+  STARTUP_PERIOD_MS,
+  TASK_WARM_UP_PERIOD_MS,
+} from "./limits.ts";
 import type { TaskObservation } from "./recommend.ts";
 
 /** Returns the state and usage of a service's live tasks. `now` is Unix time in milliseconds. */
-export function observeTasks(
-  view: SwarmView,
+export function collectTaskObservations(
+  view: SwarmStateView,
   usage: TaskUsageSource,
   serviceId: string,
   now: number,
 ): readonly TaskObservation[] {
   const live = view
     .tasksOfService(serviceId)
-    .filter((task) => shouldTaskRun(task) && !hasEnded(task));
+    .filter((task) => shouldTaskRun(task) && !isTaskTerminal(task));
   return live.map((task) =>
-    isOnLostNode(task, view.nodes.get(task.nodeId))
+    isTaskNodeUnreachable(task, view.nodes.get(task.nodeId))
       ? { state: "missing" }
       : observeTask(task, usage.getTaskUsage(task.id), now),
   );
@@ -39,17 +43,17 @@ function observeTask(
   const wasNeverReady = ready === false && readyChangedAt === undefined;
   if (!isRunning(task) || wasNeverReady) return { state: "starting" };
   const sampledAt = now - (usage?.ageMs ?? 0);
-  const isWarming = sampledAt - (getReadySince(task) ?? startedAt) < WARM_UP_MS;
+  const isWarming = sampledAt - (getTaskReadyTime(task) ?? startedAt) < TASK_WARM_UP_PERIOD_MS;
   if (isWarming && now - startedAt < STARTUP_PERIOD_MS) return { state: "warming" };
   return usage === undefined ? { state: "missing" } : { state: "measured", usage };
 }
 
 /** Returns how an unfinished update restricts scaling, if it does. */
-export function findRolloutObstacle(
+export function findRolloutScalingConstraint(
   { updateStatus }: ServiceRow,
   now: number,
 ): ScalingInput["obstacle"] {
   if (updateStatus === undefined || updateStatus.completedAt !== undefined) return undefined;
   if (updateStatus.state === "paused" || updateStatus.state === "rollback_paused") return "paused";
-  return now - updateStatus.startedAt < MAX_ROLLOUT_HOLD_MS ? "rollout" : undefined;
+  return now - updateStatus.startedAt < MAX_ROLLOUT_SCALE_DOWN_DELAY_MS ? "rollout" : undefined;
 }

@@ -1,7 +1,7 @@
 import {
+  type AutoscalingTargetValue,
   DEFAULT_SCALING_TOLERANCE,
   type ScalingResource,
-  type UsageTarget,
 } from "../../model/index.ts";
 import { DEFAULT_SCALE_DOWN_WINDOW_MS } from "./limits.ts";
 
@@ -20,7 +20,7 @@ export interface ScalingMetric {
   readonly resource: ScalingResource;
   /** Measures one container instead of the whole task. */
   readonly container?: string | undefined;
-  readonly target: UsageTarget;
+  readonly target: AutoscalingTargetValue;
   /** The per-task amount, in cores or bytes, that equals 100% for a percentage target. */
   readonly base: { readonly name: string; readonly amount: number } | undefined;
 }
@@ -51,7 +51,7 @@ export interface ScalingRate {
 }
 
 /** Kubernetes' default: every 15 seconds, double the count or add four replicas. */
-export const DEFAULT_UP_RULES: ScalingRules = {
+export const DEFAULT_SCALE_UP_RULES: ScalingRules = {
   windowMs: 0,
   tolerance: DEFAULT_SCALING_TOLERANCE,
   rates: [
@@ -61,7 +61,7 @@ export const DEFAULT_UP_RULES: ScalingRules = {
   select: "max",
 };
 
-export const DEFAULT_DOWN_RULES: ScalingRules = {
+export const DEFAULT_SCALE_DOWN_RULES: ScalingRules = {
   windowMs: DEFAULT_SCALE_DOWN_WINDOW_MS,
   tolerance: DEFAULT_SCALING_TOLERANCE,
   rates: [{ unit: "percent", value: 100, periodMs: 15_000 }],

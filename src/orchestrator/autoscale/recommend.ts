@@ -1,4 +1,4 @@
-import { resolveUsageTarget, type TaskUsageSample } from "../../model/index.ts";
+import { resolveAutoscalingTarget, type TaskUsageSample } from "../../model/index.ts";
 import type { ScalingMetric, ScalingPolicy } from "./policy.ts";
 
 export type TaskObservation =
@@ -11,7 +11,7 @@ export type TaskObservation =
   | { readonly state: "starting" | "warming" | "missing" };
 
 /** The reason why a metric recommends leaving the replica count unchanged. */
-export type MetricHold = "no-base" | "missing" | "starting" | "on-target";
+export type NoScaleReason = "no-base" | "missing" | "starting" | "on-target";
 
 export interface MetricReading {
   readonly metric: ScalingMetric;
@@ -21,7 +21,7 @@ export interface MetricReading {
   readonly missing: number;
   /** The replica count that would bring this metric to its target. */
   readonly replicas: number;
-  readonly hold?: MetricHold;
+  readonly hold?: NoScaleReason;
 }
 
 /**
@@ -50,10 +50,10 @@ export function recommendReplicas(
     average: values.length > 0 ? total / values.length : undefined,
     missing,
   };
-  const holdFor = (hold: MetricHold): MetricReading => ({ ...reading, replicas: current, hold });
+  const holdFor = (hold: NoScaleReason): MetricReading => ({ ...reading, replicas: current, hold });
   const incomplete = missing > 0 ? "missing" : "starting";
 
-  const target = resolveUsageTarget(metric.target, metric.base?.amount);
+  const target = resolveAutoscalingTarget(metric.target, metric.base?.amount);
   if (target === undefined) return holdFor("no-base");
   if (values.length === 0) return holdFor(incomplete);
   const needed = total / target - EPSILON;

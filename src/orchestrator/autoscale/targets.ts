@@ -1,12 +1,12 @@
 import {
-  findUsageBase,
+  findUtilizationBaseline,
   getServiceOptions,
   type ServiceRow,
   type SwarmChange,
 } from "../../model/index.ts";
 import type { ScalingDecision } from "./decide.ts";
 import { SERVICE_SCALE_UP_WINDOW_MS } from "./limits.ts";
-import { DEFAULT_DOWN_RULES, DEFAULT_UP_RULES, type ScalingPolicy } from "./policy.ts";
+import { DEFAULT_SCALE_DOWN_RULES, DEFAULT_SCALE_UP_RULES, type ScalingPolicy } from "./policy.ts";
 
 /** A service to scale, with the policy from its labels or from a HorizontalPodAutoscaler. */
 export interface ScalingTarget {
@@ -23,7 +23,9 @@ export interface ScalingTarget {
 }
 
 /** Returns the target that a service's labels define, or `undefined` if it does not autoscale. */
-export function readServiceTarget(service: ServiceRow | undefined): ScalingTarget | undefined {
+export function readServiceScalingTarget(
+  service: ServiceRow | undefined,
+): ScalingTarget | undefined {
   if (service === undefined) return undefined;
   const { Labels, Mode, TaskTemplate } = service.spec;
   const options = getServiceOptions(Labels);
@@ -32,13 +34,15 @@ export function readServiceTarget(service: ServiceRow | undefined): ScalingTarge
   const targets = { cpu: options.autoscaleCpu, memory: options.autoscaleMemory };
   const metrics = (["cpu", "memory"] as const).flatMap((resource) => {
     const target = targets[resource];
-    return target ? [{ resource, target, base: findUsageBase(TaskTemplate, resource) }] : [];
+    return target
+      ? [{ resource, target, base: findUtilizationBaseline(TaskTemplate, resource) }]
+      : [];
   });
   // Earlier versions stored these labels without validating them.
   if (metrics.length === 0 || min > max) return undefined;
-  const { autoscaleWindowMs: windowMs = DEFAULT_DOWN_RULES.windowMs } = options;
-  const up = { ...DEFAULT_UP_RULES, windowMs: SERVICE_SCALE_UP_WINDOW_MS };
-  const down = { ...DEFAULT_DOWN_RULES, windowMs };
+  const { autoscaleWindowMs: windowMs = DEFAULT_SCALE_DOWN_RULES.windowMs } = options;
+  const up = { ...DEFAULT_SCALE_UP_RULES, windowMs: SERVICE_SCALE_UP_WINDOW_MS };
+  const down = { ...DEFAULT_SCALE_DOWN_RULES, windowMs };
   return {
     service,
     replicas: Mode.Replicated.Replicas ?? 1,

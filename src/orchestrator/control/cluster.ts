@@ -3,18 +3,18 @@ import {
   type ClusterRow,
   ControlError,
   type ControlRequest,
+  generateSwarmId,
   getAgentCa,
-  newSwarmId,
 } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
-import { outOfSequenceError } from "./errors.ts";
+import { createOutOfSequenceError } from "./errors.ts";
 import { checkSwarmSpec, listIgnoredSwarmSettings } from "./swarm-spec.ts";
 import type { Transaction } from "./transaction.ts";
 
 const UNLOCK_KEY_BYTES = 32;
 
-export function requireCluster({ cluster }: SwarmView): ClusterRow {
+export function requireCluster({ cluster }: SwarmStateView): ClusterRow {
   if (cluster === undefined)
     throw new ControlError(
       "initializing",
@@ -29,7 +29,7 @@ export async function updateCluster(
 ): Promise<void> {
   const current = requireCluster(tx.view);
   checkSwarmSpec(spec);
-  if (version !== current.modifyIndex) throw outOfSequenceError();
+  if (version !== current.modifyIndex) throw createOutOfSequenceError();
   // The response to `swarm init` cannot carry warnings, so the leader logs them too.
   for (const warning of listIgnoredSwarmSettings(spec)) tx.context.logger.warn(warning);
   const { random } = tx.context.platform;
@@ -43,14 +43,14 @@ export async function updateCluster(
     ...omitStoreMetadata(rotatesCa ? await rotateCa(current, tx.now) : current),
     spec,
     joinSecrets: {
-      worker: rotate.workerToken ? newSwarmId(random) : current.joinSecrets.worker,
-      manager: rotate.managerToken ? newSwarmId(random) : current.joinSecrets.manager,
+      worker: rotate.workerToken ? generateSwarmId(random) : current.joinSecrets.worker,
+      manager: rotate.managerToken ? generateSwarmId(random) : current.joinSecrets.manager,
     },
     unlockKey: spec.EncryptionConfig.AutoLockManagers ? getUnlockKey() : "",
   });
 }
 
-export function restrictCluster(
+export function setClusterRestrictedMode(
   tx: Transaction,
   { enabled }: ControlRequest<"Cluster.Restrict">,
 ): void {
@@ -59,8 +59,8 @@ export function restrictCluster(
 }
 
 /**
- * Returns the cluster with a new CA. The old CA cross-signs the new one, so agents trust new
- * certificates even before they learn of the rotation.
+ * Returns the cluster with a new CA, cross-signed by the old one so that agents trust it before
+ * they learn of the rotation.
  */
 async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
   if (cluster.rotation !== undefined)

@@ -2,19 +2,19 @@ import {
   ControlError,
   type ControlMethod,
   type ControlRequest,
+  type ControlResponseValue,
   type ControlResult,
-  type ControlValue,
 } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { applyWorkload } from "./apply/apply.ts";
-import { restrictCluster, updateCluster } from "./cluster.ts";
-import { insertData, removeData, updateDataLabels } from "./data.ts";
+import { setClusterRestrictedMode, updateCluster } from "./cluster.ts";
+import { insertSecretOrConfig, removeSecretOrConfig, updateSecretOrConfigLabels } from "./data.ts";
 import { insertNetwork } from "./networks/create.ts";
 import { deleteNetwork, pruneNetworks } from "./networks/remove.ts";
 import { removeNode, updateNode } from "./nodes.ts";
 import { startRebalance } from "./rebalance.ts";
 import { findService, requireNetwork } from "./references.ts";
-import { releaseSlots } from "./services/release.ts";
+import { releaseSlotVolumeBindings } from "./services/release.ts";
 import {
   createService,
   getServiceSpec,
@@ -22,13 +22,13 @@ import {
   updateService,
 } from "./services/requests.ts";
 import { deleteService } from "./services/write.ts";
-import { type HostCheck, runTransaction, type Transaction } from "./transaction.ts";
+import { type HostPermissionCheck, runTransaction, type Transaction } from "./transaction.ts";
 
 const HANDLERS: {
   readonly [M in ControlMethod]: (
     tx: Transaction,
     request: ControlRequest<M>,
-  ) => ControlValue<M> | Promise<ControlValue<M>>;
+  ) => ControlResponseValue<M> | Promise<ControlResponseValue<M>>;
 } = {
   "Workload.Apply": (tx, { apply }) => applyWorkload(tx, apply),
   "Service.GetSpec": getServiceSpec,
@@ -36,21 +36,27 @@ const HANDLERS: {
   "Service.Update": updateService,
   "Service.Remove": (tx, { target }) => deleteService(tx, findService(tx.view, target)),
   "Service.Promote": promoteUpdate,
-  "Service.Release": releaseSlots,
+  "Service.Release": releaseSlotVolumeBindings,
   "Service.Rebalance": startRebalance,
   "Node.Update": updateNode,
   "Node.Remove": removeNode,
-  "Secret.Create": (tx, { spec }) => ({ id: insertData(tx, "secret", spec), warnings: [] }),
-  "Secret.Update": (tx, request) => updateDataLabels(tx, "secret", request),
-  "Secret.Remove": (tx, { target }) => removeData(tx, "secret", target),
-  "Config.Create": (tx, { spec }) => ({ id: insertData(tx, "config", spec), warnings: [] }),
-  "Config.Update": (tx, request) => updateDataLabels(tx, "config", request),
-  "Config.Remove": (tx, { target }) => removeData(tx, "config", target),
+  "Secret.Create": (tx, { spec }) => ({
+    id: insertSecretOrConfig(tx, "secret", spec),
+    warnings: [],
+  }),
+  "Secret.Update": (tx, request) => updateSecretOrConfigLabels(tx, "secret", request),
+  "Secret.Remove": (tx, { target }) => removeSecretOrConfig(tx, "secret", target),
+  "Config.Create": (tx, { spec }) => ({
+    id: insertSecretOrConfig(tx, "config", spec),
+    warnings: [],
+  }),
+  "Config.Update": (tx, request) => updateSecretOrConfigLabels(tx, "config", request),
+  "Config.Remove": (tx, { target }) => removeSecretOrConfig(tx, "config", target),
   "Network.Create": (tx, { spec }) => insertNetwork(tx, spec),
   "Network.Remove": (tx, { target }) => deleteNetwork(tx, requireNetwork(tx.view, target)),
   "Network.Prune": pruneNetworks,
   "Cluster.Update": updateCluster,
-  "Cluster.Restrict": restrictCluster,
+  "Cluster.Restrict": setClusterRestrictedMode,
 };
 
 /**
@@ -61,8 +67,8 @@ export async function handleControlRequest<M extends ControlMethod>(
   context: OrchestratorContext,
   method: M,
   request: ControlRequest<M>,
-  checkHost?: HostCheck,
-): Promise<ControlResult<ControlValue<M>>> {
+  checkHost?: HostPermissionCheck,
+): Promise<ControlResult<ControlResponseValue<M>>> {
   try {
     const handle = HANDLERS[method];
     return { value: await runTransaction(context, checkHost, (tx) => handle(tx, request)) };

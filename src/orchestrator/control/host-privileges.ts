@@ -1,4 +1,4 @@
-import { isPowerfulCapability } from "../../lib/util/capabilities.ts";
+import { isPrivilegedCapability } from "../../lib/util/capabilities.ts";
 import {
   type ContainerSpec,
   isProcessImage,
@@ -9,7 +9,7 @@ import {
   type SwarmChange,
   type VolumeSpec,
 } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 
 /**
  * Reports whether a change grants privileges on a node's host and therefore requires the `host` ACL
@@ -17,14 +17,14 @@ import type { SwarmView } from "../../server/state/index.ts";
  * affect the result. `base` is the state before the request, and `view` is the state after it.
  */
 export function grantsHostPrivileges(
-  states: { readonly base: SwarmView; readonly view: SwarmView },
+  states: { readonly base: SwarmStateView; readonly view: SwarmStateView },
   change: SwarmChange,
 ): boolean {
   if (!("put" in change)) return false;
   const { base } = states;
   switch (change.table) {
     case "services":
-      return usesHost(states.view, change.put.spec);
+      return requiresHostPrivileges(states.view, change.put.spec);
     case "volumes":
       return change.put.removing !== true && exposesHostPath(change.put.spec.Driver);
     // Promoting a node grants host privileges, because a manager holds the CA key and can schedule
@@ -41,8 +41,8 @@ export function grantsHostPrivileges(
 }
 
 /** Returns whether the tasks of a service have privileges on their node's host. */
-export function usesHost(
-  view: SwarmView,
+export function requiresHostPrivileges(
+  view: SwarmStateView,
   { TaskTemplate: task, Networks = [] }: ServiceSpec,
 ): boolean {
   const onHostNetwork = [...(task.Networks ?? []), ...Networks].some(
@@ -65,7 +65,7 @@ function isPrivilegedContainer(container: ContainerSpec): boolean {
   return (
     isProcessImage(Image) ||
     container.Privileged === true ||
-    CapabilityAdd.some(isPowerfulCapability) ||
+    CapabilityAdd.some(isPrivilegedCapability) ||
     Devices.length > 0 ||
     weakensConfinement(container.Privileges ?? {}) ||
     Mounts.some(mountsHostPath)
@@ -94,7 +94,7 @@ function mountsHostPath({ Type = "bind", VolumeOptions }: Mount): boolean {
  * Reports whether the named volume, or any per-slot volume derived from that name, exposes a host
  * path.
  */
-function hasHostVolume({ volumes }: SwarmView, name: string): boolean {
+function hasHostVolume({ volumes }: SwarmStateView, name: string): boolean {
   const wanted = name.toLowerCase();
   return [...volumes.entries()].some(
     ([, { spec }]) =>

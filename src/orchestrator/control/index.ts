@@ -1,9 +1,9 @@
 export { requireCluster } from "./cluster.ts";
-export { findData } from "./data.ts";
-export { badRequest, notFound } from "./errors.ts";
+export { findSecretOrConfig } from "./data.ts";
+export { createBadRequestError, createNotFoundError } from "./errors.ts";
 export { handleControlRequest } from "./handlers.ts";
 export { createDefaultNetworks } from "./networks/defaults.ts";
-export { getManagers, type Managers } from "./nodes.ts";
+export { getManagerMembership, type ManagerMembership } from "./nodes.ts";
 export { planRebalance } from "./rebalance.ts";
 export {
   findNode,

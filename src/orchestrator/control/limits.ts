@@ -12,7 +12,7 @@ export const MAX_REPLICAS_PER_NODE = 1_000;
  * Maximum attempts for a request that conflicts with concurrent writes. The planner writes often,
  * but in finite bursts.
  */
-export const MAX_ATTEMPTS = 20;
+export const MAX_TRANSACTION_ATTEMPTS = 20;
 /**
  * Maximum secret size, matching SwarmKit. A secret is sent to every node that needs it and held in
  * memory.
@@ -23,16 +23,16 @@ export const MAX_CONFIG_BYTES = 1000 * 1024;
  * Maximum number of banned agents to remember. The oldest entries are evicted, as those agents are
  * likely long gone.
  */
-export const MAX_REMOVED_AGENTS = 1_000;
+export const MAX_BANNED_AGENTS = 1_000;
 /**
  * Maximum number of slot-to-node bindings retained for removed services. Each takes about 150 bytes
  * in the cluster row.
  */
-export const MAX_RETAINED_BINDINGS = 1_000;
+export const MAX_RETAINED_VOLUME_BINDINGS = 1_000;
 /**
  * Maximum number of objects in one apply request. The limit is needed because validating a request
  * blocks the event loop.
  */
 export const MAX_APPLY_OBJECTS = 1_000;
 /** Maximum length of a value in the field changes of a dry run. Longer values are truncated. */
-export const MAX_CHANGE_VALUE_LENGTH = 300;
+export const MAX_DIFF_VALUE_LENGTH = 300;

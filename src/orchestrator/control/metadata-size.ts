@@ -1,15 +1,15 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { writeJson } from "../../lib/util/json.ts";
 import type { SwarmChange } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { badRequest } from "./errors.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { createBadRequestError } from "./errors.ts";
 import { MAX_SPEC_BYTES } from "./limits.ts";
 
 /**
  * Rejects a new or edited spec whose labels and options are too large. The size of a service spec
  * and the size of secret and config data are checked separately.
  */
-export function checkMetadataSize(view: SwarmView, change: SwarmChange): void {
+export function checkMetadataSize(view: SwarmStateView, change: SwarmChange): void {
   if (!("put" in change) || change.table === "services" || change.table === "tasks") return;
   if (change.table === "resources") return;
   const { id, spec } = change.put;
@@ -17,7 +17,7 @@ export function checkMetadataSize(view: SwarmView, change: SwarmChange): void {
   if (deepEqual(stored?.spec, spec)) return;
   const size = Buffer.byteLength(writeJson({ ...spec, Data: "", Entries: {} } as never));
   if (size > MAX_SPEC_BYTES)
-    throw badRequest(
+    throw createBadRequestError(
       `labels and options take ${size} bytes, but at most ${MAX_SPEC_BYTES} are allowed`,
     );
 }

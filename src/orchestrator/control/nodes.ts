@@ -1,8 +1,8 @@
 import type { ControlRequest, NodeRow } from "../../model/index.ts";
 import type { Member, OrchestratorContext } from "../../server/index.ts";
 import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
-import { outOfSequenceError, preconditionError } from "./errors.ts";
-import { MAX_REMOVED_AGENTS } from "./limits.ts";
+import { createOutOfSequenceError, createPreconditionError } from "./errors.ts";
+import { MAX_BANNED_AGENTS } from "./limits.ts";
 import { findNode, isCurrentVersion, listRows } from "./references.ts";
 import type { Transaction } from "./transaction.ts";
 
@@ -10,12 +10,12 @@ import type { Transaction } from "./transaction.ts";
  * Raft members by agent ID, including non-voters that are alive. Computed once per response,
  * because there may be thousands of nodes.
  */
-export interface Managers {
+export interface ManagerMembership {
   readonly byAgent: ReadonlyMap<string, Member>;
   readonly leader: string | undefined;
 }
 
-export function getManagers(context: OrchestratorContext): Managers {
+export function getManagerMembership(context: OrchestratorContext): ManagerMembership {
   const servers = context
     .members()
     .filter(({ server, voter, status }) => server && (voter || status === "alive"));
@@ -31,7 +31,7 @@ export function updateNode(
 ): void {
   const node = findNode(tx.view, target);
   if (node.spec.Role === "manager" && spec.Role === "worker") checkDemotion(tx, node);
-  if (!isCurrentVersion(node, version)) throw outOfSequenceError();
+  if (!isCurrentVersion(node, version)) throw createOutOfSequenceError();
   tx.put("nodes", { ...omitStoreMetadata(node), spec, changedOn: node.modifyIndex });
   // A demoted manager normally removes itself from Raft. If it is down, remove it here, or it would
   // count toward the quorum forever.
@@ -43,11 +43,11 @@ export function updateNode(
 function checkDemotion({ context, view }: Transaction, node: NodeRow): void {
   const managers = listRows(view.nodes).filter(({ spec }) => spec.Role === "manager");
   if (managers.length <= 1)
-    throw preconditionError("attempting to demote the last manager of the swarm");
+    throw createPreconditionError("attempting to demote the last manager of the swarm");
   const voters = context.members().filter(({ voter }) => voter);
   const others = voters.filter(({ id, status }) => id !== node.agentId && status === "alive");
   if (others.length < Math.floor((voters.length - 1) / 2) + 1) {
-    throw preconditionError(
+    throw createPreconditionError(
       "can't remove member from the raft: this would result in a loss of quorum",
     );
   }
@@ -59,13 +59,13 @@ export function removeNode(
 ): void {
   const { context, view } = tx;
   const node = findNode(view, target);
-  if (node.spec.Role === "manager" && getManagers(context).byAgent.has(node.agentId)) {
-    throw preconditionError(
+  if (node.spec.Role === "manager" && getManagerMembership(context).byAgent.has(node.agentId)) {
+    throw createPreconditionError(
       `node ${node.id} is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal`,
     );
   }
   if (!force && node.status.state === "ready")
-    throw preconditionError(`node ${node.id} is not down and can't be removed`);
+    throw createPreconditionError(`node ${node.id} is not down and can't be removed`);
   tx.remove("nodes", node.id);
   banAgent(tx, node);
   tx.afterCommit(() => context.removeServer(node.agentId));
@@ -84,7 +84,7 @@ function banAgent(tx: Transaction, node: NodeRow): void {
   const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);
   const removedAgents = Object.fromEntries([
     [node.agentId, tx.now],
-    ...others.slice(0, MAX_REMOVED_AGENTS - 1),
+    ...others.slice(0, MAX_BANNED_AGENTS - 1),
   ]);
   tx.put("clusters", { ...omitStoreMetadata(cluster), removedAgents });
 }

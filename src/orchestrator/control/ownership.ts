@@ -1,12 +1,17 @@
-import { ControlError, type ObjectKind, type Owner, type Ownership } from "../../model/index.ts";
+import {
+  ControlError,
+  type ObjectKind,
+  type ObjectOwner,
+  type OwnershipMetadata,
+} from "../../model/index.ts";
 
-type OwnedSpec = Ownership & { readonly Name: string };
+type OwnedSpec = OwnershipMetadata & { readonly Name: string };
 
 /**
  * Rejects a change to an object that Kubernetes manages, or that belongs to an owner other than
  * `caller`. A caller without an owner, such as the Docker API, may change a Compose project.
  */
-export function checkOwner(kind: ObjectKind, spec: OwnedSpec, caller?: Owner): void {
+export function checkOwner(kind: ObjectKind, spec: OwnedSpec, caller?: ObjectOwner): void {
   const { Owner: owner, Namespace: namespace, Name: name } = spec;
   if (owner === undefined) return;
   if (owner.FrontEnd === "kubernetes") {
@@ -23,7 +28,7 @@ export function checkOwner(kind: ObjectKind, spec: OwnedSpec, caller?: Owner): v
     );
 }
 
-export function isSameOwner(a: Owner | undefined, b: Owner | undefined): boolean {
+export function isSameOwner(a: ObjectOwner | undefined, b: ObjectOwner | undefined): boolean {
   return a?.FrontEnd === b?.FrontEnd && a?.Kind === b?.Kind && a?.Name === b?.Name;
 }
 
@@ -31,9 +36,9 @@ export function isSameOwner(a: Owner | undefined, b: Owner | undefined): boolean
  * Returns a copy of the spec with `Namespace` and `Owner` taken from `sources`. Each field comes
  * from the first source that defines it.
  */
-export function withOwnership<Spec extends Ownership>(
+export function withOwnership<Spec extends OwnershipMetadata>(
   spec: Spec,
-  ...sources: readonly (Ownership | undefined)[]
+  ...sources: readonly (OwnershipMetadata | undefined)[]
 ): Spec {
   const { Namespace: _namespace, Owner: _owner, ...fields } = spec;
   const namespace = sources.find((source) => source?.Namespace !== undefined)?.Namespace;

@@ -1,6 +1,6 @@
 import type { ControlRequest, RebalancePlan } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata, previewRebalancing } from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
 import { checkOwner } from "./ownership.ts";
@@ -12,7 +12,7 @@ import type { Transaction } from "./transaction.ts";
  * that Kubernetes does not manage.
  */
 export async function planRebalance(
-  { view, context }: { readonly view: SwarmView; readonly context: OrchestratorContext },
+  { view, context }: { readonly view: SwarmStateView; readonly context: OrchestratorContext },
   targets: readonly string[],
 ): Promise<RebalancePlan> {
   const services =

@@ -7,8 +7,8 @@ import type {
   SwarmRows,
   TaskRow,
 } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { badRequest, notFound } from "./errors.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { createBadRequestError, createNotFoundError } from "./errors.ts";
 
 /**
  * Resolves a reference by full ID, then full name, then ID prefix. Throws if there is no match or
@@ -25,9 +25,9 @@ export function resolveReference<R extends { readonly id: string }>(
   const byName = named(text);
   const found = byName.length > 0 ? byName : findByIdPrefix(rows, text);
   const [first] = found;
-  if (first === undefined) throw notFound(`${what} ${text} not found`);
+  if (first === undefined) throw createNotFoundError(`${what} ${text} not found`);
   if (found.length > 1)
-    throw badRequest(`${what} ${text} is ambiguous (${found.length} matches found)`);
+    throw createBadRequestError(`${what} ${text} is ambiguous (${found.length} matches found)`);
   return first;
 }
 
@@ -41,20 +41,20 @@ export function findByIdPrefix<R>(rows: FrozenTree<R>, text: string): R[] {
   return found;
 }
 
-export function findService(view: SwarmView, text: string): ServiceRow {
+export function findService(view: SwarmStateView, text: string): ServiceRow {
   return resolveReference("service", view.services, text, (name) => {
     const row = view.services.get(view.idOf("services", name) ?? "");
     return row?.spec.Name === name ? [row] : [];
   });
 }
 
-export function findNode(view: SwarmView, text: string): NodeRow {
+export function findNode(view: SwarmStateView, text: string): NodeRow {
   return resolveReference("node", view.nodes, text, (name) =>
     listRows(view.nodes).filter((node) => getNodeHostname(node) === name),
   );
 }
 
-export function findTask(view: SwarmView, text: string): TaskRow {
+export function findTask(view: SwarmStateView, text: string): TaskRow {
   return resolveReference("task", view.tasks, text, (name) => {
     // A full task name ends with the task ID.
     const task = view.tasks.get(name.slice(name.lastIndexOf(".") + 1));
@@ -83,18 +83,18 @@ export function listRows<R>(rows: FrozenTree<R>): R[] {
  * Finds a network by ID, name or ID prefix, or returns `undefined`. Unlike in old Docker clusters,
  * names are unique.
  */
-export function findNetwork(view: SwarmView, text: string): NetworkRow | undefined {
+export function findNetwork(view: SwarmStateView, text: string): NetworkRow | undefined {
   const exact = view.networks.get(text) ?? view.networks.get(view.idOf("networks", text) ?? "");
   if (exact !== undefined && (exact.id === text || exact.spec.Name === text)) return exact;
   const found = findByIdPrefix(view.networks, text);
   if (found.length > 1)
-    throw badRequest(`network ${text} is ambiguous (${found.length} matches found)`);
+    throw createBadRequestError(`network ${text} is ambiguous (${found.length} matches found)`);
   return found[0];
 }
 
 /** Finds an object by its exact name, or returns `undefined`. */
 export function findByName<Kind extends ObjectKind>(
-  view: SwarmView,
+  view: SwarmStateView,
   kind: Kind,
   name: string,
 ): SwarmRows[`${Kind}s`] | undefined {
@@ -103,9 +103,9 @@ export function findByName<Kind extends ObjectKind>(
   return row?.spec.Name === name ? (row as SwarmRows[`${Kind}s`]) : undefined;
 }
 
-export function requireNetwork(view: SwarmView, text: string): NetworkRow {
+export function requireNetwork(view: SwarmStateView, text: string): NetworkRow {
   const network = findNetwork(view, text);
-  if (network === undefined) throw notFound(`network ${text} not found`);
+  if (network === undefined) throw createNotFoundError(`network ${text} not found`);
   return network;
 }
 

@@ -1,6 +1,6 @@
 import { parseDurationLabel, type SwarmSpec } from "../../model/index.ts";
 import { RESTART_GRACE_LABEL } from "../plan/index.ts";
-import { badRequest, invalidSpecError } from "./errors.ts";
+import { createBadRequestError, createInvalidSpecError } from "./errors.ts";
 
 /** The spec that `docker swarm init` creates without options. */
 export const DEFAULT_SWARM_SPEC: SwarmSpec = {
@@ -24,13 +24,15 @@ const MIN_EXPIRY_NS = 3_600_000_000_000;
 
 export function checkSwarmSpec({ CAConfig, Dispatcher, Labels }: SwarmSpec): void {
   if ((CAConfig.NodeCertExpiry ?? 0) < MIN_EXPIRY_NS)
-    throw invalidSpecError("minimum certificate expiry time is: 1h0m0s");
+    throw createInvalidSpecError("minimum certificate expiry time is: 1h0m0s");
   if ((Dispatcher.HeartbeatPeriod ?? 0) < 0)
-    throw invalidSpecError("heartbeat time period cannot be a negative duration");
+    throw createInvalidSpecError("heartbeat time period cannot be a negative duration");
   const grace = Labels[RESTART_GRACE_LABEL];
   const parsed = parseDurationLabel(grace ?? "0");
   if ("error" in parsed)
-    throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${parsed.error}`);
+    throw createBadRequestError(
+      `invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${parsed.error}`,
+    );
 }
 
 /** Returns a warning for each setting that differs from its default but has no effect. */

@@ -1,22 +1,22 @@
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
 import type { RowInput, SwarmChange, SwarmRows, SwarmTable } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { outOfSequenceError } from "./errors.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { createOutOfSequenceError } from "./errors.ts";
 import { grantsHostPrivileges } from "./host-privileges.ts";
-import { MAX_ATTEMPTS } from "./limits.ts";
+import { MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
 import { checkMetadataSize } from "./metadata-size.ts";
 
 type Row = SwarmRows[Exclude<SwarmTable, "resources">];
 
 /** Throws `permission-denied` unless the caller has the `host` ACL rule. */
-export type HostCheck = () => void;
+export type HostPermissionCheck = () => void;
 
 /** Collects the changes of one request, so that they are validated and written together. */
 export class Transaction {
   readonly context: OrchestratorContext;
   /** The stored state at the start of the transaction. */
-  readonly base: SwarmView;
+  readonly base: SwarmStateView;
   /** The changes by table and ID. A later change to a row replaces an earlier one. */
   readonly #changes = new Map<string, SwarmChange>();
   /**
@@ -31,7 +31,7 @@ export class Transaction {
    */
   readonly #unapplied: SwarmChange[] = [];
   readonly #commitHooks: (() => Promise<void>)[] = [];
-  #view: SwarmView;
+  #view: SwarmStateView;
   /** If set, the changes are validated and authorized, but not written. */
   isDryRun = false;
 
@@ -51,7 +51,7 @@ export class Transaction {
    * The state including this transaction's changes. Changes to tasks and Kubernetes resources are
    * not reflected.
    */
-  get view(): SwarmView {
+  get view(): SwarmStateView {
     for (const change of this.#unapplied.splice(0)) this.#applyToView(change);
     return this.#view;
   }
@@ -76,7 +76,7 @@ export class Transaction {
   }
 
   /** Checks the `host` rule against the rows that are about to be stored. */
-  authorize(checkHost: HostCheck | undefined): void {
+  authorize(checkHost: HostPermissionCheck | undefined): void {
     const changes = [...this.#changes.values()];
     if (changes.some((change) => grantsHostPrivileges(this, change))) checkHost?.();
   }
@@ -123,16 +123,16 @@ export class Transaction {
 /** Runs `decide` and commits its changes. After a conflict, runs it again on the new state. */
 export async function runTransaction<T>(
   context: OrchestratorContext,
-  checkHost: HostCheck | undefined,
+  checkHost: HostPermissionCheck | undefined,
   decide: (tx: Transaction) => T | Promise<T>,
 ): Promise<T> {
-  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+  for (let attempt = 0; attempt < MAX_TRANSACTION_ATTEMPTS; attempt++) {
     const tx = new Transaction(context);
     const result = await decide(tx);
     tx.authorize(checkHost);
     if (await tx.commit()) return result;
   }
-  throw outOfSequenceError();
+  throw createOutOfSequenceError();
 }
 
 function nameKey(table: SwarmTable, name = ""): string {

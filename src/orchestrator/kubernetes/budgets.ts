@@ -1,11 +1,11 @@
 import { matchesSelector, type Pod, resolvePercentage } from "../../model/kubernetes/index.ts";
 import { isTerminating } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
 import { findPodTask } from "./pod-tasks.ts";
 
 /** Computes how many more pods of each PodDisruptionBudget may be evicted. */
-export function reconcileBudgets(pass: Pass): void {
+export function reconcileDisruptionBudgets(pass: ReconcileContext): void {
   for (const budget of pass.list("PodDisruptionBudget")) {
     const { selector, minAvailable = 0, maxUnavailable } = budget.spec;
     const pods = pass
@@ -36,7 +36,7 @@ export function reconcileBudgets(pass: Pass): void {
  * Sums the desired replica counts of the workloads that own these pods. A pod whose workload has no
  * replica count adds 1 to the sum.
  */
-function countExpectedPods(pass: Pass, pods: readonly Pod[]): number {
+function countExpectedPods(pass: ReconcileContext, pods: readonly Pod[]): number {
   const counts = new Map<string, number>();
   for (const pod of pods) {
     const serviceId = findPodTask(pass, pod)?.serviceId ?? "";

@@ -1,16 +1,22 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { matchesNodeSelectors, newSwarmId, type VolumeRow } from "../../model/index.ts";
+import { generateSwarmId, matchesNodeSelectors, type VolumeRow } from "../../model/index.ts";
 import {
   DEFAULT_CLASS_ANNOTATION,
-  getOwn,
+  getOwnEntry,
   type PersistentVolume,
   type PersistentVolumeClaim,
   parseQuantity,
 } from "../../model/kubernetes/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { recordWarning } from "./events.ts";
-import { isTerminating, qualifyName, toOwner, withMetadata, withoutFinalizer } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import {
+  isTerminating,
+  qualifyName,
+  toObjectOwner,
+  withMetadata,
+  withoutFinalizer,
+} from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { isPodFinished } from "./pod-status.ts";
 import { translateNodeSelector } from "./translate/placement.ts";
 
@@ -21,15 +27,15 @@ const PROTECTION_FINALIZER = "kubernetes.io/pvc-protection";
  */
 const RETAIN_LABEL = "io.kvorum.retain";
 
-export function findDefaultClassName(pass: Pass): string | undefined {
+export function findDefaultStorageClassName(pass: ReconcileContext): string | undefined {
   return pass
     .list("StorageClass")
-    .find(({ metadata }) => getOwn(metadata.annotations, DEFAULT_CLASS_ANNOTATION) === "true")
+    .find(({ metadata }) => getOwnEntry(metadata.annotations, DEFAULT_CLASS_ANNOTATION) === "true")
     ?.metadata.name;
 }
 
 /** Binds PersistentVolumeClaims to volumes, and deletes the volumes of deleted claims. */
-export function reconcileClaims(pass: Pass): void {
+export function reconcileClaims(pass: ReconcileContext): void {
   const rows = new Map(pass.listOwned("volumes").map((row) => [row.spec.Name, row]));
   for (const claim of pass.list("PersistentVolumeClaim")) {
     const row = rows.get(qualifyName(pass.namespace, claim.metadata.name));
@@ -59,7 +65,7 @@ function isRetained({ spec }: VolumeRow): boolean {
 }
 
 /** Removes the protection finalizer from a deleted claim once no pod uses the claim. */
-function releaseClaim(pass: Pass, claim: PersistentVolumeClaim): void {
+function releaseClaim(pass: ReconcileContext, claim: PersistentVolumeClaim): void {
   const isUsed = pass
     .list("Pod")
     .some(
@@ -76,7 +82,11 @@ function releaseClaim(pass: Pass, claim: PersistentVolumeClaim): void {
   pass.delete(released);
 }
 
-function bindClaim(pass: Pass, claim: PersistentVolumeClaim, row: VolumeRow | undefined): void {
+function bindClaim(
+  pass: ReconcileContext,
+  claim: PersistentVolumeClaim,
+  row: VolumeRow | undefined,
+): void {
   const { name, uid, finalizers = [] } = claim.metadata;
   const volume = findVolume(pass, claim) ?? provisionVolume(pass, claim);
   if (volume === undefined) {
@@ -94,7 +104,11 @@ function bindClaim(pass: Pass, claim: PersistentVolumeClaim, row: VolumeRow | un
   });
   const desired = buildVolumeRow(pass, claim, volume);
   if (row === undefined)
-    pass.write({ table: "volumes", seen: 0, put: { id: newSwarmId(pass.random), ...desired } });
+    pass.write({
+      table: "volumes",
+      seen: 0,
+      put: { id: generateSwarmId(pass.random), ...desired },
+    });
   else if (!deepEqual(row.spec, desired.spec))
     pass.write({
       table: "volumes",
@@ -108,7 +122,7 @@ function bindClaim(pass: Pass, claim: PersistentVolumeClaim, row: VolumeRow | un
  * returns an available volume that satisfies it.
  */
 function findVolume(
-  pass: Pass,
+  pass: ReconcileContext,
   { metadata, spec }: PersistentVolumeClaim,
 ): PersistentVolume | undefined {
   const volumes = pass.list("PersistentVolume");
@@ -133,13 +147,13 @@ function findVolume(
 }
 
 function provisionVolume(
-  pass: Pass,
+  pass: ReconcileContext,
   { metadata, spec }: PersistentVolumeClaim,
 ): PersistentVolume | undefined {
   const name = `pvc-${metadata.uid}`;
   const storageClass = pass.get(
     "StorageClass",
-    spec.storageClassName ?? findDefaultClassName(pass) ?? "",
+    spec.storageClassName ?? findDefaultStorageClassName(pass) ?? "",
   );
   if (storageClass === undefined || (spec.volumeName ?? name) !== name) return undefined;
   return {
@@ -159,7 +173,7 @@ function getHostPath({ spec }: PersistentVolume): string | undefined {
 }
 
 function buildVolumeRow(
-  pass: Pass,
+  pass: ReconcileContext,
   claim: PersistentVolumeClaim,
   volume: PersistentVolume,
 ): Pick<VolumeRow, "spec" | "binding"> {
@@ -171,7 +185,7 @@ function buildVolumeRow(
     Name: qualifyName(pass.namespace, claim.metadata.name),
     Labels: retains ? { [RETAIN_LABEL]: "true" } : {},
     Namespace: pass.namespace,
-    Owner: toOwner(claim),
+    Owner: toObjectOwner(claim),
     ...(device !== undefined && {
       Driver: { Name: "local", Options: { type: "none", o: "bind", device } },
     }),
@@ -189,7 +203,7 @@ function buildVolumeRow(
   };
 }
 
-function updateUnclaimedVolume(pass: Pass, volume: PersistentVolume): void {
+function updateUnclaimedVolume(pass: ReconcileContext, volume: PersistentVolume): void {
   const { claimRef, persistentVolumeReclaimPolicy: policy } = volume.spec;
   if (claimRef?.uid === undefined) pass.put({ ...volume, status: { phase: "Available" } });
   else if (

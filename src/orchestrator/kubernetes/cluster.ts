@@ -1,9 +1,9 @@
 import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
-import { ENDPOINT_NETWORK, type NetworkSpec, newSwarmId } from "../../model/index.ts";
+import { ENDPOINT_NETWORK, generateSwarmId, type NetworkSpec } from "../../model/index.ts";
 import { DEFAULT_CLASS_ANNOTATION } from "../../model/kubernetes/index.ts";
-import { newNetwork } from "../control/networks/create.ts";
+import { createNetworkRow } from "../control/networks/create.ts";
 import { reconcileNodes } from "./nodes.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 
 const BUILT_IN_NAMESPACES = ["default", "kube-public", "kube-system"];
 /**
@@ -13,7 +13,7 @@ const BUILT_IN_NAMESPACES = ["default", "kube-public", "kube-system"];
 const POD_SUBNETS = ["10.244.0.0/16", "10.245.0.0/16", "100.96.0.0/16", "172.30.0.0/16"];
 
 /** Creates the objects that every cluster has, and keeps the Node objects up to date. */
-export function reconcileCluster(pass: Pass): void {
+export function reconcileCluster(pass: ReconcileContext): void {
   for (const name of BUILT_IN_NAMESPACES) {
     const labels = { "kubernetes.io/metadata.name": name };
     pass.put({
@@ -40,7 +40,7 @@ export function reconcileCluster(pass: Pass): void {
 }
 
 /** Returns the ID of the pod network. If it is missing, creates it and returns `undefined`. */
-export function ensurePodNetwork(pass: Pass): string | undefined {
+export function ensurePodNetwork(pass: ReconcileContext): string | undefined {
   const id = pass.view.idOf("networks", ENDPOINT_NETWORK);
   if (id !== undefined) return id;
   const subnet = POD_SUBNETS.find((candidate) => isSubnetFree(pass, candidate));
@@ -55,12 +55,16 @@ export function ensurePodNetwork(pass: Pass): string | undefined {
     EnableIPv6: false,
     IPAM: { Driver: "default", Config: subnet === undefined ? [] : [{ Subnet: subnet }] },
   };
-  pass.write({ table: "networks", seen: 0, put: newNetwork(newSwarmId(pass.random), spec) });
+  pass.write({
+    table: "networks",
+    seen: 0,
+    put: createNetworkRow(generateSwarmId(pass.random), spec),
+  });
   pass.scheduleAt(0);
   return undefined;
 }
 
-function isSubnetFree({ view }: Pass, cidr: string): boolean {
+function isSubnetFree({ view }: ReconcileContext, cidr: string): boolean {
   const getBase = (subnet: string): string => subnet.slice(0, subnet.indexOf("/"));
   const candidate = parseCidr(cidr);
   const subnets = [...view.networks.entries()].flatMap(([, { ipam }]) =>

@@ -1,14 +1,14 @@
-import { pause } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { listResources, type ResourceRow, SWARM_TABLES } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { Waker } from "../waker.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { InterruptibleSleeper } from "../waker.ts";
 import { reconcileCluster } from "./cluster.ts";
-import { FAILED_PASS_RETRY_MS, MAX_CHANGES_PER_WRITE } from "./limits.ts";
+import { MAX_CHANGES_PER_WRITE, RECONCILE_RETRY_DELAY_MS } from "./limits.ts";
 import { reconcileNamespace } from "./namespaces.ts";
 import { diffRows, OwnedRowIndex } from "./owned-rows.ts";
-import { Pass } from "./pass.ts";
+import { ReconcileContext } from "./pass.ts";
 
 /** The queue key for reconciling cluster-scoped objects, which have no namespace. */
 const CLUSTER_SCOPE = "";
@@ -22,7 +22,7 @@ export class KubernetesController {
    * milliseconds.
    */
   readonly #queue = new Map<string, number>([[CLUSTER_SCOPE, 0]]);
-  #view: SwarmView | undefined;
+  #view: SwarmStateView | undefined;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -31,7 +31,7 @@ export class KubernetesController {
   /** Runs until the signal aborts, which must happen when the leadership term ends. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#context.platform;
-    const wake = new Waker(clock);
+    const wake = new InterruptibleSleeper(clock);
     signal.addEventListener("abort", wake.call);
     while (!signal.aborted) {
       using _store = this.#context.onceChanged(wake.call, SWARM_TABLES);
@@ -43,11 +43,17 @@ export class KubernetesController {
     }
   }
 
-  async #reconcile(view: SwarmView, namespace: string, signal: AbortSignal): Promise<void> {
+  async #reconcile(view: SwarmStateView, namespace: string, signal: AbortSignal): Promise<void> {
     const { platform, logger } = this.#context;
     const { clock, random } = platform;
     const startedAt = clock.now();
-    const pass = new Pass({ view, namespace, now: clock.wall(), random, owned: this.#owned });
+    const pass = new ReconcileContext({
+      view,
+      namespace,
+      now: clock.wall(),
+      random,
+      owned: this.#owned,
+    });
     // Delete the entry so that the namespace is requeued at the end. This prevents one namespace
     // from starving other namespaces.
     this.#queue.delete(namespace);
@@ -63,7 +69,7 @@ export class KubernetesController {
       }
       if (pass.due !== Number.POSITIVE_INFINITY) this.#queue.set(namespace, pass.due);
       // Leave at least half of the CPU time to the rest of the server.
-      if (elapsedMs >= 1) await pause(clock, elapsedMs, signal);
+      if (elapsedMs >= 1) await sleepUnlessAborted(clock, elapsedMs, signal);
     } catch (error) {
       if (signal.aborted) return;
       // Log the error and retry. Otherwise one object that a controller cannot handle would crash
@@ -72,12 +78,12 @@ export class KubernetesController {
         namespace,
         error: getErrorMessage(error),
       });
-      this.#queue.set(namespace, clock.wall() + FAILED_PASS_RETRY_MS);
+      this.#queue.set(namespace, clock.wall() + RECONCILE_RETRY_DELAY_MS);
     }
   }
 
   /** Reads the store and queues the namespaces that its changes affect. */
-  #refresh(): SwarmView {
+  #refresh(): SwarmStateView {
     const previous = this.#view;
     const view = this.#context.view();
     this.#view = view;

@@ -1,19 +1,19 @@
 import { type CronJob, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
-import { getKindType, normalizeObject } from "../../model/kubernetes/schema/index.ts";
+import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
 import { withJobSelector } from "../../server/resource-store/index.ts";
 import { getNextRunTime } from "../next-run.ts";
 import { recordEvent } from "./events.ts";
 import { findJobOutcome } from "./jobs.ts";
 import { MAX_CRON_LOOKBACK_MS } from "./limits.ts";
 import { findController, toControllerReference } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 
 const MINUTE_MS = 60_000;
 
 /**
  * Creates a Job for a CronJob's most recent scheduled time, and prunes the CronJob's finished Jobs.
  */
-export function reconcileCronJob(pass: Pass, cronJob: CronJob): void {
+export function reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): void {
   const { metadata, spec } = cronJob;
   const jobs = pass
     .list("Job")
@@ -59,7 +59,10 @@ export function reconcileCronJob(pass: Pass, cronJob: CronJob): void {
  * Returns the most recent time at which the CronJob was due but has not run yet. Also schedules a
  * reconciliation for the next due time.
  */
-function findDueTime(pass: Pass, { metadata, spec, status }: CronJob): number | undefined {
+function findDueTime(
+  pass: ReconcileContext,
+  { metadata, spec, status }: CronJob,
+): number | undefined {
   const getNext = (after: number): number =>
     getNextRunTime({ expression: spec.schedule, timeZone: spec.timeZone ?? "" }, after) ??
     Number.POSITIVE_INFINITY;
@@ -82,7 +85,7 @@ function findDueTime(pass: Pass, { metadata, spec, status }: CronJob): number | 
   return getNext(low);
 }
 
-function createJob(pass: Pass, cronJob: CronJob, name: string): Job {
+function createJob(pass: ReconcileContext, cronJob: CronJob, name: string): Job {
   const { metadata, spec } = cronJob.spec.jobTemplate;
   const header = pass.getOrCreate("Job", name, {
     ...(metadata?.labels && { labels: metadata.labels }),
@@ -92,7 +95,7 @@ function createJob(pass: Pass, cronJob: CronJob, name: string): Job {
   });
   const defaulted: object = normalizeObject(
     { ...header, spec },
-    getKindType(header.apiVersion, "Job"),
+    getSchemaForKind(header.apiVersion, "Job"),
   );
   const job = withJobSelector(defaulted as Job);
   pass.put(job);

@@ -1,16 +1,16 @@
 import { matchesNodeSelectors } from "../../model/index.ts";
 import type { DaemonSet } from "../../model/kubernetes/index.ts";
-import { omitZeros } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import { omitZeroCounters } from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import { REVISION_LABEL, recordRevision } from "./revisions.ts";
 import { translatePlacement } from "./translate/placement.ts";
 import { withTemplateLabels } from "./translate/task.ts";
-import { buildUpdateConfig, resolveBudget } from "./translate/update.ts";
+import { buildUpdateConfig, resolveSurgeAndUnavailable } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
 /** Runs a DaemonSet as a global service, which includes cordoned nodes. */
-export function reconcileDaemonSet(pass: Pass, set: DaemonSet): void {
+export function reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): void {
   const { metadata, spec } = set;
   const revision = getTemplateRevision(spec.template);
   const template = withTemplateLabels(spec.template, { [REVISION_LABEL]: revision });
@@ -31,7 +31,7 @@ export function reconcileDaemonSet(pass: Pass, set: DaemonSet): void {
         spec,
         type === "OnDelete"
           ? { Manual: true }
-          : { Budget: resolveBudget(rollingUpdate, desired, "up") },
+          : { Budget: resolveSurgeAndUnavailable(rollingUpdate, desired, "up") },
       ),
     },
     adjust: (task) => ({ ...task, Placement: { ...task.Placement, AllowPaused: true } }),
@@ -50,7 +50,7 @@ export function reconcileDaemonSet(pass: Pass, set: DaemonSet): void {
     currentNumberScheduled: counts.replicas,
     numberMisscheduled: 0,
     numberReady: counts.readyReplicas,
-    ...omitZeros({
+    ...omitZeroCounters({
       updatedNumberScheduled: updated.length,
       numberAvailable: counts.availableReplicas,
       numberUnavailable: desired - counts.availableReplicas,

@@ -1,7 +1,7 @@
 import type { SecretSpec } from "../../model/index.ts";
 import type { ConfigMap, Secret, StringMap } from "../../model/kubernetes/index.ts";
-import { qualifyName, toOwner } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import { qualifyName, toObjectOwner } from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 
 /**
  * The type of the secrets in which Helm stores releases. These secrets are large, and pods never
@@ -10,12 +10,12 @@ import type { Pass } from "./pass.ts";
 const HELM_RELEASE_TYPE = "helm.sh/release.v1";
 
 /** Copies ConfigMaps and Secrets to the configs and secrets that nodes deliver to tasks. */
-export function reconcileData(pass: Pass): void {
+export function reconcileConfigMapsAndSecrets(pass: ReconcileContext): void {
   const toSpec = (object: ConfigMap | Secret, entries: StringMap): SecretSpec => ({
     Name: qualifyName(pass.namespace, object.metadata.name),
     Labels: {},
     Namespace: pass.namespace,
-    Owner: toOwner(object),
+    Owner: toObjectOwner(object),
     Entries: entries,
   });
   const secrets = pass.list("Secret").filter(({ type }) => type !== HELM_RELEASE_TYPE);

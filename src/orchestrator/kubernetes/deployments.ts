@@ -3,7 +3,7 @@ import {
   type Condition,
   type Deployment,
   formatTime,
-  getOwn,
+  getOwnEntry,
   type KubeObject,
   matchesSelector,
   parseTime,
@@ -14,18 +14,18 @@ import {
   findCondition,
   findController,
   isTerminating,
-  omitZeros,
-  stampConditions,
+  omitZeroCounters,
+  setConditionTransitionTimes,
   toConditionStatus,
   toControllerReference,
   withAnnotation,
   withMetadata,
 } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
-import { buildReplicaStatus, HASH_LABEL } from "./replica-sets.ts";
+import { buildReplicaStatus, POD_TEMPLATE_HASH_LABEL } from "./replica-sets.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
-import { buildUpdateConfig, resolveBudget } from "./translate/update.ts";
+import { buildUpdateConfig, resolveSurgeAndUnavailable } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
 const REVISION_ANNOTATION = "deployment.kubernetes.io/revision";
@@ -37,7 +37,7 @@ type DeploymentStatus = NonNullable<Deployment["status"]>;
  * Runs a Deployment as one service, whose planner performs the rollout. The ReplicaSets only record
  * the revisions and count their pods, for `kubectl rollout` and Helm.
  */
-export function reconcileDeployment(pass: Pass, deployment: Deployment): void {
+export function reconcileDeployment(pass: ReconcileContext, deployment: Deployment): void {
   const { spec, metadata } = deployment;
   adoptReplicaSets(pass, deployment);
   const history = pass
@@ -48,7 +48,7 @@ export function reconcileDeployment(pass: Pass, deployment: Deployment): void {
     (spec.paused === true ? history[0] : undefined) ??
     buildCurrentSet(pass, deployment, history[0]);
   const older = history.filter((set) => getHash(set) !== getHash(current));
-  const budget = resolveBudget(spec.strategy.rollingUpdate, spec.replicas, "down");
+  const budget = resolveSurgeAndUnavailable(spec.strategy.rollingUpdate, spec.replicas, "down");
   const tasks = syncService(pass, {
     object: deployment,
     pod: {
@@ -76,7 +76,7 @@ export function reconcileDeployment(pass: Pass, deployment: Deployment): void {
   }
 
   const number = String(getRevisionNumber(current));
-  const isNewRevision = getOwn(metadata.annotations, REVISION_ANNOTATION) !== number;
+  const isNewRevision = getOwnEntry(metadata.annotations, REVISION_ANNOTATION) !== number;
   if (isNewRevision) {
     const message = `Rolling out revision ${number} as replica set ${current.metadata.name}`;
     recordEvent(pass, deployment, { type: "Normal", reason: "ScalingReplicaSet", message });
@@ -85,7 +85,7 @@ export function reconcileDeployment(pass: Pass, deployment: Deployment): void {
   const isCurrent = getHash(current) === getTemplateRevision(spec.template);
   const status = {
     observedGeneration: metadata.generation ?? 0,
-    ...omitZeros({
+    ...omitZeroCounters({
       ...counts,
       updatedReplicas: isCurrent ? filterByRevision(live, getHash(current)).length : 0,
       unavailableReplicas: Math.max(spec.replicas, counts.replicas) - counts.availableReplicas,
@@ -100,12 +100,12 @@ export function reconcileDeployment(pass: Pass, deployment: Deployment): void {
     ...withAnnotation(deployment, REVISION_ANNOTATION, number),
     status: {
       ...status,
-      conditions: stampConditions(conditions, deployment.status?.conditions, pass.now),
+      conditions: setConditionTransitionTimes(conditions, deployment.status?.conditions, pass.now),
     },
   });
 }
 
-function adoptReplicaSets(pass: Pass, deployment: Deployment): void {
+function adoptReplicaSets(pass: ReconcileContext, deployment: Deployment): void {
   const ownerReferences = [toControllerReference(deployment)];
   for (const set of pass.list("ReplicaSet")) {
     const isOrphan = findController(set) === undefined && !isTerminating(set);
@@ -115,22 +115,22 @@ function adoptReplicaSets(pass: Pass, deployment: Deployment): void {
 }
 
 function getRevisionNumber({ metadata }: KubeObject): number {
-  return Number(getOwn(metadata.annotations, REVISION_ANNOTATION)) || 0;
+  return Number(getOwnEntry(metadata.annotations, REVISION_ANNOTATION)) || 0;
 }
 
 function getHash({ metadata }: ReplicaSet): string {
-  return getOwn(metadata.labels, HASH_LABEL) ?? "";
+  return getOwnEntry(metadata.labels, POD_TEMPLATE_HASH_LABEL) ?? "";
 }
 
 /** Returns the ReplicaSet for the Deployment's template, numbered as the newest revision. */
 function buildCurrentSet(
-  pass: Pass,
+  pass: ReconcileContext,
   deployment: Deployment,
   newest: ReplicaSet | undefined,
 ): ReplicaSet {
   const { metadata, spec } = deployment;
   const hash = getTemplateRevision(spec.template);
-  const template = withTemplateLabels(spec.template, { [HASH_LABEL]: hash });
+  const template = withTemplateLabels(spec.template, { [POD_TEMPLATE_HASH_LABEL]: hash });
   const number =
     newest === undefined ? 1 : getRevisionNumber(newest) + Number(getHash(newest) !== hash);
   const { [LAST_APPLIED_ANNOTATION]: _applied, ...annotations } = metadata.annotations ?? {};
@@ -144,7 +144,7 @@ function buildCurrentSet(
   );
   const selector = {
     ...spec.selector,
-    matchLabels: { ...spec.selector.matchLabels, [HASH_LABEL]: hash },
+    matchLabels: { ...spec.selector.matchLabels, [POD_TEMPLATE_HASH_LABEL]: hash },
   };
   const { replicas, minReadySeconds } = spec;
   return {
@@ -153,7 +153,12 @@ function buildCurrentSet(
   };
 }
 
-function updateSet(pass: Pass, set: ReplicaSet, live: readonly TaskRow[], replicas: number): void {
+function updateSet(
+  pass: ReconcileContext,
+  set: ReplicaSet,
+  live: readonly TaskRow[],
+  replicas: number,
+): void {
   const status = buildReplicaStatus(pass, set, filterByRevision(live, getHash(set)));
   pass.put({ ...set, spec: { ...set.spec, replicas }, status });
 }
@@ -171,7 +176,7 @@ function buildAvailability(isAvailable: boolean): Condition {
  * rollout made progress.
  */
 function buildProgress(
-  pass: Pass,
+  pass: ReconcileContext,
   { spec, status: before }: Deployment,
   status: DeploymentStatus,
   { name, isNewRevision }: { readonly name: string; readonly isNewRevision: boolean },

@@ -6,9 +6,9 @@ import {
   type Pod,
   type Service,
 } from "../../model/kubernetes/index.ts";
-import { MAX_LISTED_ENDPOINTS } from "./limits.ts";
+import { MAX_ENDPOINTS_PER_SLICE } from "./limits.ts";
 import { hashValue, isTerminating, toControllerReference } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
 
 interface Backend {
@@ -21,7 +21,7 @@ interface Backend {
  * Publishes a Service's pods in an EndpointSlice and an Endpoints object. These objects are
  * informational and are not used for routing.
  */
-export function syncEndpointObjects(pass: Pass, service: Service): void {
+export function syncEndpointObjects(pass: ReconcileContext, service: Service): void {
   const { metadata, spec } = service;
   if (spec.selector === undefined || spec.type === "ExternalName" || isTerminating(service)) return;
   const selector = { matchLabels: spec.selector };
@@ -33,7 +33,7 @@ export function syncEndpointObjects(pass: Pass, service: Service): void {
         !isPodFinished(pod) &&
         !isTerminating(pod),
     )
-    .slice(0, MAX_LISTED_ENDPOINTS);
+    .slice(0, MAX_ENDPOINTS_PER_SLICE);
   const backends = pods.flatMap(
     (pod) => toBackend(pod, spec.publishNotReadyAddresses === true) ?? [],
   );

@@ -1,7 +1,7 @@
 import { formatTime, type KubeObject, parseTime } from "../../model/kubernetes/index.ts";
 import { EVENT_TTL_MS, MAX_EVENTS_PER_NAMESPACE } from "./limits.ts";
 import { hashValue, isTerminating } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 
 export interface EventReport {
   readonly type: "Normal" | "Warning";
@@ -16,12 +16,16 @@ export interface EventReport {
 const MAX_PREFIX_LENGTH = 240;
 
 /** Records an occurrence. Repeats increment the count of the existing event. */
-export function recordEvent(pass: Pass, about: KubeObject, report: EventReport): void {
+export function recordEvent(
+  pass: ReconcileContext,
+  involvedObject: KubeObject,
+  report: EventReport,
+): void {
   const namespace = pass.get("Namespace", pass.namespace);
   if (namespace === undefined || isTerminating(namespace)) return;
-  const name = getEventName(about, report);
+  const name = getEventName(involvedObject, report);
   const existing = pass.get("Event", name);
-  const { apiVersion, kind, metadata } = about;
+  const { apiVersion, kind, metadata } = involvedObject;
   pass.put({
     ...pass.getOrCreate("Event", name),
     ...report,
@@ -44,18 +48,19 @@ export function recordEvent(pass: Pass, about: KubeObject, report: EventReport):
  * namespace has reached its event limit.
  */
 export function recordWarning(
-  pass: Pass,
-  about: KubeObject,
+  pass: ReconcileContext,
+  involvedObject: KubeObject,
   reason: string,
   message: string,
 ): void {
   const report = { type: "Warning", reason, message } as const;
-  if (pass.get("Event", getEventName(about, report)) !== undefined) return;
-  if (pass.list("Event").length < MAX_EVENTS_PER_NAMESPACE) recordEvent(pass, about, report);
+  if (pass.get("Event", getEventName(involvedObject, report)) !== undefined) return;
+  if (pass.list("Event").length < MAX_EVENTS_PER_NAMESPACE)
+    recordEvent(pass, involvedObject, report);
 }
 
 /** Deletes expired events, and the oldest ones if the namespace has too many. */
-export function expireEvents(pass: Pass): void {
+export function expireEvents(pass: ReconcileContext): void {
   const events = pass.list("Event").map((event) => ({
     event,
     expiresAt: parseTime(event.lastTimestamp ?? event.metadata.creationTimestamp) + EVENT_TTL_MS,

@@ -1,19 +1,21 @@
 import {
-  type AnyObject,
-  isKind,
+  type AnyKubeObject,
+  isResourceKind,
   KIND_NAMES,
-  KINDS,
   type OwnerReference,
+  RESOURCE_KINDS,
 } from "../../model/kubernetes/index.ts";
 import { isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 
-export function listNamespacedObjects(pass: Pass): readonly AnyObject[] {
-  return KIND_NAMES.filter((kind) => KINDS[kind].namespaced).flatMap((kind) => pass.list(kind));
+export function listNamespacedObjects(pass: ReconcileContext): readonly AnyKubeObject[] {
+  return KIND_NAMES.filter((kind) => RESOURCE_KINDS[kind].namespaced).flatMap((kind) =>
+    pass.list(kind),
+  );
 }
 
 /** Deletes objects whose owners are gone, and carries out orphan and foreground deletions. */
-export function collectGarbage(pass: Pass): void {
+export function collectGarbage(pass: ReconcileContext): void {
   const objects = listNamespacedObjects(pass);
   const referenced = new Set(
     objects.flatMap(({ metadata }) => metadata.ownerReferences?.map(({ uid }) => uid) ?? []),
@@ -45,17 +47,17 @@ export function collectGarbage(pass: Pass): void {
  * Adds the `foregroundDeletion` finalizer to an object, so that foreground deletion cascades to the
  * object's dependents.
  */
-function withForegroundDeletion<T extends AnyObject>(object: T): T {
+function withForegroundDeletion<T extends AnyKubeObject>(object: T): T {
   const { finalizers = [] } = object.metadata;
   return withMetadata(object, { finalizers: [...new Set([...finalizers, "foregroundDeletion"])] });
 }
 
 function getOwnerState(
-  pass: Pass,
+  pass: ReconcileContext,
   { kind, name, uid }: OwnerReference,
 ): "present" | "orphaning" | "waiting" | "gone" {
   // An owner of an unknown kind cannot be looked up, so its dependents are never collected.
-  if (!isKind(kind)) return "present";
+  if (!isResourceKind(kind)) return "present";
   const owner = pass.get(kind, name);
   if (owner?.metadata.uid !== uid) return "gone";
   const finalizers = isTerminating(owner) ? (owner.metadata.finalizers ?? []) : [];

@@ -1,15 +1,15 @@
 import type { RouteRule, RouteSpec } from "../../model/index.ts";
 import type { Ingress, IngressBackend } from "../../model/kubernetes/index.ts";
 import { buildLoadBalancerStatus } from "./nodes.ts";
-import { qualifyName, toOwner } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import { qualifyName, toObjectOwner } from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { getEndpointName } from "./services.ts";
 
 /**
  * Translates each Ingress to a route, regardless of its ingress class, and writes the load balancer
  * addresses to the Ingress status.
  */
-export function reconcileIngresses(pass: Pass): void {
+export function reconcileIngresses(pass: ReconcileContext): void {
   const ingresses = pass.list("Ingress");
   pass.syncRows(
     "routes",
@@ -38,7 +38,7 @@ function translateIngress(namespace: string, ingress: Ingress): RouteSpec {
     Name: qualifyName(namespace, ingress.metadata.name),
     Labels: {},
     Namespace: namespace,
-    Owner: toOwner(ingress),
+    Owner: toObjectOwner(ingress),
     Rules: [
       ...rules.flatMap(({ host = "", http }) =>
         (http?.paths ?? []).flatMap(({ path = "/", pathType, backend }) =>

@@ -1,5 +1,5 @@
 import {
-  getOrdinal,
+  getReplicaOrdinal,
   getResourceId,
   mapTaskContainers,
   type TaskRow,
@@ -13,8 +13,8 @@ import {
   parseTime,
 } from "../../model/kubernetes/index.ts";
 import { recordEvent } from "./events.ts";
-import { findCondition, omitZeros, stampConditions } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import { findCondition, omitZeroCounters, setConditionTransitionTimes } from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { countPods, syncPods } from "./pods.ts";
 import { findService, getTemplateRevision, syncService } from "./workloads.ts";
 
@@ -28,7 +28,7 @@ export function findJobOutcome({ status }: Job): Condition | undefined {
 }
 
 /** Runs a Job as a replicated job, and deletes it when its time to live has passed. */
-export function reconcileJob(pass: Pass, job: Job): void {
+export function reconcileJob(pass: ReconcileContext, job: Job): void {
   const { metadata, spec } = job;
   const { template, parallelism = 1, backoffLimit = DEFAULT_BACKOFF_LIMIT } = spec;
   const service = findService(pass, job);
@@ -79,13 +79,15 @@ export function reconcileJob(pass: Pass, job: Job): void {
   const suspended = { type: "Suspended", status: "True", reason: "JobSuspended" } as const;
   const state = outcome ?? (spec.suspend === true ? suspended : undefined);
   const status = {
-    ...(state && { conditions: stampConditions([state], job.status?.conditions, pass.now) }),
+    ...(state && {
+      conditions: setConditionTransitionTimes([state], job.status?.conditions, pass.now),
+    }),
     ...(startTime && { startTime }),
     ...(outcome?.type === "Complete" && {
       completionTime: job.status?.completionTime ?? formatTime(pass.now),
     }),
     ready: countPods(pass, live).readyReplicas,
-    ...omitZeros({
+    ...omitZeroCounters({
       active: live.length,
       succeeded: Math.max(succeeded, job.status?.succeeded ?? 0),
       failed: Math.max(
@@ -103,7 +105,7 @@ function countTasks(tasks: readonly TaskRow[], state: TaskRow["status"]["state"]
 }
 
 function withIndexMetadata(template: PodTemplateSpec, task: TaskRow): PodTemplateSpec {
-  const index = { "batch.kubernetes.io/job-completion-index": String(getOrdinal(task)) };
+  const index = { "batch.kubernetes.io/job-completion-index": String(getReplicaOrdinal(task)) };
   const { labels, annotations } = template.metadata ?? {};
   const metadata = { labels: { ...labels, ...index }, annotations: { ...annotations, ...index } };
   return { ...template, metadata };
@@ -120,7 +122,7 @@ function withCompletionIndex(task: TaskSpec): TaskSpec {
 }
 
 function decideOutcome(
-  pass: Pass,
+  pass: ReconcileContext,
   { spec }: Job,
   run: {
     readonly isComplete: boolean;
@@ -151,7 +153,7 @@ function decideOutcome(
   return undefined;
 }
 
-function expireJob(pass: Pass, job: Job): void {
+function expireJob(pass: ReconcileContext, job: Job): void {
   const finishedAt = findJobOutcome(job)?.lastTransitionTime;
   const ttlSeconds = job.spec.ttlSecondsAfterFinished;
   if (finishedAt === undefined || ttlSeconds === undefined) return;

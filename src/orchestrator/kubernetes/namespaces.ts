@@ -1,9 +1,9 @@
-import type { Kind, Namespace, ObjectOf } from "../../model/kubernetes/index.ts";
-import { reconcileBudgets } from "./budgets.ts";
+import type { Kind, KubeObjectOfKind, Namespace } from "../../model/kubernetes/index.ts";
+import { reconcileDisruptionBudgets } from "./budgets.ts";
 import { reconcileClaims } from "./claims.ts";
 import { reconcileCronJob } from "./cron-jobs.ts";
 import { reconcileDaemonSet } from "./daemon-sets.ts";
-import { reconcileData } from "./data.ts";
+import { reconcileConfigMapsAndSecrets } from "./data.ts";
 import { reconcileDeployment } from "./deployments.ts";
 import { expireEvents } from "./events.ts";
 import { collectGarbage, listNamespacedObjects } from "./garbage.ts";
@@ -11,7 +11,7 @@ import { reconcileIngresses } from "./ingresses.ts";
 import { reconcileJob } from "./jobs.ts";
 import { isTerminating } from "./objects.ts";
 import { isDeploymentRevision, removeUnusedServices } from "./orphans.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { reconcilePods } from "./pods.ts";
 import { reconcileReplicaSet } from "./replica-sets.ts";
 import { reconcileServices } from "./services.ts";
@@ -21,24 +21,24 @@ import { reconcileStatefulSet } from "./stateful-sets.ts";
  * Runs every controller on one namespace. Each controller sees the changes that earlier controllers
  * have staged.
  */
-export function reconcileNamespace(pass: Pass): void {
+export function reconcileNamespace(pass: ReconcileContext): void {
   const namespace = pass.get("Namespace", pass.namespace);
   if (namespace !== undefined && isTerminating(namespace)) emptyNamespace(pass, namespace);
   else if (namespace !== undefined) pass.put(pass.getOrCreate("ServiceAccount", "default"));
   collectGarbage(pass);
-  reconcileData(pass);
+  reconcileConfigMapsAndSecrets(pass);
   reconcilePods(pass);
   reconcileWorkloads(pass);
   removeUnusedServices(pass);
   reconcileClaims(pass);
   reconcileServices(pass);
   reconcileIngresses(pass);
-  reconcileBudgets(pass);
+  reconcileDisruptionBudgets(pass);
   expireEvents(pass);
 }
 
-function reconcileWorkloads(pass: Pass): void {
-  const listActive = <K extends Kind>(kind: K): readonly ObjectOf<K>[] =>
+function reconcileWorkloads(pass: ReconcileContext): void {
+  const listActive = <K extends Kind>(kind: K): readonly KubeObjectOfKind<K>[] =>
     pass.list(kind).filter((object) => !isTerminating(object));
   for (const deployment of listActive("Deployment")) reconcileDeployment(pass, deployment);
   for (const set of [...listActive("ReplicaSet"), ...listActive("ReplicationController")]) {
@@ -51,7 +51,7 @@ function reconcileWorkloads(pass: Pass): void {
 }
 
 /** Deletes the contents of a terminating namespace, and then the namespace itself. */
-function emptyNamespace(pass: Pass, namespace: Namespace): void {
+function emptyNamespace(pass: ReconcileContext, namespace: Namespace): void {
   const objects = listNamespacedObjects(pass);
   for (const object of objects) pass.delete(object);
   if (objects.length === 0 && namespace.metadata.finalizers === undefined) pass.remove(namespace);

@@ -7,24 +7,24 @@ import {
 } from "../../model/index.ts";
 import {
   canonicalizeQuantity,
-  getOwn,
+  getOwnEntry,
   KUBERNETES_VERSION,
   type LoadBalancerStatus,
   type Node,
   type StringMap,
 } from "../../model/kubernetes/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
 import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
 import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
 import {
   hashValue,
-  stampConditions,
+  setConditionTransitionTimes,
   toConditionStatus,
   withAnnotation,
   withMetadata,
 } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 
 /**
  * The annotation that holds a digest of the node spec from which the Node object was built. If the
@@ -37,7 +37,7 @@ const ID_SUFFIX_LENGTH = 6;
 const nameCache = new WeakMap<object, ReadonlyMap<string, string>>();
 
 /** Maps node IDs to Node names. Nodes that share a host name are told apart by a suffix. */
-export function getNodeNames({ nodes }: SwarmView): ReadonlyMap<string, string> {
+export function getNodeNames({ nodes }: SwarmStateView): ReadonlyMap<string, string> {
   const cached = nameCache.get(nodes.root);
   if (cached !== undefined) return cached;
   const rows = Array.from(nodes.entries(), ([, node]) => node).filter(
@@ -59,7 +59,7 @@ export function getNodeNames({ nodes }: SwarmView): ReadonlyMap<string, string> 
  * Returns the status of a load balancer or ingress. The status lists node addresses, because every
  * node serves the traffic.
  */
-export function buildLoadBalancerStatus({ nodes }: SwarmView): LoadBalancerStatus {
+export function buildLoadBalancerStatus({ nodes }: SwarmStateView): LoadBalancerStatus {
   const addresses = new Set<string>();
   for (const [, { status }] of nodes.entries()) {
     if (addresses.size === MAX_LOAD_BALANCER_ADDRESSES) break;
@@ -69,13 +69,14 @@ export function buildLoadBalancerStatus({ nodes }: SwarmView): LoadBalancerStatu
 }
 
 /** Mirrors each node as a Node object, and applies edits of its labels and `unschedulable`. */
-export function reconcileNodes(pass: Pass): void {
+export function reconcileNodes(pass: ReconcileContext): void {
   const names = getNodeNames(pass.view);
   for (const [id, row] of pass.view.nodes.entries()) {
     const name = names.get(id);
     if (name === undefined) continue;
     const object = pass.get("Node", name);
-    const isCurrent = getOwn(object?.metadata.annotations, SPEC_HASH_ANNOTATION) === hashSpec(row);
+    const isCurrent =
+      getOwnEntry(object?.metadata.annotations, SPEC_HASH_ANNOTATION) === hashSpec(row);
     const spec = object !== undefined && isCurrent ? readNodeSpec(row, object) : row.spec;
     if (deepEqual(spec, row.spec)) pass.put(buildNode(pass, row, name));
     else
@@ -112,7 +113,7 @@ function readNodeSpec(row: NodeRow, { metadata, spec }: Node): NodeSpec {
   };
 }
 
-function buildNode(pass: Pass, row: NodeRow, name: string): Node {
+function buildNode(pass: ReconcileContext, row: NodeRow, name: string): Node {
   const existing = pass.get("Node", name);
   const labels = { ...row.spec.Labels, ...getBuiltInLabels(row) };
   const header = withMetadata(pass.getOrCreate("Node", name), { labels });
@@ -136,7 +137,7 @@ function buildNode(pass: Pass, row: NodeRow, name: string): Node {
     status: {
       capacity,
       allocatable: capacity,
-      conditions: stampConditions([ready], existing?.status?.conditions, pass.now),
+      conditions: setConditionTransitionTimes([ready], existing?.status?.conditions, pass.now),
       addresses: [
         { type: "InternalIP", address: row.status.address },
         { type: "Hostname", address: name },

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Owner } from "../../model/index.ts";
+import type { ObjectOwner } from "../../model/index.ts";
 import type {
   Condition,
   KubeObject,
@@ -34,7 +34,7 @@ export function qualifyName(namespace: string, name: string): string {
   return `${namespace}/${name}`;
 }
 
-export function toOwner({ kind, metadata }: KubeObject): Owner {
+export function toObjectOwner({ kind, metadata }: KubeObject): ObjectOwner {
   return { FrontEnd: "kubernetes", Kind: kind, Name: metadata.name, Uid: metadata.uid };
 }
 
@@ -73,7 +73,7 @@ export function findCondition(
 }
 
 /** Sets the transition time of each condition, keeping it if the status has not changed. */
-export function stampConditions(
+export function setConditionTransitionTimes(
   conditions: readonly Condition[],
   previous: readonly Condition[] | undefined,
   now: number,
@@ -90,7 +90,7 @@ export function toConditionStatus(holds: boolean): "True" | "False" {
 }
 
 /** Omits the counters that are zero, as Kubernetes does for optional status fields. */
-export function omitZeros<T extends Record<string, number>>(counters: T): Partial<T> {
+export function omitZeroCounters<T extends Record<string, number>>(counters: T): Partial<T> {
   return Object.fromEntries(
     Object.entries(counters).filter(([, count]) => count > 0),
   ) as Partial<T>;

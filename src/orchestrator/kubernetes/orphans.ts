@@ -1,11 +1,11 @@
 import type { ServiceRow } from "../../model/index.ts";
-import { isKind, type KubeObject, type Pod } from "../../model/kubernetes/index.ts";
+import { isResourceKind, type KubeObject, type Pod } from "../../model/kubernetes/index.ts";
 import { findController, isTerminating } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { findPodTask } from "./pod-tasks.ts";
 
 /** Removes the services whose owner is gone, unless they still run orphaned pods. */
-export function removeUnusedServices(pass: Pass): void {
+export function removeUnusedServices(pass: ReconcileContext): void {
   for (const service of pass.listOwned("services")) {
     const isOrphaning = findOwner(pass, service)?.metadata.finalizers?.includes("orphan") === true;
     if (hasActiveOwner(pass, service) || isOrphaning) continue;
@@ -18,7 +18,10 @@ export function removeUnusedServices(pass: Pass): void {
  * Finds the service that a deleted workload left behind and that still runs this workload's pods.
  * Adopting that service keeps the pods running after an orphan deletion.
  */
-export function findOrphanedService(pass: Pass, workload: KubeObject): ServiceRow | undefined {
+export function findOrphanedService(
+  pass: ReconcileContext,
+  workload: KubeObject,
+): ServiceRow | undefined {
   if (workload.kind === "Job" || workload.kind === "Pod") return undefined;
   return pass.listOwned("services").find((service) => {
     if (hasActiveOwner(pass, service)) return false;
@@ -36,26 +39,26 @@ export function isDeploymentRevision(object: KubeObject): boolean {
 }
 
 /** Reports whether a workload controls a pod, directly or through a ReplicaSet. */
-function isControlledBy(pass: Pass, pod: Pod, { metadata }: KubeObject): boolean {
+function isControlledBy(pass: ReconcileContext, pod: Pod, { metadata }: KubeObject): boolean {
   const controller = findController(pod);
   const set =
     controller?.kind === "ReplicaSet" ? pass.get("ReplicaSet", controller.name) : undefined;
   return [controller, set && findController(set)].some((each) => each?.uid === metadata.uid);
 }
 
-function findOwner(pass: Pass, { spec }: ServiceRow): KubeObject | undefined {
+function findOwner(pass: ReconcileContext, { spec }: ServiceRow): KubeObject | undefined {
   const { Kind: kind = "", Name: name = "", Uid: uid } = spec.Owner ?? {};
-  const owner = isKind(kind) ? pass.get(kind, name) : undefined;
+  const owner = isResourceKind(kind) ? pass.get(kind, name) : undefined;
   return owner?.metadata.uid === uid ? owner : undefined;
 }
 
-function hasActiveOwner(pass: Pass, service: ServiceRow): boolean {
+function hasActiveOwner(pass: ReconcileContext, service: ServiceRow): boolean {
   const owner = findOwner(pass, service);
   return owner !== undefined && !isTerminating(owner) && !isDeploymentRevision(owner);
 }
 
 /** Lists a service's pods that are not terminating. */
-function listPods(pass: Pass, { id }: ServiceRow): readonly Pod[] {
+function listPods(pass: ReconcileContext, { id }: ServiceRow): readonly Pod[] {
   return pass
     .list("Pod")
     .filter((pod) => !isTerminating(pod) && findPodTask(pass, pod)?.serviceId === id);

@@ -1,7 +1,7 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
 import type { SwarmRows } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 
 const OWNED_TABLES = ["services", "secrets", "configs", "volumes", "endpoints", "routes"] as const;
 export type OwnedTable = (typeof OWNED_TABLES)[number];
@@ -20,7 +20,7 @@ export class OwnedRowIndex {
   readonly #rows = new Map<string, Map<string, OwnedRow>>();
 
   /** Applies the changes between two views, and returns the namespaces that they affect. */
-  update(previous: SwarmView | undefined, view: SwarmView): ReadonlySet<string> {
+  update(previous: SwarmStateView | undefined, view: SwarmStateView): ReadonlySet<string> {
     const namespaces = new Set<string>();
     for (const table of OWNED_TABLES) {
       for (const { key, before, after } of diffRows<OwnedRow>(previous?.[table], view[table])) {

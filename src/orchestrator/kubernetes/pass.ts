@@ -1,39 +1,39 @@
-import type { Random } from "../../lib/platform/index.ts";
+import type { RandomSource } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
+  buildResourceDeleteChange,
   buildResourceId,
-  deleteResource,
+  buildResourcePutChange,
+  generateSwarmId,
   getResource,
   getResourceId,
   listResources,
-  newSwarmId,
-  putResource,
   type SwarmChange,
   type SwarmRows,
 } from "../../model/index.ts";
 import {
-  type AnyObject,
+  type AnyKubeObject,
   formatTime,
   getApiVersion,
-  KINDS,
   type Kind,
   type KubeObject,
+  type KubeObjectOfKind,
   type ObjectMeta,
-  type ObjectOf,
+  RESOURCE_KINDS,
 } from "../../model/kubernetes/index.ts";
-import { newUuid } from "../../server/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { MAX_GRACE_SECONDS } from "./limits.ts";
+import { generateUuid } from "../../server/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
 import { withMetadata } from "./objects.ts";
 import type { OwnedRowIndex, OwnedTable } from "./owned-rows.ts";
 
-export interface PassOptions {
-  readonly view: SwarmView;
+export interface ReconcileContextOptions {
+  readonly view: SwarmStateView;
   /** Empty for the pass over cluster-scoped objects. */
   readonly namespace: string;
   /** Unix time in milliseconds. */
   readonly now: number;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly owned: OwnedRowIndex;
 }
 
@@ -44,19 +44,19 @@ type DerivedTable = "secrets" | "configs" | "endpoints" | "routes";
  * One reconciliation of a namespace. Controllers read objects from it and stage changes, which
  * later reads in the same pass see. It performs no I/O.
  */
-export class Pass {
-  readonly view: SwarmView;
+export class ReconcileContext {
+  readonly view: SwarmStateView;
   readonly namespace: string;
   readonly now: number;
-  readonly random: Random;
+  readonly random: RandomSource;
   /** Unix time in milliseconds at which the namespace needs another pass even without a change. */
   due = Number.POSITIVE_INFINITY;
   readonly #owned: OwnedRowIndex;
   /** Staged objects by row ID. `undefined` marks a deletion. */
-  readonly #staged = new Map<string, AnyObject | undefined>();
+  readonly #staged = new Map<string, AnyKubeObject | undefined>();
   readonly #rowChanges: SwarmChange[] = [];
 
-  constructor({ view, namespace, now, random, owned }: PassOptions) {
+  constructor({ view, namespace, now, random, owned }: ReconcileContextOptions) {
     this.view = view;
     this.namespace = namespace;
     this.now = now;
@@ -64,21 +64,21 @@ export class Pass {
     this.#owned = owned;
   }
 
-  get<K extends Kind>(kind: K, name: string): ObjectOf<K> | undefined {
+  get<K extends Kind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
     const namespace = this.#getScope(kind);
     const id = buildResourceId(kind, namespace, name);
     return this.#staged.has(id)
-      ? (this.#staged.get(id) as ObjectOf<K> | undefined)
+      ? (this.#staged.get(id) as KubeObjectOfKind<K> | undefined)
       : getResource(this.view.resources, kind, namespace, name)?.object;
   }
 
   /** Lists the objects of a kind in this namespace, or all of them if it is cluster-scoped. */
-  list<K extends Kind>(kind: K): readonly ObjectOf<K>[] {
+  list<K extends Kind>(kind: K): readonly KubeObjectOfKind<K>[] {
     const stored = listResources(this.view.resources, kind, this.#getScope(kind))
       .filter(({ id }) => !this.#staged.has(id))
       .map(({ object }) => object);
     const staged = [...this.#staged.values()].filter((object) => object?.kind === kind);
-    return [...stored, ...(staged as ObjectOf<K>[])].sort((a: KubeObject, b: KubeObject) =>
+    return [...stored, ...(staged as KubeObjectOfKind<K>[])].sort((a: KubeObject, b: KubeObject) =>
       a.metadata.name < b.metadata.name ? -1 : 1,
     );
   }
@@ -96,8 +96,8 @@ export class Pass {
     if (existing !== undefined) return existing as KubeObject<K>;
     const metadata = {
       name,
-      ...(KINDS[kind].namespaced && { namespace: this.namespace }),
-      uid: newUuid(this.random),
+      ...(RESOURCE_KINDS[kind].namespaced && { namespace: this.namespace }),
+      uid: generateUuid(this.random),
       creationTimestamp: formatTime(this.now),
       ...fields,
     };
@@ -105,7 +105,7 @@ export class Pass {
   }
 
   /** Stages an object. Nothing is written if it equals the stored one. */
-  put(object: AnyObject): void {
+  put(object: AnyKubeObject): void {
     this.#staged.set(getResourceId(object), object);
   }
 
@@ -115,12 +115,12 @@ export class Pass {
   }
 
   /** Deletes an object as the API does: pods and objects with finalizers only start terminating. */
-  delete(object: AnyObject): void {
+  delete(object: AnyKubeObject): void {
     const { finalizers = [], deletionTimestamp } = object.metadata;
     if (object.kind !== "Pod" && finalizers.length === 0) this.remove(object);
     else if (deletionTimestamp === undefined) {
       const wanted = object.kind === "Pod" ? object.spec.terminationGracePeriodSeconds : 0;
-      const grace = Math.min(wanted, MAX_GRACE_SECONDS);
+      const grace = Math.min(wanted, MAX_TERMINATION_GRACE_SECONDS);
       const end = formatTime(this.now + grace * 1000);
       this.put(withMetadata(object, { deletionTimestamp: end, deletionGracePeriodSeconds: grace }));
     }
@@ -145,7 +145,7 @@ export class Pass {
       const row = stale.get(spec.Name);
       stale.delete(spec.Name);
       if (deepEqual(row?.spec, spec)) continue;
-      const put = { id: row?.id ?? newSwarmId(this.random), spec };
+      const put = { id: row?.id ?? generateSwarmId(this.random), spec };
       this.write({ table, seen: row?.modifyIndex ?? 0, put } as SwarmChange);
     }
     for (const { id, modifyIndex } of stale.values())
@@ -167,14 +167,14 @@ export class Pass {
       const row = this.view.resources.get(id);
       const list = (object ?? row?.object)?.kind === "Pod" ? pods : others;
       if (object === undefined) {
-        if (row !== undefined) list.push(deleteResource(row));
+        if (row !== undefined) list.push(buildResourceDeleteChange(row));
       } else if (!deepEqual(row?.object, object))
-        list.push(putResource(object, row?.modifyIndex ?? 0));
+        list.push(buildResourcePutChange(object, row?.modifyIndex ?? 0));
     }
     return [...this.#rowChanges, ...pods, ...others];
   }
 
   #getScope(kind: Kind): string {
-    return KINDS[kind].namespaced ? this.namespace : "";
+    return RESOURCE_KINDS[kind].namespaced ? this.namespace : "";
   }
 }

@@ -2,13 +2,13 @@ import type { TaskRow } from "../../model/index.ts";
 import type { ContainerStatus, Pod } from "../../model/kubernetes/index.ts";
 import { type EventReport, recordEvent, recordWarning } from "./events.ts";
 import { findCondition } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 
 /** Container waiting reasons that are part of a normal startup. */
 const ROUTINE_WAITS = ["ContainerCreating", "PodInitializing"];
 
 /** Records an event for each notable difference between two versions of a pod. */
-export function recordPodEvents(pass: Pass, before: Pod, after: Pod): void {
+export function recordPodEvents(pass: ReconcileContext, before: Pod, after: Pod): void {
   const previous = listStatuses(before);
   const reports = [
     describeScheduling(before, after),
@@ -23,7 +23,7 @@ export function recordPodEvents(pass: Pass, before: Pod, after: Pod): void {
 }
 
 /** Records why the running containers of a pod fail their probes. */
-export function recordProbeFailures(pass: Pass, pod: Pod, { status }: TaskRow): void {
+export function recordProbeFailures(pass: ReconcileContext, pod: Pod, { status }: TaskRow): void {
   for (const { name, state, ready, message } of status.containers ?? [])
     if (state === "running" && !ready && message)
       recordWarning(pass, pod, "Unhealthy", `Container ${name}: ${message}`);

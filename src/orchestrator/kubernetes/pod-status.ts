@@ -1,7 +1,7 @@
 import {
   type ContainerExit,
   type ContainerWaitReason,
-  isOnLostNode,
+  isTaskNodeUnreachable,
   isTaskReady,
   type ContainerStatus as TaskContainerStatus,
   type TaskRow,
@@ -17,9 +17,9 @@ import {
   type PodSpec,
   type PodStatus,
 } from "../../model/kubernetes/index.ts";
-import { hasEnded, isUnplaced } from "../plan/index.ts";
-import { stampConditions, toConditionStatus } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import { isTaskTerminal, needsScheduling } from "../plan/index.ts";
+import { setConditionTransitionTimes, toConditionStatus } from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 
 const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
   creating: "ContainerCreating",
@@ -41,11 +41,15 @@ export function isPodReady({ status }: Pod): boolean {
 }
 
 /** Builds a pod's status from its task, which is `undefined` until the planner has created it. */
-export function buildPodStatus(pass: Pass, pod: Pod, task: TaskRow | undefined): PodStatus {
-  const stamp = (conditions: readonly Condition[]): readonly Condition[] =>
-    stampConditions(conditions, pod.status?.conditions, pass.now);
+export function buildPodStatus(
+  pass: ReconcileContext,
+  pod: Pod,
+  task: TaskRow | undefined,
+): PodStatus {
+  const withTransitionTimes = (conditions: readonly Condition[]): readonly Condition[] =>
+    setConditionTransitionTimes(conditions, pod.status?.conditions, pass.now);
   const base = { qosClass: getQosClass(pod.spec) };
-  if (task === undefined || isUnplaced(task)) {
+  if (task === undefined || needsScheduling(task)) {
     const message = task?.status.error;
     if (!message) return { ...base, phase: "Pending" };
     const unschedulable = {
@@ -54,10 +58,10 @@ export function buildPodStatus(pass: Pass, pod: Pod, task: TaskRow | undefined):
       reason: "Unschedulable",
       message,
     } as const;
-    return { ...base, phase: "Pending", conditions: stamp([unschedulable]) };
+    return { ...base, phase: "Pending", conditions: withTransitionTimes([unschedulable]) };
   }
   const node = pass.view.nodes.get(task.nodeId);
-  const isReady = isTaskReady(task) && !isOnLostNode(task, node);
+  const isReady = isTaskReady(task) && !isTaskNodeUnreachable(task, node);
   const { initContainers = [], containers } = pod.spec;
   const init = initContainers.map((container) =>
     buildContainerStatus(container, task, "PodInitializing"),
@@ -81,7 +85,7 @@ export function buildPodStatus(pass: Pass, pod: Pod, task: TaskRow | undefined):
     ...base,
     phase: getPhase(task),
     ...(task.status.state === "rejected" && { reason: "Rejected", message: task.status.error }),
-    conditions: stamp([
+    conditions: withTransitionTimes([
       { type: "Initialized", status: toConditionStatus(isInitialized) },
       { type: "Ready", ...readiness },
       { type: "ContainersReady", ...readiness },
@@ -103,7 +107,7 @@ function getPodAddress({ networks }: TaskRow): string | undefined {
 
 function getPhase(task: TaskRow): NonNullable<PodStatus["phase"]> {
   if (task.status.state === "complete") return "Succeeded";
-  if (hasEnded(task)) return "Failed";
+  if (isTaskTerminal(task)) return "Failed";
   return task.status.state === "running" ? "Running" : "Pending";
 }
 
@@ -119,7 +123,7 @@ function buildContainerStatus(
     image,
     imageID: "",
     ...(status?.containerId && { containerID: `docker://${status.containerId}` }),
-    ready: status?.ready === true && !hasEnded(task),
+    ready: status?.ready === true && !isTaskTerminal(task),
     started: status?.started === true,
     restartCount: status?.restarts ?? 0,
     state: buildContainerState(status, waitReason),

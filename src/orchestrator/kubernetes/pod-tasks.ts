@@ -1,14 +1,17 @@
 import { getInstanceName, type TaskRow } from "../../model/index.ts";
-import { getOwn, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
+import { getOwnEntry, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { deriveUid } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 
 /**
  * Returns the task that runs a pod. Users can edit the pod's task ID annotation, so the task's
  * namespace and instance name must also match the pod.
  */
-export function findPodTask({ view, namespace }: Pass, { metadata }: Pod): TaskRow | undefined {
-  const task = view.tasks.get(getOwn(metadata.annotations, TASK_ID_ANNOTATION) ?? "");
+export function findPodTask(
+  { view, namespace }: ReconcileContext,
+  { metadata }: Pod,
+): TaskRow | undefined {
+  const task = view.tasks.get(getOwnEntry(metadata.annotations, TASK_ID_ANNOTATION) ?? "");
   const matches = task?.spec.Namespace === namespace && getInstanceName(task) === metadata.name;
   return matches ? task : undefined;
 }
@@ -16,10 +19,10 @@ export function findPodTask({ view, namespace }: Pass, { metadata }: Pod): TaskR
 const derivedCache = new WeakMap<object, boolean>();
 
 /** Reports whether a controller created the pod for a task, as opposed to a user creating it. */
-export function isDerivedPod({ metadata }: Pod): boolean {
+export function isControllerCreatedPod({ metadata }: Pod): boolean {
   const isDerived =
     derivedCache.get(metadata) ??
-    metadata.uid === deriveUid(getOwn(metadata.annotations, TASK_ID_ANNOTATION) ?? "");
+    metadata.uid === deriveUid(getOwnEntry(metadata.annotations, TASK_ID_ANNOTATION) ?? "");
   derivedCache.set(metadata, isDerived);
   return isDerived;
 }

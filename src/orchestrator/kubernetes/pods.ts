@@ -1,9 +1,9 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   getInstanceName,
-  getReadySince,
   getTaskLabels,
-  isOnLostNode,
+  getTaskReadyTime,
+  isTaskNodeUnreachable,
   type TaskRow,
 } from "../../model/index.ts";
 import {
@@ -14,8 +14,8 @@ import {
   type PodTemplateSpec,
   TASK_ID_ANNOTATION,
 } from "../../model/kubernetes/index.ts";
-import { getKindType, normalizeObject } from "../../model/kubernetes/schema/index.ts";
-import { evictTask, hasEnded, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
+import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
+import { evictTask, isTaskTerminal, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
 import { getNodeNames } from "./nodes.ts";
 import {
   deriveUid,
@@ -26,15 +26,15 @@ import {
   withAnnotation,
   withMetadata,
 } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { recordPodEvents, recordProbeFailures } from "./pod-events.ts";
 import { buildPodStatus, isPodFinished } from "./pod-status.ts";
-import { findPodTask, isDerivedPod } from "./pod-tasks.ts";
+import { findPodTask, isControllerCreatedPod } from "./pod-tasks.ts";
 import { getTaskRevision } from "./translate/task.ts";
 import { findService, syncService } from "./workloads.ts";
 
 /** The owner and contents of the Pod object for a task. */
-export interface PodOrigin {
+export interface PodOwnerAndTemplate {
   readonly controller: KubeObject;
   readonly template: PodTemplateSpec;
 }
@@ -47,18 +47,18 @@ export interface PodCounts {
 }
 
 /** Updates each Pod from its task, runs standalone Pods, and removes deleted Pods. */
-export function reconcilePods(pass: Pass): void {
+export function reconcilePods(pass: ReconcileContext): void {
   for (const pod of pass.list("Pod")) {
-    if (isDerivedPod(pod)) reconcileDerivedPod(pass, pod);
+    if (isControllerCreatedPod(pod)) reconcileDerivedPod(pass, pod);
     else reconcileStandalonePod(pass, pod);
   }
 }
 
 /** Creates the missing Pod objects for a workload's tasks, and returns the tasks that are live. */
 export function syncPods(
-  pass: Pass,
+  pass: ReconcileContext,
   tasks: readonly TaskRow[],
-  getOrigin: (task: TaskRow) => PodOrigin,
+  getOrigin: (task: TaskRow) => PodOwnerAndTemplate,
 ): readonly TaskRow[] {
   return tasks.filter((task) => {
     if (!isLive(task) && !isFinishedJobTask(task)) return false;
@@ -74,11 +74,15 @@ export function syncPods(
   });
 }
 
-export function countPods(pass: Pass, tasks: readonly TaskRow[], minReadySeconds = 0): PodCounts {
+export function countPods(
+  pass: ReconcileContext,
+  tasks: readonly TaskRow[],
+  minReadySeconds = 0,
+): PodCounts {
   const availableAt = tasks.flatMap((task) => {
-    const since = isOnLostNode(task, pass.view.nodes.get(task.nodeId))
+    const since = isTaskNodeUnreachable(task, pass.view.nodes.get(task.nodeId))
       ? undefined
-      : getReadySince(task);
+      : getTaskReadyTime(task);
     if (since === undefined) return [];
     return minReadySeconds === 0 ? 0 : since + minReadySeconds * 1000;
   });
@@ -96,7 +100,7 @@ export function filterByRevision(tasks: readonly TaskRow[], revision: string): r
 }
 
 function isLive(task: TaskRow): boolean {
-  return shouldTaskRun(task) && !hasEnded(task);
+  return shouldTaskRun(task) && !isTaskTerminal(task);
 }
 
 /** A job keeps the pods that have run, so that their logs stay readable. */
@@ -111,10 +115,10 @@ function isFinishedJobTask({ jobIteration, status, desiredState, reason }: TaskR
 }
 
 function createPod(
-  pass: Pass,
+  pass: ReconcileContext,
   task: TaskRow,
   name: string,
-  { controller, template }: PodOrigin,
+  { controller, template }: PodOwnerAndTemplate,
 ): Pod {
   const header = pass.getOrCreate("Pod", name, {
     uid: deriveUid(task.id),
@@ -136,12 +140,12 @@ const podSpecCache = new WeakMap<PodSpec, PodSpec>();
 function applyPodDefaults(spec: PodSpec): PodSpec {
   const cached = podSpecCache.get(spec);
   if (cached !== undefined) return cached;
-  const defaulted = normalizeObject({ spec }, getKindType("v1", "Pod"))["spec"] as PodSpec;
+  const defaulted = normalizeObject({ spec }, getSchemaForKind("v1", "Pod"))["spec"] as PodSpec;
   podSpecCache.set(spec, defaulted);
   return defaulted;
 }
 
-function updatePod(pass: Pass, pod: Pod, task: TaskRow | undefined): Pod {
+function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined): Pod {
   const nodeName = getNodeNames(pass.view).get(task?.nodeId ?? "");
   const isPlaced = nodeName === undefined || nodeName === pod.spec.nodeName;
   const spec = isPlaced ? pod.spec : { ...pod.spec, nodeName };
@@ -156,13 +160,17 @@ function updatePod(pass: Pass, pod: Pod, task: TaskRow | undefined): Pod {
 }
 
 /** Copies a pod's labels to its task, because Services select tasks. */
-function syncTaskLabels(pass: Pass, { metadata: { labels = {} } }: Pod, task: TaskRow): void {
+function syncTaskLabels(
+  pass: ReconcileContext,
+  { metadata: { labels = {} } }: Pod,
+  task: TaskRow,
+): void {
   if (deepEqual(labels, getTaskLabels(task))) return;
   const put = omitStoreMetadata({ ...task, labels });
   pass.write({ table: "tasks", seen: task.modifyIndex, put });
 }
 
-function reconcileDerivedPod(pass: Pass, stored: Pod): void {
+function reconcileDerivedPod(pass: ReconcileContext, stored: Pod): void {
   const task = findPodTask(pass, stored);
   const pod = task === undefined ? stored : updatePod(pass, stored, task);
   if (!isTerminating(pod)) {
@@ -173,10 +181,10 @@ function reconcileDerivedPod(pass: Pass, stored: Pod): void {
   removeIfStopped(pass, pod, task);
 }
 
-function stopTask(pass: Pass, pod: Pod, task: TaskRow): void {
+function stopTask(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
   const seen = task.modifyIndex;
   // By forcing the deletion, the user asserts that the pod no longer runs on the unreachable node.
-  if (isForced(pod) && isOnLostNode(task, pass.view.nodes.get(task.nodeId)))
+  if (isForced(pod) && isTaskNodeUnreachable(task, pass.view.nodes.get(task.nodeId)))
     pass.write({ table: "tasks", seen, delete: task.id });
   else if (isLive(task) || isFinishedJobTask(task))
     pass.write({ table: "tasks", seen, put: omitStoreMetadata(evictTask(task, pass.now)) });
@@ -186,9 +194,10 @@ function stopTask(pass: Pass, pod: Pod, task: TaskRow): void {
  * Removes a terminating pod once the store shows both that its task was told to stop and that the
  * task has stopped.
  */
-function removeIfStopped(pass: Pass, pod: Pod, task: TaskRow | undefined): void {
+function removeIfStopped(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined): void {
   if (task !== undefined && (isLive(task) || isFinishedJobTask(task))) return;
-  const isStopped = task === undefined || hasEnded(task) || task.nodeId === "" || isForced(pod);
+  const isStopped =
+    task === undefined || isTaskTerminal(task) || task.nodeId === "" || isForced(pod);
   if (isStopped && pod.metadata.finalizers === undefined) pass.remove(pod);
 }
 
@@ -200,7 +209,7 @@ function isForced({ metadata, spec }: Pod): boolean {
  * Runs a standalone pod, which has no controller, as a service with a single task. The task is
  * never replaced.
  */
-function reconcileStandalonePod(pass: Pass, pod: Pod): void {
+function reconcileStandalonePod(pass: ReconcileContext, pod: Pod): void {
   if (isTerminating(pod)) {
     if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, findPodTask(pass, pod));
     return;

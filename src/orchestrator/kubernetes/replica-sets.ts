@@ -5,16 +5,19 @@ import type {
   ReplicaStatus,
   ReplicationController,
 } from "../../model/kubernetes/index.ts";
-import { omitZeros } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import { omitZeroCounters } from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { countPods, syncPods } from "./pods.ts";
 import { buildUpdateConfig } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
-export const HASH_LABEL = "pod-template-hash";
+export const POD_TEMPLATE_HASH_LABEL = "pod-template-hash";
 
 /** Runs a ReplicaSet or ReplicationController. A new template applies only to new pods. */
-export function reconcileReplicaSet(pass: Pass, set: ReplicaSet | ReplicationController): void {
+export function reconcileReplicaSet(
+  pass: ReconcileContext,
+  set: ReplicaSet | ReplicationController,
+): void {
   const { template, replicas } = set.spec;
   const tasks = syncService(pass, {
     object: set,
@@ -37,21 +40,21 @@ export function reconcileReplicaSet(pass: Pass, set: ReplicaSet | ReplicationCon
  * orphaned ReplicaSet keeps the same revision.
  */
 function omitHashLabel(template: PodTemplateSpec): PodTemplateSpec {
-  const { [HASH_LABEL]: hash, ...labels } = template.metadata?.labels ?? {};
+  const { [POD_TEMPLATE_HASH_LABEL]: hash, ...labels } = template.metadata?.labels ?? {};
   return hash === undefined
     ? template
     : { ...template, metadata: { ...template.metadata, labels } };
 }
 
 export function buildReplicaStatus(
-  pass: Pass,
+  pass: ReconcileContext,
   { metadata, spec }: ReplicaSet | ReplicationController,
   live: readonly TaskRow[],
 ): ReplicaStatus {
   const counts = countPods(pass, live, spec.minReadySeconds);
   return {
     observedGeneration: metadata.generation ?? 0,
-    ...omitZeros({ ...counts, fullyLabeledReplicas: counts.replicas }),
+    ...omitZeroCounters({ ...counts, fullyLabeledReplicas: counts.replicas }),
     replicas: counts.replicas,
   };
 }

@@ -1,13 +1,17 @@
 import type { TaskRow } from "../../model/index.ts";
 import {
   type DaemonSet,
-  getOwn,
+  getOwnEntry,
   type PodTemplateSpec,
   type StatefulSet,
 } from "../../model/kubernetes/index.ts";
-import { asFields, getPath, omitFields } from "../../model/kubernetes/schema/index.ts";
+import {
+  getNestedField,
+  omitFields,
+  toObjectOrEmpty,
+} from "../../model/kubernetes/schema/index.ts";
 import { findController, hashValue, toControllerReference } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { filterByRevision } from "./pods.ts";
 import { getTaskRevision } from "./translate/task.ts";
 import { getTemplateRevision } from "./workloads.ts";
@@ -20,7 +24,7 @@ const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
  * rollout` reads these revisions.
  */
 export function recordRevision(
-  pass: Pass,
+  pass: ReconcileContext,
   set: StatefulSet | DaemonSet,
   live: readonly TaskRow[],
 ): void {
@@ -31,7 +35,7 @@ export function recordRevision(
     .list("ControllerRevision")
     .filter((each) => findController(each)?.uid === metadata.uid && each.metadata.name !== name)
     .sort((a, b) => b.revision - a.revision);
-  const cause = getOwn(metadata.annotations, CHANGE_CAUSE_ANNOTATION);
+  const cause = getOwnEntry(metadata.annotations, CHANGE_CAUSE_ANNOTATION);
   pass.put({
     ...pass.getOrCreate("ControllerRevision", name, {
       labels: { ...spec.template.metadata?.labels, [REVISION_LABEL]: hash },
@@ -46,18 +50,28 @@ export function recordRevision(
     data: { spec: { template: { ...spec.template, $patch: "replace" } } },
   });
   for (const revision of older.slice(spec.revisionHistoryLimit)) {
-    const users = filterByRevision(live, getOwn(revision.metadata.labels, REVISION_LABEL) ?? "");
+    const users = filterByRevision(
+      live,
+      getOwnEntry(revision.metadata.labels, REVISION_LABEL) ?? "",
+    );
     if (users.length === 0) pass.delete(revision);
   }
 }
 
 /** Returns the template that a task runs, which is an older one during a partitioned update. */
-export function findTaskTemplate(pass: Pass, set: StatefulSet, task: TaskRow): PodTemplateSpec {
+export function findTaskTemplate(
+  pass: ReconcileContext,
+  set: StatefulSet,
+  task: TaskRow,
+): PodTemplateSpec {
   const hash = getTaskRevision(task.spec);
   const current = set.spec.template;
   if (hash === getTemplateRevision(current)) return current;
   const revision = pass.get("ControllerRevision", `${set.metadata.name}-${hash}`);
-  const template = omitFields(asFields(getPath(revision, "data.spec.template")), "$patch");
+  const template = omitFields(
+    toObjectOrEmpty(getNestedField(revision, "data.spec.template")),
+    "$patch",
+  );
   // Users can edit a ControllerRevision, so use its template only if the template still has the
   // expected hash.
   return hashValue(template) === hash ? (template as object as PodTemplateSpec) : current;

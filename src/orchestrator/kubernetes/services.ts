@@ -3,14 +3,14 @@ import type { Service, ServicePort } from "../../model/kubernetes/index.ts";
 import { syncEndpointObjects } from "./endpoint-slices.ts";
 import { recordWarning } from "./events.ts";
 import { buildLoadBalancerStatus } from "./nodes.ts";
-import { toOwner } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import { toObjectOwner } from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { toProtocol } from "./translate/container.ts";
 
 const INGRESS_PORTS = [80, 443];
 
 /** Translates each Service to an endpoint, and reports its addresses. */
-export function reconcileServices(pass: Pass): void {
+export function reconcileServices(pass: ReconcileContext): void {
   const services = pass.list("Service");
   pass.syncRows(
     "endpoints",
@@ -30,13 +30,13 @@ export function getEndpointName(namespace: string, serviceName: string): string 
   return `${serviceName}.${namespace}`;
 }
 
-function translateService(pass: Pass, service: Service): ServiceEndpointSpec {
+function translateService(pass: ReconcileContext, service: Service): ServiceEndpointSpec {
   const { selector, clusterIP, externalName, ports = [], ...spec } = service.spec;
   return {
     Name: getEndpointName(pass.namespace, service.metadata.name),
     Labels: {},
     Namespace: pass.namespace,
-    Owner: toOwner(service),
+    Owner: toObjectOwner(service),
     Ports: ports.map((port) => translatePort(pass, service, port)),
     ...(selector && { Selector: selector }),
     ...(clusterIP && clusterIP !== "None" && { Address: clusterIP }),
@@ -47,7 +47,7 @@ function translateService(pass: Pass, service: Service): ServiceEndpointSpec {
   };
 }
 
-function translatePort(pass: Pass, service: Service, port: ServicePort): EndpointPort {
+function translatePort(pass: ReconcileContext, service: Service, port: ServicePort): EndpointPort {
   const published = new Set(port.nodePort === undefined ? [] : [port.nodePort]);
   if (service.spec.type === "LoadBalancer") {
     const holder = findPortHolder(pass, service, port);
@@ -74,7 +74,7 @@ function translatePort(pass: Pass, service: Service, port: ServicePort): Endpoin
  * nodes, or `undefined` if the load balancer can use the port.
  */
 function findPortHolder(
-  { view }: Pass,
+  { view }: ReconcileContext,
   service: Service,
   { port, protocol }: ServicePort,
 ): string | undefined {

@@ -1,6 +1,6 @@
 import type { Scope } from "../../lib/util/scope.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import { Waker } from "../waker.ts";
+import { InterruptibleSleeper } from "../waker.ts";
 
 /**
  * Runs the Kubernetes controllers for one leadership term. The controller code is not loaded until
@@ -8,7 +8,7 @@ import { Waker } from "../waker.ts";
  */
 export function startKubernetesControllers(context: OrchestratorContext, term: Scope): void {
   term.spawn("kubernetes", async (signal) => {
-    const wake = new Waker(context.platform.clock);
+    const wake = new InterruptibleSleeper(context.platform.clock);
     signal.addEventListener("abort", wake.call);
     while (!signal.aborted && !isEnabled(context)) {
       using _store = context.onceChanged(wake.call, ["clusters", "resources"]);

@@ -1,8 +1,8 @@
-import { getOrdinal, type TaskRow, type TaskSpec } from "../../model/index.ts";
+import { getReplicaOrdinal, type TaskRow, type TaskSpec } from "../../model/index.ts";
 import type { PodTemplateSpec, StatefulSet } from "../../model/kubernetes/index.ts";
-import { findDefaultClassName } from "./claims.ts";
-import { omitZeros, toControllerReference } from "./objects.ts";
-import type { Pass } from "./pass.ts";
+import { findDefaultStorageClassName } from "./claims.ts";
+import { omitZeroCounters, toControllerReference } from "./objects.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
@@ -10,7 +10,7 @@ import { buildUpdateConfig } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
 /** Runs a StatefulSet as a service with stable identities, and creates the claims of its pods. */
-export function reconcileStatefulSet(pass: Pass, set: StatefulSet): void {
+export function reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet): void {
   const { metadata, spec } = set;
   const revision = getTemplateRevision(spec.template);
   const updateRevision = `${metadata.name}-${revision}`;
@@ -35,7 +35,7 @@ export function reconcileStatefulSet(pass: Pass, set: StatefulSet): void {
     adjust: (task) => withClaimsPerSlot(task, set),
   });
   const live = syncPods(pass, tasks, (task) => {
-    const ordinal = getOrdinal(task);
+    const ordinal = getReplicaOrdinal(task);
     const labels = {
       "statefulset.kubernetes.io/pod-name": `${metadata.name}-${ordinal}`,
       "apps.kubernetes.io/pod-index": String(ordinal),
@@ -54,7 +54,7 @@ export function reconcileStatefulSet(pass: Pass, set: StatefulSet): void {
     : (set.status?.currentRevision ?? updateRevision);
   const status = {
     observedGeneration: metadata.generation ?? 0,
-    ...omitZeros({
+    ...omitZeroCounters({
       readyReplicas: counts.readyReplicas,
       updatedReplicas: filterByRevision(live, revision).length,
       currentReplicas: live.filter((task) => task.spec.Labels?.[REVISION_LABEL] === currentRevision)
@@ -107,14 +107,14 @@ function withClaimsPerSlot(task: TaskSpec, { spec }: StatefulSet): TaskSpec {
  * Creates the volume claims of a StatefulSet's live pods, and applies the retention policy to
  * claims that have no live pod.
  */
-function syncClaims(pass: Pass, set: StatefulSet, live: readonly TaskRow[]): void {
+function syncClaims(pass: ReconcileContext, set: StatefulSet, live: readonly TaskRow[]): void {
   const { metadata, spec } = set;
   const { whenDeleted, whenScaled } = spec.persistentVolumeClaimRetentionPolicy;
   for (const template of spec.volumeClaimTemplates ?? []) {
     const prefix = `${template.metadata.name}-${metadata.name}-`;
-    for (const name of live.map((task) => prefix + getOrdinal(task))) {
+    for (const name of live.map((task) => prefix + getReplicaOrdinal(task))) {
       if (pass.get("PersistentVolumeClaim", name) !== undefined) continue;
-      const storageClassName = template.spec.storageClassName ?? findDefaultClassName(pass);
+      const storageClassName = template.spec.storageClassName ?? findDefaultStorageClassName(pass);
       const header = pass.getOrCreate("PersistentVolumeClaim", name, {
         ...(template.metadata.annotations && { annotations: template.metadata.annotations }),
         labels: { ...template.metadata.labels, ...spec.selector.matchLabels },

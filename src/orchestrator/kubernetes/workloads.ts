@@ -1,8 +1,8 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
+  generateSwarmId,
   getUnsupportedProcessOptions,
-  newSwarmId,
   type ServiceRow,
   type ServiceSpec,
   type TaskRow,
@@ -13,9 +13,9 @@ import { checkServiceSizeLimits } from "../control/services/cluster-checks.ts";
 import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
 import { recordWarning } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";
-import { hashValue, toOwner } from "./objects.ts";
+import { hashValue, toObjectOwner } from "./objects.ts";
 import { findOrphanedService } from "./orphans.ts";
-import type { Pass } from "./pass.ts";
+import type { ReconcileContext } from "./pass.ts";
 import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
 
 /** A Kubernetes workload and the settings of the service that runs its pods. */
@@ -36,12 +36,15 @@ export function getTemplateRevision(template: PodTemplateSpec): string {
   return revision;
 }
 
-export function findService(pass: Pass, { metadata }: KubeObject): ServiceRow | undefined {
+export function findService(
+  pass: ReconcileContext,
+  { metadata }: KubeObject,
+): ServiceRow | undefined {
   return pass.listOwned("services").find(({ spec }) => spec.Owner?.Uid === metadata.uid);
 }
 
 /** Creates or updates the service of a workload, and returns its tasks. */
-export function syncService(pass: Pass, workload: Workload): readonly TaskRow[] {
+export function syncService(pass: ReconcileContext, workload: Workload): readonly TaskRow[] {
   const row = findService(pass, workload.object) ?? findOrphanedService(pass, workload.object);
   const tasks = row === undefined ? [] : pass.view.tasksOfService(row.id);
   const spec = buildServiceSpec(pass, workload, row);
@@ -57,7 +60,7 @@ export function syncService(pass: Pass, workload: Workload): readonly TaskRow[] 
 }
 
 function buildServiceSpec(
-  pass: Pass,
+  pass: ReconcileContext,
   workload: Workload,
   row: ServiceRow | undefined,
 ): ServiceSpec | undefined {
@@ -66,7 +69,7 @@ function buildServiceSpec(
     Name: row?.spec.Name ?? chooseServiceName(pass, object),
     Labels: {},
     Namespace: pass.namespace,
-    Owner: toOwner(object),
+    Owner: toObjectOwner(object),
     ...service,
   };
   // Reuse the stored task spec if the pod template is unchanged. Translating again could produce a
@@ -81,7 +84,10 @@ function buildServiceSpec(
 }
 
 /** Returns `NAME` in the default namespace and `NAME-NAMESPACE` elsewhere, made unique if needed. */
-function chooseServiceName({ namespace, view }: Pass, { metadata }: KubeObject): string {
+function chooseServiceName(
+  { namespace, view }: ReconcileContext,
+  { metadata }: KubeObject,
+): string {
   const base =
     metadata.name.replaceAll(".", "-") + (namespace === "default" ? "" : `-${namespace}`);
   if (base.length <= MAX_LABEL_LENGTH && view.idOf("services", base) === undefined) return base;
@@ -89,7 +95,7 @@ function chooseServiceName({ namespace, view }: Pass, { metadata }: KubeObject):
   return base.slice(0, MAX_LABEL_LENGTH - suffix.length) + suffix;
 }
 
-function findProblem(pass: Pass, spec: ServiceSpec): string | undefined {
+function findProblem(pass: ReconcileContext, spec: ServiceSpec): string | undefined {
   const unsupported = getUnsupportedProcessOptions(spec.TaskTemplate);
   if (unsupported.length > 0)
     return `The image "process" does not support ${unsupported.join(", ")}`;
@@ -101,7 +107,7 @@ function findProblem(pass: Pass, spec: ServiceSpec): string | undefined {
   }
 }
 
-function createService(pass: Pass, spec: ServiceSpec): void {
-  const put = buildNewService(newSwarmId(pass.random), spec, pass.now);
+function createService(pass: ReconcileContext, spec: ServiceSpec): void {
+  const put = buildNewService(generateSwarmId(pass.random), spec, pass.now);
   pass.write({ table: "services", seen: 0, put });
 }

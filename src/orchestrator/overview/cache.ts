@@ -1,7 +1,11 @@
 import type { OrchestratorContext, WorkloadSummary } from "../../server/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import { MAX_SUMMARY_AGE_MS, MAX_SUMMARY_STALENESS_MS, SUMMARY_REUSE_FACTOR } from "./limits.ts";
+import {
+  MAX_SUMMARY_AGE_MS,
+  MAX_SUMMARY_STALENESS_MS,
+  SUMMARY_CACHE_TTL_MULTIPLIER,
+} from "./limits.ts";
 import { summarizeWorkloads } from "./summary.ts";
 
 const SUMMARIZED_TABLES = ["nodes", "services", "tasks", "resources"] as const;
@@ -34,15 +38,15 @@ export class WorkloadSummaryCache {
     return this.#pending;
   }
 
-  #isUsable({ roots, finishedAt, durationMs }: CachedSummary, view: SwarmView): boolean {
+  #isUsable({ roots, finishedAt, durationMs }: CachedSummary, view: SwarmStateView): boolean {
     const isUnchanged = listRoots(view).every((root, at) => root === roots[at]?.deref());
     const maxAgeMs = isUnchanged
       ? MAX_SUMMARY_AGE_MS
-      : Math.min(MAX_SUMMARY_STALENESS_MS, durationMs * SUMMARY_REUSE_FACTOR);
+      : Math.min(MAX_SUMMARY_STALENESS_MS, durationMs * SUMMARY_CACHE_TTL_MULTIPLIER);
     return this.#context.platform.clock.now() - finishedAt < maxAgeMs;
   }
 
-  async #compute(view: SwarmView): Promise<WorkloadSummary> {
+  async #compute(view: SwarmStateView): Promise<WorkloadSummary> {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const summary = await new TimeSlicer(clock).drive(summarizeWorkloads(view, clock.wall()));
@@ -53,6 +57,6 @@ export class WorkloadSummaryCache {
   }
 }
 
-function listRoots(view: SwarmView): readonly object[] {
+function listRoots(view: SwarmStateView): readonly object[] {
   return SUMMARIZED_TABLES.map((table) => view[table].root);
 }

@@ -1,17 +1,26 @@
 import {
+  type ClusterProblem,
   type ContainerStatus,
   findLatestFailure,
   getContainerName,
   listContainers,
   listTaskFailures,
-  type Problem,
   type ProblemCode,
   type TaskFailure,
   type TaskRow,
 } from "../../model/index.ts";
-import { hasEnded, isRunning, isSlotExhausted, shouldTaskRun } from "../plan/index.ts";
-import { CRASH_LOOP_FAILURES, RECENT_FAILURE_MS, STABLE_RUN_MS } from "./limits.ts";
-import { buildProblem, type ServiceState } from "./service-state.ts";
+import {
+  hasSlotExhaustedRestarts,
+  isRunning,
+  isTaskTerminal,
+  shouldTaskRun,
+} from "../plan/index.ts";
+import {
+  CRASH_LOOP_FAILURE_THRESHOLD,
+  CRASH_LOOP_RESET_AFTER_MS,
+  RECENT_FAILURE_WINDOW_MS,
+} from "./limits.ts";
+import { buildServiceProblem, type ServiceState } from "./service-state.ts";
 
 const PROBLEM_CODES: Readonly<Record<TaskFailure["cause"], ProblemCode>> = {
   "out-of-memory": "out-of-memory",
@@ -22,7 +31,7 @@ const PROBLEM_CODES: Readonly<Record<TaskFailure["cause"], ProblemCode>> = {
 };
 
 /** Returns one problem for each kind of recent failure, and one for replicas in a crash loop. */
-export function listFailureProblems(state: ServiceState): readonly Problem[] {
+export function listTaskFailureProblems(state: ServiceState): readonly ClusterProblem[] {
   const slots = state.slots.map((tasks) => ({ tasks, failures: listSlotFailures(state, tasks) }));
   const looping = slots.filter(({ tasks, failures }) => isCrashLoop(tasks, failures, state.now));
   const failures = slots.flatMap((slot) => slot.failures);
@@ -32,16 +41,18 @@ export function listFailureProblems(state: ServiceState): readonly Problem[] {
     const matching = failures.filter(({ cause }) => PROBLEM_CODES[cause] === code);
     const latest = findLatestFailure(matching);
     if (latest === undefined) return [];
-    return [buildProblem(state, code, { ...getFailureDetails(latest), Count: matching.length })];
+    return [
+      buildServiceProblem(state, code, { ...getFailureDetails(latest), Count: matching.length }),
+    ];
   });
   const [first] = looping;
   if (first === undefined) return problems;
   const latest = findLatestFailure(looping.flatMap((slot) => slot.failures));
   // A crash loop may have no recorded failure, because the program can keep exiting with code 0.
-  const task = first.tasks.find(hasEnded) ?? first.tasks[0];
+  const task = first.tasks.find(isTaskTerminal) ?? first.tasks[0];
   const details = latest === undefined ? task && { task } : getFailureDetails(latest);
   const Count = looping.reduce((sum, slot) => sum + countRestarts(slot.tasks), 0);
-  return [...problems, buildProblem(state, "crash-loop", { ...details, Count })];
+  return [...problems, buildServiceProblem(state, "crash-loop", { ...details, Count })];
 }
 
 /**
@@ -51,14 +62,14 @@ export function listFailureProblems(state: ServiceState): readonly Problem[] {
 function listSlotFailures(state: ServiceState, slot: readonly TaskRow[]): readonly TaskFailure[] {
   const failures = slot.flatMap(listTaskFailures);
   if (failures.length === 0) return failures;
-  const isExhausted = isSlotExhausted(slot) && state.service.job === undefined;
+  const isExhausted = hasSlotExhaustedRestarts(slot) && state.service.job === undefined;
   const hasStarted = slot.some((task) => shouldTaskRun(task) && isRunning(task));
   return failures.filter(({ task, cause, at, isOngoing }) => {
     if (task.desiredState === "remove" || !(shouldTaskRun(task) || state.isCurrent(task)))
       return false;
     if (isOngoing || isExhausted) return true;
     const isResolved = hasStarted && isCreationFailure(cause);
-    return !isResolved && state.now - at < RECENT_FAILURE_MS;
+    return !isResolved && state.now - at < RECENT_FAILURE_WINDOW_MS;
   });
 }
 
@@ -74,11 +85,12 @@ function isCrashLoop(
   const task = slot.find(shouldTaskRun);
   if (task === undefined || task.status.state === "complete") return false;
   if (task.status.containers?.some((each) => isContainerLooping(each, now))) return true;
-  if (isRunning(task) && now - (task.status.startedAt ?? now) >= STABLE_RUN_MS) return false;
+  if (isRunning(task) && now - (task.status.startedAt ?? now) >= CRASH_LOOP_RESET_AFTER_MS)
+    return false;
   const latest = findLatestFailure(failures);
   if (latest !== undefined && isCreationFailure(latest.cause)) return false;
   const failedTasks = new Set(failures.map((failure) => failure.task)).size;
-  return Math.max(failedTasks, task.restarts?.inRow ?? 0) >= CRASH_LOOP_FAILURES;
+  return Math.max(failedTasks, task.restarts?.inRow ?? 0) >= CRASH_LOOP_FAILURE_THRESHOLD;
 }
 
 function isContainerLooping(container: ContainerStatus, now: number): boolean {
@@ -86,8 +98,8 @@ function isContainerLooping(container: ContainerStatus, now: number): boolean {
   if (state === "exited" || lastExit === undefined) return false;
   if (reason === "backoff") return true;
   const exits = state === "waiting" ? restarts + 1 : restarts;
-  const wasShort = lastExit.finishedAt - lastExit.startedAt < STABLE_RUN_MS;
-  const isStable = state === "running" && now - startedAt >= STABLE_RUN_MS;
+  const wasShort = lastExit.finishedAt - lastExit.startedAt < CRASH_LOOP_RESET_AFTER_MS;
+  const isStable = state === "running" && now - startedAt >= CRASH_LOOP_RESET_AFTER_MS;
   // Report a crash loop from the second exit on, which is when the restart backoff begins. The
   // problem then stays visible while the container briefly runs between restart delays.
   return exits >= 2 && wasShort && !isStable;
@@ -102,7 +114,7 @@ function countRestarts(slot: readonly TaskRow[]): number {
 /** Returns the fields that describe a failure in a problem. */
 export function getFailureDetails(
   failure: TaskFailure,
-): Partial<Problem> & { readonly task: TaskRow } {
+): Partial<ClusterProblem> & { readonly task: TaskRow } {
   const { task, cause, container, at, exitCode, message } = failure;
   const spec =
     listContainers(task.spec).find((each) => getContainerName(each) === container) ??

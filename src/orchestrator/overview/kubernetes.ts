@@ -1,6 +1,11 @@
-import { getResource, listResources, type Problem, type ServiceRow } from "../../model/index.ts";
-import { isKind, type KubeObject, parseTime } from "../../model/kubernetes/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import {
+  type ClusterProblem,
+  getResource,
+  listResources,
+  type ServiceRow,
+} from "../../model/index.ts";
+import { isResourceKind, type KubeObject, parseTime } from "../../model/kubernetes/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 import { getTaskRevision } from "../kubernetes/translate/task.ts";
 import { getTemplateRevision } from "../kubernetes/workloads.ts";
 
@@ -10,7 +15,7 @@ type OwnedServices = ReadonlyMap<string | undefined, ServiceRow>;
 /**
  * Returns the problems that are visible on Kubernetes objects but not on their underlying services.
  */
-export function listKubernetesProblems(view: SwarmView): readonly Problem[] {
+export function listKubernetesProblems(view: SwarmStateView): readonly ClusterProblem[] {
   if (view.resources.size === 0) return [];
   const services: OwnedServices = new Map(
     Array.from(view.services.entries(), ([, row]) => [row.spec.Owner?.Uid, row]),
@@ -19,11 +24,14 @@ export function listKubernetesProblems(view: SwarmView): readonly Problem[] {
 }
 
 /** Finds the workloads that the controller refused to run, from its `FailedCreate` events. */
-function listInvalidWorkloads(view: SwarmView, services: OwnedServices): readonly Problem[] {
-  const latest = new Map<string, Problem>();
+function listInvalidWorkloads(
+  view: SwarmStateView,
+  services: OwnedServices,
+): readonly ClusterProblem[] {
+  const latest = new Map<string, ClusterProblem>();
   for (const { object: event, updatedAt } of listResources(view.resources, "Event")) {
     const { kind = "", namespace, name = "", uid = "" } = event.involvedObject ?? {};
-    if (event.reason !== "FailedCreate" || !isKind(kind)) continue;
+    if (event.reason !== "FailedCreate" || !isResourceKind(kind)) continue;
     const object = getResource(view.resources, kind, namespace, name)?.object;
     const service = services.get(uid);
     // Skip the event if its workload was deleted or has since been applied, because events remain
@@ -43,7 +51,11 @@ function listInvalidWorkloads(view: SwarmView, services: OwnedServices): readonl
 }
 
 /** Reports whether a service runs the current pod template of its workload. */
-function isApplied(view: SwarmView, { kind, metadata }: KubeObject, service: ServiceRow): boolean {
+function isApplied(
+  view: SwarmStateView,
+  { kind, metadata }: KubeObject,
+  service: ServiceRow,
+): boolean {
   const templated = (["Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"] as const).find(
     (each) => each === kind,
   );
@@ -55,8 +67,11 @@ function isApplied(view: SwarmView, { kind, metadata }: KubeObject, service: Ser
   );
 }
 
-function listStalledDeployments(view: SwarmView, services: OwnedServices): readonly Problem[] {
-  return listResources(view.resources, "Deployment").flatMap(({ object }): Problem[] => {
+function listStalledDeployments(
+  view: SwarmStateView,
+  services: OwnedServices,
+): readonly ClusterProblem[] {
+  return listResources(view.resources, "Deployment").flatMap(({ object }): ClusterProblem[] => {
     const stalled = object.status?.conditions?.find(
       ({ reason }) => reason === "ProgressDeadlineExceeded",
     );
@@ -77,7 +92,7 @@ function listStalledDeployments(view: SwarmView, services: OwnedServices): reado
 function describeObject(
   { kind, metadata }: KubeObject,
   service: ServiceRow | undefined,
-): Pick<Problem, "Service" | "Node" | "Count"> & { readonly Resource: string } {
+): Pick<ClusterProblem, "Service" | "Node" | "Count"> & { readonly Resource: string } {
   const Resource = `${kind} ${metadata.namespace}/${metadata.name}`;
   return { Service: service?.spec.Name ?? "", Node: "", Count: 1, Resource };
 }

@@ -1,13 +1,13 @@
 /** How long a task failure stays in the overview after its slot has recovered. */
-export const RECENT_FAILURE_MS = 15 * 60_000;
+export const RECENT_FAILURE_WINDOW_MS = 15 * 60_000;
 /** How long a failed update stays in the overview after its rollback has completed. */
-export const RECENT_ROLLBACK_MS = 60 * 60_000;
+export const RECENT_ROLLBACK_WINDOW_MS = 60 * 60_000;
 /** The number of failures of one replica that make a crash loop. */
-export const CRASH_LOOP_FAILURES = 3;
+export const CRASH_LOOP_FAILURE_THRESHOLD = 3;
 /** A replica that has run for this long is no longer in a crash loop. */
-export const STABLE_RUN_MS = 2 * 60_000;
+export const CRASH_LOOP_RESET_AFTER_MS = 2 * 60_000;
 /** How long a new task may take to become ready before it is reported. */
-export const START_GRACE_MS = 30_000;
+export const TASK_STARTUP_GRACE_PERIOD_MS = 30_000;
 /** How long a summary of unchanged state is reused. Problems also appear and expire with time. */
 export const MAX_SUMMARY_AGE_MS = 5_000;
 /**
@@ -15,7 +15,7 @@ export const MAX_SUMMARY_AGE_MS = 5_000;
  * took to compute. This limits CPU use in large clusters, while summaries of small clusters stay
  * current.
  */
-export const SUMMARY_REUSE_FACTOR = 10;
+export const SUMMARY_CACHE_TTL_MULTIPLIER = 10;
 /**
  * Maximum time for which a cached summary is served after the state changes, so that failures
  * appear promptly.

@@ -1,18 +1,24 @@
 import {
-  isOnLostNode,
+  type ClusterProblem,
+  isTaskNodeUnreachable,
   isTaskReady,
   type NodeRow,
-  type Problem,
   type ProblemCode,
   type ServiceRow,
   type TaskRow,
 } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { groupBySlot, hasEnded, isRunning, SpecMatcher, shouldTaskRun } from "../plan/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import {
+  groupBySlot,
+  isRunning,
+  isTaskTerminal,
+  shouldTaskRun,
+  TaskSpecMatcher,
+} from "../plan/index.ts";
 
 /** A service and its tasks, grouped in the ways that the overview needs. */
 export interface ServiceState {
-  readonly view: SwarmView;
+  readonly view: SwarmStateView;
   readonly service: ServiceRow;
   readonly now: number;
   readonly tasks: readonly TaskRow[];
@@ -28,13 +34,20 @@ export interface ServiceState {
   isCurrent(task: TaskRow): boolean;
 }
 
-export function getServiceState(view: SwarmView, service: ServiceRow, now: number): ServiceState {
+export function getServiceState(
+  view: SwarmStateView,
+  service: ServiceRow,
+  now: number,
+): ServiceState {
   const { job } = service;
   const tasks = view.tasksOfService(service.id);
-  const isLost = (task: TaskRow): boolean => isOnLostNode(task, view.nodes.get(task.nodeId));
-  const active = tasks.filter((task) => shouldTaskRun(task) && !hasEnded(task) && !isLost(task));
+  const isLost = (task: TaskRow): boolean =>
+    isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
+  const active = tasks.filter(
+    (task) => shouldTaskRun(task) && !isTaskTerminal(task) && !isLost(task),
+  );
   const running = active.filter(isRunning);
-  const matcher = new SpecMatcher(service, (id) => view.nodes.get(id));
+  const matcher = new TaskSpecMatcher(service, (id) => view.nodes.get(id));
   return {
     view,
     service,
@@ -62,11 +75,11 @@ export function getNodeName(node: NodeRow | undefined): string {
 }
 
 /** Builds a problem of a service. By default, it is critical if the service has no ready task. */
-export function buildProblem(
+export function buildServiceProblem(
   { view, service, ready, desired }: ServiceState,
   code: ProblemCode,
-  { task, ...details }: Partial<Problem> & { readonly task?: TaskRow },
-): Problem {
+  { task, ...details }: Partial<ClusterProblem> & { readonly task?: TaskRow },
+): ClusterProblem {
   return {
     Code: code,
     Severity: ready === 0 && desired > 0 ? "critical" : "warning",

@@ -1,21 +1,21 @@
 import {
+  type ClusterProblem,
   findLatestFailure,
   findRolloutFailure,
   isTaskReady,
   listTaskFailures,
-  type Problem,
   type Rollout,
 } from "../../model/index.ts";
-import { findUnmetDependency, isSlotExhausted, isUnplaced } from "../plan/index.ts";
-import { getFailureDetails, listFailureProblems } from "./failures.ts";
-import { RECENT_ROLLBACK_MS, START_GRACE_MS } from "./limits.ts";
-import { buildProblem, type ServiceState } from "./service-state.ts";
+import { findUnmetDependency, hasSlotExhaustedRestarts, needsScheduling } from "../plan/index.ts";
+import { getFailureDetails, listTaskFailureProblems } from "./failures.ts";
+import { RECENT_ROLLBACK_WINDOW_MS, TASK_STARTUP_GRACE_PERIOD_MS } from "./limits.ts";
+import { buildServiceProblem, type ServiceState } from "./service-state.ts";
 
 /** Returns a service's problems. A symptom is reported only if no specific cause is known. */
-export function listServiceProblems(state: ServiceState): readonly Problem[] {
+export function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   if (state.service.spec.Suspended === true) return [];
   const failedJob = findFailedJob(state);
-  const failures = listFailureProblems(state).filter(
+  const failures = listTaskFailureProblems(state).filter(
     ({ Code }) => failedJob === undefined || Code !== "task-failed",
   );
   const blocked = findDependencyProblem(state) ?? findUnschedulable(state);
@@ -28,21 +28,21 @@ export function listServiceProblems(state: ServiceState): readonly Problem[] {
   return [...causes, missing, findFailedUpdate(state)].filter((each) => each !== undefined);
 }
 
-function findDependencyProblem(state: ServiceState): Problem | undefined {
+function findDependencyProblem(state: ServiceState): ClusterProblem | undefined {
   const { view, service, slots, desired } = state;
   if (desired === 0 && service.spec.Mode.Replicated !== undefined) return undefined;
   const Message = findUnmetDependency(view, service, slots);
   if (Message === undefined) return undefined;
   // Report only a warning, because waiting for a dependency is normal during a deployment. A failed
   // dependency is reported separately.
-  return buildProblem(state, "dependency-unmet", { Message, Severity: "warning" });
+  return buildServiceProblem(state, "dependency-unmet", { Message, Severity: "warning" });
 }
 
-function findUnschedulable(state: ServiceState): Problem | undefined {
-  const pending = state.active.filter((task) => isUnplaced(task) && task.status.error !== "");
+function findUnschedulable(state: ServiceState): ClusterProblem | undefined {
+  const pending = state.active.filter((task) => needsScheduling(task) && task.status.error !== "");
   const [task] = pending;
   if (task === undefined) return undefined;
-  return buildProblem(state, "unschedulable", {
+  return buildServiceProblem(state, "unschedulable", {
     Message: task.status.error,
     Count: pending.length,
     At: task.createdAt,
@@ -50,17 +50,17 @@ function findUnschedulable(state: ServiceState): Problem | undefined {
   });
 }
 
-function findFailedJob(state: ServiceState): Problem | undefined {
+function findFailedJob(state: ServiceState): ClusterProblem | undefined {
   const { job } = state.service;
   if (job === undefined) return undefined;
   const slots = state.slots.map((slot) => slot.filter(state.isCurrent));
   const failures = slots
-    .filter((slot) => job.failedAt !== undefined || isSlotExhausted(slot))
+    .filter((slot) => job.failedAt !== undefined || hasSlotExhaustedRestarts(slot))
     .filter((slot) => !slot.some(({ status }) => status.state === "complete"))
     .flatMap((slot) => slot.flatMap(listTaskFailures));
   const latest = findLatestFailure(failures);
   if (latest === undefined && job.failedAt === undefined) return undefined;
-  return buildProblem(state, "job-failed", {
+  return buildServiceProblem(state, "job-failed", {
     ...(latest && getFailureDetails(latest)),
     Severity: "critical",
     Count: Math.max(1, failures.length),
@@ -68,16 +68,16 @@ function findFailedJob(state: ServiceState): Problem | undefined {
 }
 
 /** Finds running tasks that have stopped being ready, or that take too long to become ready. */
-function findUnready(state: ServiceState): Problem | undefined {
+function findUnready(state: ServiceState): ClusterProblem | undefined {
   const unready = state.running.filter(({ status }) => {
-    const isOverdue = state.now - (status.startedAt ?? status.at) >= START_GRACE_MS;
+    const isOverdue = state.now - (status.startedAt ?? status.at) >= TASK_STARTUP_GRACE_PERIOD_MS;
     return status.ready === false && (status.readyChangedAt !== undefined || isOverdue);
   });
   const [task] = unready;
   if (task === undefined) return undefined;
   const { containers, readyChangedAt, startedAt, at } = task.status;
   const container = containers?.find(({ ready }) => !ready);
-  return buildProblem(state, "task-unready", {
+  return buildServiceProblem(state, "task-unready", {
     task,
     Message: container?.message ?? "",
     Count: unready.length,
@@ -86,26 +86,26 @@ function findUnready(state: ServiceState): Problem | undefined {
   });
 }
 
-function findMissingReplicas(state: ServiceState): Problem | undefined {
+function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   const { service, active, ready, desired, now } = state;
   if (ready >= desired) return undefined;
   const starting = active.filter((task) => !isTaskReady(task));
-  const overdue = starting.find((task) => now - task.createdAt >= START_GRACE_MS);
-  const isStarting = starting.length > 0 || now - service.updatedAt < START_GRACE_MS;
+  const overdue = starting.find((task) => now - task.createdAt >= TASK_STARTUP_GRACE_PERIOD_MS);
+  const isStarting = starting.length > 0 || now - service.updatedAt < TASK_STARTUP_GRACE_PERIOD_MS;
   if (overdue === undefined && isStarting) return undefined;
-  const stopped = state.slots.find(isSlotExhausted)?.[0];
+  const stopped = state.slots.find(hasSlotExhaustedRestarts)?.[0];
   // A replica is not missing if its task completed successfully and the restart policy forbids a
   // restart.
   if (overdue === undefined && stopped?.status.state === "complete") return undefined;
   const task = overdue ?? stopped;
-  return buildProblem(state, "replicas-missing", {
+  return buildServiceProblem(state, "replicas-missing", {
     Count: desired - ready,
     Message: overdue?.status.message ?? stopped?.reason?.message ?? "",
     ...(task && { task }),
   });
 }
 
-function findFailedUpdate(state: ServiceState): Problem | undefined {
+function findFailedUpdate(state: ServiceState): ClusterProblem | undefined {
   const { service, tasks, now } = state;
   const status = service.updateStatus;
   if (status === undefined || status.awaitsPromotion === true) return undefined;
@@ -117,12 +117,13 @@ function findFailedUpdate(state: ServiceState): Problem | undefined {
     At,
     ...(failure && { TaskID: failure.taskId }),
   };
-  if (status.state === "paused") return buildProblem(state, "update-paused", details);
-  if (status.state === "rollback_paused") return buildProblem(state, "rollback-paused", details);
+  if (status.state === "paused") return buildServiceProblem(state, "update-paused", details);
+  if (status.state === "rollback_paused")
+    return buildServiceProblem(state, "rollback-paused", details);
   // Report a rollback only if the update failed, because users also roll back healthy versions.
   const hasFailed = failure !== undefined || service.versions[0]?.unhealthy === true;
-  return hasFailed && now - At < RECENT_ROLLBACK_MS
-    ? buildProblem(state, "update-rolled-back", details)
+  return hasFailed && now - At < RECENT_ROLLBACK_WINDOW_MS
+    ? buildServiceProblem(state, "update-rolled-back", details)
     : undefined;
 }
 

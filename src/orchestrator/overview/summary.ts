@@ -1,23 +1,23 @@
 import {
+  type ClusterProblem,
   isTaskReady,
   type NodeRow,
   type OverviewNode,
   type OverviewResources,
   type OverviewTaskGroup,
-  type Problem,
   type Rollout,
   type TaskRow,
 } from "../../model/index.ts";
 import type { WorkloadSummary } from "../../server/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { hasEnded, hasLeftCluster, isPlaced } from "../plan/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { hasLeftCluster, isTaskScheduled, isTaskTerminal } from "../plan/index.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
 import { getRollout, listServiceProblems } from "./service.ts";
 import { getNodeName, getServiceState } from "./service-state.ts";
 
 /** Summarizes all services and nodes. Yields after each one, since there may be many. */
 export function* summarizeWorkloads(
-  view: SwarmView,
+  view: SwarmStateView,
   now: number,
 ): Generator<void, WorkloadSummary> {
   const problems = [...listKubernetesProblems(view)];
@@ -31,7 +31,7 @@ export function* summarizeWorkloads(
     if (rollout !== undefined) rollouts.push(rollout);
     runningTasks += state.running.length;
     for (const task of state.tasks) {
-      if (!isPlaced(task) || hasEnded(task)) continue;
+      if (!isTaskScheduled(task) || isTaskTerminal(task)) continue;
       const tasks = tasksByNode.get(task.nodeId) ?? [];
       tasks.push(task);
       tasksByNode.set(task.nodeId, tasks);
@@ -91,18 +91,18 @@ function getNodeStatus({ status, spec }: NodeRow): OverviewNode["Status"] {
   return ({ active: "ready", drain: "draining", pause: "paused" } as const)[spec.Availability];
 }
 
-function listNodeProblems({ status, description }: NodeRow, node: OverviewNode): Problem[] {
-  const about = { Service: "", Node: node.Name, Message: "", Count: 1 };
+function listNodeProblems({ status, description }: NodeRow, node: OverviewNode): ClusterProblem[] {
+  const subject = { Service: "", Node: node.Name, Message: "", Count: 1 };
   if (node.Status === "down")
-    return [{ ...about, Code: "node-down", Severity: "critical", Message: status.message }];
-  const problems: Problem[] = [];
+    return [{ ...subject, Code: "node-down", Severity: "critical", Message: status.message }];
+  const problems: ClusterProblem[] = [];
   if (node.Status === "draining")
-    problems.push({ ...about, Code: "node-draining", Severity: "warning" });
+    problems.push({ ...subject, Code: "node-draining", Severity: "warning" });
   // A node that never had a Docker Engine also reports an outage. Skip such nodes, which have an
   // empty engine version.
   if (description?.EngineOutage === "lost" && description.Engine.EngineVersion !== "") {
     const Message = description.MissingCapabilities?.containers?.reason ?? "";
-    problems.push({ ...about, Code: "engine-down", Severity: "critical", Message });
+    problems.push({ ...subject, Code: "engine-down", Severity: "critical", Message });
   }
   return problems;
 }

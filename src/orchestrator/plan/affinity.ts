@@ -1,4 +1,4 @@
-import { matchesRequirements } from "../../lib/util/label-selector.ts";
+import { matchesLabelRequirements } from "../../lib/util/label-selector.ts";
 import {
   getNodeLabels,
   type NodeRow,
@@ -35,7 +35,7 @@ export class AffinityIndex {
   }
 
   add({ spec, serviceId, specIndex, nodeId }: TaskRow, sign: 1 | -1): void {
-    if (!isSelectable(spec)) return;
+    if (!isSubjectToAffinityRules(spec)) return;
     const namespace = spec.Namespace ?? "";
     const groups = this.#groupsByNamespace.get(namespace) ?? new Map<string, TaskGroup>();
     const key = `${serviceId} ${specIndex}`;
@@ -54,7 +54,7 @@ export class AffinityIndex {
    * the required anti-affinity rules of scheduled tasks that select this task.
    */
   listTerms(spec: TaskSpec): readonly AffinityTerm[] {
-    if (!isSelectable(spec)) return NO_TERMS;
+    if (!isSubjectToAffinityRules(spec)) return NO_TERMS;
     const groups = [...(this.#groupsByNamespace.get(spec.Namespace ?? "")?.values() ?? [])];
     const own = (spec.Placement?.Affinities ?? []).flatMap((rule) => {
       const matching = groups.filter((group) => selects(rule, group.spec));
@@ -92,7 +92,7 @@ export class AffinityIndex {
  * Reports whether affinity rules can apply to a task. Returns false for a plain Swarm task, which
  * has no task labels, namespace or affinity rules.
  */
-export function isSelectable({ Labels, Namespace, Placement }: TaskSpec): boolean {
+export function isSubjectToAffinityRules({ Labels, Namespace, Placement }: TaskSpec): boolean {
   return Labels !== undefined || Namespace !== undefined || Placement?.Affinities !== undefined;
 }
 
@@ -125,5 +125,5 @@ function getLocation(node: NodeRow, { TopologyKey }: TaskAffinity): string | und
 }
 
 function selects({ Selector }: TaskAffinity, { Labels = {} }: TaskSpec): boolean {
-  return matchesRequirements(Selector, Labels);
+  return matchesLabelRequirements(Selector, Labels);
 }

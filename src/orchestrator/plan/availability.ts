@@ -1,4 +1,4 @@
-import { getReadySince, isTaskReady, type TaskRow } from "../../model/index.ts";
+import { getTaskReadyTime, isTaskReady, type TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
 import { getUpdateConfig } from "./update-config.ts";
@@ -8,7 +8,7 @@ import { getUpdateConfig } from "./update-config.ts";
  * ready. The result is Unix time in milliseconds.
  */
 export function getAvailableTime(draft: ServiceDraft, task: TaskRow): number | undefined {
-  const readySince = getReadySince(task);
+  const readySince = getTaskReadyTime(task);
   if (readySince === undefined) return undefined;
   return readySince + nanosToMs(getUpdateConfig(draft.service).MinReady ?? 0);
 }
@@ -24,7 +24,7 @@ export function checkAvailable(draft: ServiceDraft, task: TaskRow): boolean {
   if (draft.getFitness(task).kind === "lost") return false;
   // Start times come from the node's clock, which may be skewed, so compare them with the leader's
   // clock only if there is a `MinReady` delay.
-  if (availableAt === getReadySince(task) || availableAt <= draft.context.now) return true;
+  if (availableAt === getTaskReadyTime(task) || availableAt <= draft.context.now) return true;
   draft.scheduleReplan(availableAt);
   return false;
 }

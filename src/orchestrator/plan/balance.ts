@@ -2,7 +2,7 @@ import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import { getServiceOptions } from "../../model/index.ts";
 import { getSpreadValues } from "./candidates.ts";
 import { findFailingFilter } from "./filters.ts";
-import type { Host } from "./node-loads.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { PlanState } from "./plan-state.ts";
 import { getTaskRequirements } from "./task-requirements.ts";
 import { hasPersistentVolumes, isStateful } from "./volumes.ts";
@@ -10,8 +10,8 @@ import { hasPersistentVolumes, isStateful } from "./volumes.ts";
 /** A proposed move of a task to a less loaded node. */
 export interface RebalanceMove {
   readonly task: TaskRow;
-  readonly from: Host;
-  readonly to: Host;
+  readonly from: SchedulerNodeInfo;
+  readonly to: SchedulerNodeInfo;
 }
 
 /** Returns why a service's tasks cannot be rebalanced, or `undefined` if they can. */
@@ -66,7 +66,7 @@ export function findBestMove(
 }
 
 interface HostLoad {
-  readonly host: Host;
+  readonly host: SchedulerNodeInfo;
   /**
    * One entry per spread preference: the group of nodes that this node belongs to, and the number
    * of the service's tasks in that group.
@@ -80,9 +80,9 @@ interface HostLoad {
 function createLoadCalculator(
   { id, spec }: ServiceRow,
   { nodeLoads }: PlanState,
-): (host: Host) => HostLoad {
+): (host: SchedulerNodeInfo) => HostLoad {
   const preferences = spec.TaskTemplate.Placement?.Preferences ?? [];
-  const listBranches = ({ node }: Host): readonly string[] => {
+  const listBranches = ({ node }: SchedulerNodeInfo): readonly string[] => {
     const values = getSpreadValues(node, preferences);
     return values.map((_, at) => values.slice(0, at + 1).join("\0"));
   };

@@ -1,12 +1,12 @@
 import type { TaskRow } from "../../model/index.ts";
 import { checkAvailable, hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { acceptsTasks } from "./filters.ts";
-import { awaitsLowerSlot, isSlotOccupied } from "./identity.ts";
-import { getAssumedRunningUntil } from "./liveness.ts";
+import { isNodeSchedulable } from "./filters.ts";
+import { isBlockedByLowerOrdinal, isSlotOccupied } from "./identity.ts";
+import { getPresumedRunningDeadline } from "./liveness.ts";
 import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
-import { getSlotKey, type Slot, type SlotKey } from "./service-tasks.ts";
-import { hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
+import { getSlotKey, type SlotKey, type SlotTaskList } from "./service-tasks.ts";
+import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getUpdateBudget, getUpdateConfig, isExemptFromUpdate } from "./update-config.ts";
 import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
 
@@ -42,9 +42,9 @@ interface RemainingBudget {
  * highest slot. The update has no deadline. If the new tasks never become available, the update
  * stalls until the service is updated again.
  */
-export function planBudgetUpdate(draft: ServiceDraft): void {
-  const isUpToDate = ([, slot]: readonly [SlotKey, Slot]): boolean =>
-    listOutdated(draft, slot).length === 0 && !isSlotExhausted(slot);
+export function planSurgeRollingUpdate(draft: ServiceDraft): void {
+  const isUpToDate = ([, slot]: readonly [SlotKey, SlotTaskList]): boolean =>
+    listOutdated(draft, slot).length === 0 && !hasSlotExhaustedRestarts(slot);
   if (!isUpdating(draft.service) && draft.areSettledCurrent && draft.openSlots().every(isUpToDate))
     return;
   const slots = draft
@@ -91,10 +91,10 @@ function startReplacement(
   if (serving === undefined) budget.unavailable -= 1;
   else if (!surges && !spend(budget, slot)) return false;
   for (const task of slot.outdated) if (!surges || task !== serving) stopOutdatedTask(draft, task);
-  // If a slot with a stable identity cannot start a task now, `planIdentitySlots` creates the task
+  // If a slot with a stable identity cannot start a task now, `planStatefulReplicas` creates the task
   // later.
   const isOccupied = isSlotOccupied(draft, draft.slot(getSlotKey(slot.newest)));
-  if (!isOccupied && !awaitsLowerSlot(draft, slot.newest.slot))
+  if (!isOccupied && !isBlockedByLowerOrdinal(draft, slot.newest.slot))
     addUpdatedTask(draft, slot.newest, "running");
   return surges;
 }
@@ -115,9 +115,9 @@ function spend(budget: RemainingBudget, { isAvailable }: SlotProgress): boolean 
 }
 
 /** Returns a slot's progress, or `undefined` if the slot is not one of the service's replicas. */
-function getSlotProgress(draft: ServiceDraft, slot: Slot): SlotProgress | undefined {
+function getSlotProgress(draft: ServiceDraft, slot: SlotTaskList): SlotProgress | undefined {
   const wanted = slot.filter(shouldTaskRun);
-  const isExhausted = wanted.length === 0 && isSlotExhausted(slot);
+  const isExhausted = wanted.length === 0 && hasSlotExhaustedRestarts(slot);
   const newest = wanted[0] ?? (isExhausted || isSlotOccupied(draft, slot) ? slot[0] : undefined);
   if (newest === undefined || !isReplica(draft, newest)) return undefined;
   const outdated = listOutdated(draft, slot);
@@ -140,12 +140,12 @@ function isReplica(draft: ServiceDraft, task: TaskRow): boolean {
   const node = draft.findNode(task.nodeId);
   return (
     node !== undefined &&
-    acceptsTasks(node, TaskTemplate.Placement) &&
+    isNodeSchedulable(node, TaskTemplate.Placement) &&
     draft.getFitness(task).kind === "good"
   );
 }
 
-function listOutdated(draft: ServiceDraft, slot: Slot): readonly TaskRow[] {
+function listOutdated(draft: ServiceDraft, slot: SlotTaskList): readonly TaskRow[] {
   return slot.filter((task) => shouldTaskRun(task) && isReplaced(draft, task));
 }
 
@@ -158,19 +158,19 @@ function isReplaced(draft: ServiceDraft, task: TaskRow): boolean {
  * outdated task may still be running, in which case the caller must not create new tasks. Tasks on
  * lost nodes do not count as running.
  */
-export function stopForRecreate(draft: ServiceDraft): boolean {
+export function stopTasksForRecreate(draft: ServiceDraft): boolean {
   if (getUpdateConfig(draft.service).Recreate !== true) return false;
   if (draft.unmetDependency !== undefined) return false;
   const slots = draft.areSettledCurrent ? draft.openSlots() : draft.slots();
   let runningUntil = 0;
   for (const task of slots.flatMap(([, slot]) => slot)) {
-    if ((hasEnded(task) && !shouldTaskRun(task)) || !isReplaced(draft, task)) continue;
+    if ((isTaskTerminal(task) && !shouldTaskRun(task)) || !isReplaced(draft, task)) continue;
     if (shouldTaskRun(task)) {
       beginUpdate(draft);
       stopOutdatedTask(draft, task);
     }
     if (draft.getFitness(task).kind === "lost") continue;
-    const until = getAssumedRunningUntil(draft.task(task) ?? task, draft.findNode(task.nodeId));
+    const until = getPresumedRunningDeadline(draft.task(task) ?? task, draft.findNode(task.nodeId));
     runningUntil = Math.max(runningUntil, until);
   }
   if (runningUntil <= draft.context.now) return false;

@@ -1,20 +1,20 @@
 import { Heap, type HeapItem } from "../../lib/util/heap.ts";
 import type { NodeRow, Placement } from "../../model/index.ts";
-import type { FailureHistory } from "./failure-history.ts";
-import type { Host } from "./node-loads.ts";
+import type { NodeFailurePredicate } from "./failure-history.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { NodeRanking } from "./strategy.ts";
 
 interface CandidateOptions {
   readonly serviceId: string;
   readonly preferences: NonNullable<Placement["Preferences"]>;
   readonly order: NodeRanking;
-  readonly failures: FailureHistory;
+  readonly failures: NodeFailurePredicate;
   isSilent(node: NodeRow): boolean;
-  fits(host: Host): boolean;
+  fits(host: SchedulerNodeInfo): boolean;
 }
 
 interface Candidate extends HeapItem {
-  readonly host: Host;
+  readonly host: SchedulerNodeInfo;
   /** Whether the node is ranked below all others. */
   readonly last: boolean;
   score: number;
@@ -50,7 +50,7 @@ export class CandidateNodeQueue {
   /** The path shared by all nodes when there are no spread preferences. */
   readonly #rootPath: readonly Branch[];
 
-  constructor(hosts: Iterable<Host>, options: CandidateOptions) {
+  constructor(hosts: Iterable<SchedulerNodeInfo>, options: CandidateOptions) {
     this.#options = options;
     this.#root = new Branch();
     this.#rootPath = [this.#root];
@@ -75,7 +75,7 @@ export class CandidateNodeQueue {
    * Picks the best node for a slot and calls `place`, which must assign the task synchronously.
    * Returns `false` if no node is eligible.
    */
-  place(slot: number, place: (host: Host) => void): boolean {
+  place(slot: number, place: (host: SchedulerNodeInfo) => void): boolean {
     const skipped: Candidate[] = [];
     let found = this.#take();
     // Use a node on which this slot's previous task just failed only as a last resort.

@@ -1,18 +1,18 @@
 import {
-  type Capability,
   type ContainerSpec,
   getDriverCapability,
   getRequiredFeatureLevel,
   isEncryptedNetwork,
   listContainers,
   type NetworkRow,
+  type NodeCapability,
   type NodeRow,
   type TaskRow,
 } from "../../model/index.ts";
 
 /** A capability that a task needs. `value` is matched against `MissingCapability.except`. */
 export interface CapabilityRequirement {
-  readonly capability: Capability;
+  readonly capability: NodeCapability;
   readonly value?: string;
   /** The lowest `FeatureLevel` that provides the capability. */
   readonly level?: number;
@@ -21,15 +21,15 @@ export interface CapabilityRequirement {
 const OLDER_AGENT = "the agent is too old to apply all options of the task; upgrade it";
 
 /** The cluster state that the requirements of a task depend on. */
-export interface ClusterLayout {
+export interface CapabilityClusterState {
   readonly networks: { get(id: string): NetworkRow | undefined };
   readonly nodeLoads: { readonly size: number };
 }
 
 /** Lists the capabilities that a node needs to run a task, starting with the driver. */
-export function listRequirements(
+export function listRequiredCapabilities(
   task: Pick<TaskRow, "spec" | "networks" | "ports">,
-  cluster: ClusterLayout,
+  cluster: CapabilityClusterState,
 ): readonly CapabilityRequirement[] {
   const capability = getDriverCapability(task);
   const level = getRequiredFeatureLevel(task);
@@ -49,7 +49,7 @@ export function listRequirements(
 export function findMissingCapability(
   { description }: NodeRow,
   requirements: readonly CapabilityRequirement[],
-): { readonly capability: Capability; readonly reason: string } | undefined {
+): { readonly capability: NodeCapability; readonly reason: string } | undefined {
   const all = description?.MissingCapabilities;
   for (const { capability, value, level = 0 } of requirements) {
     if (level > (description?.FeatureLevel ?? 0)) return { capability, reason: OLDER_AGENT };
@@ -84,7 +84,7 @@ function processRequirements(
 
 function networkRequirements(
   task: Pick<TaskRow, "networks">,
-  { networks, nodeLoads }: ClusterLayout,
+  { networks, nodeLoads }: CapabilityClusterState,
 ): readonly CapabilityRequirement[] {
   const attached = task.networks.flatMap(({ networkId }) => networks.get(networkId) ?? []);
   const overlays = attached.filter(({ spec }) => spec.Driver === "overlay" && !spec.Ingress);

@@ -1,6 +1,6 @@
 import { containsSubnet, parseSubnet } from "../../lib/util/subnet.ts";
 import { matchesNodeSelectors, type NodeRow, type Placement } from "../../model/index.ts";
-import { type Constraint, parseConstraint } from "./constraint.ts";
+import { type PlacementConstraint, parseConstraint } from "./constraint.ts";
 
 export type NodePredicate = (node: NodeRow) => boolean;
 
@@ -25,7 +25,7 @@ export function compilePlacement(placement: Placement | undefined): NodePredicat
 const NODE_LABEL = "node.labels.";
 const ENGINE_LABEL = "engine.labels.";
 
-function compileConstraint({ key, equal, value }: Constraint): NodePredicate {
+function compileConstraint({ key, equal, value }: PlacementConstraint): NodePredicate {
   // Values are case-insensitive; label names are case-sensitive.
   const expected = value.toLowerCase();
   const is =

@@ -1,5 +1,5 @@
 /** A placement constraint, such as `node.labels.disk==ssd`. */
-export interface Constraint {
+export interface PlacementConstraint {
   readonly key: string;
   readonly equal: boolean;
   readonly value: string;
@@ -11,7 +11,7 @@ const VALUE = /^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i;
 const OPERATORS = ["==", "!="] as const;
 
 /** Parses a constraint. If it is invalid, `error` holds Docker's error message. */
-export function parseConstraint(text: string): Constraint | { readonly error: string } {
+export function parseConstraint(text: string): PlacementConstraint | { readonly error: string } {
   const operator = OPERATORS.find((known) => text.includes(known));
   if (operator === undefined)
     return { error: `constraint expected one operator from ${OPERATORS.join(", ")}` };

@@ -1,15 +1,15 @@
 import {
-  isOnLostNode,
+  isTaskNodeUnreachable,
   isTaskReady,
   type ServiceDependency,
   type ServiceRow,
   type TaskRow,
 } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { isPlaced } from "./node-loads.ts";
-import { groupBySlot, type Slot } from "./service-tasks.ts";
-import { SpecMatcher } from "./spec-matcher.ts";
-import { isSlotExhausted, shouldTaskRun } from "./states.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { isTaskScheduled } from "./node-loads.ts";
+import { groupBySlot, type SlotTaskList } from "./service-tasks.ts";
+import { TaskSpecMatcher } from "./spec-matcher.ts";
+import { hasSlotExhaustedRestarts, shouldTaskRun } from "./states.ts";
 
 const GOALS = { started: "start", ready: "be ready", completed: "complete" } as const;
 
@@ -19,9 +19,9 @@ const GOALS = { started: "start", ready: "be ready", completed: "complete" } as 
  * of that version has been scheduled, restarts and failovers ignore dependencies.
  */
 export function findUnmetDependency(
-  view: SwarmView,
+  view: SwarmStateView,
   service: ServiceRow,
-  slots: Iterable<Slot>,
+  slots: Iterable<SlotTaskList>,
 ): string | undefined {
   const { DependsOn = [] } = service.spec;
   if (DependsOn.length === 0 || hasBegun(view, service, slots)) return undefined;
@@ -43,10 +43,14 @@ export function findUnmetDependency(
  * Reports whether a task of the service's current version has been scheduled. Tasks that were
  * stopped by scaling down do not count.
  */
-function hasBegun(view: SwarmView, service: ServiceRow, slots: Iterable<Slot>): boolean {
+function hasBegun(
+  view: SwarmStateView,
+  service: ServiceRow,
+  slots: Iterable<SlotTaskList>,
+): boolean {
   const isCurrent = createCurrentTest(view, service);
   for (const slot of slots) {
-    const task = slot.find(isPlaced);
+    const task = slot.find(isTaskScheduled);
     if (task === undefined || !isCurrent(task)) continue;
     if (shouldTaskRun(task) || task.reason?.by !== "scale") return true;
   }
@@ -54,22 +58,23 @@ function hasBegun(view: SwarmView, service: ServiceRow, slots: Iterable<Slot>): 
 }
 
 /** Returns a predicate for the tasks of a job's current run, or of a service's current spec. */
-function createCurrentTest(view: SwarmView, service: ServiceRow): (task: TaskRow) => boolean {
+function createCurrentTest(view: SwarmStateView, service: ServiceRow): (task: TaskRow) => boolean {
   const { job } = service;
-  const matcher = new SpecMatcher(service, (id) => view.nodes.get(id));
+  const matcher = new TaskSpecMatcher(service, (id) => view.nodes.get(id));
   return (task) =>
     task.desiredState !== "remove" &&
     (job === undefined ? matcher.has(task) : task.jobIteration === job.iteration);
 }
 
 function getProgress(
-  view: SwarmView,
+  view: SwarmStateView,
   { Service, Condition }: ServiceDependency,
 ): "reached" | "waiting" | "missing" | "failed" {
   const service = view.services.get(view.idOf("services", Service) ?? "");
   if (service === undefined) return "missing";
   const tasks = view.tasksOfService(service.id).filter(createCurrentTest(view, service));
-  const isLost = (task: TaskRow): boolean => isOnLostNode(task, view.nodes.get(task.nodeId));
+  const isLost = (task: TaskRow): boolean =>
+    isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   const hasReached = (task: TaskRow): boolean => {
     const isComplete = task.status.state === "complete";
     if (Condition === "started") return isComplete || task.status.startedAt !== undefined;
@@ -80,14 +85,14 @@ function getProgress(
   const behind = slots.filter((slot) => !slot.some(hasReached));
   const reached = slots.length - behind.length;
   const required = countRequiredSlots(service, Condition);
-  const isExpected = (slot: Slot): boolean =>
-    isSlotExhausted(slot) || slot.some((task) => shouldTaskRun(task) && !isLost(task));
+  const isExpected = (slot: SlotTaskList): boolean =>
+    hasSlotExhaustedRestarts(slot) || slot.some((task) => shouldTaskRun(task) && !isLost(task));
   const isReached =
     required === undefined
       ? reached > 0 && !behind.some(isExpected) && !isAwaitingUpdate(view, service, slots.length)
       : reached >= required;
   if (isReached) return "reached";
-  return behind.some(isSlotExhausted) || hasFailed(service) ? "failed" : "waiting";
+  return behind.some(hasSlotExhaustedRestarts) || hasFailed(service) ? "failed" : "waiting";
 }
 
 /**
@@ -105,11 +110,17 @@ function countRequiredSlots(
 }
 
 /** Reports whether a global service still has nodes that run only tasks of an older spec. */
-function isAwaitingUpdate(view: SwarmView, service: ServiceRow, currentSlots: number): boolean {
+function isAwaitingUpdate(
+  view: SwarmStateView,
+  service: ServiceRow,
+  currentSlots: number,
+): boolean {
   if (service.job !== undefined) return false;
   const nodeIds = view
     .tasksOfService(service.id)
-    .filter((task) => shouldTaskRun(task) && !isOnLostNode(task, view.nodes.get(task.nodeId)))
+    .filter(
+      (task) => shouldTaskRun(task) && !isTaskNodeUnreachable(task, view.nodes.get(task.nodeId)),
+    )
     .map(({ nodeId }) => nodeId);
   return new Set(nodeIds).size > currentSlots;
 }

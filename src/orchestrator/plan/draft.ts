@@ -1,8 +1,19 @@
-import type { NodeRow, ServiceRow, SwarmChange, TaskReasonBy, TaskRow } from "../../model/index.ts";
-import { FitnessChecker, type PlacementFitness } from "./fitness.ts";
+import type {
+  NodeRow,
+  ServiceRow,
+  SwarmChange,
+  TaskDecisionSource,
+  TaskRow,
+} from "../../model/index.ts";
+import { TaskPlacementChecker, type TaskPlacementStatus } from "./fitness.ts";
 import type { PlanState } from "./plan-state.ts";
-import { getSlotKey, type ServiceTasks, type Slot, type SlotKey } from "./service-tasks.ts";
-import { SpecMatcher } from "./spec-matcher.ts";
+import {
+  getSlotKey,
+  type ServiceTaskIndex,
+  type SlotKey,
+  type SlotTaskList,
+} from "./service-tasks.ts";
+import { TaskSpecMatcher } from "./spec-matcher.ts";
 import { isRunning } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 
@@ -33,7 +44,7 @@ export interface PlanContext {
 }
 
 export interface StopReason {
-  readonly by: TaskReasonBy;
+  readonly by: TaskDecisionSource;
   readonly message: string;
   /** Deletes the task once it has stopped, instead of keeping it as history. */
   readonly remove?: boolean;
@@ -49,10 +60,10 @@ export class ServiceDraft {
   /** Describes the dependency that the current spec waits for, if any. */
   unmetDependency: string | undefined;
   #service: ServiceRow;
-  #specMatcher: SpecMatcher;
-  #fitness: FitnessChecker;
+  #specMatcher: TaskSpecMatcher;
+  #fitness: TaskPlacementChecker;
   readonly #serviceBefore: ServiceRow;
-  readonly #slots: Map<SlotKey, Slot>;
+  readonly #slots: Map<SlotKey, SlotTaskList>;
   /** Slots that may need work. */
   readonly #open = new Set<SlotKey>();
   readonly #touched = new Map<string, TaskRow>();
@@ -64,15 +75,15 @@ export class ServiceDraft {
     context: PlanContext,
     planState: PlanState,
     service: ServiceRow,
-    tasks: ServiceTasks,
+    tasks: ServiceTaskIndex,
   ) {
     this.context = context;
     this.planState = planState;
     this.#service = service;
     this.#serviceBefore = service;
     this.unmetDependency = context.findUnmetDependency(service);
-    this.#specMatcher = new SpecMatcher(service, this.findNode);
-    this.#fitness = new FitnessChecker(service, planState.nodeLoads);
+    this.#specMatcher = new TaskSpecMatcher(service, this.findNode);
+    this.#fitness = new TaskPlacementChecker(service, planState.nodeLoads);
     this.#slots = new Map(tasks.slots);
     for (const key of tasks.dirty) {
       const slot = this.slot(key);
@@ -87,7 +98,7 @@ export class ServiceDraft {
   }
 
   /** Returns a snapshot of all slots, so that callers can modify the draft while iterating. */
-  slots(): readonly (readonly [SlotKey, Slot])[] {
+  slots(): readonly (readonly [SlotKey, SlotTaskList])[] {
     return [...this.#slots];
   }
 
@@ -95,7 +106,7 @@ export class ServiceDraft {
    * Returns the slots that may need changes. All other slots are settled, which means that they
    * have exactly one task and it is running as desired on a suitable node.
    */
-  openSlots(): readonly (readonly [SlotKey, Slot])[] {
+  openSlots(): readonly (readonly [SlotKey, SlotTaskList])[] {
     return [...this.#open].map((key) => [key, this.slot(key)]);
   }
 
@@ -109,7 +120,7 @@ export class ServiceDraft {
     return this.#areSettledCurrent && this.#service === this.#serviceBefore;
   }
 
-  slot(key: SlotKey): Slot {
+  slot(key: SlotKey): SlotTaskList {
     return this.#slots.get(key) ?? [];
   }
 
@@ -137,14 +148,14 @@ export class ServiceDraft {
     this.planState.nodeLoads.host(nodeId)?.node;
 
   /** Returns whether a task can stay on its node. */
-  getFitness(task: TaskRow): PlacementFitness {
+  getFitness(task: TaskRow): TaskPlacementStatus {
     return this.#fitness.of(task);
   }
 
   changeService(changes: Partial<ServiceRow>): void {
     this.#service = { ...this.#service, ...changes };
-    this.#specMatcher = new SpecMatcher(this.#service, this.findNode);
-    this.#fitness = new FitnessChecker(this.#service, this.planState.nodeLoads);
+    this.#specMatcher = new TaskSpecMatcher(this.#service, this.findNode);
+    this.#fitness = new TaskPlacementChecker(this.#service, this.planState.nodeLoads);
     this.planState.putService(this.#service.id, this.#service);
     // Recheck the dependencies, because new ports, a new job run or a rollback can change which
     // tasks count as current.
@@ -183,7 +194,7 @@ export class ServiceDraft {
     this.planState.putTask(task.id, undefined);
   }
 
-  #isSettled([task, ...others]: Slot): boolean {
+  #isSettled([task, ...others]: SlotTaskList): boolean {
     if (task === undefined || others.length > 0 || task.jobIteration !== undefined) return false;
     return (
       task.desiredState === "running" && isRunning(task) && this.getFitness(task).kind === "good"

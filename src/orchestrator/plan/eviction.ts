@@ -1,5 +1,5 @@
 import type { TaskRow } from "../../model/index.ts";
-import { hasEnded, shouldTaskRun } from "./states.ts";
+import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 /**
  * Returns a copy of the task that is marked as stopped by a user. The planner then creates a
@@ -7,7 +7,8 @@ import { hasEnded, shouldTaskRun } from "./states.ts";
  * it is returned unchanged.
  */
 export function evictTask(task: TaskRow, now: number): TaskRow {
-  if (task.desiredState === "remove" || (!shouldTaskRun(task) && !hasEnded(task))) return task;
+  if (task.desiredState === "remove" || (!shouldTaskRun(task) && !isTaskTerminal(task)))
+    return task;
   return {
     ...task,
     desiredState: "shutdown",

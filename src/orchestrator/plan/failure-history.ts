@@ -3,14 +3,14 @@ import { NODE_FAILURE_THRESHOLD, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
 import { endedWithinMonitorPeriod } from "./restart-policy.ts";
 
 /** Returns whether a node should be ranked last, either for the whole service or for one slot. */
-export type FailureHistory = (nodeId: string, slot?: number) => boolean;
+export type NodeFailurePredicate = (nodeId: string, slot?: number) => boolean;
 
 /**
  * Finds the nodes on which tasks of the current spec recently failed. A node with repeated failures
  * is ranked last for the whole service. A node on which a task failed right after starting is
  * ranked last for that task's slot.
  */
-export function buildFailureHistory(draft: ServiceDraft): FailureHistory {
+export function buildNodeFailurePredicate(draft: ServiceDraft): NodeFailurePredicate {
   const { now } = draft.context;
   const byNode = new Map<string, number>();
   const earlyFailures = new Set<string>();

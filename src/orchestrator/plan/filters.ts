@@ -1,5 +1,5 @@
 import {
-  CAPABILITY_TITLES,
+  CAPABILITY_DISPLAY_NAMES,
   matchesNodeSelectors,
   type NodeRow,
   normalizeArchitecture,
@@ -9,10 +9,10 @@ import {
 import { satisfiesAffinity } from "./affinity.ts";
 import { findMissingCapability } from "./capabilities.ts";
 import { getFreeGenericResources } from "./generic-resources.ts";
-import type { Host } from "./node-loads.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 
-export type FilterName =
+export type SchedulerFilterName =
   | "ready"
   | "capabilities"
   | "resources"
@@ -25,8 +25,8 @@ export type FilterName =
   | "max-replicas";
 
 interface Filter {
-  readonly name: FilterName;
-  passes(host: Host, needs: TaskRequirements): boolean;
+  readonly name: SchedulerFilterName;
+  passes(host: SchedulerNodeInfo, needs: TaskRequirements): boolean;
   /** Describes the excluded nodes in a pending task's error message. */
   explain(nodes: number): string;
 }
@@ -39,7 +39,7 @@ const nodes = (count: number): string => (count === 1 ? "1 node" : `${count} nod
 const FILTERS: readonly Filter[] = [
   {
     name: "ready",
-    passes: ({ available, node }, { placement }) => available || acceptsTasks(node, placement),
+    passes: ({ available, node }, { placement }) => available || isNodeSchedulable(node, placement),
     explain: (count) => `${nodes(count)} not available for new tasks`,
   },
   {
@@ -87,19 +87,28 @@ const FILTERS: readonly Filter[] = [
 ];
 
 /** Reports whether the state and availability of a node allow a new task. */
-export function acceptsTasks({ status, spec }: NodeRow, placement: Placement | undefined): boolean {
+export function isNodeSchedulable(
+  { status, spec }: NodeRow,
+  placement: Placement | undefined,
+): boolean {
   const isAllowed = spec.Availability === "pause" && placement?.AllowPaused === true;
   return status.state === "ready" && (spec.Availability === "active" || isAllowed);
 }
 
 /** Returns the first filter that excludes the node, or `undefined` if the task fits. */
-export function findFailingFilter(host: Host, needs: TaskRequirements): FilterName | undefined {
+export function findFailingFilter(
+  host: SchedulerNodeInfo,
+  needs: TaskRequirements,
+): SchedulerFilterName | undefined {
   for (const filter of FILTERS) if (!filter.passes(host, needs)) return filter.name;
   return undefined;
 }
 
 /** Returns all filters that exclude the node. */
-export function listFailingFilters(host: Host, needs: TaskRequirements): readonly FilterName[] {
+export function listFailingFilters(
+  host: SchedulerNodeInfo,
+  needs: TaskRequirements,
+): readonly SchedulerFilterName[] {
   const names = FILTERS.filter((filter) => !filter.passes(host, needs)).map(({ name }) => name);
   // The plugins of a node are unknown while its engine is unusable.
   return names.includes("capabilities") ? names.filter((name) => name !== "plugins") : names;
@@ -110,7 +119,7 @@ export function listFailingFilters(host: Host, needs: TaskRequirements): readonl
  * resources on 2 nodes)`.
  */
 export function formatUnschedulableError(
-  excluded: Readonly<Partial<Record<FilterName, number>>>,
+  excluded: Readonly<Partial<Record<SchedulerFilterName, number>>>,
 ): string {
   const reasons = FILTERS.map((filter) => ({ filter, count: excluded[filter.name] ?? 0 })).filter(
     ({ count }) => count > 0,
@@ -128,21 +137,24 @@ export function formatUnschedulableError(
  * fixing that node lets the task start.
  */
 export function explainMissingCapability(
-  hosts: Iterable<Host>,
+  hosts: Iterable<SchedulerNodeInfo>,
   needs: TaskRequirements,
 ): string | undefined {
   let fallback: string | undefined;
   for (const { node, available } of hosts) {
     const unmet = available ? findMissingCapability(node, needs.capabilities) : undefined;
     if (unmet === undefined) continue;
-    const text = `${CAPABILITY_TITLES[unmet.capability]} are unavailable on ${node.description?.Hostname || node.id}: ${unmet.reason}`;
+    const text = `${CAPABILITY_DISPLAY_NAMES[unmet.capability]} are unavailable on ${node.description?.Hostname || node.id}: ${unmet.reason}`;
     if (needs.meetsConstraints(node)) return text;
     fallback ??= text;
   }
   return fallback;
 }
 
-function hasResources(host: Host, { nanoCpus, memoryBytes, generic }: TaskRequirements): boolean {
+function hasResources(
+  host: SchedulerNodeInfo,
+  { nanoCpus, memoryBytes, generic }: TaskRequirements,
+): boolean {
   if (nanoCpus > 0 && host.nanoCpus + nanoCpus > host.ownNanoCpus) return false;
   if (memoryBytes > 0 && host.memoryBytes + memoryBytes > host.ownMemoryBytes) return false;
   for (const [kind, amount] of generic)
@@ -150,7 +162,7 @@ function hasResources(host: Host, { nanoCpus, memoryBytes, generic }: TaskRequir
   return true;
 }
 
-function hasPlugins({ node }: Host, { plugins }: TaskRequirements): boolean {
+function hasPlugins({ node }: SchedulerNodeInfo, { plugins }: TaskRequirements): boolean {
   if (plugins.length === 0) return true;
   const own = node.description?.Engine.Plugins ?? [];
   // An engine that lists no log drivers is too old to report them, so assume that it has any
@@ -168,7 +180,7 @@ function hasPlugins({ node }: Host, { plugins }: TaskRequirements): boolean {
   });
 }
 
-function hasPlatform({ node }: Host, { platforms }: TaskRequirements): boolean {
+function hasPlatform({ node }: SchedulerNodeInfo, { platforms }: TaskRequirements): boolean {
   if (platforms.length === 0) return true;
   const own = node.description?.Platform;
   const same = (wanted: string | undefined, actual: string | undefined): boolean =>

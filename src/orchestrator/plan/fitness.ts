@@ -1,48 +1,48 @@
 import {
-  CAPABILITY_TITLES,
+  CAPABILITY_DISPLAY_NAMES,
   getDriverCapability,
-  isOnLostEngine,
+  isTaskEngineUnreachable,
   matchesNodeSelectors,
   type NodeRow,
   type ServiceRow,
-  type TaskReasonBy,
+  type TaskDecisionSource,
   type TaskRow,
 } from "../../model/index.ts";
 import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
-import { type Host, isPlaced, type NodeLoads } from "./node-loads.ts";
+import { isTaskScheduled, type NodeLoadTracker, type SchedulerNodeInfo } from "./node-loads.ts";
 import { hasLeftCluster } from "./node-status.ts";
 import { findOvercommittedTasks, isWithinCapacity } from "./overcommit.ts";
-import { mayHaveStarted, shouldTaskRun } from "./states.ts";
+import { hasTaskBegunStarting, shouldTaskRun } from "./states.ts";
 
 /**
  * Whether a task can stay on its node. `good`: it can. `lost`: the node is down or removed, so the
  * task's state is unknown. `moving`: the task may be healthy but must be relocated.
  */
-export type PlacementFitness =
+export type TaskPlacementStatus =
   | { readonly kind: "good" }
   | { readonly kind: "lost"; readonly gone: boolean; readonly message?: string }
-  | { readonly kind: "moving"; readonly by: TaskReasonBy; readonly message: string };
+  | { readonly kind: "moving"; readonly by: TaskDecisionSource; readonly message: string };
 
-const GOOD: PlacementFitness = { kind: "good" };
-const GONE: PlacementFitness = { kind: "lost", gone: true };
-const DOWN: PlacementFitness = { kind: "lost", gone: false };
-const ENGINE_LOST: PlacementFitness = {
+const GOOD: TaskPlacementStatus = { kind: "good" };
+const GONE: TaskPlacementStatus = { kind: "lost", gone: true };
+const DOWN: TaskPlacementStatus = { kind: "lost", gone: false };
+const ENGINE_LOST: TaskPlacementStatus = {
   kind: "lost",
   gone: false,
   message: "the Docker Engine of the node is unavailable",
 };
-const DRAINED: PlacementFitness = { kind: "moving", by: "drain", message: "node is drained" };
-const LEAVING: PlacementFitness = {
+const DRAINED: TaskPlacementStatus = { kind: "moving", by: "drain", message: "node is drained" };
+const LEAVING: TaskPlacementStatus = {
   kind: "moving",
   by: "drain",
   message: "node is leaving the cluster",
 };
-const MISPLACED: PlacementFitness = {
+const MISPLACED: TaskPlacementStatus = {
   kind: "moving",
   by: "constraint",
   message: "assigned node no longer meets constraints",
 };
-const TOO_SMALL: PlacementFitness = {
+const TOO_SMALL: TaskPlacementStatus = {
   kind: "moving",
   by: "resources",
   message: "assigned node no longer has the resources that it reserved",
@@ -54,43 +54,44 @@ const TOO_SMALL: PlacementFitness = {
  * `checkDriver` reschedules such a task.
  */
 function mayHaveReachedEngine(task: TaskRow): boolean {
-  return isPlaced(task) && (mayHaveStarted(task) || !shouldTaskRun(task));
+  return isTaskScheduled(task) && (hasTaskBegunStarting(task) || !shouldTaskRun(task));
 }
 
 /** Marks an unstarted task for relocation if its node's task driver is no longer available. */
-function checkDriver(task: TaskRow, { description }: NodeRow): PlacementFitness | undefined {
+function checkDriver(task: TaskRow, { description }: NodeRow): TaskPlacementStatus | undefined {
   const missing = description?.MissingCapabilities;
-  if (missing === undefined || mayHaveStarted(task) || !isPlaced(task)) return undefined;
+  if (missing === undefined || hasTaskBegunStarting(task) || !isTaskScheduled(task))
+    return undefined;
   const capability = getDriverCapability(task);
   if (missing[capability] === undefined) return undefined;
   return {
     kind: "moving",
     by: "scheduler",
-    message: `${CAPABILITY_TITLES[capability]} are unavailable on the assigned node`,
+    message: `${CAPABILITY_DISPLAY_NAMES[capability]} are unavailable on the assigned node`,
   };
 }
 
 /** Evaluates whether the tasks of one service can stay on their nodes. */
-export class FitnessChecker {
-  readonly #nodeLoads: NodeLoads;
+export class TaskPlacementChecker {
+  readonly #nodeLoads: NodeLoadTracker;
   readonly #service: ServiceRow;
   /** Constraint predicates, cached by spec index. */
   readonly #tests = new Map<number, NodePredicate | undefined>();
   /** The tasks whose reservations no longer fit, by node ID. */
   readonly #evictedByNode = new Map<string, ReadonlySet<string>>();
 
-  constructor(service: ServiceRow, nodeLoads: NodeLoads) {
+  constructor(service: ServiceRow, nodeLoads: NodeLoadTracker) {
     this.#service = service;
     this.#nodeLoads = nodeLoads;
   }
 
-  of(task: TaskRow): PlacementFitness {
+  of(task: TaskRow): TaskPlacementStatus {
     if (task.nodeId === "") return GOOD;
     const host = this.#nodeLoads.host(task.nodeId);
     if (host === undefined || hasLeftCluster(host.node)) return GONE;
     const { node } = host;
     if (node.status.state === "down") return DOWN;
-    if (isOnLostEngine(task, node) && mayHaveReachedEngine(task)) return ENGINE_LOST;
+    if (isTaskEngineUnreachable(task, node) && mayHaveReachedEngine(task)) return ENGINE_LOST;
     if (node.status.state === "disconnected") return LEAVING;
     if (node.spec.Availability === "drain") return DRAINED;
     const blocked = checkDriver(task, node);
@@ -105,7 +106,7 @@ export class FitnessChecker {
     return this.#exceedsCapacity(task, host) ? TOO_SMALL : GOOD;
   }
 
-  #exceedsCapacity({ id, nodeId, spec }: TaskRow, host: Host): boolean {
+  #exceedsCapacity({ id, nodeId, spec }: TaskRow, host: SchedulerNodeInfo): boolean {
     if (spec.Resources?.Reservations === undefined || isWithinCapacity(host)) return false;
     const known = this.#evictedByNode.get(nodeId) ?? findOvercommittedTasks(host);
     this.#evictedByNode.set(nodeId, known);

@@ -1,5 +1,5 @@
 import type { GenericResource } from "../../model/index.ts";
-import type { Host } from "./node-loads.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 
 interface FreeResources {
@@ -10,7 +10,7 @@ interface FreeResources {
 
 /** Returns a node's unreserved amount of a generic resource, such as `gpu`. */
 export function getFreeGenericResources(
-  { node, generic, named }: Host,
+  { node, generic, named }: SchedulerNodeInfo,
   kind: string,
 ): FreeResources {
   let amount = -(generic.get(kind) ?? 0);
@@ -25,7 +25,7 @@ export function getFreeGenericResources(
 
 /** Selects the generic resources to assign to a task. The node must have enough. */
 export function claimGenericResources(
-  host: Host,
+  host: SchedulerNodeInfo,
   { generic }: TaskRequirements,
 ): readonly GenericResource[] {
   return [...generic].flatMap(([Kind, amount]): readonly GenericResource[] => {

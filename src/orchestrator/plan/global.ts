@@ -1,17 +1,17 @@
 import type { NodeRow } from "../../model/index.ts";
 import { compilePlacement } from "./constraint-match.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { acceptsTasks } from "./filters.ts";
+import { isNodeSchedulable } from "./filters.ts";
 import { isSlotOccupied } from "./identity.ts";
 import { addTask } from "./new-task.ts";
 import { getRelocationCause } from "./restart.ts";
-import { isSlotExhausted, shouldTaskRun } from "./states.ts";
+import { hasSlotExhaustedRestarts, shouldTaskRun } from "./states.ts";
 
 /**
  * Maintains one task on each eligible node. Tasks on a down node are left unchanged, since they
  * cannot run elsewhere.
  */
-export function planGlobal(draft: ServiceDraft): void {
+export function planGlobalService(draft: ServiceDraft): void {
   for (const [, slot] of draft.slots()) {
     for (const task of slot) {
       if (!shouldTaskRun(task)) continue;
@@ -22,7 +22,8 @@ export function planGlobal(draft: ServiceDraft): void {
   }
   for (const node of listEligibleNodes(draft)) {
     const slot = draft.slot(node.id);
-    if (slot.some(shouldTaskRun) || isSlotExhausted(slot) || isSlotOccupied(draft, slot)) continue;
+    if (slot.some(shouldTaskRun) || hasSlotExhaustedRestarts(slot) || isSlotOccupied(draft, slot))
+      continue;
     addTask(draft, {
       slot: 0,
       nodeId: node.id,
@@ -39,6 +40,6 @@ export function listEligibleNodes({ service, planState }: ServiceDraft): readonl
   const allows = compilePlacement(Placement);
   const nodes: NodeRow[] = [];
   for (const { node } of planState.nodeLoads.hosts())
-    if (acceptsTasks(node, Placement) && allows(node)) nodes.push(node);
+    if (isNodeSchedulable(node, Placement) && allows(node)) nodes.push(node);
   return nodes;
 }

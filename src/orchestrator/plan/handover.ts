@@ -2,12 +2,12 @@ import { isTaskReady, type TaskRow } from "../../model/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { findFailingFilter } from "./filters.ts";
-import { MAX_LOST_SHUTDOWN_DELAY_MS } from "./limits.ts";
-import { getAssumedRunningUntil } from "./liveness.ts";
-import { isHeld } from "./place.ts";
+import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
+import { getPresumedRunningDeadline } from "./liveness.ts";
+import { isPendingTaskBlocked } from "./place.ts";
 import { splitByJobRun } from "./restart.ts";
-import { getSlotKey, type Slot } from "./service-tasks.ts";
-import { getTaskStateRank, hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
+import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getTaskRequirements } from "./task-requirements.ts";
 import { getUpdateBudget, hasUpdateBudget } from "./update-config.ts";
 
@@ -18,14 +18,14 @@ const PREPARED = getTaskStateRank("ready");
  * once the new task is available. With stop-first order, the old task stops once the new task is
  * prepared, and the new task starts afterwards.
  */
-export function planHandover(draft: ServiceDraft): void {
+export function planTaskHandover(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots())
     for (const chain of splitByJobRun(slot)) handOver(draft, chain);
 }
 
-function handOver(draft: ServiceDraft, chain: Slot): void {
+function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const [candidate, ...older] = chain.filter(shouldTaskRun);
-  if (candidate === undefined || hasEnded(candidate)) return;
+  if (candidate === undefined || isTaskTerminal(candidate)) return;
   const newest = holdBack(draft, candidate);
   const healthy = older.find(
     (task) => isRunning(task) && draft.isCurrent(task) && draft.getFitness(task).kind === "good",
@@ -55,7 +55,7 @@ function handOver(draft: ServiceDraft, chain: Slot): void {
  * since the node is unreachable anyway.
  */
 function isPostponed(draft: ServiceDraft, task: TaskRow, newest: TaskRow): boolean {
-  const latest = newest.createdAt + MAX_LOST_SHUTDOWN_DELAY_MS;
+  const latest = newest.createdAt + MAX_LOST_TASK_SHUTDOWN_DELAY_MS;
   if (
     !draft.planState.isBusyRecovering ||
     !isRunning(newest) ||
@@ -88,7 +88,7 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
   // The new task is not scheduled yet. If the older task's node is down, keep the older task,
   // because its node may recover before the new task is scheduled.
   if (fitness !== "good") return fitness === "moving";
-  if (isHeld(draft, newest)) return false;
+  if (isPendingTaskBlocked(draft, newest)) return false;
   const { planState } = draft;
   planState.putTask(task.id, undefined);
   const host =
@@ -143,14 +143,14 @@ function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
   if (hasUpdateBudget(draft.service.spec) && !isStopFirst(draft, task)) return 0;
   let until = 0;
   for (const other of draft.slot(getSlotKey(task))) {
-    if (other.id === task.id || hasEnded(other)) continue;
+    if (other.id === task.id || isTaskTerminal(other)) continue;
     if (hasUpdateBudget(draft.service.spec) && shouldTaskRun(other)) continue;
     // Two active runs of a job do not block each other, because the overlap policy allowed both.
     if (shouldTaskRun(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
       continue;
     // Failover cannot wait for a lost node. Slots with local data never fail over; see volumes.ts.
     if (other.nodeId !== task.nodeId && draft.getFitness(other).kind === "lost") continue;
-    until = Math.max(until, getAssumedRunningUntil(other, draft.findNode(other.nodeId)));
+    until = Math.max(until, getPresumedRunningDeadline(other, draft.findNode(other.nodeId)));
   }
   return until;
 }

@@ -1,8 +1,13 @@
 import type { TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { holdsIdentity } from "./identity.ts";
-import { MAX_TASK_HISTORY, ORPHAN_AFTER_MS } from "./limits.ts";
-import { getTaskStateRank, hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
+import { holdsSlotIdentity } from "./identity.ts";
+import { MAX_TASK_HISTORY, TASK_ORPHAN_TIMEOUT_MS } from "./limits.ts";
+import {
+  getTaskStateRank,
+  hasSlotExhaustedRestarts,
+  isTaskTerminal,
+  shouldTaskRun,
+} from "./states.ts";
 
 const ASSIGNED = getTaskStateRank("assigned");
 
@@ -20,19 +25,20 @@ export function reapTasks(draft: ServiceDraft): void {
   const keepsRun = Owner !== undefined || Mode.ReplicatedJob?.MaxFailures !== undefined;
   for (const [, slot] of draft.openSlots()) {
     // Keep the last task of a slot that will not be restarted, because it records the reason.
-    const last = isSlotExhausted(slot)
+    const last = hasSlotExhaustedRestarts(slot)
       ? slot.find(({ desiredState }) => desiredState !== "remove")
       : undefined;
     // A slot's active tasks count toward the history limit. This does not apply to jobs, which have
     // one task per run.
     let retained =
       iteration === undefined
-        ? slot.filter((task) => shouldTaskRun(task) && !hasEnded(task)).length
+        ? slot.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task)).length
         : 0;
     for (const task of slot) {
       const isOfRun = iteration !== undefined && task.jobIteration === iteration;
       if ((isOfRun && task.status.state === "complete") || task === last) continue;
-      if (shouldTaskRun(task) && !(hasEnded(task) && task.jobIteration !== iteration)) continue;
+      if (shouldTaskRun(task) && !(isTaskTerminal(task) && task.jobIteration !== iteration))
+        continue;
       if (!isFinal(draft, task, now)) continue;
       retained += 1;
       if (
@@ -60,11 +66,11 @@ function historyLimit({ context: { taskHistory }, service }: ServiceDraft): numb
  * or its node is permanently gone.
  */
 function isFinal(draft: ServiceDraft, task: TaskRow, now: number): boolean {
-  if (hasEnded(task) || getTaskStateRank(task.status.state) < ASSIGNED) return true;
-  if (holdsIdentity(draft, task)) return false;
+  if (isTaskTerminal(task) || getTaskStateRank(task.status.state) < ASSIGNED) return true;
+  if (holdsSlotIdentity(draft, task)) return false;
   const state = draft.getFitness(task);
   if (state.kind !== "lost") return false;
-  const orphanAt = (task.reason?.at ?? now) + ORPHAN_AFTER_MS;
+  const orphanAt = (task.reason?.at ?? now) + TASK_ORPHAN_TIMEOUT_MS;
   if (!state.gone && orphanAt > now) draft.scheduleReplan(orphanAt);
   return state.gone || orphanAt <= now;
 }

@@ -1,22 +1,22 @@
 import type { TaskRow } from "../../model/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft, StopReason } from "./draft.ts";
-import { MAX_NEW_TASKS } from "./limits.ts";
+import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { isPlaced } from "./node-loads.ts";
-import type { Slot, SlotKey } from "./service-tasks.ts";
-import { hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
+import { isTaskScheduled } from "./node-loads.ts";
+import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
+import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 /**
  * Reports whether a task still occupies a slot with a stable identity, as in a StatefulSet. A
  * scheduled task occupies its slot until its node reports that the task has ended, or until the
  * node is removed.
  */
-export function holdsIdentity(draft: ServiceDraft, task: TaskRow): boolean {
+export function holdsSlotIdentity(draft: ServiceDraft, task: TaskRow): boolean {
   return (
     draft.service.spec.Identity !== undefined &&
-    isPlaced(task) &&
-    !hasEnded(task) &&
+    isTaskScheduled(task) &&
+    !isTaskTerminal(task) &&
     draft.findNode(task.nodeId) !== undefined
   );
 }
@@ -25,26 +25,26 @@ export function holdsIdentity(draft: ServiceDraft, task: TaskRow): boolean {
  * Reports whether an existing task still holds the slot's identity, in which case no new task may
  * be created in the slot.
  */
-export function isSlotOccupied(draft: ServiceDraft, slot: Slot): boolean {
-  return slot.some((task) => holdsIdentity(draft, task));
+export function isSlotOccupied(draft: ServiceDraft, slot: SlotTaskList): boolean {
+  return slot.some((task) => holdsSlotIdentity(draft, task));
 }
 
 /** Reports whether a slot of an ordered service must wait for a lower slot to become available. */
-export function awaitsLowerSlot(draft: ServiceDraft, number: number): boolean {
+export function isBlockedByLowerOrdinal(draft: ServiceDraft, number: number): boolean {
   if (draft.service.spec.Identity !== "ordered" || draft.service.job !== undefined) return false;
   for (let lower = 1; lower < number; lower++) if (!isUp(draft, draft.slot(lower))) return true;
   return false;
 }
 
-function isUp(draft: ServiceDraft, slot: Slot): boolean {
-  return isSlotExhausted(slot) || slot.some((task) => checkAvailable(draft, task));
+function isUp(draft: ServiceDraft, slot: SlotTaskList): boolean {
+  return hasSlotExhaustedRestarts(slot) || slot.some((task) => checkAvailable(draft, task));
 }
 
 /** Fills exactly the slots from 1 to `replicas`, and removes all higher ones. */
-export function planIdentitySlots(draft: ServiceDraft, replicas: number): void {
+export function planStatefulReplicas(draft: ServiceDraft, replicas: number): void {
   const isOrdered = draft.service.spec.Identity === "ordered";
   const surplus = draft.slots().filter(([key]) => Number(key) > replicas);
-  stopSlots(draft, surplus, {
+  stopTasksInSlots(draft, surplus, {
     by: "scale",
     message: "the service asks for fewer replicas",
     remove: true,
@@ -52,8 +52,12 @@ export function planIdentitySlots(draft: ServiceDraft, replicas: number): void {
   let created = 0;
   for (let number = 1; number <= replicas; number++) {
     const slot = draft.slot(number);
-    if (!slot.some(shouldTaskRun) && !isSlotExhausted(slot) && !isSlotOccupied(draft, slot)) {
-      if (created++ === MAX_NEW_TASKS) return draft.scheduleReplan(draft.context.now);
+    if (
+      !slot.some(shouldTaskRun) &&
+      !hasSlotExhaustedRestarts(slot) &&
+      !isSlotOccupied(draft, slot)
+    ) {
+      if (created++ === MAX_NEW_TASKS_PER_PLAN) return draft.scheduleReplan(draft.context.now);
       addTask(draft, {
         slot: number,
         desiredState: "running",
@@ -69,15 +73,15 @@ export function planIdentitySlots(draft: ServiceDraft, replicas: number): void {
  * Stops the tasks of these slots, highest slot first. For an ordered service, a slot stops only
  * after all higher ones have ended. Finished tasks are changed only if they are to be removed.
  */
-export function stopSlots(
+export function stopTasksInSlots(
   draft: ServiceDraft,
-  slots: readonly (readonly [SlotKey, Slot])[],
+  slots: readonly (readonly [SlotKey, SlotTaskList])[],
   reason: StopReason,
 ): void {
   const isOrdered = draft.service.spec.Identity === "ordered";
   for (const [key, slot] of slots.toSorted(([a], [b]) => Number(b) - Number(a) || 0)) {
     for (const task of slot)
-      if (reason.remove === true || (shouldTaskRun(task) && !hasEnded(task)))
+      if (reason.remove === true || (shouldTaskRun(task) && !isTaskTerminal(task)))
         draft.stop(task, reason);
     if (isOrdered && typeof key === "number" && isSlotOccupied(draft, slot)) return;
   }

@@ -1,6 +1,6 @@
 import type { TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import type { Slot } from "./service-tasks.ts";
+import type { SlotTaskList } from "./service-tasks.ts";
 import { shouldTaskRun } from "./states.ts";
 
 /** Ends a job's run once it has exceeded `MaxFailures`. Returns whether the run has failed. */
@@ -26,7 +26,7 @@ export function enforceFailureLimit(draft: ServiceDraft): boolean {
  * Returns a slot's failure count: the number of failed tasks, including pruned tasks, plus the
  * number of container restarts.
  */
-function countFailures(slot: Slot): number {
+function countFailures(slot: SlotTaskList): number {
   const failed = slot.filter(({ status }) => ["failed", "rejected"].includes(status.state));
   const tasks = Math.max(failed.length, (failed[0]?.restarts?.count ?? -1) + 1);
   return slot.reduce((sum, task) => sum + countContainerRestarts(task), tasks);

@@ -2,13 +2,13 @@ import type { TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { listEligibleNodes } from "./global.ts";
 import { isSlotOccupied } from "./identity.ts";
-import { MAX_NEW_TASKS } from "./limits.ts";
+import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { isUnplaced } from "./place.ts";
+import { needsScheduling } from "./place.ts";
 import { getRelocationCause } from "./restart.ts";
 import { getJobSchedule } from "./schedule.ts";
-import type { Slot, SlotKey } from "./service-tasks.ts";
-import { hasEnded, isSlotExhausted, shouldTaskRun } from "./states.ts";
+import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
+import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 /**
  * Runs a job's tasks to completion, once per run. A new run cancels the previous run's unfinished
@@ -20,7 +20,7 @@ export function planJob(draft: ServiceDraft): void {
   const { scheduled, overlap } = getJobSchedule(service);
   for (const [, slot] of draft.slots()) {
     for (const task of slot) {
-      if (!shouldTaskRun(task) || hasEnded(task)) continue;
+      if (!shouldTaskRun(task) || isTaskTerminal(task)) continue;
       const fitness = draft.getFitness(task);
       if (task.jobIteration !== job.iteration && overlap !== "allow") {
         draft.stop(task, {
@@ -30,7 +30,7 @@ export function planJob(draft: ServiceDraft): void {
         });
       } else if (
         task.jobIteration === job.iteration &&
-        isUnplaced(task) &&
+        needsScheduling(task) &&
         !draft.isCurrent(task)
       ) {
         draft.stop(task, {
@@ -60,7 +60,11 @@ function planCompletions(draft: ServiceDraft, iteration: number): void {
     if (state !== "none") started.add(key);
     if (state === "active") active += 1;
   }
-  const missing = Math.min(TotalCompletions - started.size, MaxConcurrent - active, MAX_NEW_TASKS);
+  const missing = Math.min(
+    TotalCompletions - started.size,
+    MaxConcurrent - active,
+    MAX_NEW_TASKS_PER_PLAN,
+  );
   for (let slot = 1, created = 0; created < missing; slot++) {
     if (started.has(slot)) continue;
     addTask(draft, {
@@ -71,7 +75,7 @@ function planCompletions(draft: ServiceDraft, iteration: number): void {
     });
     created += 1;
   }
-  if (missing === MAX_NEW_TASKS) draft.scheduleReplan(draft.context.now);
+  if (missing === MAX_NEW_TASKS_PER_PLAN) draft.scheduleReplan(draft.context.now);
 }
 
 function planGlobalJob(draft: ServiceDraft, iteration: number): void {
@@ -98,12 +102,12 @@ function hasFinished(draft: ServiceDraft, iteration: number): boolean {
 }
 
 /** Returns a slot's progress in a run. `done` means completed or permanently failed. */
-function getRunState(slot: Slot, iteration: number): "none" | "active" | "done" {
+function getRunState(slot: SlotTaskList, iteration: number): "none" | "active" | "done" {
   const own = slot.filter(
     (task) => task.jobIteration === iteration && task.desiredState !== "remove",
   );
   if (own.length === 0) return "none";
-  if (own.some(isCompleted) || isSlotExhausted(own)) return "done";
+  if (own.some(isCompleted) || hasSlotExhaustedRestarts(own)) return "done";
   return own.some(shouldTaskRun) ? "active" : "none";
 }
 

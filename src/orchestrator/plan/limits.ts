@@ -1,5 +1,5 @@
 /** Default number of tasks retained per slot, including the running one. Matches Swarm. */
-export const DEFAULT_TASK_HISTORY = 5;
+export const DEFAULT_TASK_HISTORY_LIMIT = 5;
 /** Hard limit on tasks retained per slot, because every server holds each row in memory. */
 export const MAX_TASK_HISTORY = 1_000;
 /**
@@ -24,20 +24,20 @@ export const FAILOVER_RECHECK_DELAY_MS = 250;
  * Delay for batching the shutdown of replaced tasks on lost nodes. It is not urgent, since those
  * nodes are unreachable.
  */
-export const LOST_SHUTDOWN_DELAY_MS = 500;
+export const LOST_TASK_SHUTDOWN_DELAY_MS = 500;
 /**
  * While this many failovers are in progress, the planner defers stopping the old tasks, which would
- * double the number of writes. Each stop is deferred for at most `MAX_LOST_SHUTDOWN_DELAY_MS`.
+ * double the number of writes. Each stop is deferred for at most `MAX_LOST_TASK_SHUTDOWN_DELAY_MS`.
  */
-export const BUSY_RECOVERY_THRESHOLD = 100;
-export const MAX_LOST_SHUTDOWN_DELAY_MS = 10_000;
+export const FAILOVER_BACKLOG_THRESHOLD = 100;
+export const MAX_LOST_TASK_SHUTDOWN_DELAY_MS = 10_000;
 /**
  * How long a replacement task waits for the old task to stop, if the old task never started and its
  * node is ready.
  */
-export const UNSTARTED_STOP_WAIT_MS = 10_000;
+export const PENDING_TASK_STOP_TIMEOUT_MS = 10_000;
 /** Default time for which an update monitors a new task for failure. Matches Swarm. */
-export const DEFAULT_MONITOR_MS = 5_000;
+export const DEFAULT_UPDATE_MONITOR_MS = 5_000;
 /**
  * Maximum number of restart timestamps stored for a restart policy with a `Window`. If
  * `MaxAttempts` is larger, both the attempt limit and the window are scaled down by the same ratio.
@@ -53,17 +53,17 @@ export const NODE_FAILURE_WINDOW_MS = 300_000;
  * Maximum new tasks per service in one plan, so that it fits in an event-loop tick. The rest follow
  * in the next plan.
  */
-export const MAX_NEW_TASKS = 500;
+export const MAX_NEW_TASKS_PER_PLAN = 500;
 /**
  * Maximum number of tasks per plan that are placed one at a time. Affinity rules require this, and
  * each such placement evaluates every node.
  */
-export const MAX_SINGLE_PLACEMENTS = 50;
+export const MAX_AFFINITY_TASKS_PER_PLAN = 50;
 /**
  * Time after which the tasks of a down node are orphaned and their resources released. Matches
  * Swarm.
  */
-export const ORPHAN_AFTER_MS = 24 * 3_600_000;
+export const TASK_ORPHAN_TIMEOUT_MS = 24 * 3_600_000;
 /**
  * Default time that a task may take to start during an update before it counts as failed. Allows
  * for an image pull.
@@ -75,23 +75,23 @@ export const MAX_SERVICE_VERSIONS = 10;
  * Maximum concurrent runs of a scheduled job that allows overlap, so that a hung job cannot fill
  * the cluster.
  */
-export const MAX_OVERLAPPING_RUNS = 10;
+export const MAX_CONCURRENT_JOB_RUNS = 10;
 /** First automatically assigned VXLAN ID. As in Swarm, lower IDs are reserved for manual use. */
 export const FIRST_VXLAN_ID = 4_096;
 /** Range of automatically assigned published ports. Matches Swarm and Kubernetes. */
-export const FIRST_AUTOMATIC_PORT = 30_000;
-export const LAST_AUTOMATIC_PORT = 32_767;
+export const DYNAMIC_PORT_RANGE_START = 30_000;
+export const DYNAMIC_PORT_RANGE_END = 32_767;
 /** Maximum number of nodes that an explanation lists by name. */
-export const MAX_NAMED_NODES = 3;
+export const MAX_NODES_IN_EXPLANATION = 3;
 /** Maximum number of tasks in one explanation. */
-export const MAX_EXPLAINED_TASKS = 200;
+export const MAX_TASKS_IN_EXPLANATION = 200;
 /**
  * Limits concurrent rebalancing moves to one for every this many ready nodes. At least one move is
  * always allowed.
  */
-export const NODES_PER_REBALANCE_MOVE = 10;
+export const NODES_PER_CONCURRENT_REBALANCE = 10;
 /** Maximum number of moves in a rebalancing preview. */
-export const MAX_PREVIEWED_MOVES = 1_000;
+export const MAX_REBALANCE_PREVIEW_MOVES = 1_000;
 /**
  * Default time for which a node keeps its tasks after its agent stops gracefully. It is long enough
  * for an upgrade.
@@ -99,4 +99,4 @@ export const MAX_PREVIEWED_MOVES = 1_000;
 export const DEFAULT_RESTART_GRACE_MS = 30_000;
 /** Swarm's default heartbeat period, and the number of periods after which a node is down. */
 export const DEFAULT_HEARTBEAT_MS = 5_000;
-export const MISSED_HEARTBEATS = 3;
+export const MAX_MISSED_HEARTBEATS = 3;

@@ -1,12 +1,12 @@
 import type { NodeRow, TaskRow } from "../../model/index.ts";
-import { UNSTARTED_STOP_WAIT_MS } from "./limits.ts";
-import { isPlaced } from "./node-loads.ts";
-import { getTaskStateRank, hasEnded, shouldTaskRun } from "./states.ts";
+import { PENDING_TASK_STOP_TIMEOUT_MS } from "./limits.ts";
+import { isTaskScheduled } from "./node-loads.ts";
+import { getTaskStateRank, isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 const STARTING = getTaskStateRank("starting");
 
 /** Returns whether the task's node has ever reported an attempt to start it. */
-export function hasStarted({ status }: TaskRow): boolean {
+export function hasTaskEverStarted({ status }: TaskRow): boolean {
   if (status.startedAt !== undefined) return true;
   if (status.state === "shutdown") return status.containerId !== "" || status.pid !== 0;
   return status.state !== "rejected" && getTaskStateRank(status.state) >= STARTING;
@@ -20,8 +20,11 @@ export function hasStarted({ status }: TaskRow): boolean {
  * node reports starts promptly, so such a task counts as stopped after a timeout, even if a broken
  * Docker Engine prevents its cleanup.
  */
-export function getAssumedRunningUntil(task: TaskRow, node: NodeRow | undefined): number {
-  if (!isPlaced(task) || hasEnded(task)) return 0;
-  const isAbandoned = !shouldTaskRun(task) && !hasStarted(task) && node?.status.state === "ready";
-  return isAbandoned ? (task.reason?.at ?? 0) + UNSTARTED_STOP_WAIT_MS : Number.POSITIVE_INFINITY;
+export function getPresumedRunningDeadline(task: TaskRow, node: NodeRow | undefined): number {
+  if (!isTaskScheduled(task) || isTaskTerminal(task)) return 0;
+  const isAbandoned =
+    !shouldTaskRun(task) && !hasTaskEverStarted(task) && node?.status.state === "ready";
+  return isAbandoned
+    ? (task.reason?.at ?? 0) + PENDING_TASK_STOP_TIMEOUT_MS
+    : Number.POSITIVE_INFINITY;
 }

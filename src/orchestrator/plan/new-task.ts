@@ -1,12 +1,12 @@
 import {
   listTaskPorts,
-  type TaskReasonBy,
-  type TaskRestarts,
+  type TaskDecisionSource,
+  type TaskRestartHistory,
   type TaskRow,
   type TaskState,
 } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { isPlaced } from "./node-loads.ts";
+import { isTaskScheduled } from "./node-loads.ts";
 import { getSlotKey } from "./service-tasks.ts";
 import { isBelowPartition } from "./update-config.ts";
 
@@ -16,9 +16,9 @@ interface NewTask {
   readonly nodeId?: string;
   readonly desiredState: TaskState;
   readonly notBefore?: number | undefined;
-  readonly restarts?: TaskRestarts | undefined;
+  readonly restarts?: TaskRestartHistory | undefined;
   /** The reason for creating the task. The `why` command shows it. */
-  readonly by: TaskReasonBy;
+  readonly by: TaskDecisionSource;
   readonly message: string;
 }
 
@@ -68,7 +68,7 @@ export function addTask(
 }
 
 /** Reports whether a task's replacement must use the same spec version as the task. */
-export function keepsVersion(draft: ServiceDraft, task: TaskRow): boolean {
+export function mustKeepSpecVersion(draft: ServiceDraft, task: TaskRow): boolean {
   return draft.isCurrent(task) || findRetainedVersion(draft, task) !== undefined;
 }
 
@@ -85,7 +85,7 @@ function findRetainedVersion(
   const isPartitioned = position.slot !== 0 && isBelowPartition(draft.service, position);
   if (!isPartitioned && draft.unmetDependency === undefined) return undefined;
   const slot = draft.slot(getSlotKey(position));
-  const previous = isPartitioned ? (slot[0] ?? draft.slot(1)[0]) : slot.find(isPlaced);
+  const previous = isPartitioned ? (slot[0] ?? draft.slot(1)[0]) : slot.find(isTaskScheduled);
   if (previous === undefined || draft.isCurrent(previous)) return undefined;
   // A slot that was scaled down or suspended is not serving traffic, so it can wait for the new
   // version instead of restarting the old one.

@@ -7,7 +7,7 @@ import { getTaskStateRank, shouldTaskRun } from "./states.ts";
 export type NodeLookup = (nodeId: string) => NodeRow | undefined;
 
 /** A node and the resources that its tasks use. */
-export interface Host {
+export interface SchedulerNodeInfo {
   readonly node: NodeRow;
   /** Number of running or starting tasks on the node, excluding those that were told to stop. */
   readonly tasks: number;
@@ -36,9 +36,9 @@ export interface Host {
  * Task counts by service and then by node. The service is the outer key because the scheduler looks
  * up the same service for every node when it places a task.
  */
-type ServiceCounts = Map<string, Map<Host, number>>;
+type ServiceCounts = Map<string, Map<SchedulerNodeInfo, number>>;
 
-class CountedHost implements Host {
+class CountedHost implements SchedulerNodeInfo {
   node: NodeRow;
   available = false;
   ownNanoCpus = 0;
@@ -72,7 +72,7 @@ class CountedHost implements Host {
   add(task: TaskRow, sign: 1 | -1): void {
     if (shouldTaskRun(task)) {
       this.tasks += sign;
-      const byHost = this.#counts.get(task.serviceId) ?? new Map<Host, number>();
+      const byHost = this.#counts.get(task.serviceId) ?? new Map<SchedulerNodeInfo, number>();
       addTo(byHost, this, sign);
       if (byHost.size === 0) this.#counts.delete(task.serviceId);
       else this.#counts.set(task.serviceId, byHost);
@@ -106,7 +106,7 @@ class CountedHost implements Host {
 }
 
 /** Tracks the load on every node, updated incrementally as tasks change. */
-export class NodeLoads {
+export class NodeLoadTracker {
   readonly affinities = new AffinityIndex((id) => this.#hosts.get(id)?.node);
   readonly #hosts = new Map<string, CountedHost>();
   readonly #counts: ServiceCounts = new Map();
@@ -121,11 +121,11 @@ export class NodeLoads {
     return this.#ready;
   }
 
-  host(nodeId: string): Host | undefined {
+  host(nodeId: string): SchedulerNodeInfo | undefined {
     return this.#hosts.get(nodeId);
   }
 
-  hosts(): IterableIterator<Host> {
+  hosts(): IterableIterator<SchedulerNodeInfo> {
     return this.#hosts.values();
   }
 
@@ -156,8 +156,8 @@ export class NodeLoads {
       this.#hosts.get(after.nodeId)?.replace(after);
       return;
     }
-    if (before !== undefined && isPlaced(before)) this.#add(before, -1);
-    if (after !== undefined && isPlaced(after)) this.#add(after, 1);
+    if (before !== undefined && isTaskScheduled(before)) this.#add(before, -1);
+    if (after !== undefined && isTaskScheduled(after)) this.#add(after, 1);
   }
 
   #add(task: TaskRow, sign: 1 | -1): void {
@@ -175,8 +175,8 @@ function hasSameUsage(before: TaskRow, after: TaskRow): boolean {
   return (
     before.nodeId === after.nodeId &&
     before.desiredState === after.desiredState &&
-    isPlaced(before) &&
-    isPlaced(after) &&
+    isTaskScheduled(before) &&
+    isTaskScheduled(after) &&
     before.genericResources.length + after.genericResources.length === 0
   );
 }
@@ -191,7 +191,7 @@ const ASSIGNED = getTaskStateRank("assigned");
  * Returns whether the scheduler has assigned the task. Global tasks have a node ID from creation,
  * but may not fit on that node.
  */
-export function isPlaced({ nodeId, status }: TaskRow): boolean {
+export function isTaskScheduled({ nodeId, status }: TaskRow): boolean {
   return nodeId !== "" && getTaskStateRank(status.state) >= ASSIGNED;
 }
 

@@ -1,14 +1,14 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import type { NodeRow, SwarmChange, SwarmSpec } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
-import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MISSED_HEARTBEATS } from "./limits.ts";
+import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MAX_MISSED_HEARTBEATS } from "./limits.ts";
 import { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
-import { hasEnded, nanosToMs } from "./states.ts";
+import { isTaskTerminal, nanosToMs } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 
 /** An agent's state in the gossip pool. */
-export interface AgentView {
+export interface AgentGossipState {
   readonly id: string;
   /** IP address. */
   readonly address: string;
@@ -30,10 +30,10 @@ interface Absence {
 }
 
 interface NodeContext {
-  readonly view: SwarmView;
+  readonly view: SwarmStateView;
   /** Monotonic time in milliseconds. */
   readonly now: number;
-  findAgent(agentId: string): AgentView | undefined;
+  findAgent(agentId: string): AgentGossipState | undefined;
 }
 
 /**
@@ -90,7 +90,7 @@ export class NodePlanner {
   /** Returns the status of a node whose agent is expected back, or `undefined` for other nodes. */
   #statusWhileWaiting(
     node: NodeRow,
-    agent: AgentView | undefined,
+    agent: AgentGossipState | undefined,
     { view, now }: NodeContext,
   ): NodeRow["status"] | undefined {
     const { state, address } = node.status;
@@ -119,10 +119,10 @@ export class NodePlanner {
   }
 }
 
-function getAbsenceTimeoutMs(node: NodeRow, { isPlanned }: Absence, view: SwarmView): number {
+function getAbsenceTimeoutMs(node: NodeRow, { isPlanned }: Absence, view: SwarmStateView): number {
   const spec = view.cluster?.spec;
   if (!isPlanned) return heartbeatToleranceMs(spec);
-  if (view.tasksOfNode(node.id).every(hasEnded)) return 0;
+  if (view.tasksOfNode(node.id).every(isTaskTerminal)) return 0;
   return Math.max(restartGraceMs(spec), heartbeatToleranceMs(spec));
 }
 
@@ -132,7 +132,7 @@ function getAbsenceTimeoutMs(node: NodeRow, { isPlanned }: Absence, view: SwarmV
  */
 function heartbeatToleranceMs(spec: SwarmSpec | undefined): number {
   const periodMs = nanosToMs(spec?.Dispatcher.HeartbeatPeriod ?? 0);
-  return MISSED_HEARTBEATS * Math.max(0, periodMs - DEFAULT_HEARTBEAT_MS);
+  return MAX_MISSED_HEARTBEATS * Math.max(0, periodMs - DEFAULT_HEARTBEAT_MS);
 }
 
 function restartGraceMs(spec: SwarmSpec | undefined): number {
@@ -151,7 +151,7 @@ function restartGraceMs(spec: SwarmSpec | undefined): number {
  * Returns whether an agent has left the gossip pool only to change its role. It will rejoin as the
  * same node and keep its tasks.
  */
-function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentView): boolean {
+function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentGossipState): boolean {
   const hasLeftPool = agent.status === "leaving" || agent.status === "left";
   return (
     hasLeftPool &&
@@ -161,7 +161,7 @@ function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentVie
   );
 }
 
-function deriveStatus(node: NodeRow, agent: AgentView | undefined): NodeRow["status"] {
+function deriveStatus(node: NodeRow, agent: AgentGossipState | undefined): NodeRow["status"] {
   const { description, status } = node;
   const address = agent?.address ?? status.address;
   // Keep the `left` status even after gossip has reaped the member, which happens after a few days.

@@ -1,5 +1,5 @@
 import type { GenericResource, TaskRow } from "../../model/index.ts";
-import type { Host } from "./node-loads.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
 import { shouldTaskRun } from "./states.ts";
 
 const NONE: ReadonlySet<string> = new Set();
@@ -8,7 +8,7 @@ const NONE: ReadonlySet<string> = new Set();
  * Returns the IDs of tasks whose reservations no longer fit after a node's capacity shrank. The
  * oldest tasks are kept, and stopping tasks are not counted.
  */
-export function findOvercommittedTasks(host: Host): ReadonlySet<string> {
+export function findOvercommittedTasks(host: SchedulerNodeInfo): ReadonlySet<string> {
   const capacity = host.node.description?.Resources;
   if (capacity === undefined) return NONE;
   const remaining = new Map<string, number>();
@@ -25,7 +25,7 @@ export function findOvercommittedTasks(host: Host): ReadonlySet<string> {
 }
 
 /** Checks cheaply, without scanning tasks, that the node is not overcommitted. */
-export function isWithinCapacity(host: Host): boolean {
+export function isWithinCapacity(host: SchedulerNodeInfo): boolean {
   return (
     host.nanoCpus <= host.ownNanoCpus &&
     host.memoryBytes <= host.ownMemoryBytes &&

@@ -3,32 +3,32 @@ import { listPersistentVolumes, type NodeRow, type TaskRow } from "../../model/i
 import { CandidateNodeQueue } from "./candidates.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";
-import { buildFailureHistory } from "./failure-history.ts";
+import { buildNodeFailurePredicate } from "./failure-history.ts";
 import {
   explainMissingCapability,
-  type FilterName,
   findFailingFilter,
   formatUnschedulableError,
+  type SchedulerFilterName,
 } from "./filters.ts";
 import { claimGenericResources } from "./generic-resources.ts";
-import { MAX_SINGLE_PLACEMENTS } from "./limits.ts";
-import type { Host } from "./node-loads.ts";
-import { hasEnded, shouldTaskRun } from "./states.ts";
+import { MAX_AFFINITY_TASKS_PER_PLAN } from "./limits.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
+import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getNodeRanking } from "./strategy.ts";
 import { getTaskRequirements, type TaskRequirements } from "./task-requirements.ts";
 import {
-  type DataNode,
-  describeSplitVolumes,
+  describeVolumeNodeConflict,
   isSameMachine,
   resolveVolumeClaims,
+  type VolumeNodeRef,
 } from "./volume-objects.ts";
 import {
-  describeNode,
-  findDataHost,
-  getTaskDataNode,
+  getTaskVolumeNode,
   hasPersistentVolumes,
   isStateful,
   listLocalVolumes,
+  resolveVolumeNode,
+  toVolumeNodeRef,
 } from "./volumes.ts";
 
 /** Assigns a node to each unscheduled task. Tasks with the same spec are scheduled as a group. */
@@ -36,7 +36,7 @@ export function placeTasks(draft: ServiceDraft): void {
   const groups = new Map<number, TaskRow[]>();
   for (const [, tasks] of draft.openSlots()) {
     for (const task of tasks) {
-      if (!isUnplaced(task)) continue;
+      if (!needsScheduling(task)) continue;
       if (awaitsDependency(draft, task)) {
         markPending(draft, task, {}, draft.unmetDependency ?? "");
         continue;
@@ -63,9 +63,9 @@ function affectsNextPlacement({ spec }: TaskRow): boolean {
 function placeOneByOne(draft: ServiceDraft, group: readonly TaskRow[]): void {
   let placed = 0;
   for (const [position, task] of group.entries()) {
-    if (placed === MAX_SINGLE_PLACEMENTS) return draft.scheduleReplan(draft.context.now);
+    if (placed === MAX_AFFINITY_TASKS_PER_PLAN) return draft.scheduleReplan(draft.context.now);
     placeGroup(draft, [task]);
-    if (!isUnplaced(draft.task(task) ?? task)) placed += 1;
+    if (!needsScheduling(draft.task(task) ?? task)) placed += 1;
     // This task could not be placed. The remaining tasks are not tied to specific nodes or volumes,
     // so they will fail for the same reason and can be handled as one group.
     else if (task.slot !== 0 && !hasPersistentVolumes(task.spec) && !isStateful(draft.service))
@@ -81,7 +81,7 @@ function awaitsDependency(draft: ServiceDraft, task: TaskRow): boolean {
  * Reports whether a pending task is blocked by a dependency or by its volumes. Stopping another
  * task would not unblock it.
  */
-export function isHeld(draft: ServiceDraft, task: TaskRow): boolean {
+export function isPendingTaskBlocked(draft: ServiceDraft, task: TaskRow): boolean {
   return awaitsDependency(draft, task) || "error" in findRequiredNode(draft, task);
 }
 
@@ -89,11 +89,11 @@ export function isHeld(draft: ServiceDraft, task: TaskRow): boolean {
 function findRequiredNode(
   draft: ServiceDraft,
   task: TaskRow,
-): { readonly dataNode: DataNode | undefined } | { readonly error: string } {
+): { readonly dataNode: VolumeNodeRef | undefined } | { readonly error: string } {
   const own =
     task.nodeId === ""
-      ? getTaskDataNode(draft, task)
-      : describeNode(task.nodeId, draft.findNode(task.nodeId));
+      ? getTaskVolumeNode(draft, task)
+      : toVolumeNodeRef(task.nodeId, draft.findNode(task.nodeId));
   const claims = resolveVolumeClaims(task, draft.planState.volumes.find);
   if ("error" in claims) return claims;
   if (own === undefined || claims.dataNode === undefined || isSameMachine(own, claims.dataNode))
@@ -101,16 +101,16 @@ function findRequiredNode(
   return {
     error:
       task.nodeId === ""
-        ? describeSplitVolumes(own, claims.dataNode)
+        ? describeVolumeNodeConflict(own, claims.dataNode)
         : `its volumes are on node ${claims.dataNode.hostname}`,
   };
 }
 
-export function isUnplaced(task: TaskRow): boolean {
+export function needsScheduling(task: TaskRow): boolean {
   return (
     (task.status.state === "new" || task.status.state === "pending") &&
     shouldTaskRun(task) &&
-    !hasEnded(task)
+    !isTaskTerminal(task)
   );
 }
 
@@ -120,7 +120,7 @@ function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
   if (first === undefined) return;
   const { nodeLoads } = draft.planState;
   const needs = getTaskRequirements(first, draft.planState);
-  const fits = (host: Host): boolean => findFailingFilter(host, needs) === undefined;
+  const fits = (host: SchedulerNodeInfo): boolean => findFailingFilter(host, needs) === undefined;
   const failed: TaskRow[] = [];
   // Global tasks already have a node, so only check that they fit.
   const free: TaskRow[] = [];
@@ -148,7 +148,7 @@ function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
       serviceId: needs.serviceId,
       preferences,
       order: getNodeRanking(draft.service, needs),
-      failures: buildFailureHistory(draft),
+      failures: buildNodeFailurePredicate(draft),
       isSilent,
       fits,
     };
@@ -167,11 +167,11 @@ function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
 function placeBound(
   draft: ServiceDraft,
   task: TaskRow,
-  dataNode: DataNode,
+  dataNode: VolumeNodeRef,
   needs: TaskRequirements,
 ): void {
-  const host = findDataHost(dataNode, draft.planState.nodeLoads);
-  const excluded = countExcluded(host === undefined ? [] : [host], needs);
+  const host = resolveVolumeNode(dataNode, draft.planState.nodeLoads);
+  const excluded = countNodesExcludedByFilter(host === undefined ? [] : [host], needs);
   if (host !== undefined && Object.keys(excluded).length === 0)
     return assign(draft, task, { host, needs, candidates: 1 });
   const volumes = [
@@ -236,7 +236,11 @@ function assign(
     host,
     needs,
     candidates,
-  }: { readonly host: Host; readonly needs: TaskRequirements; readonly candidates: number },
+  }: {
+    readonly host: SchedulerNodeInfo;
+    readonly needs: TaskRequirements;
+    readonly candidates: number;
+  },
 ): void {
   const { now, index } = draft.context;
   const cause = task.reason ?? { by: "scheduler", message: "" };
@@ -268,7 +272,7 @@ function bindVolumes(
   const claims = resolveVolumeClaims(task, planState.volumes.find);
   if ("error" in claims) throw new BugError(`Task ${task.id} was placed, but ${claims.error}`);
   return claims.volumes.map(({ name, row }) => {
-    planState.volumes.bind(row, describeNode(node.id, node), context.index);
+    planState.volumes.bind(row, toVolumeNodeRef(node.id, node), context.index);
     return { name, volumeId: row.id };
   });
 }
@@ -281,7 +285,7 @@ function markUnschedulable(
 ): void {
   const { nodeLoads } = draft.planState;
   const anywhere = tasks.some(({ nodeId }) => nodeId === "")
-    ? countExcluded(nodeLoads.hosts(), needs)
+    ? countNodesExcludedByFilter(nodeLoads.hosts(), needs)
     : {};
   const anyCause =
     anywhere.capabilities === undefined
@@ -290,7 +294,9 @@ function markUnschedulable(
   for (const task of tasks) {
     const own = task.nodeId === "" ? undefined : nodeLoads.host(task.nodeId);
     const excluded =
-      task.nodeId === "" ? anywhere : countExcluded(own === undefined ? [] : [own], needs);
+      task.nodeId === ""
+        ? anywhere
+        : countNodesExcludedByFilter(own === undefined ? [] : [own], needs);
     const cause =
       task.nodeId === ""
         ? anyCause
@@ -335,11 +341,11 @@ function markPending(
 }
 
 /** Counts the nodes that each filter excludes. */
-export function countExcluded(
-  hosts: Iterable<Host>,
+export function countNodesExcludedByFilter(
+  hosts: Iterable<SchedulerNodeInfo>,
   needs: TaskRequirements,
-): Readonly<Partial<Record<FilterName, number>>> {
-  const counts: Partial<Record<FilterName, number>> = {};
+): Readonly<Partial<Record<SchedulerFilterName, number>>> {
+  const counts: Partial<Record<SchedulerFilterName, number>> = {};
   for (const host of hosts) {
     const filter = findFailingFilter(host, needs);
     if (filter !== undefined) counts[filter] = (counts[filter] ?? 0) + 1;

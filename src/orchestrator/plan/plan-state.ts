@@ -1,13 +1,13 @@
-import type { NodeRow, ServiceRow, TaskReasonBy, TaskRow } from "../../model/index.ts";
+import type { NodeRow, ServiceRow, TaskDecisionSource, TaskRow } from "../../model/index.ts";
 import {
-  BUSY_RECOVERY_THRESHOLD,
+  FAILOVER_BACKLOG_THRESHOLD,
   MAX_CONCURRENT_FAILOVERS_PER_NODE,
-  NODES_PER_REBALANCE_MOVE,
+  NODES_PER_CONCURRENT_REBALANCE,
 } from "./limits.ts";
 import { NetworkAllocator } from "./networks.ts";
-import { NodeLoads } from "./node-loads.ts";
-import { PublishedPorts } from "./published-ports.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { NodeLoadTracker } from "./node-loads.ts";
+import { IngressPortRegistry } from "./published-ports.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { VolumeRegistry } from "./volume-objects.ts";
 
 /**
@@ -15,9 +15,9 @@ import { VolumeRegistry } from "./volume-objects.ts";
  * latest version of each row, whether stored or only planned.
  */
 export class PlanState {
-  readonly nodeLoads = new NodeLoads();
+  readonly nodeLoads = new NodeLoadTracker();
   readonly networks = new NetworkAllocator();
-  readonly ports = new PublishedPorts();
+  readonly ports = new IngressPortRegistry();
   readonly volumes = new VolumeRegistry();
   /** Unfinished tasks. */
   readonly #tasks = new Map<string, TaskRow>();
@@ -35,12 +35,12 @@ export class PlanState {
 
   /** Whether so many failovers are in progress that non-urgent work should be deferred. */
   get isBusyRecovering(): boolean {
-    return this.#recovering >= BUSY_RECOVERY_THRESHOLD;
+    return this.#recovering >= FAILOVER_BACKLOG_THRESHOLD;
   }
 
   /** Whether another rebalancing move can start. */
   get canRebalance(): boolean {
-    return this.#rebalancing < Math.max(1, this.nodeLoads.ready / NODES_PER_REBALANCE_MOVE);
+    return this.#rebalancing < Math.max(1, this.nodeLoads.ready / NODES_PER_CONCURRENT_REBALANCE);
   }
 
   putNode(node: NodeRow): void {
@@ -51,7 +51,7 @@ export class PlanState {
 
   putTask(id: string, task: TaskRow | undefined): void {
     const before = this.#tasks.get(id);
-    const after = task === undefined || hasEnded(task) ? undefined : task;
+    const after = task === undefined || isTaskTerminal(task) ? undefined : task;
     if (before === after) return;
     if (after === undefined) this.#tasks.delete(id);
     else this.#tasks.set(id, after);
@@ -81,7 +81,7 @@ export class PlanState {
  * Returns 1 if the task is starting and was created for the reason `by`, and 0 otherwise. Pending
  * tasks do not count, since they put no load on a node.
  */
-function countStarting(task: TaskRow | undefined, by: TaskReasonBy): 0 | 1 {
+function countStarting(task: TaskRow | undefined, by: TaskDecisionSource): 0 | 1 {
   if (task?.reason?.by !== by || !shouldTaskRun(task)) return 0;
   return isRunning(task) || task.status.state === "pending" ? 0 : 1;
 }

@@ -9,27 +9,27 @@ import type {
   VolumeRow,
 } from "../../model/index.ts";
 import { getServiceOptions } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { isSelectable } from "./affinity.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { isSubjectToAffinityRules } from "./affinity.ts";
 import { allocateNetwork } from "./allocate-network.ts";
 import { findUnmetDependency } from "./dependencies.ts";
 import { type PlanContext, ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { countContainerRestarts } from "./job-failures.ts";
 import {
-  DEFAULT_TASK_HISTORY,
-  LOST_SHUTDOWN_DELAY_MS,
-  MAX_LOST_SHUTDOWN_DELAY_MS,
+  DEFAULT_TASK_HISTORY_LIMIT,
+  LOST_TASK_SHUTDOWN_DELAY_MS,
+  MAX_LOST_TASK_SHUTDOWN_DELAY_MS,
 } from "./limits.ts";
 import type { NetworkAllocator } from "./networks.ts";
-import { isPlaced } from "./node-loads.ts";
-import { isUnplaced } from "./place.ts";
+import { isTaskScheduled } from "./node-loads.ts";
+import { needsScheduling } from "./place.ts";
 import { PlanQueue } from "./plan-queue.ts";
 import { PlanState } from "./plan-state.ts";
-import { planRemoval } from "./removal.ts";
+import { planServiceRemoval } from "./removal.ts";
 import { planService } from "./service.ts";
-import { getSlotKey, ServiceTasks } from "./service-tasks.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { getSlotKey, ServiceTaskIndex } from "./service-tasks.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 import { isUpdating } from "./update-status.ts";
 import { mayHaveMounts, requiresLocalVolumeNode } from "./volumes.ts";
@@ -69,11 +69,11 @@ export class Planner {
    * Tasks by service, as of the last view. Cached because looking them up would take longer than
    * most plans.
    */
-  readonly #tasks = new Map<string, ServiceTasks>();
+  readonly #tasks = new Map<string, ServiceTaskIndex>();
   readonly #options: PlannerOptions;
   /** Whether some networks may need subnet allocation. */
   #newNetworks = false;
-  #view: SwarmView | undefined;
+  #view: SwarmStateView | undefined;
 
   constructor(options: PlannerOptions) {
     this.#options = options;
@@ -88,7 +88,7 @@ export class Planner {
    * Applies the changes since the previous view, yielding after each one. The generator must finish
    * before anything is planned.
    */
-  *applyView(view: SwarmView): Generator<void, void> {
+  *applyView(view: SwarmStateView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
     /** Services that have changed in a way that may unblock the services that depend on them. */
@@ -153,15 +153,23 @@ export class Planner {
       if (before === undefined && after !== undefined) this.#queue.add(after.serviceId);
       else if (old !== undefined && after !== undefined && this.#requiresReplan(old, after))
         this.#queue.add(after.serviceId);
-      if (old !== undefined && !hasEnded(old) && (after === undefined || hasEnded(after))) {
+      if (
+        old !== undefined &&
+        !isTaskTerminal(old) &&
+        (after === undefined || isTaskTerminal(after))
+      ) {
         for (const id of this.#waiting) this.#queue.add(id);
         // Replan the service, because a user may have force-deleted a task that could not be
         // stopped.
-        if (after === undefined && isPlaced(old)) this.#queue.add(old.serviceId);
+        if (after === undefined && isTaskScheduled(old)) this.#queue.add(old.serviceId);
       }
       if (after !== undefined) {
         if (this.#dependents.size > 0) changed.add(after.serviceId);
-        if (isSelectable(after.spec) && isPlaced(after) && (old === undefined || !isPlaced(old)))
+        if (
+          isSubjectToAffinityRules(after.spec) &&
+          isTaskScheduled(after) &&
+          (old === undefined || !isTaskScheduled(old))
+        )
           for (const id of this.#awaitingNeighbor) this.#queue.add(id);
       }
       yield;
@@ -169,7 +177,7 @@ export class Planner {
     if (changed.size > 0) this.#queueDependents(view, changed);
   }
 
-  #queueDependents(view: SwarmView, changed: ReadonlySet<string>): void {
+  #queueDependents(view: SwarmStateView, changed: ReadonlySet<string>): void {
     for (const id of this.#dependents) {
       const { DependsOn = [] } = view.services.get(id)?.spec ?? {};
       if (DependsOn.some(({ Service }) => changed.has(view.idOf("services", Service) ?? "")))
@@ -186,7 +194,7 @@ export class Planner {
     if (isEvicted(after) && !isEvicted(before)) return true;
     if (!hasProgressed(before, after)) return false;
     if (before.status.state === after.status.state) return this.#awaitingStart.has(after.serviceId);
-    if (hasEnded(after) || (after.desiredState === "ready" && after.status.state === "ready"))
+    if (isTaskTerminal(after) || (after.desiredState === "ready" && after.status.state === "ready"))
       return true;
     if (isRunning(after) && this.#needsBinding(after)) return true;
     if (!isRunning(after) || !this.#awaitingStart.has(after.serviceId)) return false;
@@ -207,7 +215,7 @@ export class Planner {
 
   #indexTask(before: TaskRow | undefined, after: TaskRow | undefined): void {
     const serviceId = (after ?? before)?.serviceId ?? "";
-    const tasks = this.#tasks.get(serviceId) ?? new ServiceTasks();
+    const tasks = this.#tasks.get(serviceId) ?? new ServiceTaskIndex();
     if (before !== undefined && (after === undefined || getSlotKey(before) !== getSlotKey(after)))
       tasks.delete(before);
     if (after !== undefined) tasks.put(after);
@@ -247,14 +255,14 @@ export class Planner {
    */
   next(now: number): readonly SwarmChange[] | undefined {
     const pauseMs = this.#planState.isBusyRecovering
-      ? MAX_LOST_SHUTDOWN_DELAY_MS
-      : LOST_SHUTDOWN_DELAY_MS;
+      ? MAX_LOST_TASK_SHUTDOWN_DELAY_MS
+      : LOST_TASK_SHUTDOWN_DELAY_MS;
     for (const serviceId of this.#failedOver) this.#queue.addBy(serviceId, now + pauseMs);
     this.#failedOver.clear();
     const id = this.#queue.take(now);
     const view = this.#view;
     if (id === undefined || view === undefined) return undefined;
-    const tasks = this.#tasks.get(id) ?? new ServiceTasks();
+    const tasks = this.#tasks.get(id) ?? new ServiceTaskIndex();
     const service = view.services.get(id);
     if (service === undefined) {
       this.#queue.addAt(id, Number.POSITIVE_INFINITY);
@@ -263,10 +271,10 @@ export class Planner {
       this.#dependents.delete(id);
       this.#awaitingStart.delete(id);
       this.#awaitingFailover.delete(id);
-      return planRemoval(tasks.takeDirty(), this.#planState, { now, index: view.index });
+      return planServiceRemoval(tasks.takeDirty(), this.#planState, { now, index: view.index });
     }
     const taskHistory =
-      view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? DEFAULT_TASK_HISTORY;
+      view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? DEFAULT_TASK_HISTORY_LIMIT;
     const draft = new ServiceDraft(
       {
         now,
@@ -295,7 +303,7 @@ export class Planner {
     setMembership(
       this.#waiting,
       service.id,
-      slots.some((slot) => slot.some(isUnplaced)),
+      slots.some((slot) => slot.some(needsScheduling)),
     );
     const hasAffinities = service.spec.TaskTemplate.Placement?.Affinities !== undefined;
     setMembership(

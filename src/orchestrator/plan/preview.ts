@@ -1,24 +1,24 @@
 import type { RebalancePlan, TaskRow } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
-import { MAX_PREVIEWED_MOVES } from "./limits.ts";
-import type { Host } from "./node-loads.ts";
+import { MAX_REBALANCE_PREVIEW_MOVES } from "./limits.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
 import { PlanState } from "./plan-state.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 /**
  * Computes which tasks rebalancing would move and which services it would skip, without changing
  * anything. Yields after each unit of work.
  */
 export function* previewRebalancing(
-  view: SwarmView,
+  view: SwarmStateView,
   serviceIds: readonly string[],
 ): Generator<void, RebalancePlan> {
   const planState = new PlanState();
   for (const [id, network] of view.networks.entries()) planState.networks.put(id, network);
   for (const [, node] of view.nodes.entries()) planState.putNode(node);
   for (const [id, task] of view.tasks.entries()) {
-    if (!hasEnded(task)) planState.putTask(id, task);
+    if (!isTaskTerminal(task)) planState.putTask(id, task);
     yield;
   }
   const moves: RebalancePlan["moves"][number][] = [];
@@ -38,7 +38,7 @@ export function* previewRebalancing(
           shouldTaskRun(task) && isRunning(task) ? [[task.id, task] as const] : [],
         ),
     );
-    while (moves.length < MAX_PREVIEWED_MOVES) {
+    while (moves.length < MAX_REBALANCE_PREVIEW_MOVES) {
       const move = findBestMove(service, [...tasks.values()], { planState, all: true });
       if (move === undefined) break;
       const moved: TaskRow = { ...move.task, nodeId: move.to.node.id };
@@ -56,6 +56,6 @@ export function* previewRebalancing(
   return { moves, fixed };
 }
 
-function getHostName({ node }: Host): string {
+function getHostName({ node }: SchedulerNodeInfo): string {
   return node.description?.Hostname || node.id;
 }

@@ -1,5 +1,5 @@
 import type { PortConfig, ServiceRow } from "../../model/index.ts";
-import { FIRST_AUTOMATIC_PORT, LAST_AUTOMATIC_PORT } from "./limits.ts";
+import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "./limits.ts";
 
 /** Returns the key under which a published port must be unique, such as `8080/tcp`. */
 export function getPublishedPortKey({ PublishedPort = 0, Protocol = "tcp" }: PortConfig): string {
@@ -28,7 +28,7 @@ function getListenAddress({ HostIp = "" }: PortConfig): string {
 }
 
 /** Tracks which service owns each ingress port, including plans that are not written yet. */
-export class PublishedPorts {
+export class IngressPortRegistry {
   readonly #owners = new Map<string, string>();
 
   change(id: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
@@ -41,7 +41,7 @@ export class PublishedPorts {
 
   /** Returns an unused port number, or `undefined` if the automatic range is exhausted. */
   findFree(port: PortConfig, taken: ReadonlySet<string>): number | undefined {
-    for (let number = FIRST_AUTOMATIC_PORT; number <= LAST_AUTOMATIC_PORT; number++) {
+    for (let number = DYNAMIC_PORT_RANGE_START; number <= DYNAMIC_PORT_RANGE_END; number++) {
       const key = getPublishedPortKey({ ...port, PublishedPort: number });
       if (!this.#owners.has(key) && !taken.has(key)) return number;
     }

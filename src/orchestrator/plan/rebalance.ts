@@ -1,7 +1,11 @@
 import { getServiceOptions, isTaskReady } from "../../model/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { DEFAULT_MONITOR_MS, FAILOVER_RECHECK_DELAY_MS, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
+import {
+  DEFAULT_UPDATE_MONITOR_MS,
+  FAILOVER_RECHECK_DELAY_MS,
+  NODE_FAILURE_WINDOW_MS,
+} from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { nanosToMs, shouldTaskRun } from "./states.ts";
 import { isUpdating } from "./update-status.ts";
@@ -41,7 +45,9 @@ export function planRebalancing(draft: ServiceDraft): void {
 function getStableTime(draft: ServiceDraft): number | undefined {
   const { UpdateConfig } = draft.service.spec;
   const monitorMs =
-    UpdateConfig?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(UpdateConfig.Monitor);
+    UpdateConfig?.Monitor === undefined
+      ? DEFAULT_UPDATE_MONITOR_MS
+      : nanosToMs(UpdateConfig.Monitor);
   let from = 0;
   for (const [, slot] of draft.slots()) {
     const wanted = slot.filter(shouldTaskRun);

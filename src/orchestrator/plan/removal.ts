@@ -1,18 +1,18 @@
 import type { SwarmChange, TaskRow } from "../../model/index.ts";
 import type { PlanContext } from "./draft.ts";
 import type { PlanState } from "./plan-state.ts";
-import { getTaskStateRank, hasEnded } from "./states.ts";
+import { getTaskStateRank, isTaskTerminal } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 
 /** Stops the tasks of a removed service and deletes those that have ended. */
-export function planRemoval(
+export function planServiceRemoval(
   tasks: readonly TaskRow[],
   planState: PlanState,
   { now, index }: Pick<PlanContext, "now" | "index">,
 ): readonly SwarmChange[] {
   return tasks.flatMap((task): readonly SwarmChange[] => {
     if (
-      hasEnded(task) ||
+      isTaskTerminal(task) ||
       getTaskStateRank(task.status.state) < getTaskStateRank("assigned") ||
       planState.nodeLoads.host(task.nodeId) === undefined
     ) {

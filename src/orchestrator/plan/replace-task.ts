@@ -1,8 +1,8 @@
-import type { TaskReasonBy, TaskRow, TaskState } from "../../model/index.ts";
+import type { TaskDecisionSource, TaskRow, TaskState } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { addTask } from "./new-task.ts";
-import { isPlaced } from "./node-loads.ts";
-import { isUnplaced } from "./place.ts";
+import { isTaskScheduled } from "./node-loads.ts";
+import { needsScheduling } from "./place.ts";
 import { isExemptFromUpdate } from "./update-config.ts";
 
 /** Stops a task whose spec version is no longer the service's current version. */
@@ -21,9 +21,9 @@ export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
 export function dropSupersededTasks(draft: ServiceDraft): void {
   if (draft.service.spec.DependsOn === undefined) return;
   for (const [, slot] of draft.openSlots()) {
-    for (const task of slot.filter(isUnplaced)) {
+    for (const task of slot.filter(needsScheduling)) {
       if (draft.isCurrent(task) || isExemptFromUpdate(draft.service, task)) continue;
-      if (!slot.some((other) => other.specIndex === task.specIndex && isPlaced(other)))
+      if (!slot.some((other) => other.specIndex === task.specIndex && isTaskScheduled(other)))
         stopOutdatedTask(draft, task);
     }
   }
@@ -44,6 +44,6 @@ export function addUpdatedTask(
   });
 }
 
-function getUpdateCause({ service }: ServiceDraft): TaskReasonBy {
+function getUpdateCause({ service }: ServiceDraft): TaskDecisionSource {
   return service.updateStatus?.state === "rollback_started" ? "rollback" : "update";
 }

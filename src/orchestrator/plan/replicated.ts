@@ -1,24 +1,24 @@
 import { isTaskReady } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
-import { planIdentitySlots } from "./identity.ts";
-import { MAX_NEW_TASKS } from "./limits.ts";
+import { planStatefulReplicas } from "./identity.ts";
+import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import type { Slot, SlotKey } from "./service-tasks.ts";
-import { isRunning, isSlotExhausted, shouldTaskRun } from "./states.ts";
+import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
+import { hasSlotExhaustedRestarts, isRunning, shouldTaskRun } from "./states.ts";
 import { isStateful } from "./volumes.ts";
 
 /** Creates tasks for missing replicas in the lowest free slots, and removes surplus replicas. */
 export function planReplicas(draft: ServiceDraft): void {
   const replicas = draft.service.spec.Mode.Replicated?.Replicas ?? 1;
-  if (draft.service.spec.Identity !== undefined) return planIdentitySlots(draft, replicas);
-  const isUsed = ([, slot]: readonly [SlotKey, Slot]): boolean =>
-    slot.some(shouldTaskRun) || isSlotExhausted(slot);
+  if (draft.service.spec.Identity !== undefined) return planStatefulReplicas(draft, replicas);
+  const isUsed = ([, slot]: readonly [SlotKey, SlotTaskList]): boolean =>
+    slot.some(shouldTaskRun) || hasSlotExhaustedRestarts(slot);
   if (draft.settled + draft.openSlots().filter(isUsed).length === replicas) return;
   const used = draft.slots().filter(isUsed);
   if (used.length > replicas) return removeSurplus(draft, used, used.length - replicas);
   const taken = new Set(used.map(([key]) => key));
-  const missing = Math.min(replicas - used.length, MAX_NEW_TASKS);
+  const missing = Math.min(replicas - used.length, MAX_NEW_TASKS_PER_PLAN);
   if (missing < replicas - used.length) draft.scheduleReplan(draft.context.now);
   for (const slot of chooseFreeSlots(draft, taken, missing)) {
     addTask(draft, {
@@ -56,7 +56,7 @@ function chooseFreeSlots(
  */
 function removeSurplus(
   draft: ServiceDraft,
-  used: readonly (readonly [SlotKey, Slot])[],
+  used: readonly (readonly [SlotKey, SlotTaskList])[],
   count: number,
 ): void {
   const ranked = used.map(([key, slot]) => {

@@ -1,7 +1,7 @@
-import type { ServiceRow, TaskRestarts, TaskRow } from "../../model/index.ts";
+import type { ServiceRow, TaskRestartHistory, TaskRow } from "../../model/index.ts";
 import {
-  DEFAULT_MONITOR_MS,
   DEFAULT_RESTART_DELAY_MS,
+  DEFAULT_UPDATE_MONITOR_MS,
   MAX_RESTART_DELAY_MS,
   MAX_RESTART_TIMESTAMPS,
   RESTARTS_BEFORE_BACKOFF,
@@ -11,7 +11,7 @@ import { nanosToMs } from "./states.ts";
 /**
  * Returns whether the restart policy allows replacing a task that has ended or must leave its node.
  */
-export function mayRestart(task: TaskRow, now: number): boolean {
+export function isRestartAllowed(task: TaskRow, now: number): boolean {
   const { Condition = "any", MaxAttempts = 0, Window = 0 } = task.spec.RestartPolicy ?? {};
   // A completed job task is never restarted, regardless of the policy.
   const onFailure = Condition === "on-failure" || task.jobIteration !== undefined;
@@ -50,7 +50,11 @@ function countConsecutiveFailures({ status, restarts }: TaskRow): number {
 }
 
 /** Returns the restart history for the replacement task. */
-export function buildRestartHistory(task: TaskRow, service: ServiceRow, now: number): TaskRestarts {
+export function buildRestartHistory(
+  task: TaskRow,
+  service: ServiceRow,
+  now: number,
+): TaskRestartHistory {
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
   const early = endedWithinMonitorPeriod(task, service) ? task.status.at : earlyAt;
   const stored =
@@ -73,6 +77,7 @@ export function endedWithinMonitorPeriod(
 ): boolean {
   const config =
     updateStatus?.state.startsWith("rollback") === true ? spec.RollbackConfig : spec.UpdateConfig;
-  const monitorMs = config?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(config.Monitor);
+  const monitorMs =
+    config?.Monitor === undefined ? DEFAULT_UPDATE_MONITOR_MS : nanosToMs(config.Monitor);
   return status.startedAt === undefined || status.at - status.startedAt < monitorMs;
 }

@@ -1,12 +1,12 @@
 import type { TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import type { PlacementFitness } from "./fitness.ts";
-import { awaitsLowerSlot, holdsIdentity } from "./identity.ts";
+import type { TaskPlacementStatus } from "./fitness.ts";
+import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
-import { addTask, keepsVersion } from "./new-task.ts";
-import { buildRestartHistory, getRestartDelayMs, mayRestart } from "./restart-policy.ts";
-import type { Slot } from "./service-tasks.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { addTask, mustKeepSpecVersion } from "./new-task.ts";
+import { buildRestartHistory, getRestartDelayMs, isRestartAllowed } from "./restart-policy.ts";
+import type { SlotTaskList } from "./service-tasks.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { hasUpdateBudget } from "./update-config.ts";
 import { requiresLocalVolumeNode } from "./volumes.ts";
 
@@ -19,9 +19,9 @@ export function planRestarts(draft: ServiceDraft): void {
       const [newest, ...older] = chain.filter(shouldTaskRun);
       if (newest === undefined || chain.some(isCompletedJobTask)) continue;
       for (const task of older)
-        if (hasEnded(task))
+        if (isTaskTerminal(task))
           draft.stop(task, { by: "restart", message: "another task has followed it" });
-      if (hasEnded(newest)) replaceEndedTask(draft, newest);
+      if (isTaskTerminal(newest)) replaceEndedTask(draft, newest);
       // A global task cannot move to another node.
       else if (newest.slot !== 0) relocateTask(draft, newest, draft.getFitness(newest));
     }
@@ -32,7 +32,7 @@ export function planRestarts(draft: ServiceDraft): void {
  * Splits a slot's tasks into sequences in which each task replaced the previous one, ordered newest
  * first. Each job run has its own sequence.
  */
-export function splitByJobRun(slot: Slot): readonly Slot[] {
+export function splitByJobRun(slot: SlotTaskList): readonly SlotTaskList[] {
   const [first] = slot;
   if (first === undefined) return [];
   if (
@@ -56,12 +56,12 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
   if (task.desiredState === "ready" && (task.notBefore ?? 0) > now)
     return draft.scheduleReplan(task.notBefore ?? 0);
   const ended = `${task.status.state}${task.status.error === "" ? "" : `: ${task.status.error}`}`;
-  if (!mayRestart(task, now))
+  if (!isRestartAllowed(task, now))
     return draft.stop(task, {
       by: "policy",
       message: `${ended}; the restart policy allows no other task`,
     });
-  if (awaitsLowerSlot(draft, task.slot)) return;
+  if (isBlockedByLowerOrdinal(draft, task.slot)) return;
   const delayMs = getRestartDelayMs(task);
   draft.stop(task, { by: "restart", message: ended });
   addTask(draft, {
@@ -69,7 +69,9 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
     nodeId: task.slot === 0 ? task.nodeId : "",
     desiredState: "ready",
     notBefore: delayMs > 0 ? now + delayMs : undefined,
-    restarts: keepsVersion(draft, task) ? buildRestartHistory(task, draft.service, now) : undefined,
+    restarts: mustKeepSpecVersion(draft, task)
+      ? buildRestartHistory(task, draft.service, now)
+      : undefined,
     by: "restart",
     message: `follows task ${task.id}, ${ended}`,
   });
@@ -80,10 +82,10 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
  * fail. The old task is not stopped until the new one is running. This lets the old task continue
  * if its node returns, and respects start-first order.
  */
-function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: PlacementFitness): void {
+function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacementStatus): void {
   if (fitness.kind === "good") return;
   // The task may still be running, so its slot waits until the node returns or is removed.
-  if (fitness.kind === "lost" && holdsIdentity(draft, task)) return;
+  if (fitness.kind === "lost" && holdsSlotIdentity(draft, task)) return;
   const { by, message } = getRelocationCause(fitness);
   // A task with local volumes cannot run elsewhere, so it is left running in case its node returns.
   const awaitsNode =
@@ -92,7 +94,7 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: PlacementFitn
     (task.volumes !== undefined || requiresLocalVolumeNode(draft.service, task));
   // The scheduler only relocates tasks that have not started, so the restart policy does not apply
   // to those moves.
-  if (by !== "scheduler" && !mayRestart(task, draft.context.now)) {
+  if (by !== "scheduler" && !isRestartAllowed(task, draft.context.now)) {
     if (!awaitsNode)
       draft.stop(task, {
         by: "policy",
@@ -111,15 +113,15 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: PlacementFitn
   addTask(draft, {
     slot: task.slot,
     desiredState: fitness.kind === "lost" || startFirst ? "running" : "ready",
-    restarts: keepsVersion(draft, task) ? task.restarts : undefined,
+    restarts: mustKeepSpecVersion(draft, task) ? task.restarts : undefined,
     by,
     message: `follows task ${task.id}: ${message}`,
   });
 }
 
 export function getRelocationCause(
-  fitness: Exclude<PlacementFitness, { readonly kind: "good" }>,
-): Pick<PlacementFitness & { readonly kind: "moving" }, "by" | "message"> {
+  fitness: Exclude<TaskPlacementStatus, { readonly kind: "good" }>,
+): Pick<TaskPlacementStatus & { readonly kind: "moving" }, "by" | "message"> {
   if (fitness.kind === "moving") return fitness;
   return {
     by: "node-down",

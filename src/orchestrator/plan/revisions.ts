@@ -8,10 +8,10 @@ import type {
   UpdateStatus,
 } from "../../model/index.ts";
 import { getServiceOptions } from "../../model/index.ts";
-import { DEFAULT_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
+import { DEFAULT_UPDATE_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
 import { getJobSchedule } from "./schedule.ts";
-import { classifySpecChange, haveSameWorkload, type SpecChange } from "./spec-changes.ts";
-import { hasEnded, isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
+import { classifySpecChange, haveSameWorkload, type SpecChangeKind } from "./spec-changes.ts";
+import { isRunning, isTaskTerminal, nanosToMs, shouldTaskRun } from "./states.ts";
 import type { StoreMetadata } from "./store-metadata.ts";
 
 export interface RevisionContext {
@@ -168,7 +168,7 @@ function nextSpecIndex({ specIndex, modifyIndex }: ServiceRow): number {
 function statusAfterEdit(
   { updateStatus, spec: before }: ServiceRow,
   after: ServiceSpec,
-  change: SpecChange,
+  change: SpecChangeKind,
 ): UpdateStatus | undefined {
   if (updateStatus === undefined || updateStatus.completedAt !== undefined || change === "workload")
     return undefined;
@@ -249,10 +249,11 @@ function isHealthy(
   const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
   // If the current version has no tasks, treat it as healthy unless tasks of an older version are
   // still waiting to be replaced.
-  if (current.length === 0) return !tasks.some((task) => shouldTaskRun(task) && !hasEnded(task));
+  if (current.length === 0)
+    return !tasks.some((task) => shouldTaskRun(task) && !isTaskTerminal(task));
   const monitorMs =
     spec.UpdateConfig?.Monitor === undefined
-      ? DEFAULT_MONITOR_MS
+      ? DEFAULT_UPDATE_MONITOR_MS
       : nanosToMs(spec.UpdateConfig.Monitor);
   return current.some((task) => {
     const { state, startedAt, at: changedAt } = task.status;

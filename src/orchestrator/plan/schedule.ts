@@ -1,8 +1,8 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import { getServiceOptions } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { MAX_OVERLAPPING_RUNS } from "./limits.ts";
-import { hasEnded, shouldTaskRun } from "./states.ts";
+import { MAX_CONCURRENT_JOB_RUNS } from "./limits.ts";
+import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 interface Schedule {
   readonly scheduled: boolean;
@@ -20,7 +20,7 @@ export function getJobSchedule({ spec }: Pick<ServiceRow, "spec">): Schedule {
  * Starts the next run of a scheduled job when it is due. If several runs were missed, only one is
  * started.
  */
-export function planSchedule(draft: ServiceDraft): void {
+export function planScheduledJobRun(draft: ServiceDraft): void {
   const schedule = getJobSchedule(draft.service);
   const { now } = draft.context;
   if (!schedule.scheduled) return;
@@ -31,7 +31,7 @@ export function planSchedule(draft: ServiceDraft): void {
   // Do not count a global task on a lost node as active, because it would block all later runs.
   const isActive = (task: TaskRow): boolean =>
     shouldTaskRun(task) &&
-    !hasEnded(task) &&
+    !isTaskTerminal(task) &&
     !(task.slot === 0 && draft.getFitness(task).kind === "lost");
   const runs = new Set(
     draft
@@ -40,7 +40,7 @@ export function planSchedule(draft: ServiceDraft): void {
   );
   const skip =
     schedule.overlap === "allow"
-      ? runs.size >= MAX_OVERLAPPING_RUNS
+      ? runs.size >= MAX_CONCURRENT_JOB_RUNS
       : schedule.overlap === "forbid" && runs.size > 0;
   draft.changeService({
     job: skip ? { ...job, skippedAt: now } : { iteration: job.iteration + 1, startedAt: now },

@@ -3,21 +3,21 @@ import type { TaskRow } from "../../model/index.ts";
 /** Identifies a slot: the replica number, or the node ID for a global service. */
 export type SlotKey = number | string;
 /** The tasks in a slot, newest first. */
-export type Slot = readonly TaskRow[];
+export type SlotTaskList = readonly TaskRow[];
 
 /**
  * The stored tasks of one service by slot, cached between plans so that a plan need not scan them
  * all.
  */
-export class ServiceTasks {
-  readonly #slots = new Map<SlotKey, Slot>();
+export class ServiceTaskIndex {
+  readonly #slots = new Map<SlotKey, SlotTaskList>();
   /**
    * Slots that the next plan must examine. A slot that needs no work is removed from the set, and
    * added again when its task, node or service changes.
    */
   readonly dirty = new Set<SlotKey>();
 
-  get slots(): ReadonlyMap<SlotKey, Slot> {
+  get slots(): ReadonlyMap<SlotKey, SlotTaskList> {
     return this.#slots;
   }
 
@@ -55,14 +55,14 @@ export class ServiceTasks {
     return tasks;
   }
 
-  #others(key: SlotKey, task: TaskRow): Slot {
+  #others(key: SlotKey, task: TaskRow): SlotTaskList {
     return this.#slots.get(key)?.filter(({ id }) => id !== task.id) ?? [];
   }
 }
 
 /** Groups the tasks of one service by slot. */
-export function groupBySlot(tasks: readonly TaskRow[]): ReadonlyMap<SlotKey, Slot> {
-  const grouped = new ServiceTasks();
+export function groupBySlot(tasks: readonly TaskRow[]): ReadonlyMap<SlotKey, SlotTaskList> {
+  const grouped = new ServiceTaskIndex();
   for (const task of tasks) grouped.put(task);
   return grouped.slots;
 }

@@ -1,10 +1,10 @@
-import { planBudgetUpdate, stopForRecreate } from "./budget-update.ts";
+import { planSurgeRollingUpdate, stopTasksForRecreate } from "./budget-update.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { planEndpoint } from "./endpoint.ts";
-import { planGlobal } from "./global.ts";
-import { planHandover } from "./handover.ts";
+import { planGlobalService } from "./global.ts";
+import { planTaskHandover } from "./handover.ts";
 import { reapTasks } from "./history.ts";
-import { stopSlots } from "./identity.ts";
+import { stopTasksInSlots } from "./identity.ts";
 import { enforceFailureLimit } from "./job-failures.ts";
 import { planJob } from "./jobs.ts";
 import { placeTasks } from "./place.ts";
@@ -12,7 +12,7 @@ import { planRebalancing } from "./rebalance.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
-import { planSchedule } from "./schedule.ts";
+import { planScheduledJobRun } from "./schedule.ts";
 import { planUpdate } from "./update.ts";
 import { hasUpdateBudget } from "./update-config.ts";
 import { recordVolumeBindings } from "./volumes.ts";
@@ -24,12 +24,12 @@ export function planService(draft: ServiceDraft): void {
   const hasNewBindings = recordVolumeBindings(draft);
   planEndpoint(draft);
   if (Suspended === true)
-    stopSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });
-  else if (isJob || !stopForRecreate(draft)) {
+    stopTasksInSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });
+  else if (isJob || !stopTasksForRecreate(draft)) {
     if (isJob) planJobTasks(draft);
     else planServiceTasks(draft);
     placeTasks(draft);
-    planHandover(draft);
+    planTaskHandover(draft);
   }
   // Do not delete old tasks until new volume bindings are stored. If the write conflicts, the
   // bindings must be derived from those tasks again.
@@ -37,7 +37,7 @@ export function planService(draft: ServiceDraft): void {
 }
 
 function planJobTasks(draft: ServiceDraft): void {
-  planSchedule(draft);
+  planScheduledJobRun(draft);
   if (enforceFailureLimit(draft)) return;
   planRestarts(draft);
   planJob(draft);
@@ -48,9 +48,9 @@ function planServiceTasks(draft: ServiceDraft): void {
   dropSupersededTasks(draft);
   planRestarts(draft);
   if (spec.Mode.Global === undefined) planReplicas(draft);
-  else planGlobal(draft);
+  else planGlobalService(draft);
   if (draft.unmetDependency !== undefined) return;
-  if (hasUpdateBudget(spec)) planBudgetUpdate(draft);
+  if (hasUpdateBudget(spec)) planSurgeRollingUpdate(draft);
   else planUpdate(draft);
   planRebalancing(draft);
 }

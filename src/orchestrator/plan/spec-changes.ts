@@ -9,10 +9,10 @@ import type { PortConfig, ServiceSpec, TaskSpec } from "../../model/index.ts";
  * With `none`, tasks are unaffected, for example because only labels, the replica count or the
  * update config changed.
  */
-export type SpecChange = "workload" | "scheduling" | "none";
+export type SpecChangeKind = "workload" | "scheduling" | "none";
 
 /** Classifies the difference between two specs of a service. */
-export function classifySpecChange(before: ServiceSpec, after: ServiceSpec): SpecChange {
+export function classifySpecChange(before: ServiceSpec, after: ServiceSpec): SpecChangeKind {
   const samePorts = haveSameTaskPorts(
     before.EndpointSpec?.Ports ?? [],
     after.EndpointSpec?.Ports ?? [],

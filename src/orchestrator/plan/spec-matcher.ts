@@ -1,7 +1,7 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { listTaskPorts, type ServiceRow, type TaskRow } from "../../model/index.ts";
 import { compilePlacement, type NodePredicate } from "./constraint-match.ts";
-import { hasStarted } from "./liveness.ts";
+import { hasTaskEverStarted } from "./liveness.ts";
 import type { NodeLookup } from "./node-loads.ts";
 import {
   haveSameCredentials,
@@ -17,7 +17,7 @@ type Verdict = "current" | "outdated" | NodePredicate;
  * Determines which tasks match a service's current spec. Changes to the name, labels, mode or
  * update config do not outdate tasks.
  */
-export class SpecMatcher {
+export class TaskSpecMatcher {
   readonly #service: ServiceRow;
   readonly #findNode: NodeLookup;
   /** Cached by spec index, since tasks with the same index have the same spec. */
@@ -32,7 +32,10 @@ export class SpecMatcher {
     if (task.specIndex === this.#service.specIndex) return true;
     // If the registry credentials have changed, a task is outdated only if it has not started,
     // because it may still have to pull its image.
-    if (!hasStarted(task) && !haveSameCredentials(task.spec, this.#service.spec.TaskTemplate))
+    if (
+      !hasTaskEverStarted(task) &&
+      !haveSameCredentials(task.spec, this.#service.spec.TaskTemplate)
+    )
       return false;
     let verdict = this.#verdicts.get(task.specIndex);
     if (verdict === undefined) {

@@ -17,12 +17,12 @@ export function shouldTaskRun(task: Pick<TaskRow, "desiredState">): boolean {
 }
 
 /** Returns whether the task is in a terminal state. */
-export function hasEnded({ status }: Pick<TaskRow, "status">): boolean {
+export function isTaskTerminal({ status }: Pick<TaskRow, "status">): boolean {
   return getTaskStateRank(status.state) > RUNNING;
 }
 
 /** Reports whether the node has begun to start the task. */
-export function mayHaveStarted({ status }: Pick<TaskRow, "status">): boolean {
+export function hasTaskBegunStarting({ status }: Pick<TaskRow, "status">): boolean {
   return getTaskStateRank(status.state) >= STARTING;
 }
 
@@ -39,7 +39,7 @@ export function nanosToMs(nanos: number): number {
  * Returns whether the restart policy has given up on a slot. Such a slot counts as filled until the
  * spec changes.
  */
-export function isSlotExhausted(slot: readonly TaskRow[]): boolean {
+export function hasSlotExhaustedRestarts(slot: readonly TaskRow[]): boolean {
   const last = slot.find(({ desiredState }) => desiredState !== "remove");
   return last !== undefined && !shouldTaskRun(last) && last.reason?.by === "policy";
 }

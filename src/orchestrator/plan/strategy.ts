@@ -1,13 +1,13 @@
 import type { ServiceRow } from "../../model/index.ts";
 import { getServiceOptions } from "../../model/index.ts";
 import { getAffinityPenalty } from "./affinity.ts";
-import type { Host } from "./node-loads.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 
 /** Ranks nodes by ascending score, then by ascending tie-break value. */
 export interface NodeRanking {
-  score(host: Host): number;
-  tieBreak(host: Host): number;
+  score(host: SchedulerNodeInfo): number;
+  tieBreak(host: SchedulerNodeInfo): number;
 }
 
 /** A weight greater than any other score, so that affinity preferences take precedence. */
@@ -45,6 +45,11 @@ export function getNodeRanking(service: ServiceRow, needs: TaskRequirements): No
 }
 
 /** Returns the reserved fraction of a node's CPU or memory, whichever is higher. */
-function getUtilization({ nanoCpus, memoryBytes, ownNanoCpus, ownMemoryBytes }: Host): number {
+function getUtilization({
+  nanoCpus,
+  memoryBytes,
+  ownNanoCpus,
+  ownMemoryBytes,
+}: SchedulerNodeInfo): number {
   return Math.max(nanoCpus / (ownNanoCpus || 1), memoryBytes / (ownMemoryBytes || 1));
 }

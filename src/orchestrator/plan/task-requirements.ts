@@ -7,12 +7,12 @@ import type {
 } from "../../model/index.ts";
 import type { AffinityTerm } from "./affinity.ts";
 import {
+  type CapabilityClusterState,
   type CapabilityRequirement,
-  type ClusterLayout,
-  listRequirements,
+  listRequiredCapabilities,
 } from "./capabilities.ts";
 import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
-import type { NodeLoads } from "./node-loads.ts";
+import type { NodeLoadTracker } from "./node-loads.ts";
 import { listHostPortConflicts } from "./published-ports.ts";
 
 /** The requirements that a node must meet to run a task. */
@@ -36,12 +36,17 @@ export interface TaskRequirements {
 }
 
 /** The cluster state against which requirements are evaluated. */
-export type ClusterLoad = ClusterLayout & { readonly nodeLoads: NodeLoads };
+export type SchedulingClusterState = CapabilityClusterState & {
+  readonly nodeLoads: NodeLoadTracker;
+};
 
 /** Volume drivers that every engine has built in. */
 const BUILT_IN = new Set(["", "local"]);
 
-export function getTaskRequirements(task: TaskRow, cluster: ClusterLoad): TaskRequirements {
+export function getTaskRequirements(
+  task: TaskRow,
+  cluster: SchedulingClusterState,
+): TaskRequirements {
   const { serviceId, spec, ports } = task;
   const { Placement, Resources, ContainerSpec, LogDriver } = spec;
   const reserved = Resources?.Reservations;
@@ -51,7 +56,7 @@ export function getTaskRequirements(task: TaskRow, cluster: ClusterLoad): TaskRe
   const log = LogDriver?.Name ?? "";
   return {
     serviceId,
-    capabilities: listRequirements(task, cluster),
+    capabilities: listRequiredCapabilities(task, cluster),
     meetsConstraints: compileConstraints(Placement?.Constraints),
     placement: Placement,
     affinities: cluster.nodeLoads.affinities.listTerms(spec),

@@ -1,5 +1,5 @@
 import {
-  getOrdinal,
+  getReplicaOrdinal,
   type ServiceRow,
   type ServiceSpec,
   type TaskRow,
@@ -47,7 +47,7 @@ export function getUpdateBudget(service: ServiceRow): UpdateBudget {
  * current version.
  */
 export function isBelowPartition(service: ServiceRow, task: Pick<TaskRow, "slot">): boolean {
-  return getOrdinal(task) < (getUpdateConfig(service).Partition ?? 0);
+  return getReplicaOrdinal(task) < (getUpdateConfig(service).Partition ?? 0);
 }
 
 /**

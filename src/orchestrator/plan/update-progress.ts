@@ -1,10 +1,16 @@
 import { isTaskReady, type TaskRow, type UpdateConfig } from "../../model/index.ts";
 import { getAvailableTime } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { DEFAULT_MONITOR_MS } from "./limits.ts";
+import { DEFAULT_UPDATE_MONITOR_MS } from "./limits.ts";
 import { endedWithinMonitorPeriod } from "./restart-policy.ts";
-import { getSlotKey, type Slot } from "./service-tasks.ts";
-import { hasEnded, isRunning, isSlotExhausted, nanosToMs, shouldTaskRun } from "./states.ts";
+import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
+import {
+  hasSlotExhaustedRestarts,
+  isRunning,
+  isTaskTerminal,
+  nanosToMs,
+  shouldTaskRun,
+} from "./states.ts";
 import { isExemptFromUpdate } from "./update-config.ts";
 
 /**
@@ -13,7 +19,7 @@ import { isExemptFromUpdate } from "./update-config.ts";
  */
 export interface UpdateProgress {
   /** Slots whose task must be replaced, non-running ones first. */
-  readonly outdated: readonly Slot[];
+  readonly outdated: readonly SlotTaskList[];
   /** Number of slots that have a new task. */
   readonly renewed: number;
   /** Number of updated slots that are still in progress and count against the parallelism. */
@@ -35,7 +41,7 @@ export function computeUpdateProgress(
   options: ProgressOptions,
   slots = draft.slots(),
 ): UpdateProgress {
-  const outdated: Slot[] = [];
+  const outdated: SlotTaskList[] = [];
   const failed: string[] = [];
   let renewed = 0;
   let busy = 0;
@@ -43,7 +49,7 @@ export function computeUpdateProgress(
   for (const [, slot] of slots) {
     const newest =
       slot.find(shouldTaskRun) ??
-      (isSlotExhausted(slot)
+      (hasSlotExhaustedRestarts(slot)
         ? slot.find(({ desiredState }) => desiredState !== "remove")
         : undefined);
     if (newest === undefined) continue;
@@ -64,7 +70,7 @@ export function computeUpdateProgress(
     if (progress.busy) busy += 1;
     watchUntil = Math.max(watchUntil, progress.watchUntil);
   }
-  const works = (slot: Slot): number =>
+  const works = (slot: SlotTaskList): number =>
     slot.some((task) => shouldTaskRun(task) && isTaskReady(task)) ? 1 : 0;
   return {
     outdated: outdated.sort((a, b) => works(a) - works(b)),
@@ -82,9 +88,12 @@ function getTaskProgress(
 ): { readonly failed: boolean; readonly busy: boolean; readonly watchUntil: number } {
   const { now } = draft.context;
   const delayMs = nanosToMs(config.Delay ?? 0);
-  const monitorMs = config.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(config.Monitor);
+  const monitorMs =
+    config.Monitor === undefined ? DEFAULT_UPDATE_MONITOR_MS : nanosToMs(config.Monitor);
   const ownEnd =
-    hasEnded(task) && endedWithinMonitorPeriod(task, draft.service) ? task.status.at : undefined;
+    isTaskTerminal(task) && endedWithinMonitorPeriod(task, draft.service)
+      ? task.status.at
+      : undefined;
   const earlyAt = ownEnd ?? task.restarts?.earlyAt ?? 0;
   const failed = earlyAt >= startedAt;
   const upAt = getAvailableTime(draft, task) ?? (failed ? earlyAt : undefined);
@@ -107,7 +116,7 @@ function slotFreeAt(draft: ServiceDraft, task: TaskRow): number {
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.reason?.kind !== "stopped" || other.reason.at < task.createdAt) continue;
     const killAt = other.reason.at + nanosToMs(other.spec.ContainerSpec?.StopGracePeriod ?? 0);
-    freeAt = Math.max(freeAt, hasEnded(other) ? Math.min(killAt, other.status.at) : killAt);
+    freeAt = Math.max(freeAt, isTaskTerminal(other) ? Math.min(killAt, other.status.at) : killAt);
   }
   return freeAt;
 }

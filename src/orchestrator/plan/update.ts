@@ -5,7 +5,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "./limits.ts";
 import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
 import { rollBackFailedUpdate } from "./revisions.ts";
-import type { Slot } from "./service-tasks.ts";
+import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, shouldTaskRun } from "./states.ts";
 import { getUpdateConfig } from "./update-config.ts";
 import { computeUpdateProgress } from "./update-progress.ts";
@@ -56,7 +56,7 @@ export function planUpdate(draft: ServiceDraft): void {
     );
 }
 
-function replace(draft: ServiceDraft, slot: Slot, { Order }: UpdateConfig): void {
+function replace(draft: ServiceDraft, slot: SlotTaskList, { Order }: UpdateConfig): void {
   const last = slot.find(shouldTaskRun) ?? slot[0];
   if (last === undefined) return;
   for (const task of slot)

@@ -8,7 +8,7 @@ import {
 import { omitStoreMetadata } from "./store-metadata.ts";
 
 /** The node that holds the data of a slot or a volume object. */
-export type DataNode = Pick<VolumeBinding, "nodeId" | "agentId" | "hostname">;
+export type VolumeNodeRef = Pick<VolumeBinding, "nodeId" | "agentId" | "hostname">;
 
 /** The volume objects that a task uses, or the reason why it cannot use them yet. */
 export type VolumeClaims =
@@ -16,7 +16,7 @@ export type VolumeClaims =
   | {
       readonly volumes: readonly { readonly name: string; readonly row: VolumeRow }[];
       /** The node to which some of the volumes are bound. */
-      readonly dataNode: DataNode | undefined;
+      readonly dataNode: VolumeNodeRef | undefined;
     };
 
 /** Finds the volume objects behind a task's persistent volumes. */
@@ -25,7 +25,7 @@ export function resolveVolumeClaims(
   findVolume: (name: string) => VolumeRow | undefined,
 ): VolumeClaims {
   const volumes: { readonly name: string; readonly row: VolumeRow }[] = [];
-  let dataNode: DataNode | undefined;
+  let dataNode: VolumeNodeRef | undefined;
   for (const { name, volumeName } of listPersistentVolumes(task)) {
     const row = findVolume(volumeName);
     if (row === undefined) return { error: `volume ${volumeName} does not exist` };
@@ -33,7 +33,7 @@ export function resolveVolumeClaims(
     volumes.push({ name, row });
     if (row.binding === undefined || row.binding.nodeId === "") continue;
     if (dataNode !== undefined && !isSameMachine(dataNode, row.binding))
-      return { error: describeSplitVolumes(dataNode, row.binding) };
+      return { error: describeVolumeNodeConflict(dataNode, row.binding) };
     dataNode = row.binding;
   }
   return { volumes, dataNode };
@@ -43,11 +43,11 @@ export function resolveVolumeClaims(
  * Reports whether two bindings refer to the same machine. A machine that rejoined the cluster has a
  * new node ID.
  */
-export function isSameMachine(a: DataNode, b: DataNode): boolean {
+export function isSameMachine(a: VolumeNodeRef, b: VolumeNodeRef): boolean {
   return a.nodeId === b.nodeId || (a.agentId !== "" && a.agentId === b.agentId);
 }
 
-export function describeSplitVolumes(a: DataNode, b: DataNode): string {
+export function describeVolumeNodeConflict(a: VolumeNodeRef, b: VolumeNodeRef): string {
   return `its volumes are on different nodes: ${a.hostname} and ${b.hostname}`;
 }
 
@@ -77,7 +77,7 @@ export class VolumeRegistry {
    * Binds a volume to the node of a new task. The row is written even if the binding is unchanged,
    * so that the assignment conflicts with a concurrent removal of the volume.
    */
-  bind(row: VolumeRow, node: DataNode, index: number): void {
+  bind(row: VolumeRow, node: VolumeNodeRef, index: number): void {
     if (this.#planned.has(row.id)) return;
     const isBound = row.binding?.nodeId === node.nodeId;
     const bound = isBound ? row : { ...row, binding: { ...node, index } };

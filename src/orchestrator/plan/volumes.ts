@@ -9,11 +9,11 @@ import {
   type VolumeBinding,
 } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { getAssumedRunningUntil, hasStarted } from "./liveness.ts";
-import type { Host, NodeLoads, NodeLookup } from "./node-loads.ts";
-import type { Slot } from "./service-tasks.ts";
+import { getPresumedRunningDeadline, hasTaskEverStarted } from "./liveness.ts";
+import type { NodeLoadTracker, NodeLookup, SchedulerNodeInfo } from "./node-loads.ts";
+import type { SlotTaskList } from "./service-tasks.ts";
 import { shouldTaskRun } from "./states.ts";
-import type { DataNode } from "./volume-objects.ts";
+import type { VolumeNodeRef } from "./volume-objects.ts";
 
 /** File system types with which the `local` driver stores no data on the node. */
 const NON_LOCAL_TYPE = /^(nfs4?|cifs|smb3|smbfs|ceph|glusterfs|lustre|tmpfs|ramfs)$/;
@@ -68,20 +68,22 @@ export function isStateful(service: Pick<ServiceRow, "spec">): boolean {
 function deriveBinding(
   service: ServiceRow,
   number: number,
-  slot: Slot,
+  slot: SlotTaskList,
   findNode: NodeLookup,
 ): VolumeBinding | undefined {
   const stored = service.volumeBindings?.[number];
-  const started = slot.filter((task) => hasStarted(task) && listLocalVolumes(task.spec).length > 0);
+  const started = slot.filter(
+    (task) => hasTaskEverStarted(task) && listLocalVolumes(task.spec).length > 0,
+  );
   const writer =
     started.find(shouldTaskRun) ??
     started.find(({ createIndex }) => createIndex > (stored?.index ?? 0));
   if (writer === undefined || writer.nodeId === stored?.nodeId) return stored;
   const index = Math.max(stored?.index ?? 0, ...started.map(({ createIndex }) => createIndex));
-  return { ...describeNode(writer.nodeId, findNode(writer.nodeId)), index };
+  return { ...toVolumeNodeRef(writer.nodeId, findNode(writer.nodeId)), index };
 }
 
-export function describeNode(nodeId: string, node: NodeRow | undefined): DataNode {
+export function toVolumeNodeRef(nodeId: string, node: NodeRow | undefined): VolumeNodeRef {
   return {
     nodeId,
     agentId: node?.agentId ?? "",
@@ -94,12 +96,12 @@ export function describeNode(nodeId: string, node: NodeRow | undefined): DataNod
  * task may have started even though its node has not reported the start. In that case, an unbound
  * slot is pinned to the task's node until the task's state is known.
  */
-export function findDataNode(
+export function findSlotVolumeNode(
   service: ServiceRow,
   number: number,
-  slot: Slot,
+  slot: SlotTaskList,
   context: { readonly findNode: NodeLookup; readonly now: number },
-): DataNode | undefined {
+): VolumeNodeRef | undefined {
   const { findNode, now } = context;
   const binding = deriveBinding(service, number, slot, findNode);
   if (binding !== undefined && binding.nodeId !== "") return binding;
@@ -108,19 +110,19 @@ export function findDataNode(
     return (
       !isReleased &&
       requiresLocalVolumeNode(service, task) &&
-      getAssumedRunningUntil(task, findNode(task.nodeId)) > now
+      getPresumedRunningDeadline(task, findNode(task.nodeId)) > now
     );
   });
-  return first && describeNode(first.nodeId, findNode(first.nodeId));
+  return first && toVolumeNodeRef(first.nodeId, findNode(first.nodeId));
 }
 
 /**
  * Returns the node that holds a task's local volume data, or `undefined` if the task may run on any
  * node.
  */
-export function getTaskDataNode(draft: ServiceDraft, task: TaskRow): DataNode | undefined {
+export function getTaskVolumeNode(draft: ServiceDraft, task: TaskRow): VolumeNodeRef | undefined {
   if (!requiresLocalVolumeNode(draft.service, task)) return undefined;
-  return findDataNode(draft.service, task.slot, draft.slot(task.slot), {
+  return findSlotVolumeNode(draft.service, task.slot, draft.slot(task.slot), {
     findNode: draft.findNode,
     now: draft.context.now,
   });
@@ -130,10 +132,10 @@ export function getTaskDataNode(draft: ServiceDraft, task: TaskRow): DataNode | 
  * Finds the cluster node that holds the data. Its node ID may differ from the recorded one, because
  * an agent gets a new ID when it leaves and rejoins.
  */
-export function findDataHost(
-  { nodeId, agentId }: DataNode,
-  nodeLoads: NodeLoads,
-): Host | undefined {
+export function resolveVolumeNode(
+  { nodeId, agentId }: VolumeNodeRef,
+  nodeLoads: NodeLoadTracker,
+): SchedulerNodeInfo | undefined {
   return (
     nodeLoads.host(nodeId) ?? [...nodeLoads.hosts()].find(({ node }) => node.agentId === agentId)
   );

@@ -10,7 +10,7 @@ export const MAX_STREAM_BUFFER_BYTES = 256 * 1024;
 /** Maximum size of a request as JSON. Linux limits a single argument to 128 KiB. */
 export const MAX_STREAM_REQUEST_LENGTH = 256 * 1024;
 /** Maximum time that a stream call blocks. It must be well below the RPC timeout. */
-export const STREAM_POLL_MS = 10_000;
+export const STREAM_LONG_POLL_TIMEOUT_MS = 10_000;
 /**
  * If the client or node at one end of a stream makes no call for this long, the leader closes that
  * end.
@@ -20,5 +20,5 @@ export const STREAM_IDLE_TIMEOUT_MS = 30_000;
  * Interval at which the leader notifies a node again about a new stream, because gossip can lose a
  * notification.
  */
-export const STREAM_OFFER_INTERVAL_MS = 2_000;
-export const STREAM_OFFER_ATTEMPTS = 10;
+export const STREAM_NOTIFY_RETRY_INTERVAL_MS = 2_000;
+export const MAX_STREAM_NOTIFY_ATTEMPTS = 10;

@@ -1,22 +1,22 @@
 import type { Clock, Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  generateSwarmId,
   getFrameSize,
   MAX_STREAM_SEND_BYTES,
-  newSwarmId,
+  type PendingTaskStream,
   type ReceivedFrames,
-  type SendOutcome,
   type StreamFrame,
-  type StreamOffer,
   type StreamRequest,
+  type StreamSendResult,
 } from "../../model/index.ts";
 import {
   MAX_STREAM_BUFFER_BYTES,
+  MAX_STREAM_NOTIFY_ATTEMPTS,
   MAX_STREAMS,
   STREAM_IDLE_TIMEOUT_MS,
-  STREAM_OFFER_ATTEMPTS,
-  STREAM_OFFER_INTERVAL_MS,
-  STREAM_POLL_MS,
+  STREAM_LONG_POLL_TIMEOUT_MS,
+  STREAM_NOTIFY_RETRY_INTERVAL_MS,
 } from "./limits.ts";
 
 /** Lets calls wait for a state change. */
@@ -72,7 +72,7 @@ interface Side {
 
 /** The streams that a node has yet to accept. */
 interface NodeQueue {
-  readonly offers: Set<StreamOffer>;
+  readonly offers: Set<PendingTaskStream>;
   readonly changed: Condition;
 }
 
@@ -101,12 +101,12 @@ export class StreamRelay {
     const offer = { key: node.key, request };
     const isSettled = (): boolean => node.isUsed || node.isClosed;
     try {
-      for (let attempt = 0; attempt < STREAM_OFFER_ATTEMPTS && !isSettled(); attempt++) {
+      for (let attempt = 0; attempt < MAX_STREAM_NOTIFY_ATTEMPTS && !isSettled(); attempt++) {
         const queue = this.#getQueue(nodeId);
         queue.offers.add(offer);
         if (queue.changed.hasWaiters) queue.changed.notify();
         else wakeNode();
-        await changed.wait(isSettled, STREAM_OFFER_INTERVAL_MS);
+        await changed.wait(isSettled, STREAM_NOTIFY_RETRY_INTERVAL_MS);
       }
     } finally {
       this.#queues.get(nodeId)?.offers.delete(offer);
@@ -120,24 +120,24 @@ export class StreamRelay {
     );
   }
 
-  async accept(nodeId: string): Promise<readonly StreamOffer[]> {
+  async accept(nodeId: string): Promise<readonly PendingTaskStream[]> {
     const queue = this.#getQueue(nodeId);
     const isReady = (): boolean => queue.offers.size > 0 || this.#queues.get(nodeId) !== queue;
-    await queue.changed.wait(isReady, STREAM_POLL_MS);
+    await queue.changed.wait(isReady, STREAM_LONG_POLL_TIMEOUT_MS);
     const offers = [...queue.offers];
     queue.offers.clear();
     this.#pruneQueue(nodeId);
     return offers;
   }
 
-  async send(key: string, frames: readonly StreamFrame[]): Promise<SendOutcome> {
+  async send(key: string, frames: readonly StreamFrame[]): Promise<StreamSendResult> {
     const size = frames.reduce((sum, frame) => sum + getFrameSize(frame), 0);
     if (size > MAX_STREAM_SEND_BYTES)
       throw new KvorumError("too-large", `The frames exceed ${MAX_STREAM_SEND_BYTES} bytes`);
     const side = this.#use(key);
     const { peer, changed } = side;
     const hasSpace = (): boolean => peer.inboxBytes < MAX_STREAM_BUFFER_BYTES;
-    await changed.wait(() => hasSpace() || !isOpen(side), STREAM_POLL_MS);
+    await changed.wait(() => hasSpace() || !isOpen(side), STREAM_LONG_POLL_TIMEOUT_MS);
     if (!isOpen(side)) return "closed";
     if (!hasSpace()) return "full";
     peer.inbox.push(...frames);
@@ -149,7 +149,7 @@ export class StreamRelay {
   async receive(key: string): Promise<ReceivedFrames> {
     const side = this.#use(key);
     const { own, changed } = side;
-    await changed.wait(() => own.inbox.length > 0 || !isOpen(side), STREAM_POLL_MS);
+    await changed.wait(() => own.inbox.length > 0 || !isOpen(side), STREAM_LONG_POLL_TIMEOUT_MS);
     const frames = own.inbox;
     own.inbox = [];
     own.inboxBytes = 0;
@@ -164,7 +164,7 @@ export class StreamRelay {
   async keepAlive(key: string): Promise<boolean> {
     const side = this.#use(key);
     const isAlive = (): boolean => isOpen(side) || side.own.inbox.length > 0;
-    await side.changed.wait(() => !isAlive(), STREAM_POLL_MS);
+    await side.changed.wait(() => !isAlive(), STREAM_LONG_POLL_TIMEOUT_MS);
     return isAlive();
   }
 
@@ -192,7 +192,7 @@ export class StreamRelay {
   /** Returns the client's side of a new stream. */
   #createStream(): Side {
     const createEnd = (): End => {
-      const key = newSwarmId(this.#platform.random);
+      const key = generateSwarmId(this.#platform.random);
       const end = { key, inbox: [], inboxBytes: 0, isUsed: false, isClosed: false };
       this.#resetIdleTimer(end);
       return end;

@@ -1,7 +1,7 @@
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { getInstanceName, type StreamRequest, type TaskRow } from "../../model/index.ts";
-import type { SwarmView } from "../../server/state/index.ts";
-import { usesHost } from "../control/host-privileges.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { requiresHostPrivileges } from "../control/host-privileges.ts";
 import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";
 
 const MAX_PORT = 65_535;
@@ -11,7 +11,7 @@ const MAX_PORT = 65_535;
  * task with host privileges.
  */
 export function resolveStreamTarget(
-  view: SwarmView,
+  view: SwarmStateView,
   request: StreamRequest,
   checkHost: () => void,
 ): TaskRow {
@@ -46,7 +46,13 @@ function isInstance(task: TaskRow, instance: NonNullable<StreamRequest["instance
  * Check the task's own spec, because the service may have dropped its host privileges after the
  * task was created.
  */
-function hasHostAccess(view: SwarmView, { spec, serviceName, networks }: TaskRow): boolean {
+function hasHostAccess(view: SwarmStateView, { spec, serviceName, networks }: TaskRow): boolean {
   const Networks = networks.map(({ networkId }) => ({ Target: networkId }));
-  return usesHost(view, { Name: serviceName, Labels: {}, Mode: {}, TaskTemplate: spec, Networks });
+  return requiresHostPrivileges(view, {
+    Name: serviceName,
+    Labels: {},
+    Mode: {},
+    TaskTemplate: spec,
+    Networks,
+  });
 }

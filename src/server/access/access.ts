@@ -1,4 +1,4 @@
-import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { withDenialDetail } from "../../model/acl/index.ts";
 import {
   ANONYMOUS_TOKEN_ID,
@@ -7,7 +7,7 @@ import {
   type MethodResponse,
   type TxnResponse,
 } from "../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
+import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,
@@ -15,10 +15,10 @@ import {
   requirePermission,
 } from "./gate.ts";
 import { METHOD_ACL_CHECKS } from "./gates.ts";
-import { allowsHostPods } from "./resources.ts";
+import { canRunHostAccessPods } from "./resources.ts";
 import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
-import { hasFewerRows } from "./visible.ts";
+import { wereRowsFilteredOut } from "./visible.ts";
 
 /** The server's single enforcement point for ACLs. With ACLs disabled, it costs one flag check. */
 export class AclEnforcer {
@@ -43,8 +43,8 @@ export class AclEnforcer {
   guard<M extends MethodName, V>(
     method: M,
     request: MethodRequest<M>,
-    read: (watch?: WatchSet, requester?: AuthorizationContext) => Indexed<V>,
-  ): (watch?: WatchSet) => Indexed<V> {
+    read: (watch?: WatchSet, requester?: AuthorizationContext) => IndexedResult<V>,
+  ): (watch?: WatchSet) => IndexedResult<V> {
     if (!this.settings.enabled) return read;
     const gate: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
     if (isOpen(gate)) return read;
@@ -62,8 +62,8 @@ export class AclEnforcer {
       const value = gate.show(requester, all, request) as V;
       // Anonymous callers must not learn that hidden rows exist.
       const filteredByAcls =
-        requester.authorizer.accessorId !== ANONYMOUS_TOKEN_ID && hasFewerRows(value, all);
-      return { ...STABLE_SHAPE, ...found, value, filteredByAcls };
+        requester.authorizer.accessorId !== ANONYMOUS_TOKEN_ID && wereRowsFilteredOut(value, all);
+      return { ...V8_SPREAD_WORKAROUND, ...found, value, filteredByAcls };
     };
   }
 
@@ -111,7 +111,7 @@ export class AclEnforcer {
   checkHostTask(token: string): void {
     if (!this.settings.enabled) return;
     const authorizer = this.tokens.authorizer(token);
-    withDenialDetail(authorizer, () => requirePermission(allowsHostPods(authorizer)));
+    withDenialDetail(authorizer, () => requirePermission(canRunHostAccessPods(authorizer)));
   }
 
   #createRequester(token: string): AuthorizationContext {

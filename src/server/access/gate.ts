@@ -51,6 +51,6 @@ export function requirePermission(allowed: boolean): void {
 }
 
 /** Returns the error for an unknown token secret. The message matches Consul's. */
-export function unknownTokenError(): KvorumError {
+export function createUnknownTokenError(): KvorumError {
   return new KvorumError("permission-denied", "ACL not found");
 }

@@ -1,11 +1,11 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  buildControlMethodTable,
   type EngineRequest,
-  forEachControlMethod,
-  LOGS_EVENT,
   type MethodName,
   type PreparedQuery,
   REMOTE_EXEC_EVENT,
+  TASK_LOG_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
 import { canAccessConfigEntry } from "./config-entries.ts";
@@ -15,10 +15,10 @@ import {
   requirePermission,
   throwPermissionDenied,
 } from "./gate.ts";
-import { checkDeregistration, checkRegistration } from "./registrations.ts";
+import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
 import { RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkStreamAccess } from "./streams.ts";
-import { checkKvWrite, filterTxnResults } from "./transactions.ts";
+import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
 import { USAGE_ACL_CHECKS } from "./usage.ts";
 import {
   canReadNode,
@@ -30,7 +30,7 @@ import {
   filterReadableChecks,
   filterReadableInstances,
   filterReadableNodes,
-  filterVisible,
+  filterVisibleRows,
   redactJoinTokens,
   redactTokenSecrets,
 } from "./visible.ts";
@@ -66,19 +66,19 @@ const listsKeys = {
 export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
   ...RESOURCE_ACL_CHECKS,
   ...USAGE_ACL_CHECKS,
-  "KV.Apply": { enter: (requester, { write }) => checkKvWrite(requester, write) },
+  "KV.Apply": { enter: (requester, { write }) => authorizeKvWrite(requester, write) },
   "KV.Get": {
     enter: ({ authorizer }, { key }) => requirePermission(authorizer.allows("key", key, "read")),
   },
   "KV.List": {
     ...listsKeys,
     show: ({ authorizer }, entries) =>
-      filterVisible(entries, ({ key }) => authorizer.allows("key", key, "read")),
+      filterVisibleRows(entries, ({ key }) => authorizer.allows("key", key, "read")),
   },
   "KV.Keys": {
     ...listsKeys,
     show: ({ authorizer }, keys) =>
-      filterVisible(keys, (key) => authorizer.allows("key", key, "read")),
+      filterVisibleRows(keys, (key) => authorizer.allows("key", key, "read")),
   },
   "Session.Create": {
     enter: ({ authorizer }, { session }) =>
@@ -94,18 +94,18 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Session.List": {
     show: ({ authorizer }, sessions) =>
-      filterVisible(sessions, ({ node }) => authorizer.allows("session", node, "read")),
+      filterVisibleRows(sessions, ({ node }) => authorizer.allows("session", node, "read")),
   },
   "Session.Node": {
     show: ({ authorizer }, sessions) =>
-      filterVisible(sessions, ({ node }) => authorizer.allows("session", node, "read")),
+      filterVisibleRows(sessions, ({ node }) => authorizer.allows("session", node, "read")),
   },
   "Txn.Apply": { show: filterTxnResults },
   "Txn.Read": { show: filterTxnResults },
   "Catalog.Register": {
-    enter: (requester, { registration }) => checkRegistration(requester, registration),
+    enter: (requester, { registration }) => authorizeRegistration(requester, registration),
   },
-  "Catalog.Deregister": { enter: checkDeregistration },
+  "Catalog.Deregister": { enter: authorizeDeregistration },
   "Catalog.Datacenters": OPEN,
   "Catalog.Nodes": { show: filterReadableNodes },
   "Catalog.Services": {
@@ -143,7 +143,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Coordinate.ListNodes": {
     show: (requester, coordinates) =>
-      filterVisible(coordinates, ({ node }) => canReadNode(requester, node)),
+      filterVisibleRows(coordinates, ({ node }) => canReadNode(requester, node)),
   },
   "Coordinate.Node": {
     enter: (requester, { node }) => requirePermission(canReadNode(requester, node)),
@@ -191,7 +191,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
         name === undefined || canAccessConfigEntry(requester, { kind, name }, "read"),
       ),
     show: (requester, entries) =>
-      filterVisible(entries, (entry) => canAccessConfigEntry(requester, entry, "read")),
+      filterVisibleRows(entries, (entry) => canAccessConfigEntry(requester, entry, "read")),
   },
   "ConfigEntry.Apply": {
     enter: (requester, { entry }) =>
@@ -215,7 +215,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Logout": OPEN,
   // The orchestrator performs an additional check: it applies the `host` ACL rule to the objects
   // that it is about to write.
-  ...forEachControlMethod(() => operatorWrite),
+  ...buildControlMethodTable(() => operatorWrite),
   "Workload.List": operatorRead,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
@@ -287,7 +287,8 @@ function checkEvent(
   { authorizer }: AuthorizationContext,
   { name }: { readonly name: string },
 ): void {
-  if (name === LOGS_EVENT) return requirePermission(authorizer.allowsGlobal("operator", "read"));
+  if (name === TASK_LOG_REQUEST_EVENT)
+    return requirePermission(authorizer.allowsGlobal("operator", "read"));
   const event = name.replace(USER_EVENT_PREFIX, "");
   requirePermission(authorizer.allows("event", event, "write"));
   if (event === REMOTE_EXEC_EVENT) requirePermission(authorizer.allowsGlobal("host", "write"));

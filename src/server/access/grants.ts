@@ -3,14 +3,14 @@ import {
   type AclPolicyRow,
   type AclTokenRow,
   MANAGEMENT_POLICY_ID,
-  type TokenGrants,
+  type ResolvedTokenPermissions,
 } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 
 /**
  * Empty permissions, used for anonymous requests until the leader has created the anonymous token.
  */
-export const NO_GRANTS: TokenGrants = {
+export const EMPTY_TOKEN_PERMISSIONS: ResolvedTokenPermissions = {
   accessorId: "",
   isManagement: false,
   rules: [],
@@ -23,11 +23,11 @@ export const NO_GRANTS: TokenGrants = {
  * Returns a token's permissions in a datacenter, from its own policies and identities and those of
  * its roles.
  */
-export function resolveTokenGrants(
+export function resolveTokenPermissions(
   state: Pick<StateStore, "acl">,
   token: AclTokenRow,
   datacenter: string,
-): TokenGrants {
+): ResolvedTokenPermissions {
   const roles = token.roles
     .map(({ id }) => state.acl.get("aclRoles", id).value)
     .filter((role) => role !== undefined);

@@ -1,4 +1,4 @@
-import type { CatalogNode, Registration, ServiceInstance } from "../../model/index.ts";
+import type { CatalogNode, CatalogRegistration, ServiceInstance } from "../../model/index.ts";
 import { type AuthorizationContext, requirePermission } from "./gate.ts";
 
 /** Returns the node's current registration, or `undefined` if the node does not exist. */
@@ -13,9 +13,9 @@ function getRegisteredNode(
  * Authorizes a catalog registration. Node write access is not required if the node is unchanged, so
  * that a service's owner can register the service. Throws `permission-denied`.
  */
-export function checkRegistration(
+export function authorizeRegistration(
   requester: AuthorizationContext,
-  { node, skipNodeUpdate, service, checks }: Registration,
+  { node, skipNodeUpdate, service, checks }: CatalogRegistration,
 ): void {
   const { authorizer } = requester;
   const existing = getRegisteredNode(requester, node.node);
@@ -62,7 +62,7 @@ function canRegisterTask(
  * Authorizes a deregistration. Node write access permits removing anything from the node. Throws
  * `permission-denied`.
  */
-export function checkDeregistration(
+export function authorizeDeregistration(
   requester: AuthorizationContext,
   {
     node,
@@ -83,8 +83,8 @@ export function checkDeregistration(
   );
 }
 
-function hasNodeChanged(existing: CatalogNode, requested: Registration["node"]): boolean {
-  const serialize = (node: Registration["node"]): string =>
+function hasNodeChanged(existing: CatalogNode, requested: CatalogRegistration["node"]): boolean {
+  const serialize = (node: CatalogRegistration["node"]): string =>
     JSON.stringify([
       node.id,
       node.address,

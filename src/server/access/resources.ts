@@ -1,6 +1,6 @@
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { ResourceRow, ResourceTarget } from "../../model/index.ts";
-import { KINDS, type Kind } from "../../model/kubernetes/index.ts";
+import { type Kind, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import { type AuthorizationContext, type MethodAclChecks, requirePermission } from "./gate.ts";
 
 /** Cluster-scoped kinds that every token may read, because manifests need to refer to them. */
@@ -10,7 +10,7 @@ const PUBLIC_KINDS: readonly Kind[] = ["IngressClass", "PriorityClass", "Storage
  * Reports whether a token has access to Kubernetes objects. The `operator` rule covers all of them,
  * and a `kubernetes_namespace` rule covers one namespace. Reading secrets requires write access.
  */
-export function allowsResources(
+export function canAccessKubernetesResources(
   authorizer: Authorizer,
   { kind, namespace, name }: ResourceTarget,
   access: "read" | "write",
@@ -19,9 +19,13 @@ export function allowsResources(
   if (authorizer.allowsGlobal("operator", needed)) return true;
   const scope = kind === "Namespace" ? name : namespace;
   // These reads are filtered by namespace.
-  if (scope === "" && access === "read" && (kind === "Namespace" || KINDS[kind].namespaced))
+  if (
+    scope === "" &&
+    access === "read" &&
+    (kind === "Namespace" || RESOURCE_KINDS[kind].namespaced)
+  )
     return true;
-  if (kind !== "Namespace" && !KINDS[kind].namespaced)
+  if (kind !== "Namespace" && !RESOURCE_KINDS[kind].namespaced)
     return access === "read" && PUBLIC_KINDS.includes(kind);
   return scope !== "" && authorizer.allows("kubernetes_namespace", scope, needed);
 }
@@ -30,7 +34,7 @@ export function allowsResources(
  * Reports whether the token may run pods with host access. A namespace-scoped token needs an
  * explicit `host` rule, even if `enable_host_policy` is off.
  */
-export function allowsHostPods(authorizer: Authorizer): boolean {
+export function canRunHostAccessPods(authorizer: Authorizer): boolean {
   return (
     authorizer.allowsGlobal("host", "write") &&
     (authorizer.hasHostRule || authorizer.allowsGlobal("operator", "write"))
@@ -40,13 +44,17 @@ export function allowsHostPods(authorizer: Authorizer): boolean {
 function isVisible(authorizer: Authorizer, row: ResourceRow | undefined): boolean {
   if (row === undefined) return true;
   const { namespace = "", name } = row.object.metadata;
-  return allowsResources(authorizer, { kind: row.object.kind, namespace, name }, "read");
+  return canAccessKubernetesResources(
+    authorizer,
+    { kind: row.object.kind, namespace, name },
+    "read",
+  );
 }
 
 const requireAccess =
   (access: "read" | "write") =>
   ({ authorizer }: AuthorizationContext, { target }: { readonly target: ResourceTarget }): void =>
-    requirePermission(allowsResources(authorizer, target, access));
+    requirePermission(canAccessKubernetesResources(authorizer, target, access));
 
 type ResourceMethod =
   `Kubernetes.${"Enable" | "Allowed" | "List" | "Changes" | "Write" | "Delete"}`;
@@ -62,8 +70,9 @@ export const RESOURCE_ACL_CHECKS: { readonly [M in ResourceMethod]: MethodAclChe
   "Kubernetes.Allowed": {
     show: ({ authorizer }, _allowed, { target, access }) =>
       access === "host"
-        ? allowsResources(authorizer, target, "write") && allowsHostPods(authorizer)
-        : allowsResources(authorizer, target, access),
+        ? canAccessKubernetesResources(authorizer, target, "write") &&
+          canRunHostAccessPods(authorizer)
+        : canAccessKubernetesResources(authorizer, target, access),
   },
   "Kubernetes.List": {
     enter: requireAccess("read"),

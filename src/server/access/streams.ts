@@ -1,6 +1,6 @@
 import { getInstanceName, type StreamRequest } from "../../model/index.ts";
 import { type AuthorizationContext, requirePermission } from "./gate.ts";
-import { allowsResources } from "./resources.ts";
+import { canAccessKubernetesResources } from "./resources.ts";
 
 /**
  * Authorizes a stream. Logs require read access, and other streams require write access. The
@@ -21,5 +21,7 @@ export function checkStreamAccess(
   if (task === undefined || namespace === "" || frontEnd !== "kubernetes")
     return requirePermission(authorizer.allowsGlobal("operator", access));
   const name = getInstanceName(task) ?? "";
-  requirePermission(allowsResources(authorizer, { kind: "Pod", namespace, name }, access));
+  requirePermission(
+    canAccessKubernetesResources(authorizer, { kind: "Pod", namespace, name }, access),
+  );
 }

@@ -1,8 +1,8 @@
 import { ALLOW_ALL, type Authorizer, createAuthorizerFromGrants } from "../../model/acl/index.ts";
 import { type AclTokenRow, ANONYMOUS_SECRET } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
-import { unknownTokenError } from "./gate.ts";
-import { NO_GRANTS, resolveTokenGrants } from "./grants.ts";
+import { createUnknownTokenError } from "./gate.ts";
+import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "./grants.ts";
 
 /** The server's ACL configuration. */
 export interface ServerAclSettings {
@@ -29,7 +29,7 @@ export interface ServerAclSettings {
   readonly reset?: { read(): Promise<number | undefined>; remove(): Promise<void> } | undefined;
 }
 
-export const NO_ACCESS_CONTROL: ServerAclSettings = {
+export const ACL_DISABLED_SETTINGS: ServerAclSettings = {
   enabled: false,
   defaultPolicy: "allow",
   needsKeyList: false,
@@ -84,7 +84,7 @@ export class TokenResolver {
     const resolved = this.#cache.get(effectiveSecret) ?? this.#load(effectiveSecret);
     const { token } = resolved;
     if (token?.expiresAt !== undefined && token.expiresAt <= this.#wall())
-      throw unknownTokenError();
+      throw createUnknownTokenError();
     return resolved;
   }
 
@@ -104,10 +104,12 @@ export class TokenResolver {
 
   #load(secret: string): ResolvedToken {
     const token = this.#state.acl.getByName("aclTokens", secret).value;
-    if (token === undefined && secret !== ANONYMOUS_SECRET) throw unknownTokenError();
+    if (token === undefined && secret !== ANONYMOUS_SECRET) throw createUnknownTokenError();
     const { defaultPolicy, needsHost = false, datacenter } = this.#settings;
     const grants =
-      token === undefined ? NO_GRANTS : resolveTokenGrants(this.#state, token, datacenter);
+      token === undefined
+        ? EMPTY_TOKEN_PERMISSIONS
+        : resolveTokenPermissions(this.#state, token, datacenter);
     const resolved = {
       token,
       authorizer: createAuthorizerFromGrants(grants, defaultPolicy, { needsHost }),

@@ -1,10 +1,10 @@
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type {
   CatalogVerb,
   Check,
-  KvRead,
-  KvWrite,
+  KvReadOp,
+  KvWriteOp,
   ServiceInstance,
   TxnError,
   TxnOp,
@@ -12,11 +12,11 @@ import type {
   TxnResult,
 } from "../../model/index.ts";
 import { type AuthorizationContext, requirePermission } from "./gate.ts";
-import { checkDeregistration } from "./registrations.ts";
-import { canReadNode, canReadService, filterVisible } from "./visible.ts";
+import { authorizeDeregistration } from "./registrations.ts";
+import { canReadNode, canReadService, filterVisibleRows } from "./visible.ts";
 
 /** Authorizes one KV write. Throws `permission-denied`. */
-export function checkKvWrite({ authorizer }: AuthorizationContext, write: KvWrite): void {
+export function authorizeKvWrite({ authorizer }: AuthorizationContext, write: KvWriteOp): void {
   requirePermission(
     write.verb === "delete-tree"
       ? authorizer.allowsWriteUnder(write.prefix)
@@ -48,7 +48,7 @@ export function filterTxnResults(
   requester: AuthorizationContext,
   response: TxnResponse,
 ): TxnResponse {
-  const results = filterVisible(response.results, (result) => canReadResult(requester, result));
+  const results = filterVisibleRows(response.results, (result) => canReadResult(requester, result));
   return results === response.results ? response : { ...response, results };
 }
 
@@ -56,14 +56,14 @@ function checkOp(requester: AuthorizationContext, op: TxnOp): void {
   const { authorizer } = requester;
   switch (op.kind) {
     case "kv":
-      return isKvRead(op.op) ? checkKvRead(requester, op.op) : checkKvWrite(requester, op.op);
+      return isKvRead(op.op) ? checkKvRead(requester, op.op) : authorizeKvWrite(requester, op.op);
     case "node":
       return op.verb === "get"
         ? undefined
         : requirePermission(authorizer.allows("node", op.node.node, "write"));
     case "service":
       if (isDelete(op.verb))
-        return checkDeregistration(requester, {
+        return authorizeDeregistration(requester, {
           node: op.service.node,
           serviceId: op.service.id,
           checkId: "",
@@ -71,7 +71,7 @@ function checkOp(requester: AuthorizationContext, op: TxnOp): void {
       return op.verb === "get" ? undefined : checkServiceWrite(requester, op.service);
     case "check":
       if (isDelete(op.verb))
-        return checkDeregistration(requester, {
+        return authorizeDeregistration(requester, {
           node: op.check.node,
           serviceId: "",
           checkId: op.check.checkId,
@@ -80,12 +80,12 @@ function checkOp(requester: AuthorizationContext, op: TxnOp): void {
     case "refused":
       return undefined;
     default:
-      return unreachable(op);
+      return assertNever(op);
   }
 }
 
 /** Consul requires write access for `check-not-exists`, and read access for other conditions. */
-function checkKvRead({ authorizer }: AuthorizationContext, read: KvRead): void {
+function checkKvRead({ authorizer }: AuthorizationContext, read: KvReadOp): void {
   if (read.verb === "get" || read.verb === "get-or-empty" || read.verb === "get-tree") return;
   requirePermission(
     authorizer.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"),
@@ -149,12 +149,12 @@ function canReadResult(requester: AuthorizationContext, result: TxnResult): bool
         canReadService(requester, result.check.serviceName)
       );
     default:
-      return unreachable(result);
+      return assertNever(result);
   }
 }
 
 const isDelete = (verb: CatalogVerb): boolean => verb === "delete" || verb === "delete-cas";
 
-function isKvRead(op: KvWrite | KvRead): op is KvRead {
+function isKvRead(op: KvWriteOp | KvReadOp): op is KvReadOp {
   return op.verb.startsWith("get") || op.verb.startsWith("check-");
 }

@@ -1,7 +1,7 @@
 import type { USAGE_METHODS } from "../../model/index.ts";
 import { findService } from "../usage/latest.ts";
 import { type AuthorizationContext, type MethodAclChecks, requirePermission } from "./gate.ts";
-import { canReadNode, filterVisible } from "./visible.ts";
+import { canReadNode, filterVisibleRows } from "./visible.ts";
 
 function canReadNodeUsage(requester: AuthorizationContext, node: string): boolean {
   return requester.authorizer.allowsGlobal("operator", "read") || canReadNode(requester, node);
@@ -58,11 +58,11 @@ export const USAGE_ACL_CHECKS: { readonly [M in keyof typeof USAGE_METHODS]: Met
     "Usage.Backfill": nodeWrite,
     "Usage.Nodes": {
       show: (requester, nodes) =>
-        filterVisible(nodes, ({ name }) => canReadNodeUsage(requester, name)),
+        filterVisibleRows(nodes, ({ name }) => canReadNodeUsage(requester, name)),
     },
     "Usage.Services": {
       show: (requester, services) =>
-        filterVisible(services, (service) => canReadServiceUsage(requester, service)),
+        filterVisibleRows(services, (service) => canReadServiceUsage(requester, service)),
     },
     "Usage.Tasks": {
       enter: (requester, { service, node }) => {

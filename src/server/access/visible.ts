@@ -16,16 +16,19 @@ import type { AuthorizationContext } from "./gate.ts";
  * Returns the rows that pass `isVisible`. Returns the same array if nothing is removed, so that
  * responses can still be shared.
  */
-export function filterVisible<T>(rows: readonly T[], isVisible: (row: T) => boolean): readonly T[] {
+export function filterVisibleRows<T>(
+  rows: readonly T[],
+  isVisible: (row: T) => boolean,
+): readonly T[] {
   return rows.every(isVisible) ? rows : rows.filter(isVisible);
 }
 
 /** Reports whether filtering removed a row at any depth. A redacted field does not count. */
-export function hasFewerRows(visible: unknown, all: unknown): boolean {
+export function wereRowsFilteredOut(visible: unknown, all: unknown): boolean {
   if (visible === all || !isContainer(all)) return false;
   if (!isContainer(visible)) return true;
   if (Array.isArray(all) && Array.isArray(visible) && visible.length < all.length) return true;
-  return Object.keys(all).some((key) => hasFewerRows(visible[key], all[key]));
+  return Object.keys(all).some((key) => wereRowsFilteredOut(visible[key], all[key]));
 }
 
 function isContainer(value: unknown): value is Readonly<Record<string, unknown>> {
@@ -41,14 +44,14 @@ export function filterReadableNodes(
   requester: AuthorizationContext,
   nodes: readonly CatalogNode[],
 ): readonly CatalogNode[] {
-  return filterVisible(nodes, ({ node }) => canReadNode(requester, node));
+  return filterVisibleRows(nodes, ({ node }) => canReadNode(requester, node));
 }
 
 export function filterReadableChecks(
   requester: AuthorizationContext,
   checks: readonly Check[],
 ): readonly Check[] {
-  return filterVisible(
+  return filterVisibleRows(
     checks,
     ({ node, serviceName }) =>
       canReadNode(requester, node) && canReadService(requester, serviceName),
@@ -59,7 +62,7 @@ export function filterReadableInstances<T extends ServiceWithNode | InstanceWith
   requester: AuthorizationContext,
   instances: readonly T[],
 ): readonly T[] {
-  return filterVisible(
+  return filterVisibleRows(
     instances,
     ({ node, service }) =>
       canReadNode(requester, node.node) && canReadService(requester, service.service),
@@ -72,7 +75,9 @@ export function filterReadableNode<
   if (!canReadNode(requester, found.node.node)) return undefined;
   return {
     ...found,
-    services: filterVisible(found.services, ({ service }) => canReadService(requester, service)),
+    services: filterVisibleRows(found.services, ({ service }) =>
+      canReadService(requester, service),
+    ),
   };
 }
 
@@ -88,7 +93,7 @@ export function filterNodeServices<
     ? undefined
     : {
         ...filtered,
-        services: filterVisible(filtered.services, ({ id }) => canReadService(requester, id)),
+        services: filterVisibleRows(filtered.services, ({ id }) => canReadService(requester, id)),
       };
 }
 

@@ -1,4 +1,4 @@
-import type { WebClient } from "../../lib/platform/index.ts";
+import type { OutboundHttpClient } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
@@ -18,7 +18,7 @@ export interface JsonRequest {
 
 /** Fetches a JSON document, following redirects. Rejects with `unavailable` on any failure. */
 export async function fetchJson(
-  web: WebClient | undefined,
+  web: OutboundHttpClient | undefined,
   { url, caCert, bearerToken, body }: JsonRequest,
 ): Promise<JsonValue> {
   const failure = (reason: string, cause?: unknown): KvorumError =>
@@ -28,7 +28,7 @@ export async function fetchJson(
   const headers: [string, string][] = [["Accept", "application/json"]];
   if (bearerToken !== undefined) headers.push(["Authorization", `Bearer ${bearerToken}`]);
   if (body !== undefined) headers.push(["Content-Type", "application/json"]);
-  const response = await web.ask({
+  const response = await web.request({
     url,
     headers,
     ...(body === undefined ? { method: "GET" } : { method: "POST", body: Buffer.from(body) }),

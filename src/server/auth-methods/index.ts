@@ -1,11 +1,14 @@
-import type { Clock, WebClient } from "../../lib/platform/index.ts";
+import type { Clock, OutboundHttpClient } from "../../lib/platform/index.ts";
 import type { AuthMethodService } from "../index.ts";
 import { createJwtMethod } from "./jwt.ts";
 import { createKubernetesMethod } from "./kubernetes.ts";
 import { type AuthMethod, checkSelector, toLoginIdentity } from "./method.ts";
 
 /** Creates the server's ACL auth methods. */
-export function createAuthMethods(clock: Pick<Clock, "wall">, web?: WebClient): AuthMethodService {
+export function createAuthMethods(
+  clock: Pick<Clock, "wall">,
+  web?: OutboundHttpClient,
+): AuthMethodService {
   const jwt = createJwtMethod(clock, web);
   const kubernetes = createKubernetesMethod(web);
   // Generic because each method type has its own principal type.

@@ -1,5 +1,5 @@
 import type { JwtSettings } from "./jwt-settings.ts";
-import { loginDeniedError } from "./method.ts";
+import { createLoginDeniedError } from "./method.ts";
 
 /** Consul's defaults, used when a leeway is 0. A negative leeway means none. */
 const DEFAULT_CLOCK_SKEW_MS = 60_000;
@@ -28,23 +28,23 @@ export function validateClaims(
 ): void {
   for (const issuer of [settings.BoundIssuer, providerIssuer ?? ""]) {
     if (issuer !== "" && payload["iss"] !== issuer)
-      throw loginDeniedError("the token has the wrong issuer (iss)");
+      throw createLoginDeniedError("the token has the wrong issuer (iss)");
   }
 
   const audiences = [payload["aud"] ?? []].flat();
   if (settings.BoundAudiences.length > 0) {
     if (!settings.BoundAudiences.some((bound) => audiences.includes(bound)))
-      throw loginDeniedError("no audience of the token (aud) is in BoundAudiences");
+      throw createLoginDeniedError("no audience of the token (aud) is in BoundAudiences");
   } else if (audiences.length > 0 && providerIssuer === undefined) {
     // As in Consul, OpenID Connect tokens do not require `BoundAudiences`, because they always have
     // an audience.
-    throw loginDeniedError(
+    throw createLoginDeniedError(
       "the token has an audience (aud), but the auth method has no BoundAudiences",
     );
   }
 
   if (providerIssuer !== undefined && readTime(payload, "exp") === undefined)
-    throw loginDeniedError("the token has no expiration time (exp)");
+    throw createLoginDeniedError("the token has no expiration time (exp)");
   validatePeriod(payload, settings, nowMs);
 }
 
@@ -57,14 +57,14 @@ function validatePeriod(payload: JwtPayload, settings: JwtSettings, nowMs: numbe
     readTime(payload, name),
   );
   if ((issuedAt ?? notBefore ?? expiresAt) === undefined)
-    throw loginDeniedError("the token has none of the claims iat, nbf and exp");
+    throw createLoginDeniedError("the token has none of the claims iat, nbf and exp");
   const latestStart = Math.max(issuedAt ?? 0, notBefore ?? 0);
   const end =
     expiresAt ?? latestStart + resolveLeeway(settings.ExpirationLeeway, DEFAULT_VALIDITY_MS);
   const start = latestStart || end - resolveLeeway(settings.NotBeforeLeeway, DEFAULT_VALIDITY_MS);
   const skew = resolveLeeway(settings.ClockSkewLeeway, DEFAULT_CLOCK_SKEW_MS);
-  if (nowMs + skew < start) throw loginDeniedError("the token is not valid yet");
-  if (nowMs - skew > end) throw loginDeniedError("the token has expired");
+  if (nowMs + skew < start) throw createLoginDeniedError("the token is not valid yet");
+  if (nowMs - skew > end) throw createLoginDeniedError("the token has expired");
 }
 
 function resolveLeeway(configuredMs: number, defaultMs: number): number {
@@ -74,7 +74,8 @@ function resolveLeeway(configuredMs: number, defaultMs: number): number {
 /** Returns a time claim in milliseconds, or undefined if it is absent or zero. */
 function readTime(payload: JwtPayload, name: string): number | undefined {
   const seconds = payload[name] ?? 0;
-  if (typeof seconds !== "number") throw loginDeniedError(`the claim ${name} is not a number`);
+  if (typeof seconds !== "number")
+    throw createLoginDeniedError(`the claim ${name} is not a number`);
   return seconds === 0 ? undefined : seconds * 1_000;
 }
 
@@ -107,7 +108,9 @@ export function mapClaims(payload: JwtPayload, settings: JwtSettings): MappedCla
 function stringifyClaim(value: unknown, claim: string): string {
   if (typeof value === "number") return String(Math.trunc(value));
   if (typeof value === "string" || typeof value === "boolean") return String(value);
-  throw loginDeniedError(`the claim ${JSON.stringify(claim)} cannot be converted to a string`);
+  throw createLoginDeniedError(
+    `the claim ${JSON.stringify(claim)} cannot be converted to a string`,
+  );
 }
 
 /** Looks up a claim by name, or by JSON Pointer if the name starts with a slash. */

@@ -1,5 +1,6 @@
 import { createPublicKey, type KeyObject } from "node:crypto";
 import {
+  createInvalidAuthConfigError,
   type DecodedAuthSettings,
   decodeCaCert,
   decodeDuration,
@@ -7,7 +8,6 @@ import {
   decodeString,
   decodeStringList,
   decodeStringMap,
-  invalidAuthConfigError,
   type RawAuthMethodConfig,
 } from "./settings.ts";
 
@@ -53,10 +53,10 @@ export function decodeJwtSettings(config: RawAuthMethodConfig): JwtSettings {
   const settings = decodeSettings(SCHEMA, config);
   const sources = ["JWTValidationPubKeys", "JWKSURL", "OIDCDiscoveryURL"] as const;
   if (sources.filter((name) => settings[name].length > 0).length !== 1)
-    throw invalidAuthConfigError(`exactly one of ${sources.join(", ")} must be set`);
+    throw createInvalidAuthConfigError(`exactly one of ${sources.join(", ")} must be set`);
   for (const prefix of ["JWKS", "OIDCDiscovery"] as const) {
     if (settings[`${prefix}CACert`] !== "" && settings[`${prefix}URL`] === "")
-      throw invalidAuthConfigError(`${prefix}CACert requires ${prefix}URL`);
+      throw createInvalidAuthConfigError(`${prefix}CACert requires ${prefix}URL`);
   }
   return settings;
 }
@@ -65,11 +65,11 @@ export function decodeJwtSettings(config: RawAuthMethodConfig): JwtSettings {
 function decodePublicKeys(value: unknown, name: string): readonly KeyObject[] {
   return decodeStringList(value, name).map((pem, at) => {
     if (pem.includes("PRIVATE KEY-----"))
-      throw invalidAuthConfigError(`${name}[${at}] is a private key`);
+      throw createInvalidAuthConfigError(`${name}[${at}] is a private key`);
     try {
       return createPublicKey(pem);
     } catch (error) {
-      throw invalidAuthConfigError(
+      throw createInvalidAuthConfigError(
         `${name}[${at}] is not a public key or a certificate in PEM format`,
         error,
       );
@@ -81,7 +81,7 @@ function decodeAlgorithms(value: unknown, name: string): readonly string[] {
   const algorithms = decodeStringList(value, name);
   const invalid = algorithms.find((algorithm) => !SUPPORTED_ALGORITHMS.includes(algorithm));
   if (invalid !== undefined)
-    throw invalidAuthConfigError(
+    throw createInvalidAuthConfigError(
       `${name} has the unsupported algorithm ${JSON.stringify(invalid)}`,
     );
   return algorithms;
@@ -93,6 +93,8 @@ function decodeMappings(value: unknown, name: string): Readonly<Record<string, s
     (target, at, targets) => targets.indexOf(target) !== at,
   );
   if (duplicate !== undefined)
-    throw invalidAuthConfigError(`${name} maps several claims to ${JSON.stringify(duplicate)}`);
+    throw createInvalidAuthConfigError(
+      `${name} maps several claims to ${JSON.stringify(duplicate)}`,
+    );
   return mappings;
 }

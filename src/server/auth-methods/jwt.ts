@@ -1,30 +1,41 @@
 import type { JWTPayload, ProtectedHeaderParameters } from "jose";
-import type { Clock, WebClient } from "../../lib/platform/index.ts";
+import type { Clock, OutboundHttpClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { field, mapOf, stringListType, stringType, struct } from "../../model/filter/index.ts";
+import {
+  createMapFilterType,
+  createStructFilterType,
+  filterField,
+  stringFilterType,
+  stringListFilterType,
+} from "../../model/filter/index.ts";
 import { type MappedClaims, mapClaims, validateClaims } from "./jwt-claims.ts";
 import { decodeJwtSettings, SUPPORTED_ALGORITHMS } from "./jwt-settings.ts";
 import { JwtKeySetCache, type KeySet } from "./key-sets.ts";
-import { type AuthMethod, loginDeniedError } from "./method.ts";
-import { invalidAuthConfigError } from "./settings.ts";
+import { type AuthMethod, createLoginDeniedError } from "./method.ts";
+import { createInvalidAuthConfigError } from "./settings.ts";
 
 /** Creates the `jwt` auth method. The jose library is loaded on the first login. */
 export function createJwtMethod(
   clock: Pick<Clock, "wall">,
-  web: WebClient | undefined,
+  web: OutboundHttpClient | undefined,
 ): AuthMethod<MappedClaims> {
   const keySets = new JwtKeySetCache(clock, web);
   return {
-    kind: struct({
-      value: field(({ value }: MappedClaims) => value, mapOf(stringType)),
-      list: field(({ list }: MappedClaims) => list, mapOf(stringListType)),
+    kind: createStructFilterType({
+      value: filterField(({ value }: MappedClaims) => value, createMapFilterType(stringFilterType)),
+      list: filterField(
+        ({ list }: MappedClaims) => list,
+        createMapFilterType(stringListFilterType),
+      ),
     }),
     async check(config, { offline }) {
       const settings = decodeJwtSettings(config);
       try {
         if (!offline) await keySets.refresh(settings);
       } catch (error) {
-        throw error instanceof KvorumError ? invalidAuthConfigError(error.message, error) : error;
+        throw error instanceof KvorumError
+          ? createInvalidAuthConfigError(error.message, error)
+          : error;
       }
     },
     async authenticate(config, token) {
@@ -33,7 +44,9 @@ export function createJwtMethod(
       const algorithms =
         settings.JWTSupportedAlgs.length > 0 ? settings.JWTSupportedAlgs : SUPPORTED_ALGORITHMS;
       if (!algorithms.includes(header.alg ?? ""))
-        throw loginDeniedError(`the token must be signed with one of ${algorithms.join(", ")}`);
+        throw createLoginDeniedError(
+          `the token must be signed with one of ${algorithms.join(", ")}`,
+        );
 
       let keySet = await keySets.get(settings);
       if (!(await isSignedBy(keySet, token, header.kid))) {
@@ -41,7 +54,7 @@ export function createJwtMethod(
         keySet = await keySets.refresh(settings);
         const mayHaveNewKeys = keySet !== cached && settings.JWTValidationPubKeys.length === 0;
         if (!mayHaveNewKeys || !(await isSignedBy(keySet, token, header.kid)))
-          throw loginDeniedError("no known key verifies the token's signature");
+          throw createLoginDeniedError("no known key verifies the token's signature");
       }
       validateClaims(payload, settings, clock.wall(), keySet.issuer);
       return mapClaims(payload, settings);
@@ -61,7 +74,7 @@ async function decodeToken(
     return { header: decodeProtectedHeader(token), payload: decodeJwt(token) };
   } catch (error) {
     throw error instanceof errors.JOSEError || error instanceof TypeError
-      ? loginDeniedError("the bearer token is not a valid JWT", error)
+      ? createLoginDeniedError("the bearer token is not a valid JWT", error)
       : error;
   }
 }

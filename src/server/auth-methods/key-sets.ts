@@ -1,5 +1,5 @@
 import { createPublicKey, type JsonWebKey, type KeyObject } from "node:crypto";
-import type { Clock, WebClient } from "../../lib/platform/index.ts";
+import type { Clock, OutboundHttpClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { fetchJson } from "./fetch-json.ts";
@@ -32,10 +32,10 @@ interface CacheEntry {
 /** Provides the keys of `jwt` auth methods, and caches those that come from a key server. */
 export class JwtKeySetCache {
   readonly #clock: Pick<Clock, "wall">;
-  readonly #web: WebClient | undefined;
+  readonly #web: OutboundHttpClient | undefined;
   readonly #cache = new Map<string, CacheEntry>();
 
-  constructor(clock: Pick<Clock, "wall">, web: WebClient | undefined) {
+  constructor(clock: Pick<Clock, "wall">, web: OutboundHttpClient | undefined) {
     this.#clock = clock;
     this.#web = web;
   }

@@ -1,9 +1,9 @@
-import type { WebClient } from "../../lib/platform/index.ts";
+import type { OutboundHttpClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import { field, stringType, struct } from "../../model/filter/index.ts";
+import { createStructFilterType, filterField, stringFilterType } from "../../model/filter/index.ts";
 import { fetchJson } from "./fetch-json.ts";
-import { type AuthMethod, loginDeniedError } from "./method.ts";
+import { type AuthMethod, createLoginDeniedError } from "./method.ts";
 import { decodeCaCert, decodeSettings, decodeString } from "./settings.ts";
 
 interface ServiceAccount {
@@ -13,17 +13,19 @@ interface ServiceAccount {
 }
 
 const part = <K extends keyof ServiceAccount>(name: K) =>
-  field((account: ServiceAccount) => account[name], stringType);
+  filterField((account: ServiceAccount) => account[name], stringFilterType);
 const NAMES = ["serviceaccount.namespace", "serviceaccount.name", "serviceaccount.uid"];
 const USER = /^system:serviceaccount:([^:]+):([^:]+)$/;
 
 const SCHEMA = { Host: decodeString, CACert: decodeCaCert, ServiceAccountJWT: decodeString };
 
 /** Creates the `kubernetes` auth method, which verifies tokens with the TokenReview API. */
-export function createKubernetesMethod(web: WebClient | undefined): AuthMethod<ServiceAccount> {
+export function createKubernetesMethod(
+  web: OutboundHttpClient | undefined,
+): AuthMethod<ServiceAccount> {
   return {
-    kind: struct({
-      serviceaccount: struct({
+    kind: createStructFilterType({
+      serviceaccount: createStructFilterType({
         namespace: part("namespace"),
         name: part("name"),
         uid: part("uid"),
@@ -54,7 +56,9 @@ export function createKubernetesMethod(web: WebClient | undefined): AuthMethod<S
         namespace === undefined ||
         name === undefined
       )
-        throw loginDeniedError("lookup failed: the cluster does not know this service account");
+        throw createLoginDeniedError(
+          "lookup failed: the cluster does not know this service account",
+        );
       return { namespace, name, uid: String(getField(user, "uid") ?? "") };
     },
     variables: () => NAMES,

@@ -56,6 +56,6 @@ export function checkSelector<Principal>({ kind }: AuthMethod<Principal>, select
   }
 }
 
-export function loginDeniedError(reason: string, cause?: unknown): KvorumError {
+export function createLoginDeniedError(reason: string, cause?: unknown): KvorumError {
   return new KvorumError("permission-denied", `Permission denied: ${reason}`, { cause });
 }

@@ -25,25 +25,25 @@ export function decodeSettings<Schema extends Readonly<Record<string, Decoder<un
   const isSameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
   const unknown = keys.filter((key) => !Object.keys(schema).some((name) => isSameName(name, key)));
   if (unknown.length > 0)
-    throw invalidAuthConfigError(`Config has invalid keys: ${unknown.sort().join(", ")}`);
+    throw createInvalidAuthConfigError(`Config has invalid keys: ${unknown.sort().join(", ")}`);
 
   const entries = Object.entries(schema).map(([name, decode]) => {
     const [key, duplicate] = keys.filter((each) => isSameName(each, name));
     if (duplicate !== undefined)
-      throw invalidAuthConfigError(`${name} is set twice, as ${key} and ${duplicate}`);
+      throw createInvalidAuthConfigError(`${name} is set twice, as ${key} and ${duplicate}`);
     return [name, decode(key === undefined ? undefined : (config[key] ?? undefined), name)];
   });
   return Object.fromEntries(entries) as DecodedAuthSettings<Schema>;
 }
 
-export function invalidAuthConfigError(reason: string, cause?: unknown): KvorumError {
+export function createInvalidAuthConfigError(reason: string, cause?: unknown): KvorumError {
   return new KvorumError("internal", `error validating auth method: ${reason}`, { cause });
 }
 
 export function decodeString(value: unknown, name: string): string {
   if (value === undefined) return "";
   if (typeof value === "string" || typeof value === "number") return String(value);
-  throw invalidAuthConfigError(`${name} must be a string`);
+  throw createInvalidAuthConfigError(`${name} must be a string`);
 }
 
 /** Accepts a single string as a list of one. */
@@ -60,7 +60,7 @@ export function decodeStringMap(value: unknown, name: string): Readonly<Record<s
   const maps: readonly unknown[] = Array.isArray(value) ? value : [value];
   const entries = maps.flatMap((map) => {
     if (typeof map !== "object" || map === null)
-      throw invalidAuthConfigError(`${name} must be a map of strings`);
+      throw createInvalidAuthConfigError(`${name} must be a map of strings`);
     return Object.entries(map);
   });
   return Object.fromEntries(
@@ -75,7 +75,7 @@ export function decodeDuration(value: unknown, name: string): number {
     return parseDurationMs(decodeString(value, name) || "0");
   } catch (error) {
     throw error instanceof DurationError
-      ? invalidAuthConfigError(`${name}: ${error.message}`, error)
+      ? createInvalidAuthConfigError(`${name}: ${error.message}`, error)
       : error;
   }
 }
@@ -85,7 +85,7 @@ export function decodeCaCert(value: unknown, name: string): string {
   try {
     if (pem !== "") new X509Certificate(pem);
   } catch (error) {
-    throw invalidAuthConfigError(`${name} is not a certificate in PEM format`, error);
+    throw createInvalidAuthConfigError(`${name} is not a certificate in PEM format`, error);
   }
   return pem;
 }

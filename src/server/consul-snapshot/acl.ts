@@ -2,18 +2,18 @@ import { createHash } from "node:crypto";
 import { byteStringToBase64 } from "../../lib/util/byte-string.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { oneOf } from "../../lib/util/schema.ts";
-import { convertLegacyRulesToPolicy, parseRules } from "../../model/acl/index.ts";
+import { convertLegacyRulesToPolicy, parseAclRules } from "../../model/acl/index.ts";
 import {
   type AclLink,
+  type AclPermissions,
   type AclTokenRow,
   ANONYMOUS_SECRET,
   ANONYMOUS_TOKEN_ID,
   BIND_TYPES,
-  type Grants,
   type ImportedAclRow,
   type ObjectRow,
 } from "../../model/index.ts";
-import type { Fields } from "./fields.ts";
+import type { GoStructReader } from "./fields.ts";
 import { type RecordConverter, readIndexes } from "./target.ts";
 
 const LEGACY_SYNTAX = 1;
@@ -86,7 +86,7 @@ export const convertBindingRule: RecordConverter = (record, { rows }) =>
     ...(record.has("BindVars") ? { bindVariable: record.struct("BindVars").text("Name") } : {}),
   });
 
-function readToken(record: Fields, id: string, secretId: string): AclTokenRow {
+function readToken(record: GoStructReader, id: string, secretId: string): AclTokenRow {
   if (secretId === "") throw new KvorumError("corrupt", "the token has no secret");
   return {
     ...readObjectRow(record, id),
@@ -102,7 +102,7 @@ function readToken(record: Fields, id: string, secretId: string): AclTokenRow {
   };
 }
 
-function readGrants(record: Fields): Grants {
+function readGrants(record: GoStructReader): AclPermissions {
   const templatedPolicies = record.structs("TemplatedPolicies").map((policy) => ({
     templateName: policy.text("TemplateName"),
     name: policy.struct("TemplateVariables").text("Name"),
@@ -122,7 +122,7 @@ function readGrants(record: Fields): Grants {
   };
 }
 
-function readLinks(record: Fields, name: string): readonly AclLink[] {
+function readLinks(record: GoStructReader, name: string): readonly AclLink[] {
   return record.structs(name).map((link) => ({ id: link.text("ID") }));
 }
 
@@ -130,10 +130,10 @@ function readLinks(record: Fields, name: string): readonly AclLink[] {
  * Returns the record's ACL rules. Throws if the rules are invalid, because tokens that depend on
  * them would be unusable.
  */
-function readRules(record: Fields, owner: string): string {
+function readRules(record: GoStructReader, owner: string): string {
   const rules = record.text("Rules");
   try {
-    parseRules(rules);
+    parseAclRules(rules);
     return rules;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
@@ -141,12 +141,12 @@ function readRules(record: Fields, owner: string): string {
   }
 }
 
-function readObjectRow(record: Fields, id: string): ObjectRow {
+function readObjectRow(record: GoStructReader, id: string): ObjectRow {
   const createdAt = record.time("CreateTime")?.unixMs ?? 0;
   return { id, ...readIndexes(record), createdAt, updatedAt: createdAt };
 }
 
-function readImported(record: Fields): ImportedAclRow {
+function readImported(record: GoStructReader): ImportedAclRow {
   if (!record.has("Hash")) return {};
   return {
     imported: {

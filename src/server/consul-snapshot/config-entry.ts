@@ -1,5 +1,5 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { buildConfigEntry, getConfigEntryRejection } from "../../model/index.ts";
+import { buildConfigEntry, validateConfigEntry } from "../../model/index.ts";
 import { type RecordConverter, readIndexes } from "./target.ts";
 
 /** Fields that contain user-defined keys. */
@@ -14,7 +14,7 @@ export const convertConfigEntry: RecordConverter = (record, target) => {
   const name = record.text("Name") || kind;
   const { Kind, Name, CreateIndex, ModifyIndex, Hash, ...all } = record.toJson();
   const fields = omitZeroValues(all);
-  const rejection = getConfigEntryRejection(kind, name, fields);
+  const rejection = validateConfigEntry(kind, name, fields);
   if (rejection !== undefined) return target.skip(`(${rejection})`);
   target.rows.addObject("configEntries", {
     ...buildConfigEntry(kind, name, fields),

@@ -4,21 +4,21 @@ import { SnapshotBuilder } from "../state/index.ts";
 import * as acl from "./acl.ts";
 import { convertCoordinate, convertRegistration } from "./catalog.ts";
 import { convertConfigEntry } from "./config-entry.ts";
-import { Fields, unwrapConfigEntry } from "./fields.ts";
+import { GoStructReader, unwrapConfigEntry } from "./fields.ts";
 import { MAX_WARNINGS } from "./limits.ts";
-import { type ConsulRecord, HEADER_TYPE, readConsulRecords } from "./records.ts";
+import { type ConsulRecord, readConsulRecords, SNAPSHOT_HEADER_RECORD_TYPE } from "./records.ts";
 import * as store from "./store.ts";
 import type { ConversionTarget, RecordConverter } from "./target.ts";
 
 const CONVERTERS: ReadonlyMap<string, RecordConverter> = new Map([
   ["Register", convertRegistration],
   ["CoordinateBatchUpdate", convertCoordinate],
-  ["KVS", store.convertKey],
+  ["KVS", store.convertKvEntry],
   ["Tombstone", store.convertTombstone],
   ["Session", store.convertSession],
-  ["PreparedQuery", store.convertQuery],
-  ["Autopilot", store.convertAutopilot],
-  ["Index", store.convertIndex],
+  ["PreparedQuery", store.convertPreparedQuery],
+  ["Autopilot", store.convertAutopilotConfig],
+  ["Index", store.convertTableIndex],
   ["ConfigEntry", convertConfigEntry],
   ["ACL", acl.convertLegacyToken],
   ["ACLBootstrap", acl.convertLegacyBootstrap],
@@ -87,8 +87,9 @@ export class ConsulStateConverter {
   }
 
   #convertRecord({ type, value }: ConsulRecord): void {
-    if (type === HEADER_TYPE) {
-      if (!new Fields(value).has("LastIndex")) throw new KvorumError("corrupt", "no LastIndex");
+    if (type === SNAPSHOT_HEADER_RECORD_TYPE) {
+      if (!new GoStructReader(value).has("LastIndex"))
+        throw new KvorumError("corrupt", "no LastIndex");
       return;
     }
     const target = this.#createTarget(type);
@@ -96,7 +97,7 @@ export class ConsulStateConverter {
     if (convert === undefined) return target.skip("that Kvorum does not use");
     // A coordinate record holds a list of items, whereas other records hold a single item.
     for (const item of Array.isArray(value) ? value : [value]) {
-      const fields = type === "ConfigEntry" ? unwrapConfigEntry(item) : new Fields(item);
+      const fields = type === "ConfigEntry" ? unwrapConfigEntry(item) : new GoStructReader(item);
       if (isInDefaultNamespace(type, fields)) convert(fields, target);
       else target.skip("of other namespaces or partitions");
     }
@@ -121,7 +122,7 @@ export class ConsulStateConverter {
  * default namespace, so importing other records could overwrite its rows or give other namespaces'
  * tokens access to it.
  */
-function isInDefaultNamespace(type: string, record: Fields): boolean {
+function isInDefaultNamespace(type: string, record: GoStructReader): boolean {
   const parts =
     type === "Register" ? [record, record.struct("Service"), record.struct("Check")] : [record];
   const isDefault = (name: string): boolean => name === "" || name === "default";

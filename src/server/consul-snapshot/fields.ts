@@ -7,7 +7,7 @@ import {
 } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
-import { MsgpackReader, type PackedValue } from "./msgpack.ts";
+import { MsgpackReader, type MsgpackValue } from "./msgpack.ts";
 
 /** Go counts seconds from the year 1. */
 const UNIX_EPOCH_SECONDS = 62_135_596_800;
@@ -23,17 +23,19 @@ export interface Timestamp {
  * The fields of a Go struct. As in Go, a missing or nil field has its zero value. The accessors
  * throw `KvorumError` with code `corrupt` if a field has another type.
  */
-export class Fields {
-  readonly #entries: ReadonlyMap<string, PackedValue>;
+export class GoStructReader {
+  readonly #entries: ReadonlyMap<string, MsgpackValue>;
 
-  constructor(value: PackedValue) {
+  constructor(value: MsgpackValue) {
     if (!(value instanceof Map)) throw new KvorumError("corrupt", "expected a map");
     this.#entries = value;
   }
 
   /** Returns a copy in which one field is replaced. */
-  with(name: string, value: PackedValue): Fields {
-    return new Fields(new Map([...this.#entries, [name, value]] as [ByteString, PackedValue][]));
+  with(name: string, value: MsgpackValue): GoStructReader {
+    return new GoStructReader(
+      new Map([...this.#entries, [name, value]] as [ByteString, MsgpackValue][]),
+    );
   }
 
   has(name: string): boolean {
@@ -76,12 +78,12 @@ export class Fields {
     return this.has(name) ? decodeTime(name, this.bytes(name)) : undefined;
   }
 
-  struct(name: string): Fields {
-    return new Fields(this.#get(name) ?? new Map());
+  struct(name: string): GoStructReader {
+    return new GoStructReader(this.#get(name) ?? new Map());
   }
 
-  structs(name: string): readonly Fields[] {
-    return this.#list(name).map((item) => new Fields(item));
+  structs(name: string): readonly GoStructReader[] {
+    return this.#list(name).map((item) => new GoStructReader(item));
   }
 
   texts(name: string): readonly string[] {
@@ -95,7 +97,7 @@ export class Fields {
     return Object.fromEntries(
       [...this.#entries].map(([name, value]) => [
         byteStringToUtf8(name as ByteString),
-        toJson(value),
+        convertMsgpackToJson(value),
       ]),
     );
   }
@@ -110,32 +112,34 @@ export class Fields {
     return json;
   }
 
-  #list(name: string): readonly PackedValue[] {
+  #list(name: string): readonly MsgpackValue[] {
     const value = this.#get(name) ?? [];
     return Array.isArray(value) ? value : throwTypeError(name, "a list");
   }
 
-  #get(name: string): PackedValue {
+  #get(name: string): MsgpackValue {
     return this.#entries.get(name) ?? null;
   }
 }
 
 /** Converts a value to JSON, treating every string as UTF-8 text. */
-export function toJson(value: PackedValue): JsonValue {
+export function convertMsgpackToJson(value: MsgpackValue): JsonValue {
   if (typeof value === "string") return byteStringToUtf8(value);
   if (typeof value !== "object" || value === null) return value;
-  return Array.isArray(value) ? value.map(toJson) : new Fields(value).toJson();
+  return Array.isArray(value)
+    ? value.map(convertMsgpackToJson)
+    : new GoStructReader(value).toJson();
 }
 
 /**
  * Unwraps a config entry record. The record is a byte string that contains the encoded kind,
  * followed by the encoded request.
  */
-export function unwrapConfigEntry(value: PackedValue): Fields {
+export function unwrapConfigEntry(value: MsgpackValue): GoStructReader {
   if (typeof value !== "string") return throwTypeError("the entry", "a string");
   const reader = new MsgpackReader(byteStringToBytes(value));
   const kind = reader.readValue();
-  return new Fields(reader.readValue()).struct("Entry").with("Kind", kind);
+  return new GoStructReader(reader.readValue()).struct("Entry").with("Kind", kind);
 }
 
 /** Decodes Go's binary time format: a version, seconds, nanoseconds and a zone offset. */

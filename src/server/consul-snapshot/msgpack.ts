@@ -3,14 +3,14 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { MAX_NESTING_DEPTH } from "./limits.ts";
 
 /** A decoded value. Strings hold raw bytes, and only integers beyond 2^53 are bigints. */
-export type PackedValue =
+export type MsgpackValue =
   | null
   | boolean
   | number
   | bigint
   | ByteString
-  | readonly PackedValue[]
-  | ReadonlyMap<ByteString, PackedValue>;
+  | readonly MsgpackValue[]
+  | ReadonlyMap<ByteString, MsgpackValue>;
 
 /** The input ends in the middle of a value. */
 export class IncompleteValueError extends KvorumError {
@@ -34,7 +34,7 @@ export class MsgpackReader {
     return this.#bytes[this.#advance(1)] ?? 0;
   }
 
-  readValue(depth = 0): PackedValue {
+  readValue(depth = 0): MsgpackValue {
     if (depth > MAX_NESTING_DEPTH) throw new KvorumError("corrupt", "a value nests too deeply");
     const tag = this.readByte();
     if (tag < 0x80) return tag;
@@ -80,14 +80,14 @@ export class MsgpackReader {
     return this.#readString(length);
   }
 
-  #readList(length: number, depth: number): PackedValue {
-    const items: PackedValue[] = [];
+  #readList(length: number, depth: number): MsgpackValue {
+    const items: MsgpackValue[] = [];
     while (items.length < length) items.push(this.readValue(depth + 1));
     return items;
   }
 
-  #readMap(size: number, depth: number): PackedValue {
-    const entries = new Map<ByteString, PackedValue>();
+  #readMap(size: number, depth: number): MsgpackValue {
+    const entries = new Map<ByteString, MsgpackValue>();
     for (let count = 0; count < size; count++)
       entries.set(String(this.readValue(depth + 1)) as ByteString, this.readValue(depth + 1));
     return entries;

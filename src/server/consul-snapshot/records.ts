@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { MAX_RECORD_BYTES } from "./limits.ts";
-import { IncompleteValueError, MsgpackReader, type PackedValue } from "./msgpack.ts";
+import { IncompleteValueError, MsgpackReader, type MsgpackValue } from "./msgpack.ts";
 
 /** The record types by number, named as `consul snapshot inspect` prints them. */
 const RECORD_NAMES: Readonly<Record<number, string>> = {
@@ -41,12 +41,12 @@ const RECORD_NAMES: Readonly<Record<number, string>> = {
  * The record type assigned to the header. The header is the first value in the state and has no
  * type byte of its own.
  */
-export const HEADER_TYPE = "SnapshotHeader";
+export const SNAPSHOT_HEADER_RECORD_TYPE = "SnapshotHeader";
 
 export interface ConsulRecord {
   /** The name of the record type, or `Unknown(N)`. */
   readonly type: string;
-  readonly value: PackedValue;
+  readonly value: MsgpackValue;
   readonly sizeBytes: number;
 }
 
@@ -91,7 +91,9 @@ class RecordSplitter {
     let end = 0;
     try {
       while (end < bytes.length) {
-        const type = this.#hasHeader ? getRecordName(reader.readByte()) : HEADER_TYPE;
+        const type = this.#hasHeader
+          ? getRecordName(reader.readByte())
+          : SNAPSHOT_HEADER_RECORD_TYPE;
         records.push({ type, value: reader.readValue(), sizeBytes: reader.position - end });
         end = reader.position;
         this.#hasHeader = true;

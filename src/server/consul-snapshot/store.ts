@@ -1,9 +1,9 @@
-import { decodeQuery } from "../../model/index.ts";
+import { decodePreparedQuery } from "../../model/index.ts";
 import { type RecordConverter, readIndexes } from "./target.ts";
 
 const NS_PER_MS = 1e6;
 
-export const convertKey: RecordConverter = (record, { rows }) =>
+export const convertKvEntry: RecordConverter = (record, { rows }) =>
   rows.addKey({
     key: record.bytes("Key"),
     value: record.bytes("Value"),
@@ -35,7 +35,7 @@ export const convertSession: RecordConverter = (record, { rows }) => {
   });
 };
 
-export const convertQuery: RecordConverter = (record, target) => {
+export const convertPreparedQuery: RecordConverter = (record, target) => {
   const service = record.struct("Service");
   if (service.text("Peer") !== "" || service.text("SamenessGroup") !== "")
     return target.skip("for peer clusters");
@@ -47,10 +47,13 @@ export const convertQuery: RecordConverter = (record, target) => {
   const Failover =
     targets.length === 0 ? failover.toJson() : { NearestN: 0, Datacenters: datacenters };
   const json = { ...record.toJson(), Service: { ...service.toJson(), Failover } };
-  target.rows.addRow("queries", { ...decodeQuery(json, { loose: true }), ...readIndexes(record) });
+  target.rows.addRow("queries", {
+    ...decodePreparedQuery(json, { loose: true }),
+    ...readIndexes(record),
+  });
 };
 
-export const convertAutopilot: RecordConverter = (record, { rows }) =>
+export const convertAutopilotConfig: RecordConverter = (record, { rows }) =>
   rows.addRow("autopilot", {
     cleanupDeadServers: record.bool("CleanupDeadServers"),
     lastContactThresholdMs: record.number("LastContactThreshold") / NS_PER_MS,
@@ -95,7 +98,7 @@ const LOCAL_PEER_PREFIX = /^peer\.(~|internal):/;
  * Converts an index record. It holds the last-modified index of a table or service, which is used
  * for blocking queries.
  */
-export const convertIndex: RecordConverter = (record, { rows }) => {
+export const convertTableIndex: RecordConverter = (record, { rows }) => {
   const name = record.text("Key").replace(LOCAL_PEER_PREFIX, "");
   const index = record.index("Value");
   if (TABLE_INDEXES.has(name)) rows.raiseIndex(name, index);

@@ -1,5 +1,5 @@
 import type { SnapshotBuilder } from "../state/index.ts";
-import type { Fields } from "./fields.ts";
+import type { GoStructReader } from "./fields.ts";
 
 /** The destination of converted records. */
 export interface ConversionTarget {
@@ -14,7 +14,7 @@ export interface ConversionTarget {
 }
 
 /** Converts one record. Throws `KvorumError` or `JsonDecodeError` if it is invalid. */
-export type RecordConverter = (record: Fields, target: ConversionTarget) => void;
+export type RecordConverter = (record: GoStructReader, target: ConversionTarget) => void;
 
 export interface RaftIndexes {
   readonly createIndex: number;
@@ -22,7 +22,7 @@ export interface RaftIndexes {
 }
 
 /** Returns a record's indexes. They are at least 1, because index 0 means that a row is missing. */
-export function readIndexes(record: Fields): RaftIndexes {
+export function readIndexes(record: GoStructReader): RaftIndexes {
   return {
     createIndex: record.index("CreateIndex") || 1,
     modifyIndex: record.index("ModifyIndex") || 1,

@@ -1,6 +1,10 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type MethodRequest, type MethodResponse, translateCutoffs } from "../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import {
+  convertCutoffsToLeaderClock,
+  type MethodRequest,
+  type MethodResponse,
+} from "../../model/index.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { normalizeRegistration } from "./registration.ts";
 
@@ -16,11 +20,11 @@ export async function registerInCatalog(
   const startedAt = clock.now();
   const written =
     heeds === undefined
-      ? unwrapOutcome(await propose(context, "catalog.register", normalized))
-      : unwrapOutcome(
+      ? unwrapWriteOutcome(await propose(context, "catalog.register", normalized))
+      : unwrapWriteOutcome(
           await propose(context, "catalog.sync", {
             registration: normalized,
-            heeds: translateCutoffs(heeds, sentAt, clock.wall()),
+            heeds: convertCutoffsToLeaderClock(heeds, sentAt, clock.wall()),
           }),
         );
   context.metrics.catalogRegister.observe(clock.now() - startedAt);
@@ -37,7 +41,7 @@ export async function deregisterFromCatalog(
   const startedAt = clock.now();
   const target = { node, serviceId, checkId };
   const wholeNode = serviceId === "" && checkId === "";
-  unwrapOutcome(
+  unwrapWriteOutcome(
     await (byOwner === true || wholeNode
       ? propose(context, "catalog.deregister", target)
       : propose(context, "catalog.remove", { ...target, at: clock.wall() })),

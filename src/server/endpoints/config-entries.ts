@@ -6,11 +6,11 @@ import {
   buildConfigEntry,
   type ConfigEntryRows,
   getConfigEntryId,
-  getConfigEntryRejection,
   type MethodRequest,
   type TableChange,
+  validateConfigEntry,
 } from "../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 
 /** Creates or replaces an entry. Throws `bad-request` if it cannot be stored. */
 export function applyConfigEntry(
@@ -18,7 +18,7 @@ export function applyConfigEntry(
   { entry: { kind, name, fields: text }, cas }: Omit<MethodRequest<"ConfigEntry.Apply">, "options">,
 ): Promise<boolean> {
   const fields = parseFields(text);
-  const rejection = getConfigEntryRejection(kind, name, fields);
+  const rejection = validateConfigEntry(kind, name, fields);
   if (rejection !== undefined) throw new KvorumError("bad-request", rejection);
   return writeChange(context, {
     table: "configEntries",
@@ -52,7 +52,7 @@ async function writeChange(
   change: TableChange<ConfigEntryRows>,
 ): Promise<boolean> {
   const batch = { changes: [change], whole: true, at: context.platform.clock.wall() };
-  return unwrapOutcome(await propose(context, "config.write", batch)).conflicts.length === 0;
+  return unwrapWriteOutcome(await propose(context, "config.write", batch)).conflicts.length === 0;
 }
 
 function parseFields(text: string): JsonObject {

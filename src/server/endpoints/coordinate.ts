@@ -1,14 +1,14 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isUsableCoordinate } from "../../lib/util/network-coordinate.ts";
 import type { MethodRequest } from "../../model/index.ts";
-import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
+import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 
 /**
  * Queues a coordinate update. Throws `internal` with Consul's messages if the coordinate is
  * invalid.
  */
 export function updateCoordinate(
-  batch: CoordinateBatch,
+  batch: CoordinateUpdateBatcher,
   { update }: MethodRequest<"Coordinate.Update">,
 ): void {
   if (!isUsableCoordinate(update.coord))

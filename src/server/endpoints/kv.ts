@@ -2,13 +2,13 @@ import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts
 import { KvorumError } from "../../lib/util/errors.ts";
 import type {
   KvEntry,
-  KvWrite,
+  KvWriteOp,
   MethodRequest,
   TxnError,
   TxnOp,
   TxnResponse,
 } from "../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { normalizeTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
@@ -30,7 +30,7 @@ export async function applyKv(
   const { clock } = context.platform;
   const startedAt = clock.now();
   const attempt = async (): Promise<boolean> =>
-    unwrapOutcome(await propose(context, "kv.write", write));
+    unwrapWriteOutcome(await propose(context, "kv.write", write));
   const wouldFail = (): boolean => context.state.kv.wouldFailCondition(write);
   const entryAt = (key: ByteString): KvEntry | undefined => context.state.kv.get(key).value;
   if (write.verb === "lock")
@@ -95,6 +95,6 @@ function lockDelayError(context: ServerContext, op: TxnOp, opIndex: number): rea
     : [{ opIndex, what: `failed to lock key "${byteStringToUtf8(delayed)}" due to lock delay` }];
 }
 
-function getLockDelayedKey(context: ServerContext, write: KvWrite): ByteString | undefined {
+function getLockDelayedKey(context: ServerContext, write: KvWriteOp): ByteString | undefined {
   return write.verb === "lock" && context.lockDelays.isDelayed(write.key) ? write.key : undefined;
 }

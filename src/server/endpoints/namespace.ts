@@ -1,24 +1,25 @@
 import {
   type NamespaceContents,
   OBJECT_KINDS,
-  type Ownership,
+  type OwnershipMetadata,
   omitCredentials,
   type SecretRow,
   type ServiceRow,
   type ServiceSpec,
 } from "../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
+import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
 
 /** Reads the objects of a namespace, without secret values and registry credentials. */
 export function readNamespace(
   { swarm }: StateStore,
   namespace: string,
   watch?: WatchSet,
-): Indexed<NamespaceContents> {
+): IndexedResult<NamespaceContents> {
   const tables = [...OBJECT_KINDS.map((kind) => `${kind}s` as const), "tasks" as const];
   const index = Math.max(...tables.map((table) => swarm.list(table, watch, true).index));
-  const select = <Row extends { readonly spec: Ownership }>(all: Indexed<readonly Row[]>): Row[] =>
-    all.value.filter(({ spec }) => spec.Namespace === namespace);
+  const select = <Row extends { readonly spec: OwnershipMetadata }>(
+    all: IndexedResult<readonly Row[]>,
+  ): Row[] => all.value.filter(({ spec }) => spec.Namespace === namespace);
   const services = select(swarm.list("services"));
   const view = swarm.view();
   const tasks = services.flatMap(({ id }) => view.tasksOfService(id));

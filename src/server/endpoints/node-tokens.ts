@@ -3,12 +3,12 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type {
   AclChange,
   MethodRequest,
-  NodeAccess,
+  NodeAclCredentials,
   NodeAdmissionResult,
   NodeRow,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
+import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
 import { allocateTokenIds } from "./acl/tokens.ts";
 import { writeAcl } from "./acl/write.ts";
 
@@ -28,7 +28,7 @@ export async function attachNodeToken(
 export async function renewNodeToken(
   context: ServerContext,
   { nodeId, options }: MethodRequest<"Swarm.RenewToken">,
-): Promise<NodeAccess> {
+): Promise<NodeAclCredentials> {
   const node = getNode(context.state, nodeId);
   if (node === undefined || !context.access.settings.enabled)
     throw new KvorumError(
@@ -59,11 +59,11 @@ export function findOrphanedNodeTokens({ acl, swarm }: StateStore): readonly Acl
   );
 }
 
-export function readJoinVersion(
+export function readJoinTokenVersion(
   state: StateStore,
   nodeId: string,
   watch?: WatchSet,
-): Indexed<string> {
+): IndexedResult<string> {
   const { index, value: cluster } = state.swarm.cluster(watch);
   const node = getNode(state, nodeId);
   if (cluster === undefined || node === undefined) return { index, value: "" };
@@ -84,7 +84,7 @@ async function issueNodeToken(
   context: ServerContext,
   node: NodeRow,
   relatedChanges: readonly AclChange[],
-): Promise<NodeAccess> {
+): Promise<NodeAclCredentials> {
   const { state, settings, access } = context;
   const ids = allocateTokenIds(context);
   const put = {
@@ -105,7 +105,7 @@ async function issueNodeToken(
   const { defaultPolicy, needsKeyList, needsHost = false } = access.settings;
   return {
     secretId: ids.secretId,
-    joinVersion: readJoinVersion(state, node.id).value,
+    joinVersion: readJoinTokenVersion(state, node.id).value,
     defaultPolicy,
     needsKeyList,
     needsHost,

@@ -1,9 +1,9 @@
-import type { ServerEntry } from "../../cluster/raft/index.ts";
+import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import type { MethodRequest, RaftConfigurationInfo, ServerStats } from "../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { getServerStats } from "./status.ts";
 
 /** Returns the Raft configuration. */
@@ -75,7 +75,7 @@ export async function transferLeader(
   { id }: MethodRequest<"Operator.RaftTransferLeader">,
 ): Promise<void> {
   if (id === "") return context.raft.transferLeadership();
-  const server: ServerEntry | undefined = context.raft
+  const server: RaftConfigurationServer | undefined = context.raft
     .status()
     .configuration.servers.find((known) => known.id === id);
   if (server === undefined) throw unknownServerError(`id "${id}"`);
@@ -90,7 +90,7 @@ export async function setAutopilotConfig(
   context: ServerContext,
   { config, cas }: MethodRequest<"Operator.AutopilotSetConfig">,
 ): Promise<boolean> {
-  return unwrapOutcome(await propose(context, "autopilot.set", { config, cas }));
+  return unwrapWriteOutcome(await propose(context, "autopilot.set", { config, cas }));
 }
 
 async function fetchServerStats(context: ServerContext, address: string): Promise<ServerStats> {

@@ -12,7 +12,7 @@ export function fireEvent(
 }
 
 /** Returns a stub for a server without gossip pools, such as a standalone or test server. */
-export function createNoopPools(datacenter: string): GossipPoolService {
+export function createNoopGossipPoolService(datacenter: string): GossipPoolService {
   return {
     fireEvent() {
       throw new KvorumError("unavailable", "This server is not in a gossip pool");

@@ -8,7 +8,7 @@ import type {
   ReadMeta,
   ResolvedPreparedQuery,
 } from "../../model/index.ts";
-import type { OnCancel } from "../cancel.ts";
+import type { CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
 import type { ReadRouter } from "../reads.ts";
@@ -53,7 +53,7 @@ export class PreparedQueryExecutor {
   }
 
   /** Executes a prepared query. Rejects with `not-found` if it does not exist. */
-  async execute(request: Request, onCancel: OnCancel): Promise<QueryExecution> {
+  async execute(request: Request, onCancel: CancelCallbackRegistrar): Promise<QueryExecution> {
     const { metrics, platform } = this.#context;
     const startedAt = platform.clock.now();
     const execution = await this.#execute(request, onCancel);
@@ -61,7 +61,7 @@ export class PreparedQueryExecutor {
     return execution;
   }
 
-  async #execute(request: Request, onCancel: OnCancel): Promise<QueryExecution> {
+  async #execute(request: Request, onCancel: CancelCallbackRegistrar): Promise<QueryExecution> {
     const { idOrName, connect } = request;
     const options = { ...request.options, minIndex: 0, filter: "" };
     const { value, meta } = await this.#reads.handleRead(

@@ -1,4 +1,4 @@
-import type { Random } from "../../lib/platform/index.ts";
+import type { RandomSource } from "../../lib/platform/index.ts";
 import type { InstanceWithChecks, PreparedQuery, QuerySource } from "../../model/index.ts";
 import { sortByNetworkDistance } from "../near.ts";
 import type { StateStore } from "../state/index.ts";
@@ -17,7 +17,7 @@ export function orderQueryResults(
   instances: readonly InstanceWithChecks[],
   options: {
     readonly state: StateStore;
-    readonly random: Random;
+    readonly random: RandomSource;
     readonly query: PreparedQuery;
     readonly source: QuerySource;
     readonly datacenter: string;
@@ -59,7 +59,7 @@ function resolveNearNode(
 /** Fisher-Yates shuffle. */
 function shuffle(
   list: readonly InstanceWithChecks[],
-  random: Random,
+  random: RandomSource,
 ): readonly InstanceWithChecks[] {
   const copy = [...list];
   for (let at = copy.length - 1; at > 0; at--) swap(copy, at, random.int(at + 1));

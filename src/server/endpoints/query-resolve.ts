@@ -6,7 +6,7 @@ import type {
   PreparedQueryResult,
   ResolvedPreparedQuery,
 } from "../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
+import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
 import { renderQueryTemplate } from "./query-template.ts";
 
 /**
@@ -17,16 +17,16 @@ export function resolveQuery(
   state: StateStore,
   { idOrName, connect }: Pick<MethodRequest<"Query.Resolve">, "idOrName" | "connect">,
   watch?: WatchSet,
-): Indexed<ResolvedPreparedQuery> {
+): IndexedResult<ResolvedPreparedQuery> {
   const stored = state.queries.find(idOrName, watch).value;
-  if (stored === undefined) throw queryNotFoundError();
+  if (stored === undefined) throw createQueryNotFoundError();
   if (stored.id === idOrName && stored.template.type !== "")
     throw new KvorumError("internal", BY_NAME_ONLY);
   const query = stored.template.type === "" ? stored : renderQueryTemplate(stored, idOrName);
   return { index: 1, value: { query, instances: findInstances(state, query, connect, watch) } };
 }
 
-export function queryNotFoundError(): KvorumError {
+export function createQueryNotFoundError(): KvorumError {
   return new KvorumError("not-found", "Query not found");
 }
 

@@ -9,7 +9,7 @@ type QueryInput = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
  * Validates a prepared query, except for its template and name uniqueness. As in Consul, service
  * metadata is not validated. Throws `internal` with Consul's messages.
  */
-export function checkQuery(query: QueryInput): void {
+export function validatePreparedQuery(query: QueryInput): void {
   const { name, session, template, service, dns } = query;
   if (name === "" && template.type === "" && session === "")
     throw invalidQueryError("Must be bound to a session");

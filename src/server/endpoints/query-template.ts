@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { LinearPattern } from "../../lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import { MAX_TEMPLATE_NAME_LENGTH } from "../limits.ts";
 import {
@@ -12,7 +12,7 @@ import {
   TemplateEvaluationError,
   TemplateSyntaxError,
 } from "../templates/expression.ts";
-import { parseTemplate, type TemplateNames } from "../templates/parse.ts";
+import { type AllowedTemplateIdentifiers, parseTemplate } from "../templates/parse.ts";
 
 type QueryDefinition = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
 
@@ -77,7 +77,7 @@ function mapStringFields(
  * Validates a template: first its syntax, then the regular expression, then a trial rendering.
  * Throws `internal` with Consul's messages.
  */
-export function checkTemplate(query: QueryDefinition): void {
+export function validateQueryTemplate(query: QueryDefinition): void {
   const { type, regexp } = query.template;
   if (type === "") return;
   if (type !== "name_prefix_match")
@@ -86,22 +86,22 @@ export function checkTemplate(query: QueryDefinition): void {
     if (text.includes("$")) checkFormat(text, path);
     return text;
   });
-  const error = LinearPattern.validate(regexp);
+  const error = Re2Pattern.validate(regexp);
   if (error !== undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${error}`);
   renderQueryTemplate(query, query.name);
 }
 
-function compilePattern(regexp: string): LinearPattern {
-  const pattern = LinearPattern.parse(regexp);
+function compilePattern(regexp: string): Re2Pattern {
+  const pattern = Re2Pattern.parse(regexp);
   if (pattern === undefined)
     throw new KvorumError(
       "internal",
-      `${ERROR_PREFIX}Bad Regexp: ${LinearPattern.validate(regexp) ?? ""}`,
+      `${ERROR_PREFIX}Bad Regexp: ${Re2Pattern.validate(regexp) ?? ""}`,
     );
   return pattern;
 }
 
-const NAMES: TemplateNames = {
+const NAMES: AllowedTemplateIdentifiers = {
   variables: new Set(["name.full", "name.prefix", "name.suffix", "agent.segment"]),
   functions: new Set(["match"]),
 };

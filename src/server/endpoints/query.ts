@@ -1,9 +1,9 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { MethodRequest } from "../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
-import { newUuid } from "../uuid.ts";
-import { checkQuery, checkQueryId } from "./query-rules.ts";
-import { checkTemplate } from "./query-template.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
+import { generateUuid } from "../uuid.ts";
+import { checkQueryId, validatePreparedQuery } from "./query-rules.ts";
+import { validateQueryTemplate } from "./query-template.ts";
 
 /** Creates a prepared query and returns its generated ID. */
 export async function createQuery(
@@ -13,8 +13,9 @@ export async function createQuery(
   if (query.id !== "")
     throw new KvorumError("internal", "ID must be empty when creating a new prepared query");
   validateQuery(context, query);
-  let id = newUuid(context.platform.random);
-  while (context.state.queries.get(id).value !== undefined) id = newUuid(context.platform.random);
+  let id = generateUuid(context.platform.random);
+  while (context.state.queries.get(id).value !== undefined)
+    id = generateUuid(context.platform.random);
   await apply(context, () => propose(context, "query.set", { query: { ...query, id } }));
   return id;
 }
@@ -38,10 +39,10 @@ export async function deleteQuery(
 
 async function apply<T>(
   { metrics, platform: { clock } }: ServerContext,
-  write: () => Promise<Parameters<typeof unwrapOutcome<T>>[0]>,
+  write: () => Promise<Parameters<typeof unwrapWriteOutcome<T>>[0]>,
 ): Promise<T> {
   const startedAt = clock.now();
-  const value = unwrapOutcome(await write());
+  const value = unwrapWriteOutcome(await write());
   metrics.queryApply.observe(clock.now() - startedAt);
   return value;
 }
@@ -51,10 +52,10 @@ function validateQuery(
   { state }: ServerContext,
   query: MethodRequest<"Query.Create">["query"],
 ): void {
-  checkQuery(query);
-  const problem = state.queries.faultOf(query);
+  validatePreparedQuery(query);
+  const problem = state.queries.getValidationError(query);
   if (problem !== undefined) throw new KvorumError("internal", problem);
-  checkTemplate(query);
+  validateQueryTemplate(query);
 }
 
 /**

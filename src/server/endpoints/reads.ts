@@ -1,6 +1,7 @@
 import type { KeyRange } from "../../model/index.ts";
 import {
   type CatalogNode,
+  EMPTY_ASSIGNMENTS,
   getTrustedCaCertificates,
   type InstancePage,
   type InstanceWithChecks,
@@ -8,19 +9,18 @@ import {
   type MethodRequest,
   type MethodResponse,
   type MethodsByHandlerRole,
-  NO_ASSIGNMENTS,
   type ReadResponse,
   type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
 import type { AuthorizationContext } from "../access/gate.ts";
 import { sortByNetworkDistance } from "../near.ts";
-import type { AclFilteredKeyRange, Indexed, StateStore, WatchSet } from "../state/index.ts";
-import { readAcl, readOwnToken } from "./acl/read.ts";
-import { readGrants } from "./acl/resolve.ts";
+import type { AclFilteredKeyRange, IndexedResult, StateStore, WatchSet } from "../state/index.ts";
+import { readAcl, readSelfToken } from "./acl/read.ts";
+import { readTokenPermissions } from "./acl/resolve.ts";
 import { readNamespace } from "./namespace.ts";
-import { readJoinVersion } from "./node-tokens.ts";
-import { findQueryResults, queryNotFoundError, resolveQuery } from "./query-resolve.ts";
+import { readJoinTokenVersion } from "./node-tokens.ts";
+import { createQueryNotFoundError, findQueryResults, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
 import { normalizeTxn } from "./registration.ts";
 import { readResourceChanges, readResources } from "./resources.ts";
@@ -40,7 +40,7 @@ type Reader<M extends ReadMethodName> = (
   request: MethodRequest<M>,
   watch?: WatchSet,
   requester?: AuthorizationContext,
-) => Indexed<ReadMethodValue<M>>;
+) => IndexedResult<ReadMethodValue<M>>;
 
 /**
  * The handlers that evaluate each read against local state. Consistency and blocking are handled in
@@ -79,8 +79,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Coordinate.Node": (state, { node }, watch) => state.coordinates.node(node, watch),
   "ConfigEntry.Read": (state, { kind, name }, watch) => state.configEntries.find(kind, name, watch),
   "Acl.Read": readAcl,
-  "Acl.Self": readOwnToken,
-  "Acl.Resolve": readGrants,
+  "Acl.Self": readSelfToken,
+  "Acl.Resolve": readTokenPermissions,
   "Swarm.Assignments": (state, { nodeId, changesOnly, held, options }, watch) => {
     const found = state.swarm.assignments(
       nodeId,
@@ -90,7 +90,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     );
     // Return no assignments for a removed node. Requests with an unknown node ID pass the ACL
     // check, and the node's tasks and secrets remain in the store for a short time.
-    return found.value.node === undefined ? { ...found, value: NO_ASSIGNMENTS } : found;
+    return found.value.node === undefined ? { ...found, value: EMPTY_ASSIGNMENTS } : found;
   },
   "Swarm.Authorities": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
@@ -105,7 +105,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     // default for a new cluster.
     return { index, value: cluster === undefined || cluster.restricted === true };
   },
-  "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinVersion(state, nodeId, watch),
+  "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinTokenVersion(state, nodeId, watch),
   "Swarm.Networks": (state, { nodeId }, watch) => state.swarm.nodeNetworks(nodeId, watch),
   "Workload.List": (state, { namespace }, watch) => readNamespace(state, namespace, watch),
   "Swarm.Services": (state, { indexOnly }, watch) => state.swarm.list("services", watch, indexOnly),
@@ -114,7 +114,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Query.Get": (state, { id }, watch) => {
     checkQueryId(id);
     const { index, value } = state.queries.get(id, watch);
-    if (value === undefined) throw queryNotFoundError();
+    if (value === undefined) throw createQueryNotFoundError();
     return { index, value };
   },
   "Query.List": (state, _request, watch) => state.queries.list(watch),
@@ -128,9 +128,9 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
 function sortIfNear<T>(
   state: StateStore,
   near: string,
-  found: Indexed<readonly T[]>,
+  found: IndexedResult<readonly T[]>,
   getNodeName: (item: T) => string,
-): Indexed<readonly T[]> {
+): IndexedResult<readonly T[]> {
   return near === ""
     ? found
     : { ...found, value: sortByNetworkDistance(state, near, found.value, getNodeName) };
@@ -140,7 +140,7 @@ function sortIfNear<T>(
 function allInstances({
   index,
   value,
-}: Indexed<readonly InstanceWithChecks[]>): Indexed<InstancePage> {
+}: IndexedResult<readonly InstanceWithChecks[]>): IndexedResult<InstancePage> {
   return { index, value: { instances: value, total: value.length, next: "" } };
 }
 
@@ -148,7 +148,7 @@ function nodeName({ node }: { readonly node: CatalogNode }): string {
   return node.node;
 }
 
-function readTxn(state: StateStore, ops: readonly TxnOp[]): Indexed<TxnResponse> {
+function readTxn(state: StateStore, ops: readonly TxnOp[]): IndexedResult<TxnResponse> {
   checkTxnReadSize(state, ops);
   const { errors } = normalizeTxn(ops);
   return errors.length === 0

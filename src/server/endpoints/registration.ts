@@ -1,12 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import {
+  type CatalogRegistration,
   type Check,
   formatErrorList,
   getCatalogNodeError,
   getMeshServiceErrors,
   getServiceInstanceError,
-  type Registration,
   type ServiceInstance,
   type TxnError,
   type TxnOp,
@@ -15,7 +15,7 @@ import {
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 
 /** Validates a registration and fills in defaults. Throws `internal` with Consul's messages. */
-export function normalizeRegistration(input: Registration): Registration {
+export function normalizeRegistration(input: CatalogRegistration): CatalogRegistration {
   const { node, skipNodeUpdate } = input;
   if (node.node === "") throw new KvorumError("internal", "Must provide node");
   if (node.address === "" && !skipNodeUpdate)

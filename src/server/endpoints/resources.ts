@@ -1,4 +1,4 @@
-import { pause } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   buildResourcePrefix,
@@ -12,12 +12,12 @@ import {
   type SwarmChange,
   type SwarmWriteResult,
 } from "../../model/index.ts";
-import { KINDS } from "../../model/kubernetes/index.ts";
-import { allowsHostPods } from "../access/resources.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { canRunHostAccessPods } from "../access/resources.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { ResourceStoreContext } from "../resource-store/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
-import { newUuid } from "../uuid.ts";
+import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
+import { generateUuid } from "../uuid.ts";
 
 const TOKEN_BYTES = 32;
 const CLUSTER_WAIT_MS = 10_000;
@@ -26,9 +26,9 @@ const CLUSTER_POLL_MS = 50;
 export function readResources(
   state: StateStore,
   { kind, namespace, name }: ResourceTarget,
-): Indexed<MethodResponse<"Kubernetes.List">["value"]> {
+): IndexedResult<MethodResponse<"Kubernetes.List">["value"]> {
   const { rows } = state.resources;
-  const isExact = name !== "" && (namespace !== "" || !KINDS[kind].namespaced);
+  const isExact = name !== "" && (namespace !== "" || !RESOURCE_KINDS[kind].namespaced);
   const candidates = isExact
     ? [getResource(rows, kind, namespace, name) ?? []].flat()
     : listResources(rows, kind, namespace || undefined);
@@ -41,7 +41,7 @@ export function readResourceChanges(
   state: StateStore,
   { target, options: { minIndex } }: MethodRequest<"Kubernetes.Changes">,
   watch?: WatchSet,
-): Indexed<MethodResponse<"Kubernetes.Changes">["value"]> {
+): IndexedResult<MethodResponse<"Kubernetes.Changes">["value"]> {
   const { index, value } = state.resources.changes(target.kind, minIndex, watch);
   const prefix = buildResourcePrefix(target.kind, target.namespace || undefined);
   const changes = value?.filter(({ before, after }) => {
@@ -79,7 +79,7 @@ async function waitForCluster({ state, platform }: ServerContext): Promise<Clust
   for (let waitedMs = 0; waitedMs < CLUSTER_WAIT_MS; waitedMs += CLUSTER_POLL_MS) {
     const cluster = state.swarm.cluster().value;
     if (cluster !== undefined) return cluster;
-    await pause(platform.clock, CLUSTER_POLL_MS);
+    await sleepUnlessAborted(platform.clock, CLUSTER_POLL_MS);
   }
   throw new KvorumError(
     "unavailable",
@@ -109,8 +109,8 @@ function createStoreContext(context: ServerContext, token: string): ResourceStor
     platform,
     view: () => state.swarm.view(),
     commit: (changes) => commit(context, changes),
-    newUid: () => newUuid(platform.random),
-    allowsHost: allowsHostPods(access.tokens.authorizer(token)),
+    newUid: () => generateUuid(platform.random),
+    allowsHost: canRunHostAccessPods(access.tokens.authorizer(token)),
   };
 }
 
@@ -119,5 +119,5 @@ async function commit(
   changes: readonly SwarmChange[],
 ): Promise<SwarmWriteResult> {
   const at = context.platform.clock.wall();
-  return unwrapOutcome(await propose(context, "swarm.write", { changes, whole: true, at }));
+  return unwrapWriteOutcome(await propose(context, "swarm.write", { changes, whole: true, at }));
 }

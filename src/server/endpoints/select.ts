@@ -47,7 +47,7 @@ const SELECTORS: { readonly [M in ReadMethodName]?: Selector<M> } = {
 };
 
 /** Returns true if the read supports filtering or pagination. */
-export function supportsSelection(method: ReadMethodName): boolean {
+export function supportsFilterOrPagination(method: ReadMethodName): boolean {
   return Object.hasOwn(SELECTORS, method);
 }
 
@@ -55,7 +55,7 @@ export function supportsSelection(method: ReadMethodName): boolean {
  * Returns the request's selection function, or `undefined` to select everything. Throws `internal`
  * with Consul's message if the filter is invalid.
  */
-export function compileSelection<M extends ReadMethodName>(
+export function compileFilterAndPagination<M extends ReadMethodName>(
   method: M,
   request: MethodRequest<M>,
   filters: FilterCache,

@@ -1,10 +1,10 @@
 import { DurationError, formatDurationMs, parseDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { MethodRequest, Session, SessionBehavior } from "../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import { MAX_SESSION_TTL_MS } from "../limits.ts";
-import { newUuid } from "../uuid.ts";
+import { generateUuid } from "../uuid.ts";
 
 /**
  * Creates a session and returns its generated ID. Validation errors for the TTL and behavior match
@@ -20,7 +20,7 @@ export async function createSession(
   const created = { ...session, id: generateSessionId(context), behavior };
   const { clock } = context.platform;
   const startedAt = clock.now();
-  const id = unwrapOutcome(await propose(context, "session.create", { session: created }));
+  const id = unwrapWriteOutcome(await propose(context, "session.create", { session: created }));
   context.metrics.sessionApply.observe(clock.now() - startedAt);
   return id;
 }
@@ -40,7 +40,7 @@ export async function destroySession(
   context.state.sessions.get(id);
   const { clock } = context.platform;
   const startedAt = clock.now();
-  unwrapOutcome(await propose(context, "session.destroy", { id }));
+  unwrapWriteOutcome(await propose(context, "session.destroy", { id }));
   context.metrics.sessionApply.observe(clock.now() - startedAt);
 }
 
@@ -87,7 +87,7 @@ function checkTtl(ttl: string, minMs: number): void {
 
 function generateSessionId(context: ServerContext): string {
   for (;;) {
-    const id = newUuid(context.platform.random);
+    const id = generateUuid(context.platform.random);
     if (context.state.sessions.get(id).value === undefined) return id;
   }
 }

@@ -2,10 +2,10 @@ import type { Clock } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asIndex, asTerm } from "../../lib/util/ids.ts";
-import type { Streams } from "../../model/index.ts";
+import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
+import type { StreamingRpcMethods } from "../../model/index.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import { MAX_RESTORE_CHUNKS_IN_FLIGHT, RESTORE_CHUNK_BYTES } from "../limits.ts";
 import type { ReadRouter } from "../reads.ts";
@@ -15,9 +15,9 @@ import {
   readArchive,
   writeArchive,
 } from "../snapshot-archive/index.ts";
-import { KEEP_MEMBERSHIP_VERSION, type StateSnapshot } from "../state/index.ts";
-import { newUuid } from "../uuid.ts";
-import { checkRestorable } from "./restore-version.ts";
+import { PRESERVE_MEMBERSHIP_LOG_VERSION, type StateSnapshot } from "../state/index.ts";
+import { generateUuid } from "../uuid.ts";
+import { checkSnapshotRestorable } from "./restore-version.ts";
 
 /** Saves and restores snapshots of the entire state. */
 export class SnapshotEndpoint {
@@ -46,13 +46,15 @@ export class SnapshotEndpoint {
    */
   async save({
     options,
-  }: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
+  }: StreamingRpcMethods["Snapshot.Save"]["request"]): Promise<
+    StreamingRpcMethods["Snapshot.Save"]["response"]
+  > {
     this.#context.access.checkSnapshots(options.token);
     return this.saveUnchecked(options.consistency === "stale");
   }
 
   /** Like `save`, without an ACL check, for the server's own backups. */
-  async saveUnchecked(isStale: boolean): Promise<Streams["Snapshot.Save"]["response"]> {
+  async saveUnchecked(isStale: boolean): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     if (!isStale) await this.#reads.confirmLeadership(true);
     const { raft, state, platform, logger } = this.#context;
     const { configuration, configurationIndex, term } = raft.status();
@@ -64,7 +66,12 @@ export class SnapshotEndpoint {
       for await (const chunk of chunksWithYield(snapshot, platform.clock))
         sizeBytes += chunk.byteLength;
       logger.info("Saving a snapshot", { index, bytes: sizeBytes });
-      const meta = { index: asIndex(index), term: asTerm(term), configuration, configurationIndex };
+      const meta = {
+        index: asLogIndex(index),
+        term: asTerm(term),
+        configuration,
+        configurationIndex,
+      };
       const id = `${term}-${index}-${Math.floor(platform.clock.wall())}`;
       const chunks = releaseWhenDone(
         writeArchive({ meta, id, sizeBytes, chunks: chunksWithYield(snapshot, platform.clock) }),
@@ -81,25 +88,27 @@ export class SnapshotEndpoint {
    * Verifies the whole archive, then replicates it through the log in chunks. Each server assembles
    * the new state separately and swaps it in at the same index, so the restore is atomic even if a
    * server fails. Concurrent writes are overwritten. The cluster keeps its membership (see
-   * `keepMembership`). Resolves when a quorum has the new state and the leader loops have
+   * `preserveMembershipOnRestore`). Resolves when a quorum has the new state and the leader loops have
    * restarted.
    */
   async restore({
     body,
     options,
-  }: Streams["Snapshot.Restore"]["request"]): Promise<Streams["Snapshot.Restore"]["response"]> {
+  }: StreamingRpcMethods["Snapshot.Restore"]["request"]): Promise<
+    StreamingRpcMethods["Snapshot.Restore"]["response"]
+  > {
     this.#context.access.checkSnapshots(options.token);
     await this.#reads.confirmLeadership(true);
     const { platform, logger, access } = this.#context;
     const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
-    const id = newUuid(platform.random);
+    const id = generateUuid(platform.random);
     await platform.files.makeDirectory(this.#spoolDirectory);
     await using archive = await readArchive(body, {
       files: platform.files,
       spoolPath: `${this.#spoolDirectory}/restore-${id}`,
     });
     checkStateFormat(archive.header);
-    await checkRestorable(this.#context, archive);
+    await checkSnapshotRestorable(this.#context, archive);
     const converter = await createConverter(archive.header);
     logger.warn("Restoring a snapshot", {
       id: archive.header.id,
@@ -116,7 +125,7 @@ export class SnapshotEndpoint {
 
   async #replicate(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {
     try {
-      unwrapOutcome(await propose(this.#context, "restore", { step: "begin", id }));
+      unwrapWriteOutcome(await propose(this.#context, "restore", { step: "begin", id }));
       const inFlight: Promise<void>[] = [];
       let number = 0;
       for await (const bytes of splitIntoEntries(chunks)) {
@@ -125,7 +134,7 @@ export class SnapshotEndpoint {
           id,
           number,
           bytes,
-        }).then((outcome) => void unwrapOutcome(outcome));
+        }).then((outcome) => void unwrapWriteOutcome(outcome));
         // The promise is awaited later. Prevent an unhandled rejection until then.
         proposal.catch(() => undefined);
         inFlight.push(proposal);
@@ -133,7 +142,7 @@ export class SnapshotEndpoint {
         if (inFlight.length >= MAX_RESTORE_CHUNKS_IN_FLIGHT) await inFlight.shift();
       }
       await Promise.all(inFlight);
-      unwrapOutcome(
+      unwrapWriteOutcome(
         await propose(this.#context, "restore", {
           step: "commit",
           id,
@@ -157,7 +166,7 @@ export class SnapshotEndpoint {
    */
   #commitOptions(tokenId: string): { readonly keep?: { readonly tokenId: string } } {
     const { logVersions, state } = this.#context;
-    if (logVersions.common >= KEEP_MEMBERSHIP_VERSION) return { keep: { tokenId } };
+    if (logVersions.common >= PRESERVE_MEMBERSHIP_LOG_VERSION) return { keep: { tokenId } };
     if (!state.restoreInvalidatesCredentials) return {};
     throw new KvorumError(
       "unavailable",

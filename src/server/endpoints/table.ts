@@ -1,24 +1,24 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  buildControlMethodTable,
   type ControlMethod,
-  forEachControlMethod,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
   type MethodsByHandlerRole,
-  STREAMS_EVENT,
+  TASK_STREAM_REQUEST_EVENT,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
-import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
+import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
-import { readOverview } from "../overview.ts";
-import { upgradeRequiredError } from "../state/index.ts";
-import { readNodeHistory, readServiceHistory } from "../usage/history.ts";
+import { readClusterOverview } from "../overview.ts";
+import { createUpgradeRequiredError } from "../state/index.ts";
+import { readNodeUsageHistory, readServiceUsageHistory } from "../usage/history.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
@@ -58,14 +58,14 @@ export interface LeaderDeps {
   readonly leaderTasks: LeaderTaskRunner;
   readonly timers: SessionTimers;
   readonly autopilot: Autopilot;
-  readonly coordinates: CoordinateBatch;
+  readonly coordinates: CoordinateUpdateBatcher;
   readonly replicator: AclReplicator;
   /** Undefined if the server was started without an orchestrator. */
   readonly orchestrator: OrchestratorService | undefined;
 }
 
 /** Each handler has the response type of its own method, which the compiler cannot infer. */
-const CONTROL_HANDLERS = forEachControlMethod(
+const CONTROL_HANDLERS = buildControlMethodTable(
   (method) => (deps: LeaderDeps, request: MethodRequest<ControlMethod>) =>
     requireOrchestrator(deps).control(method, request, () =>
       deps.context.access.checkHost(request.options.token),
@@ -87,7 +87,7 @@ export const LOCAL_HANDLERS: {
   "Catalog.Datacenters": ({ pools }) => pools.datacenters(),
   "Coordinate.Datacenters": ({ pools }) => pools.datacenterCoordinates(),
   "Event.Fire": fireEvent,
-  "Internal.Overview": readOverview,
+  "Internal.Overview": readClusterOverview,
   "Journal.Read": readJournal,
   "Operator.RaftServers": fetchRaftServerStates,
   "Operator.RaftTrace": traceEntry,
@@ -164,7 +164,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Stream.Open": (deps, { request, options }) =>
     requireOrchestrator(deps).streams.open(request, {
       checkHost: () => deps.context.access.checkHostTask(options.token),
-      wakeNode: (nodeId) => deps.context.pools.fireEvent(STREAMS_EVENT, Buffer.from(nodeId)),
+      wakeNode: (nodeId) =>
+        deps.context.pools.fireEvent(TASK_STREAM_REQUEST_EVENT, Buffer.from(nodeId)),
     }),
   "Stream.Accept": (deps, { nodeId }) => requireOrchestrator(deps).streams.accept(nodeId),
   "Stream.Send": (deps, { key, frames }) => requireOrchestrator(deps).streams.send(key, frames),
@@ -176,8 +177,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Usage.Nodes": ({ context }) => listNodeUsage(context.usage),
   "Usage.Services": ({ context }, { namespace }) => listServiceUsage(context.usage, namespace),
   "Usage.Tasks": ({ context }, request) => listTaskUsage(context.usage, request),
-  "Usage.NodeHistory": ({ context }, request) => readNodeHistory(context.usage, request),
-  "Usage.ServiceHistory": ({ context }, request) => readServiceHistory(context.usage, request),
+  "Usage.NodeHistory": ({ context }, request) => readNodeUsageHistory(context.usage, request),
+  "Usage.ServiceHistory": ({ context }, request) => readServiceUsageHistory(context.usage, request),
   "Kubernetes.Enable": ({ context }, request) => enableKubernetes(context, request),
   "Kubernetes.Write": ({ context }, request) => writeResource(context, request),
   "Kubernetes.Delete": ({ context }, request) => removeResource(context, request),
@@ -198,6 +199,6 @@ function requireOrchestrator({ context, orchestrator }: LeaderDeps): Orchestrato
   if (orchestrator === undefined)
     throw new KvorumError("internal", "This server runs no orchestrator");
   const { common, negotiation } = context.logVersions;
-  if (common < 1 && negotiation === undefined) throw upgradeRequiredError("the orchestrator");
+  if (common < 1 && negotiation === undefined) throw createUpgradeRequiredError("the orchestrator");
   return orchestrator;
 }

@@ -1,5 +1,5 @@
 import type { CatalogUsage } from "../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
+import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
 
 const MESH_KINDS = [
   "api-gateway",
@@ -11,7 +11,7 @@ const MESH_KINDS = [
 ];
 
 /** Counts the nodes, services and instances in the catalog. */
-export function readCatalogUsage(state: StateStore, watch?: WatchSet): Indexed<CatalogUsage> {
+export function readCatalogUsage(state: StateStore, watch?: WatchSet): IndexedResult<CatalogUsage> {
   const { index, value: instances } = state.dump.instances({}, watch);
   const names = new Set<string>();
   const meshInstances = new Map(MESH_KINDS.map((kind) => [kind, 0]));

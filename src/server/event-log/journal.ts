@@ -1,12 +1,12 @@
 import {
-  isEventOfService,
+  isEventAboutService,
   type JournalEvent,
   type JournalPage,
   type JournalPayload,
   type JournalRequest,
 } from "../../model/index.ts";
 import { KeyEventRingBuffer } from "./key-ring.ts";
-import { MAX_BUFFER_BYTES, MAX_BUFFER_EVENTS } from "./limits.ts";
+import { MAX_JOURNAL_BUFFER_BYTES, MAX_JOURNAL_BUFFER_EVENTS } from "./limits.ts";
 import { JournalEventBuffer } from "./ring.ts";
 
 /**
@@ -18,8 +18,8 @@ export class Journal {
   readonly id: string;
   readonly #server: string;
   readonly #wall: () => number;
-  readonly #keys = new KeyEventRingBuffer(MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES);
-  readonly #others = new JournalEventBuffer(MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES);
+  readonly #keys = new KeyEventRingBuffer(MAX_JOURNAL_BUFFER_EVENTS, MAX_JOURNAL_BUFFER_BYTES);
+  readonly #others = new JournalEventBuffer(MAX_JOURNAL_BUFFER_EVENTS, MAX_JOURNAL_BUFFER_BYTES);
   readonly #waiters = new Set<() => void>();
   #last = 0;
 
@@ -54,7 +54,7 @@ export class Journal {
         what !== undefined &&
         includesKind(kinds, what.kind) &&
         (key === undefined || affectsKey(what, key, values)) &&
-        (service === undefined || isEventOfService(what, service)) &&
+        (service === undefined || isEventAboutService(what, service)) &&
         isVisible(what);
       return isWanted ? { ...event, what } : undefined;
     };

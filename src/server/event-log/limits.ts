@@ -2,13 +2,13 @@
  * Events retained per buffer. Covers hours in a quiet cluster, or about a minute of continuous
  * writes.
  */
-export const MAX_BUFFER_EVENTS = 4_000;
+export const MAX_JOURNAL_BUFFER_EVENTS = 4_000;
 /**
  * Bytes of keys, values and other text retained per buffer. The oldest events are evicted first.
  */
-export const MAX_BUFFER_BYTES = 16 * 1024 * 1024;
+export const MAX_JOURNAL_BUFFER_BYTES = 16 * 1024 * 1024;
 /**
  * Repeated events are merged if they occur within this window. The window is longer than the
  * maximum restart backoff, so that a crash loop is reported as one event.
  */
-export const MERGE_WINDOW_MS = 15 * 60_000;
+export const EVENT_DEDUP_WINDOW_MS = 15 * 60_000;

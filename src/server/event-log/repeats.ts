@@ -5,7 +5,7 @@ import type { JournalPayload } from "../../model/index.ts";
  * deployments, are never merged. The key excludes details that vary between repeats, such as a
  * task's ID, its node and the message.
  */
-export function getRepeatKey(what: JournalPayload): string | undefined {
+export function getEventDedupKey(what: JournalPayload): string | undefined {
   return listIdentifyingFields(what)?.join("\0");
 }
 

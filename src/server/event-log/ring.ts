@@ -1,7 +1,7 @@
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import type { JournalEvent } from "../../model/index.ts";
-import { MERGE_WINDOW_MS } from "./limits.ts";
-import { getRepeatKey } from "./repeats.ts";
+import { EVENT_DEDUP_WINDOW_MS } from "./limits.ts";
+import { getEventDedupKey } from "./repeats.ts";
 
 /**
  * An event queue that is bounded in length and bytes, and evicts its oldest events first. A
@@ -24,9 +24,9 @@ export class JournalEventBuffer {
   }
 
   push(event: JournalEvent): void {
-    const key = getRepeatKey(event.what);
+    const key = getEventDedupKey(event.what);
     const earlier = key === undefined ? undefined : this.#latestByRepeatKey.get(key);
-    const isRepeat = earlier !== undefined && event.at - earlier.at < MERGE_WINDOW_MS;
+    const isRepeat = earlier !== undefined && event.at - earlier.at < EVENT_DEDUP_WINDOW_MS;
     if (isRepeat) this.#remove(earlier);
     const stored = isRepeat ? mergeRepeat(earlier, event) : event;
     this.#events.add(stored);
@@ -47,7 +47,7 @@ export class JournalEventBuffer {
   #remove(event: JournalEvent): void {
     this.#events.delete(event);
     this.#bytes -= estimateSize(event);
-    const key = getRepeatKey(event.what);
+    const key = getEventDedupKey(event.what);
     if (key !== undefined && this.#latestByRepeatKey.get(key) === event)
       this.#latestByRepeatKey.delete(key);
   }

@@ -1,4 +1,4 @@
-import { pause } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -25,7 +25,7 @@ export async function startAclMaintenance(
   const { clock } = context.platform;
   term.spawn("token cleanup", async () => {
     while (!term.closed) {
-      await pause(clock, TOKEN_GC_INTERVAL_MS, term.signal);
+      await sleepUnlessAborted(clock, TOKEN_GC_INTERVAL_MS, term.signal);
       await deleteStaleTokens(context).catch((error: unknown) => {
         crashOnBug(error);
         context.logger.warn("Failed to delete expired or orphaned tokens", {

@@ -1,9 +1,9 @@
-import { pause } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { AclChange, AclReplicationStatus, AclRows, Backend } from "../../model/index.ts";
+import type { AclChange, AclReplicationStatus, AclRows, RpcBackend } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { writeAcl } from "../endpoints/acl/write.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
@@ -34,7 +34,7 @@ export class AclReplicator {
    * The primary datacenter's backend, or `undefined` if ACL writes are local. Throws
    * `unknown-datacenter` if none of its servers is known.
    */
-  get primary(): Backend | undefined {
+  get primary(): RpcBackend | undefined {
     const { primary } = this.#context.access.settings;
     return primary === undefined ? undefined : this.#datacenters?.of(primary);
   }
@@ -75,7 +75,7 @@ export class AclReplicator {
         this.#indexes.set(table, index);
         this.#lastSuccess = platform.clock.wall();
         lastLoggedError = "";
-        await pause(platform.clock, ACL_REPLICATION_DELAY_MS, signal);
+        await sleepUnlessAborted(platform.clock, ACL_REPLICATION_DELAY_MS, signal);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         this.#lastError = platform.clock.wall();
@@ -85,7 +85,7 @@ export class AclReplicator {
             error: getErrorMessage(error),
           });
         lastLoggedError = error.message;
-        await pause(platform.clock, ACL_REPLICATION_RETRY_MS, signal);
+        await sleepUnlessAborted(platform.clock, ACL_REPLICATION_RETRY_MS, signal);
       }
     }
   }

@@ -1,4 +1,4 @@
-import { msUntilNextPeriod, RecurringTask } from "../../lib/platform/index.ts";
+import { getDelayUntilNextPeriodMs, RecurringTask } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
@@ -20,7 +20,7 @@ export class ServerAddressUpdater {
       clock: this.#context.platform.clock,
       run: () => this.#updateAddresses(),
       pauseMs: () =>
-        msUntilNextPeriod(this.#context.platform.clock.now(), ADDRESS_CHECK_INTERVAL_MS),
+        getDelayUntilNextPeriodMs(this.#context.platform.clock.now(), ADDRESS_CHECK_INTERVAL_MS),
       failed: (error) =>
         this.#context.logger.warn("Failed to update a server's address", {
           error: getErrorMessage(error),
@@ -36,7 +36,7 @@ export class ServerAddressUpdater {
       const address = isSelf
         ? rpc.address
         : rpc.connectedTo(server.id)
-          ? rpc.book.announced(server.id)
+          ? rpc.addressBook.announced(server.id)
           : undefined;
       const name = isSelf ? settings.nodeName : server.name;
       if ((address === undefined || address === server.address) && name === server.name) continue;

@@ -9,7 +9,7 @@ import type {
   ServerHealth,
   ServerStats,
 } from "../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { getServerStats } from "../endpoints/status.ts";
 import type { Member } from "../interfaces.ts";
 import { AUTOPILOT_INTERVAL_MS, GOSSIP_DEAD_SERVER_TIMEOUT_MS } from "../limits.ts";
@@ -42,7 +42,7 @@ export class Autopilot {
 
   async start(term: Scope): Promise<void> {
     if (this.#context.state.autopilot().value === undefined) {
-      unwrapOutcome(
+      unwrapWriteOutcome(
         await propose(this.#context, "autopilot.set", {
           config: this.#context.settings.autopilot,
           cas: 0,

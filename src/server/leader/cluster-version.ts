@@ -1,11 +1,11 @@
-import type { ServerEntry } from "../../cluster/raft/index.ts";
-import { pause } from "../../lib/platform/index.ts";
+import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
-import { VERSION_NEGOTIATION_MS, VERSION_POLL_MS } from "../limits.ts";
-import { encodeCommand, FIRST_RECORDED_VERSION, LOG_VERSION } from "../state/index.ts";
+import { VERSION_NEGOTIATION_TIMEOUT_MS, VERSION_POLL_MS } from "../limits.ts";
+import { encodeCommand, FIRST_EXPLICIT_LOG_VERSION, LOG_VERSION } from "../state/index.ts";
 import type { LeaderTask } from "./tasks.ts";
 
 /** Polls the servers in the background, and raises the cluster version once all are upgraded. */
@@ -13,7 +13,7 @@ export function raiseClusterVersion(context: ServerContext, term: Scope): void {
   const { logVersions, logger, platform, state } = context;
   if (state.clusterVersion >= LOG_VERSION) return logVersions.endNegotiation();
   term.spawn("version negotiation deadline", async (signal) => {
-    await pause(platform.clock, VERSION_NEGOTIATION_MS, signal);
+    await sleepUnlessAborted(platform.clock, VERSION_NEGOTIATION_TIMEOUT_MS, signal);
     if (!signal.aborted) logVersions.endNegotiation();
   });
   term.spawn("cluster version", async (signal) => {
@@ -24,13 +24,13 @@ export function raiseClusterVersion(context: ServerContext, term: Scope): void {
         crashOnBug(error);
         logger.debug("Failed to determine the cluster version", { error: getErrorMessage(error) });
       }
-      await pause(platform.clock, VERSION_POLL_MS, signal);
+      await sleepUnlessAborted(platform.clock, VERSION_POLL_MS, signal);
     }
   });
 }
 
 /** Wraps a leader task so that it starts only after the cluster supports log version `since`. */
-export function requireVersion(
+export function gateTaskOnLogVersion(
   context: ServerContext,
   since: number,
   duty: LeaderTask,
@@ -38,7 +38,7 @@ export function requireVersion(
   const { logVersions, logger, platform } = context;
   const startLater = async (term: Scope, signal: AbortSignal): Promise<void> => {
     while (!signal.aborted) {
-      await pause(platform.clock, VERSION_POLL_MS, signal);
+      await sleepUnlessAborted(platform.clock, VERSION_POLL_MS, signal);
       if (signal.aborted || logVersions.common < since) continue;
       try {
         return await duty.start(term);
@@ -77,7 +77,7 @@ async function negotiate(context: ServerContext, signal: AbortSignal): Promise<v
   if (signal.aborted || raft.status().configurationIndex !== configurationIndex) return;
   const version = Math.min(LOG_VERSION, ...versions);
   logVersions.setReported(version);
-  if (version >= FIRST_RECORDED_VERSION && version > state.clusterVersion) {
+  if (version >= FIRST_EXPLICIT_LOG_VERSION && version > state.clusterVersion) {
     await raft.propose(encodeCommand({ type: "version.raise", body: { version } }, version));
     logger.info("Cluster version raised", { version });
   }
@@ -86,7 +86,7 @@ async function negotiate(context: ServerContext, signal: AbortSignal): Promise<v
 
 async function queryVersion(
   { rpc, settings }: ServerContext,
-  { id, address }: ServerEntry,
+  { id, address }: RaftConfigurationServer,
 ): Promise<number> {
   if (id === settings.id) return LOG_VERSION;
   const { logVersion = 0 } = await rpc.call({ id, address }, "Status.Server", {});

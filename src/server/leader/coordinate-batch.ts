@@ -15,7 +15,7 @@ import {
  * change constantly and need not be exact, so writing every update would be wasteful. See Consul's
  * `CoordinateUpdatePeriod`.
  */
-export class CoordinateBatch {
+export class CoordinateUpdateBatcher {
   readonly #context: ServerContext;
   readonly #pending = new Map<string, NodeCoordinate>();
   #deadline: Deadline | undefined;

@@ -1,17 +1,27 @@
-import { msUntilNextPeriod, parseAddress, pause, RecurringTask } from "../../lib/platform/index.ts";
-import { unreachable } from "../../lib/util/assert.ts";
+import {
+  getDelayUntilNextPeriodMs,
+  parseAddress,
+  RecurringTask,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isSameUuid } from "../../lib/util/uuid.ts";
-import type { CatalogNode, Check, Registration, ServiceInstance } from "../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+import type {
+  CatalogNode,
+  CatalogRegistration,
+  Check,
+  ServiceInstance,
+} from "../../model/index.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { Member } from "../interfaces.ts";
 import {
   MEMBER_CHECK_INTERVAL_MS,
   MEMBER_RECONCILE_INTERVAL_MS,
   RECONCILE_BATCH_SIZE,
-  RECONCILE_PAUSE_FACTOR,
+  RECONCILE_THROTTLE_MULTIPLIER,
 } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { areMemberListsEqual } from "./compare-members.ts";
@@ -80,7 +90,7 @@ export class MemberReconciler {
         new RecurringTask({
           clock,
           run: poll,
-          pauseMs: () => msUntilNextPeriod(clock.now(), MEMBER_CHECK_INTERVAL_MS),
+          pauseMs: () => getDelayUntilNextPeriodMs(clock.now(), MEMBER_CHECK_INTERVAL_MS),
           failed,
         }),
       )
@@ -111,7 +121,11 @@ export class MemberReconciler {
         await this.#reconcileAll(term);
         // Pause between runs. Otherwise thousands of joins would take all of the leader's time.
         if (this.#rerun)
-          await pause(clock, RECONCILE_PAUSE_FACTOR * (clock.now() - startedAt), term.signal);
+          await sleepUnlessAborted(
+            clock,
+            RECONCILE_THROTTLE_MULTIPLIER * (clock.now() - startedAt),
+            term.signal,
+          );
       } while (this.#rerun && !term.closed);
     };
     const ended = run().finally(() => {
@@ -178,7 +192,7 @@ export class MemberReconciler {
       case "leaving":
         return; // Wait until the member has left or failed.
       default:
-        return unreachable(member.status);
+        return assertNever(member.status);
     }
   }
 
@@ -199,7 +213,7 @@ export class MemberReconciler {
       !isSameUuid(before.id, member.id);
     if (isDifferentNode) await this.#replaceNode(member, before);
     this.#context.logger.info("Member joined, marking health alive", { member: member.name });
-    unwrapOutcome(
+    unwrapWriteOutcome(
       await propose(
         this.#context,
         "catalog.register",
@@ -218,7 +232,7 @@ export class MemberReconciler {
       id: member.id,
       before: before.id,
     });
-    unwrapOutcome(
+    unwrapWriteOutcome(
       await propose(this.#context, "catalog.deregister", {
         node: before.node,
         serviceId: "",
@@ -271,7 +285,7 @@ export class MemberReconciler {
       status: "critical",
       output: "Agent not live or unreachable",
     } as const;
-    unwrapOutcome(
+    unwrapWriteOutcome(
       await propose(this.#context, "catalog.register", {
         node: withoutIndexes(node),
         skipNodeUpdate: true,
@@ -289,7 +303,7 @@ export class MemberReconciler {
     )
       return;
     this.#context.logger.info("Member left, deregistering", { member: name });
-    unwrapOutcome(
+    unwrapWriteOutcome(
       await propose(this.#context, "catalog.deregister", {
         node: name,
         serviceId: "",
@@ -328,7 +342,7 @@ export class MemberReconciler {
     });
   }
 
-  #isRegistered(wanted: Registration): boolean {
+  #isRegistered(wanted: CatalogRegistration): boolean {
     const { state } = this.#context;
     const at = state.catalog.nodeServices(wanted.node.node).value;
     const node = at?.node;
@@ -350,10 +364,10 @@ export class MemberReconciler {
    * Builds a member's catalog registration as Consul 1.8.7 does. The member's own agent registers
    * the remaining node details later, unless it is a plain Serf agent.
    */
-  #buildRegistration(member: Member, before: CatalogNode | undefined): Registration {
+  #buildRegistration(member: Member, before: CatalogNode | undefined): CatalogRegistration {
     const { host, port } = parseAddress(member.address);
     const hasSameAddress = before?.address === host;
-    const node: Registration["node"] = {
+    const node: CatalogRegistration["node"] = {
       id: member.id,
       node: member.name,
       address: host,
@@ -415,7 +429,7 @@ function serfCheck(node: string): Omit<Check, "createIndex" | "modifyIndex"> {
   };
 }
 
-function withoutIndexes(node: CatalogNode): Registration["node"] {
+function withoutIndexes(node: CatalogNode): CatalogRegistration["node"] {
   const { createIndex: _created, modifyIndex: _modified, ...rest } = node;
   return rest;
 }

@@ -2,7 +2,7 @@ import { RecurringTask } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { REMOVAL_GC_INTERVAL_MS, REMOVAL_TTL_MS } from "../limits.ts";
+import { CATALOG_TOMBSTONE_GC_INTERVAL_MS, CATALOG_TOMBSTONE_TTL_MS } from "../limits.ts";
 
 /**
  * Periodically deletes expired records of catalog removals. Uses a Raft command so that all servers
@@ -13,12 +13,12 @@ export function startRemovalTombstoneGc(context: ServerContext, term: Scope): vo
   const loop = new RecurringTask({
     clock,
     run: async () => {
-      const before = clock.wall() - REMOVAL_TTL_MS;
+      const before = clock.wall() - CATALOG_TOMBSTONE_TTL_MS;
       const oldest = context.state.oldestRemoval();
       if (oldest !== undefined && oldest < before)
         await propose(context, "catalog.reap", { before });
     },
-    pauseMs: () => REMOVAL_GC_INTERVAL_MS,
+    pauseMs: () => CATALOG_TOMBSTONE_GC_INTERVAL_MS,
     failed: (error) =>
       context.logger.warn("Failed to delete expired catalog removal records", {
         error: getErrorMessage(error),

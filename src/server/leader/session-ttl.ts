@@ -1,11 +1,15 @@
-import type { Deadline, Deadlines } from "../../cluster/rpc/index.ts";
+import type { Deadline, DeadlineScheduler } from "../../cluster/rpc/index.ts";
 import { ProcessPauseTracker } from "../../lib/platform/index.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Session } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { INVALIDATE_RETRY_MS, MAX_INVALIDATE_ATTEMPTS, SESSION_TTL_MULTIPLIER } from "../limits.ts";
+import {
+  MAX_SESSION_INVALIDATE_ATTEMPTS,
+  SESSION_INVALIDATE_RETRY_MS,
+  SESSION_TTL_MULTIPLIER,
+} from "../limits.ts";
 
 /**
  * Destroys sessions whose TTL has expired. As in Consul, a session expires after one to two TTLs.
@@ -14,14 +18,14 @@ import { INVALIDATE_RETRY_MS, MAX_INVALIDATE_ATTEMPTS, SESSION_TTL_MULTIPLIER } 
  */
 export class SessionTimers {
   readonly #context: ServerContext;
-  readonly #deadlines: Deadlines;
+  readonly #deadlines: DeadlineScheduler;
   readonly #timers = new Map<string, Deadline>();
   /** Sessions whose destroy command is in flight. */
   readonly #ending = new Map<string, Promise<void>>();
   #running = false;
   #lost: ProcessPauseTracker | undefined;
 
-  constructor(context: ServerContext, deadlines: Deadlines) {
+  constructor(context: ServerContext, deadlines: DeadlineScheduler) {
     this.#context = context;
     this.#deadlines = deadlines;
   }
@@ -94,8 +98,8 @@ export class SessionTimers {
           session: id,
           error: getErrorMessage(error),
         });
-        if (attempt + 1 < MAX_INVALIDATE_ATTEMPTS && !this.#timers.has(id))
-          this.#schedule(id, INVALIDATE_RETRY_MS * 2 ** attempt, attempt + 1);
+        if (attempt + 1 < MAX_SESSION_INVALIDATE_ATTEMPTS && !this.#timers.has(id))
+          this.#schedule(id, SESSION_INVALIDATE_RETRY_MS * 2 ** attempt, attempt + 1);
       },
     );
     this.#ending.set(

@@ -1,4 +1,4 @@
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { bootstrapConfigEntries } from "../endpoints/config-entries.ts";
@@ -11,8 +11,8 @@ import { startAclMaintenance } from "./access.ts";
 import { AclReplicator } from "./acl-replication.ts";
 import { ServerAddressUpdater } from "./addresses.ts";
 import { Autopilot } from "./autopilot.ts";
-import { raiseClusterVersion, requireVersion } from "./cluster-version.ts";
-import { CoordinateBatch } from "./coordinate-batch.ts";
+import { gateTaskOnLogVersion, raiseClusterVersion } from "./cluster-version.ts";
+import { CoordinateUpdateBatcher } from "./coordinate-batch.ts";
 import { MemberReconciler } from "./reconcile-members.ts";
 import { startRemovalTombstoneGc } from "./removal-gc.ts";
 import { SessionTimers } from "./session-ttl.ts";
@@ -35,7 +35,7 @@ export function startLeaderTasks(
   const autopilot = new Autopilot(context);
   const addresses = new ServerAddressUpdater(context);
   const members = new MemberReconciler(context);
-  const coordinates = new CoordinateBatch(context);
+  const coordinates = new CoordinateUpdateBatcher(context);
   const dispatch = (event: StateEvent): void => {
     switch (event.kind) {
       case "session-created":
@@ -45,13 +45,13 @@ export function startLeaderTasks(
       case "tombstone":
         return tombstones.hint(event.index);
       case "lock-freed":
-        return; // `StateHub` tracks lock delays on every server.
+        return; // `StateEventPublisher` tracks lock delays on every server.
       case "happened":
         return; // handled by the journal
       case "restored":
         return; // A restore restarts all leader tasks; see below.
       default:
-        return unreachable(event);
+        return assertNever(event);
     }
   };
   scope.use(hub.onEvents((events) => events.forEach(dispatch)));
@@ -68,7 +68,7 @@ export function startLeaderTasks(
       { name: "usage", start: (term) => term.defer(() => context.usage.clear()) },
       { name: "members", start: (term) => members.start(term) },
       { name: "autopilot", start: (term) => autopilot.start(term) },
-      requireVersion(context, 1, {
+      gateTaskOnLogVersion(context, 1, {
         name: "access control",
         start: (term) =>
           startAclMaintenance(context, term, restoredInTerm === context.raft.status().term),
@@ -76,7 +76,7 @@ export function startLeaderTasks(
       ...((context.settings.bootstrapConfigEntries ?? []).length === 0
         ? []
         : [
-            requireVersion(context, 3, {
+            gateTaskOnLogVersion(context, 3, {
               name: "config entries",
               start: () => bootstrapConfigEntries(context),
             }),
@@ -85,7 +85,7 @@ export function startLeaderTasks(
       ...(orchestrator === undefined
         ? []
         : [
-            requireVersion(context, 1, {
+            gateTaskOnLogVersion(context, 1, {
               name: "orchestrator",
               start: (term) => orchestrator.start(term),
             }),

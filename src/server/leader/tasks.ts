@@ -1,9 +1,9 @@
-import { pause } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
-import { LEADER_TASKS_RETRY_MS, VERSION_NEGOTIATION_MS } from "../limits.ts";
+import { LEADER_TASKS_RETRY_MS, VERSION_NEGOTIATION_TIMEOUT_MS } from "../limits.ts";
 
 /** A background task of the leader. It stops when the scope of the leadership term closes. */
 export interface LeaderTask {
@@ -103,7 +103,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
         this.#context.logger.warn("Failed to start leader tasks; retrying", {
           error: getErrorMessage(error),
         });
-        await pause(this.#context.platform.clock, LEADER_TASKS_RETRY_MS, scope.signal);
+        await sleepUnlessAborted(this.#context.platform.clock, LEADER_TASKS_RETRY_MS, scope.signal);
       }
     }
   }
@@ -112,7 +112,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
     const { platform, logVersions } = this.#context;
     // Avoid a deadlock. A write from the previous term may be waiting for version negotiation, and
     // only the new term's leader tasks can complete that negotiation.
-    using _deadline = platform.clock.after(VERSION_NEGOTIATION_MS, () =>
+    using _deadline = platform.clock.after(VERSION_NEGOTIATION_TIMEOUT_MS, () =>
       logVersions.endNegotiation(),
     );
     await this.#ended;

@@ -1,4 +1,4 @@
-import type { Random } from "../../lib/platform/index.ts";
+import type { RandomSource } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import {
   containsAddress,
@@ -8,10 +8,14 @@ import {
 } from "../../lib/util/subnet.ts";
 import { getResource, listResources } from "../../model/index.ts";
 import { SERVICE_SUBNET, type Service, type ServicePort } from "../../model/kubernetes/index.ts";
-import { invalid, omitFields, StatusError } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import {
+  createInvalidObjectError,
+  omitFields,
+  StatusError,
+} from "../../model/kubernetes/schema/index.ts";
+import type { SwarmStateView } from "../state/index.ts";
 import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
-import { FieldChecker } from "./validation/checker.ts";
+import { FieldErrorCollector } from "./validation/checker.ts";
 
 type ServiceSpec = Service["spec"];
 
@@ -26,9 +30,9 @@ interface Allocation {
   /** The specs of all other services. */
   readonly others: readonly ServiceSpec[];
   readonly stored: ServiceSpec | undefined;
-  readonly view: SwarmView;
-  readonly random: Random;
-  readonly check: FieldChecker;
+  readonly view: SwarmStateView;
+  readonly random: RandomSource;
+  readonly check: FieldErrorCollector;
 }
 
 /**
@@ -36,7 +40,7 @@ interface Allocation {
  * kept. If a concurrent write has taken the same value, the table's unique index rejects this
  * write.
  */
-export function allocateService(
+export function allocateClusterIpAndNodePorts(
   service: Service,
   { view, random }: Pick<Allocation, "view" | "random">,
 ): Service {
@@ -45,11 +49,12 @@ export function allocateService(
   const others = listResources(view.resources, "Service")
     .filter((other) => other !== row)
     .map(({ object }) => object.spec);
-  const check = new FieldChecker();
+  const check = new FieldErrorCollector();
   const allocation = { others, stored: row?.object.spec, view, random, check: check.at("spec") };
   const current = dropStaleFields(service.spec, allocation.stored);
   const spec = withNodePorts(withClusterIp(current, allocation), allocation);
-  if (check.errors.length > 0) throw invalid({ kind: "Service", name }, check.errors);
+  if (check.errors.length > 0)
+    throw createInvalidObjectError({ kind: "Service", name }, check.errors);
   return { ...service, spec };
 }
 
@@ -139,7 +144,11 @@ function listTakenPorts({ others, view }: Allocation): Set<number | undefined> {
 /** Returns the first free value of a range, starting at a random position. */
 function pickFree<T>(
   what: string,
-  range: { readonly size: number; readonly taken: ReadonlySet<unknown>; readonly random: Random },
+  range: {
+    readonly size: number;
+    readonly taken: ReadonlySet<unknown>;
+    readonly random: RandomSource;
+  },
   getValue: (at: number) => T,
 ): T {
   const start = range.random.int(range.size);

@@ -5,15 +5,15 @@ import type {
   SwarmChange,
   SwarmWriteResult,
 } from "../../model/index.ts";
-import type { AnyObject } from "../../model/kubernetes/index.ts";
-import { conflict, StatusError } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
+import { createConflictError, StatusError } from "../../model/kubernetes/schema/index.ts";
+import type { SwarmStateView } from "../state/index.ts";
 import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
 
 /** The leader's dependencies for handling one request. */
 export interface ResourceStoreContext {
   readonly platform: Pick<Platform, "clock" | "random">;
-  view(): SwarmView;
+  view(): SwarmStateView;
   /** Writes a batch atomically. */
   commit(changes: readonly SwarmChange[]): Promise<SwarmWriteResult>;
   newUid(): string;
@@ -27,7 +27,7 @@ export interface ResourceStoreContext {
  */
 export interface WritePlan {
   readonly kind: "stored" | "deleted";
-  readonly object: AnyObject;
+  readonly object: AnyKubeObject;
   readonly seen: number;
   readonly changes: readonly SwarmChange[];
 }
@@ -36,10 +36,10 @@ export interface WritePlan {
  * Plans and commits a write. If the commit conflicts with a concurrent write, plans the write
  * again.
  */
-export async function commitPlan(
+export async function planAndCommitWrite(
   context: ResourceStoreContext,
   { target, dryRun }: { readonly target: ResourceTarget; readonly dryRun: boolean },
-  plan: (view: SwarmView) => WritePlan,
+  plan: (view: SwarmStateView) => WritePlan,
 ): Promise<ResourceWriteResult> {
   try {
     for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
@@ -48,7 +48,7 @@ export async function commitPlan(
       const { index, conflicts } = await context.commit(changes);
       if (conflicts.length === 0) return { kind, object, index };
     }
-    return { kind: "failed", failure: conflict(target).failure };
+    return { kind: "failed", failure: createConflictError(target).failure };
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     return { kind: "failed", failure: error.failure };

@@ -1,25 +1,30 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
-  deleteResource,
+  buildResourceDeleteChange,
+  buildResourcePutChange,
   getResource,
   listResources,
   type MethodRequest,
-  putResource,
   type ResourceDeleteOptions,
   type ResourceRow,
   type ResourceWriteResult,
   type SwarmChange,
 } from "../../model/index.ts";
 import {
-  type AnyObject,
+  type AnyKubeObject,
   formatTime,
   matchesSelector,
   type Pod,
   parseTime,
 } from "../../model/kubernetes/index.ts";
-import { conflict, forbidden, notFound, StatusError } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmView } from "../state/index.ts";
-import { commitPlan, type ResourceStoreContext } from "./context.ts";
+import {
+  createConflictError,
+  createForbiddenError,
+  createNotFoundError,
+  StatusError,
+} from "../../model/kubernetes/schema/index.ts";
+import type { SwarmStateView } from "../state/index.ts";
+import { planAndCommitWrite, type ResourceStoreContext } from "./context.ts";
 
 type DeleteRequest = Omit<MethodRequest<"Kubernetes.Delete">, "options">;
 
@@ -41,16 +46,23 @@ export function deleteObject(
   request: DeleteRequest,
 ): Promise<ResourceWriteResult> {
   const { target, deletion, evict } = request;
-  return commitPlan(context, request, (view) => {
+  return planAndCommitWrite(context, request, (view) => {
     const row = getResource(view.resources, target.kind, target.namespace, target.name);
-    if (row === undefined) throw notFound(target);
+    if (row === undefined) throw createNotFoundError(target);
     checkPreconditions(request, row);
     const seen = row.modifyIndex;
     const object = markTerminating(row.object, deletion, context.platform.clock.wall());
-    if (isRemovable(object))
-      return { kind: "deleted", object: row.object, seen, changes: [deleteResource(row)] };
+    if (canDeleteImmediately(object))
+      return {
+        kind: "deleted",
+        object: row.object,
+        seen,
+        changes: [buildResourceDeleteChange(row)],
+      };
     const budget = evict && row.object.kind === "Pod" ? spendBudget(view, row.object) : [];
-    const changes = deepEqual(object, row.object) ? [] : [putResource(object, seen), ...budget];
+    const changes = deepEqual(object, row.object)
+      ? []
+      : [buildResourcePutChange(object, seen), ...budget];
     return { kind: "stored", object, seen, changes };
   });
 }
@@ -59,21 +71,21 @@ export function deleteObject(
  * Reports whether an object can be removed immediately. Pods and namespaces never can, because
  * controllers remove them.
  */
-export function isRemovable({ kind, metadata }: AnyObject): boolean {
+export function canDeleteImmediately({ kind, metadata }: AnyKubeObject): boolean {
   const isFinalized = metadata.deletionTimestamp !== undefined && !metadata.finalizers?.length;
   return isFinalized && kind !== "Pod" && kind !== "Namespace";
 }
 
 function checkPreconditions({ target, deletion }: DeleteRequest, row: ResourceRow): void {
   if (target.kind === "Namespace" && PERMANENT_NAMESPACES.includes(target.name))
-    throw forbidden(target, "this namespace may not be deleted");
+    throw createForbiddenError(target, "this namespace may not be deleted");
   const preconditions = [
     ["UID", deletion.uid, row.object.metadata.uid],
     ["ResourceVersion", deletion.resourceVersion, String(row.modifyIndex)],
   ];
   for (const [name, expected, actual] of preconditions) {
     if (expected !== undefined && expected !== actual)
-      throw conflict(
+      throw createConflictError(
         target,
         `the ${name} in the precondition (${expected}) does not match the ${name} in record (${actual})`,
       );
@@ -81,10 +93,10 @@ function checkPreconditions({ target, deletion }: DeleteRequest, row: ResourceRo
 }
 
 function markTerminating(
-  object: AnyObject,
+  object: AnyKubeObject,
   options: ResourceDeleteOptions,
   now: number,
-): AnyObject {
+): AnyKubeObject {
   const { finalizers: _replaced, ...metadata } = object.metadata;
   const finalizers = getFinalizers(object, options);
   const wanted =
@@ -110,7 +122,7 @@ function markTerminating(
 }
 
 function getFinalizers(
-  { kind, metadata: { finalizers = [], deletionTimestamp } }: AnyObject,
+  { kind, metadata: { finalizers = [], deletionTimestamp } }: AnyKubeObject,
   { propagationPolicy }: ResourceDeleteOptions,
 ): readonly string[] {
   // Jobs and ReplicationControllers predate Kubernetes garbage collection, so they orphan their
@@ -130,7 +142,7 @@ function getFinalizers(
  * Returns the change that decrements the pod's disruption budget for an eviction. Throws a 429
  * error if the budget is exhausted.
  */
-function spendBudget({ resources }: SwarmView, pod: Pod): readonly SwarmChange[] {
+function spendBudget({ resources }: SwarmStateView, pod: Pod): readonly SwarmChange[] {
   if (pod.status?.phase !== "Running" || pod.metadata.deletionTimestamp !== undefined) return [];
   const [row, second] = listResources(
     resources,
@@ -154,7 +166,7 @@ function spendBudget({ resources }: SwarmView, pod: Pod): readonly SwarmChange[]
       `The disruption budget ${metadata.name} needs ${desiredHealthy} healthy pods and has ${currentHealthy} currently`,
     );
   const spent = { ...status, disruptionsAllowed: disruptionsAllowed - 1 };
-  return [putResource({ ...row.object, status: spent }, row.modifyIndex)];
+  return [buildResourcePutChange({ ...row.object, status: spent }, row.modifyIndex)];
 }
 
 function budgetError(cause: string): StatusError {

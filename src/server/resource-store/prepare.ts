@@ -1,21 +1,21 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { listResources } from "../../model/index.ts";
 import {
-  type AnyObject,
+  type AnyKubeObject,
   DEFAULT_CLASS_ANNOTATION,
   formatTime,
-  getOwn,
+  getOwnEntry,
   type Job,
   type Kind,
   type PersistentVolumeClaim,
 } from "../../model/kubernetes/index.ts";
 import {
   decodeObject,
-  getKindType,
-  getPath,
+  getNestedField,
+  getSchemaForKind,
   omitFields,
 } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { SwarmStateView } from "../state/index.ts";
 import type { ResourceStoreContext } from "./context.ts";
 
 /** Metadata that only the server sets. */
@@ -50,9 +50,9 @@ const INITIAL_PHASES: Partial<Record<Kind, string>> = {
 /** Sets the fields that the server owns in a new object. */
 export function prepareCreate(
   context: ResourceStoreContext,
-  view: SwarmView,
-  input: AnyObject,
-): AnyObject {
+  view: SwarmStateView,
+  input: AnyKubeObject,
+): AnyKubeObject {
   const metadata = {
     ...omitFields(input.metadata, ...SYSTEM_FIELDS),
     uid: context.newUid(),
@@ -70,41 +70,45 @@ export function prepareCreate(
 }
 
 /** Copies the status and the server-managed fields from the stored object to the updated one. */
-export function prepareUpdate(input: AnyObject, before: AnyObject): AnyObject {
+export function prepareUpdate(input: AnyKubeObject, before: AnyKubeObject): AnyKubeObject {
   const owned = Object.entries(before.metadata).filter(([key]) => SYSTEM_FIELDS.includes(key));
   const metadata = {
     ...omitFields(input.metadata, ...SYSTEM_FIELDS),
     ...Object.fromEntries(owned),
   };
-  return withStatus({ ...input, metadata }, getPath(before, "status"));
+  return withStatus({ ...input, metadata }, getNestedField(before, "status"));
 }
 
-export function prepareStatusUpdate(input: AnyObject, before: AnyObject): AnyObject {
+export function prepareStatusUpdate(input: AnyKubeObject, before: AnyKubeObject): AnyKubeObject {
   const { managedFields } = input.metadata;
   const metadata = { ...before.metadata, ...(managedFields && { managedFields }) };
-  return withStatus({ ...before, metadata }, getPath(input, "status"));
+  return withStatus({ ...before, metadata }, getNestedField(input, "status"));
 }
 
 /** Increments `generation` if the spec has changed. */
-export function withGeneration(object: AnyObject, before: AnyObject | undefined): AnyObject {
+export function bumpGenerationIfSpecChanged(
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): AnyKubeObject {
   if (!KINDS_WITH_GENERATION.includes(object.kind)) return object;
   // A Deployment's annotations are copied to its ReplicaSets, so they count as part of its spec.
   const paths = object.kind === "Deployment" ? ["spec", "metadata.annotations"] : ["spec"];
-  if (paths.every((path) => deepEqual(getPath(object, path), getPath(before, path)))) return object;
+  if (paths.every((path) => deepEqual(getNestedField(object, path), getNestedField(before, path))))
+    return object;
   const generation = (before?.metadata.generation ?? 0) + 1;
   return { ...object, metadata: { ...object.metadata, generation } };
 }
 
-function withStatus(object: object, status: unknown): AnyObject {
+function withStatus(object: object, status: unknown): AnyKubeObject {
   const result: object = {
     ...omitFields(object, "status"),
     ...(status !== undefined && { status }),
   };
-  return result as AnyObject;
+  return result as AnyKubeObject;
 }
 
-function buildInitialStatus({ apiVersion, kind }: AnyObject): unknown {
-  const type = getKindType(apiVersion, kind).fields.get("status")?.type;
+function buildInitialStatus({ apiVersion, kind }: AnyKubeObject): unknown {
+  const type = getSchemaForKind(apiVersion, kind).fields.get("status")?.type;
   if (type?.kind !== "struct") return undefined;
   return decodeObject({ phase: INITIAL_PHASES[kind] }, type).value;
 }
@@ -129,10 +133,13 @@ export function withJobSelector(job: Job): Job {
   };
 }
 
-function withDefaultClass(claim: PersistentVolumeClaim, view: SwarmView): PersistentVolumeClaim {
+function withDefaultClass(
+  claim: PersistentVolumeClaim,
+  view: SwarmStateView,
+): PersistentVolumeClaim {
   const [newest] = listResources(view.resources, "StorageClass")
     .filter(
-      ({ object }) => getOwn(object.metadata.annotations, DEFAULT_CLASS_ANNOTATION) === "true",
+      ({ object }) => getOwnEntry(object.metadata.annotations, DEFAULT_CLASS_ANNOTATION) === "true",
     )
     .toSorted((a, b) => b.createIndex - a.createIndex);
   if (newest === undefined) return claim;

@@ -1,41 +1,46 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
-  deleteResource,
+  buildResourceDeleteChange,
+  buildResourcePutChange,
   getResource,
   type MethodRequest,
-  putResource,
   type ResourceRow,
   type ResourceTarget,
   type ResourceWriteResult,
 } from "../../model/index.ts";
 import {
-  type AnyObject,
-  findHostAccess,
+  type AnyKubeObject,
+  findHostAccessSetting,
   findPodSpec,
   getApiVersion,
-  KINDS,
+  RESOURCE_KINDS,
 } from "../../model/kubernetes/index.ts";
 import {
-  alreadyExists,
-  asFields,
-  badRequest,
-  conflict,
+  createAlreadyExistsError,
+  createBadRequestError,
+  createConflictError,
+  createForbiddenError,
+  createInvalidObjectError,
+  createNotFoundError,
+  createRequestTooLargeError,
   exceedsDepth,
-  forbidden,
-  getKindType,
-  getPath,
-  invalid,
+  getNestedField,
+  getSchemaForKind,
   normalizeObject,
-  notFound,
   omitFields,
-  tooLarge,
+  toObjectOrEmpty,
 } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmView } from "../state/index.ts";
-import { allocateService } from "./allocate.ts";
-import { commitPlan, type ResourceStoreContext, type WritePlan } from "./context.ts";
-import { isRemovable } from "./delete.ts";
+import type { SwarmStateView } from "../state/index.ts";
+import { allocateClusterIpAndNodePorts } from "./allocate.ts";
+import { planAndCommitWrite, type ResourceStoreContext, type WritePlan } from "./context.ts";
+import { canDeleteImmediately } from "./delete.ts";
 import { MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
-import { prepareCreate, prepareStatusUpdate, prepareUpdate, withGeneration } from "./prepare.ts";
+import {
+  bumpGenerationIfSpecChanged,
+  prepareCreate,
+  prepareStatusUpdate,
+  prepareUpdate,
+} from "./prepare.ts";
 import { validateObject } from "./validation/index.ts";
 
 type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
@@ -48,12 +53,12 @@ export function writeObject(
   context: ResourceStoreContext,
   request: WriteRequest,
 ): Promise<ResourceWriteResult> {
-  return commitPlan(context, request, (view) => planWrite(context, view, request));
+  return planAndCommitWrite(context, request, (view) => planWrite(context, view, request));
 }
 
 function planWrite(
   context: ResourceStoreContext,
-  view: SwarmView,
+  view: SwarmStateView,
   request: WriteRequest,
 ): WritePlan {
   const { target, seen } = request;
@@ -67,75 +72,83 @@ function planWrite(
     before === undefined ? prepareCreate(context, view, input) : prepareUpdate(input, before);
   const allocated =
     prepared.kind === "Service"
-      ? allocateService(prepared, { view, random: context.platform.random })
+      ? allocateClusterIpAndNodePorts(prepared, { view, random: context.platform.random })
       : prepared;
   const errors = validateObject(allocated, before);
-  if (errors.length > 0) throw invalid(target, errors);
+  if (errors.length > 0) throw createInvalidObjectError(target, errors);
   if (!context.allowsHost) rejectHostAccess(target, allocated, before);
-  return planUpdate(withGeneration(allocated, before), seen, row);
+  return planUpdate(bumpGenerationIfSpecChanged(allocated, before), seen, row);
 }
 
-function planUpdate(object: AnyObject, seen: number, row: ResourceRow | undefined): WritePlan {
-  if (row !== undefined && isRemovable(object))
-    return { kind: "deleted", object, seen, changes: [deleteResource(row)] };
-  const changes = deepEqual(object, row?.object) ? [] : [putResource(object, seen)];
+function planUpdate(object: AnyKubeObject, seen: number, row: ResourceRow | undefined): WritePlan {
+  if (row !== undefined && canDeleteImmediately(object))
+    return { kind: "deleted", object, seen, changes: [buildResourceDeleteChange(row)] };
+  const changes = deepEqual(object, row?.object) ? [] : [buildResourcePutChange(object, seen)];
   return { kind: "stored", object, seen, changes };
 }
 
 /**
  * Decodes an object and ensures that it refers to the target for which the request was authorized.
  */
-function decodeInput(input: unknown, { kind, namespace, name }: ResourceTarget): AnyObject {
+function decodeInput(input: unknown, { kind, namespace, name }: ResourceTarget): AnyKubeObject {
   if (exceedsDepth(input, MAX_OBJECT_DEPTH))
-    throw badRequest(`the object is nested more than ${MAX_OBJECT_DEPTH} levels deep`);
-  if (KINDS[kind].namespaced === (namespace === ""))
-    throw badRequest(`the namespace does not match the scope of ${kind}`);
+    throw createBadRequestError(`the object is nested more than ${MAX_OBJECT_DEPTH} levels deep`);
+  if (RESOURCE_KINDS[kind].namespaced === (namespace === ""))
+    throw createBadRequestError(`the namespace does not match the scope of ${kind}`);
   const apiVersion = getApiVersion(kind);
   const metadata = {
-    ...omitFields(asFields(getPath(input, "metadata")), "namespace", "resourceVersion", "selfLink"),
+    ...omitFields(
+      toObjectOrEmpty(getNestedField(input, "metadata")),
+      "namespace",
+      "resourceVersion",
+      "selfLink",
+    ),
     name,
     namespace,
   };
   const bound = {
     apiVersion,
     kind,
-    ...omitFields(asFields(input), "apiVersion", "kind"),
+    ...omitFields(toObjectOrEmpty(input), "apiVersion", "kind"),
     metadata,
   };
-  const object = normalizeObject(bound, getKindType(apiVersion, kind));
+  const object = normalizeObject(bound, getSchemaForKind(apiVersion, kind));
   if (Buffer.byteLength(JSON.stringify(object)) > MAX_OBJECT_BYTES)
-    throw tooLarge(`the limit for an object is ${MAX_OBJECT_BYTES} bytes`);
+    throw createRequestTooLargeError(`the limit for an object is ${MAX_OBJECT_BYTES} bytes`);
   // The schema has checked the type of every field. Validation checks that required ones exist.
-  return object as unknown as AnyObject;
+  return object as unknown as AnyKubeObject;
 }
 
 function checkPreconditions(
-  view: SwarmView,
+  view: SwarmStateView,
   { target, seen }: WriteRequest,
-  { metadata: { uid } }: AnyObject,
+  { metadata: { uid } }: AnyKubeObject,
   row: ResourceRow | undefined,
 ): void {
   if (seen === 0) {
     checkNamespace(view, target);
-    if (row !== undefined) throw alreadyExists(target);
+    if (row !== undefined) throw createAlreadyExistsError(target);
     return;
   }
-  if (row === undefined) throw notFound(target);
-  if (row.modifyIndex !== seen) throw conflict(target);
+  if (row === undefined) throw createNotFoundError(target);
+  if (row.modifyIndex !== seen) throw createConflictError(target);
   const stored = row.object.metadata.uid;
   if (uid !== undefined && uid !== stored)
-    throw conflict(target, `Precondition failed: UID in object: ${uid}, stored UID: ${stored}`);
+    throw createConflictError(
+      target,
+      `Precondition failed: UID in object: ${uid}, stored UID: ${stored}`,
+    );
 }
 
-function checkNamespace({ resources }: SwarmView, target: ResourceTarget): void {
+function checkNamespace({ resources }: SwarmStateView, target: ResourceTarget): void {
   const name = target.namespace;
   // Assume that the `default` namespace exists. A controller creates it, but may not have done so
   // before the first request.
   if (name === "" || name === "default") return;
   const namespace = getResource(resources, "Namespace", undefined, name)?.object;
-  if (namespace === undefined) throw notFound({ kind: "Namespace", name });
+  if (namespace === undefined) throw createNotFoundError({ kind: "Namespace", name });
   if (namespace.metadata.deletionTimestamp !== undefined)
-    throw forbidden(
+    throw createForbiddenError(
       target,
       `unable to create new content in namespace ${name} because it is being terminated`,
     );
@@ -147,15 +160,18 @@ function checkNamespace({ resources }: SwarmView, target: ResourceTarget): void 
  */
 function rejectHostAccess(
   target: ResourceTarget,
-  object: AnyObject,
-  before: AnyObject | undefined,
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
 ): void {
   const spec = findPodSpec(object)?.spec;
   const isEdited = spec !== undefined && !deepEqual(spec, before && findPodSpec(before)?.spec);
-  const podSetting = isEdited ? findHostAccess(spec) : undefined;
+  const podSetting = isEdited ? findHostAccessSetting(spec) : undefined;
   const isHostVolume =
     object.kind === "PersistentVolume" && (object.spec.hostPath ?? object.spec.local) !== undefined;
   const setting = isHostVolume ? "a host directory" : podSetting;
   if (setting !== undefined)
-    throw forbidden(target, `${setting} requires a token with the ACL rule host = "write"`);
+    throw createForbiddenError(
+      target,
+      `${setting} requires a token with the ACL rule host = "write"`,
+    );
 }

@@ -1,8 +1,8 @@
 export {
   type ArchiveHeader,
   type ArchiveMeta,
-  type ArchiveServer,
   checkStateFormat,
+  type SnapshotArchiveServerInfo,
 } from "./meta.ts";
 export {
   inspectArchive,

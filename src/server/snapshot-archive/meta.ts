@@ -1,14 +1,14 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
-  asIndex,
+  asLogIndex,
   asNodeId,
   asTerm,
-  type Index,
+  type LogIndex,
   type NodeId,
   type Term,
 } from "../../lib/util/ids.ts";
 
-export interface ArchiveServer {
+export interface SnapshotArchiveServerInfo {
   readonly id: NodeId;
   readonly address: string;
   readonly suffrage: "voter" | "learner";
@@ -17,10 +17,10 @@ export interface ArchiveServer {
 
 /** Snapshot metadata. Structurally identical to Raft's `SnapshotMeta`. */
 export interface ArchiveMeta {
-  readonly index: Index;
+  readonly index: LogIndex;
   readonly term: Term;
-  readonly configuration: { readonly servers: readonly ArchiveServer[] };
-  readonly configurationIndex: Index;
+  readonly configuration: { readonly servers: readonly SnapshotArchiveServerInfo[] };
+  readonly configurationIndex: LogIndex;
 }
 
 /** Contents of `meta.json`: Consul's fields, plus `Kvorum` with the state format version. */
@@ -35,7 +35,7 @@ export interface ArchiveHeader extends ArchiveMeta {
 }
 
 /** The state format that this program writes and reads. */
-export const STATE_FORMAT = 1;
+export const STATE_FORMAT_VERSION = 1;
 
 export function encodeArchiveMeta(header: Omit<ArchiveHeader, "version">): Buffer {
   const { id, index, term, configuration, configurationIndex, sizeBytes, stateFormat } = header;
@@ -68,10 +68,10 @@ export function decodeArchiveMeta(bytes: Buffer): ArchiveHeader {
   return {
     version: getUnsignedInteger(json, "Version"),
     id: getString(json, "ID"),
-    index: asIndex(getUnsignedInteger(json, "Index")),
+    index: asLogIndex(getUnsignedInteger(json, "Index")),
     term: asTerm(getUnsignedInteger(json, "Term")),
     configuration: { servers: servers.map(decodeServer) },
-    configurationIndex: asIndex(getUnsignedInteger(json, "ConfigurationIndex")),
+    configurationIndex: asLogIndex(getUnsignedInteger(json, "ConfigurationIndex")),
     sizeBytes: getUnsignedInteger(json, "Size"),
     stateFormat:
       kvorum === undefined
@@ -85,15 +85,15 @@ export function decodeArchiveMeta(bytes: Buffer): ArchiveHeader {
  * Consul.
  */
 export function checkStateFormat(header: ArchiveHeader): void {
-  if (header.stateFormat !== undefined && header.stateFormat > STATE_FORMAT) {
+  if (header.stateFormat !== undefined && header.stateFormat > STATE_FORMAT_VERSION) {
     throw new KvorumError(
       "internal",
-      `failed to read snapshot file: its state format ${header.stateFormat} is newer than ${STATE_FORMAT}`,
+      `failed to read snapshot file: its state format ${header.stateFormat} is newer than ${STATE_FORMAT_VERSION}`,
     );
   }
 }
 
-function decodeServer(json: unknown): ArchiveServer {
+function decodeServer(json: unknown): SnapshotArchiveServerInfo {
   const server = expectObject(json, "a server");
   const id = getString(server, "ID");
   if (id === "") throw new Error("a server has no ID");

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { PassThrough, pipeline, Readable } from "node:stream";
 import { createGunzip, type Gunzip } from "node:zlib";
 import { type Extract, extract } from "tar-stream";
-import type { Files, FileWriter } from "../../lib/platform/index.ts";
+import type { FileSystem, FileWriter } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { waitForDrain } from "./drained.ts";
 import { MAX_ARCHIVE_METADATA_BYTES, MAX_STATE_BYTES } from "./limits.ts";
@@ -23,7 +23,7 @@ export interface SnapshotArchive extends AsyncDisposable {
 }
 
 export interface ReadArchiveOptions {
-  readonly files: Files;
+  readonly files: FileSystem;
   /** Temporary file for the state. The directory must exist and the file must not. */
   readonly spoolPath: string;
 }
@@ -233,7 +233,7 @@ function decodeSums(text: string): Map<string, string> {
   return sums;
 }
 
-export async function* readFileChunks(files: Files, path: string): AsyncGenerator<Uint8Array> {
+export async function* readFileChunks(files: FileSystem, path: string): AsyncGenerator<Uint8Array> {
   for (let offset = 0; ; ) {
     const chunk = await files.readAt(path, offset, READ_BYTES);
     if (chunk.length === 0) return;

@@ -5,7 +5,7 @@ import { pack } from "tar-stream";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { waitForDrain } from "./drained.ts";
 import { GZIP_LEVEL } from "./limits.ts";
-import { type ArchiveMeta, encodeArchiveMeta, STATE_FORMAT } from "./meta.ts";
+import { type ArchiveMeta, encodeArchiveMeta, STATE_FORMAT_VERSION } from "./meta.ts";
 
 export interface ArchiveContent {
   readonly meta: ArchiveMeta;
@@ -42,7 +42,12 @@ async function packFiles(
   tar: ReturnType<typeof pack>,
   { meta, id, sizeBytes, chunks }: ArchiveContent,
 ): Promise<void> {
-  const metaBytes = encodeArchiveMeta({ ...meta, id, sizeBytes, stateFormat: STATE_FORMAT });
+  const metaBytes = encodeArchiveMeta({
+    ...meta,
+    id,
+    sizeBytes,
+    stateFormat: STATE_FORMAT_VERSION,
+  });
   tar.entry({ name: "meta.json", mode: 0o600 }, metaBytes);
   const state = tar.entry({ name: "state.bin", mode: 0o600, size: sizeBytes });
   state.on("error", () => {}); // also reported by the tar stream

@@ -1,20 +1,22 @@
-import { count, record } from "../../lib/util/schema.ts";
-import type { Tables } from "./tables/tables.ts";
+import { nonNegativeIntSchema, record } from "../../lib/util/schema.ts";
+import type { StateTables } from "./tables/tables.ts";
 
 /** Body of `version.raise`, which the leader writes once every server has reported `version`. */
 export interface RaiseVersionCommand {
   readonly version: number;
 }
 
-export const versionRaiseSchema = record<RaiseVersionCommand>({ version: count });
+export const raiseVersionCommandSchema = record<RaiseVersionCommand>({
+  version: nonNegativeIntSchema,
+});
 
 /**
  * The first cluster version that is recorded explicitly, with `version.raise`. Earlier versions are
  * inferred from the stored data.
  */
-export const FIRST_RECORDED_VERSION = 2;
+export const FIRST_EXPLICIT_LOG_VERSION = 2;
 
 /** Returns the log version that a server needs in order to load these tables. */
-export function getRequiredLogVersion({ objects }: Tables): number {
+export function getRequiredLogVersion({ objects }: StateTables): number {
   return Object.values(objects.rows).some((rows) => rows.size > 0) ? 1 : 0;
 }

@@ -2,9 +2,18 @@ import { BugError } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { Schema } from "../../lib/util/schema.ts";
-import { versionRaiseSchema } from "./cluster-version.ts";
-import { COMMANDS, type Command, type CommandBodies, type CommandType } from "./commands.ts";
-import { downgradeBody, hasVersionedFields, upgradeRequiredError } from "./downgrade.ts";
+import { raiseVersionCommandSchema } from "./cluster-version.ts";
+import {
+  type Command,
+  type CommandBodies,
+  type CommandType,
+  STATE_MACHINE_COMMANDS,
+} from "./commands.ts";
+import {
+  createUpgradeRequiredError,
+  downgradeCommandBody,
+  hasVersionedFields,
+} from "./downgrade.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import { restoreStepSchema } from "./restore-step.ts";
 
@@ -18,9 +27,9 @@ interface CommandEncoding {
 }
 
 const ENCODINGS: { readonly [K in CommandType]: CommandEncoding } = {
-  ...COMMANDS,
+  ...STATE_MACHINE_COMMANDS,
   restore: { number: 12, since: 0, body: restoreStepSchema },
-  "version.raise": { number: 20, since: 2, body: versionRaiseSchema },
+  "version.raise": { number: 20, since: 2, body: raiseVersionCommandSchema },
 };
 /** Servers may skip an unknown command whose number has this bit set. */
 const IGNORABLE = 0x80;
@@ -37,7 +46,7 @@ const FEATURES: Partial<Record<CommandType, string>> = {
  */
 const DECODED_CACHE = new WeakMap<Uint8Array, Command | undefined>();
 /** Maps command numbers to command types. */
-export const COMMAND_NUMBERS: ReadonlyMap<number, CommandType> = new Map(
+export const COMMAND_TYPES_BY_NUMBER: ReadonlyMap<number, CommandType> = new Map(
   (Object.entries(ENCODINGS) as [CommandType, CommandEncoding][]).map(([type, { number }]) => [
     number,
     type,
@@ -50,15 +59,15 @@ export function getCommandLogVersion(type: CommandType): number {
 }
 
 /** Reports whether a command's availability or encoding depends on the cluster version. */
-export function dependsOnVersion(type: CommandType): boolean {
+export function isVersionDependentCommand(type: CommandType): boolean {
   return getCommandLogVersion(type) > 0 || hasVersionedFields(type);
 }
 
 /** Returns the log version that a log entry requires, or 0 if its command is unknown. */
 export function getEntryLogVersion(data: Uint8Array): number {
-  const type = COMMAND_NUMBERS.get(data[0] ?? 0);
+  const type = COMMAND_TYPES_BY_NUMBER.get(data[0] ?? 0);
   if (type !== "version.raise") return type === undefined ? 0 : getCommandLogVersion(type);
-  return versionRaiseSchema(decodeMsgpack(data.subarray(1)), type).version;
+  return raiseVersionCommandSchema(decodeMsgpack(data.subarray(1)), type).version;
 }
 
 /**
@@ -78,9 +87,12 @@ export function encodeCommand<T extends CommandType>(
     since,
     unchecked = false,
   }: CommandEncoding = ENCODINGS[command.type];
-  if (since > version) throw upgradeRequiredError(FEATURES[command.type] ?? `"${command.type}"`);
+  if (since > version)
+    throw createUpgradeRequiredError(FEATURES[command.type] ?? `"${command.type}"`);
   const fields =
-    version < LOG_VERSION ? downgradeBody(command.type, command.body, version) : command.body;
+    version < LOG_VERSION
+      ? downgradeCommandBody(command.type, command.body, version)
+      : command.body;
   const body = encodeMsgpack(
     pack !== undefined && packedSince <= version ? pack(fields as never) : fields,
   );
@@ -105,7 +117,7 @@ export function decodeCommand(data: Uint8Array): Command | undefined {
   const number = data[0];
   if (number === undefined)
     throw new KvorumError("corrupt", "Cannot read stored data: a command is empty");
-  const type = COMMAND_NUMBERS.get(number);
+  const type = COMMAND_TYPES_BY_NUMBER.get(number);
   if (type === undefined) {
     if ((number & IGNORABLE) !== 0) return undefined;
     throw new BugError(`Unknown command ${number} in the log: it was written by a newer version`);

@@ -1,5 +1,5 @@
 import type { Schema } from "../../lib/util/schema.ts";
-import { type CommandOutcome, VOID_OUTCOME } from "./outcome.ts";
+import { COMMAND_RESULT_VOID, type CommandOutcome } from "./outcome.ts";
 import type { WriteTx } from "./tx.ts";
 
 /** The definition of one type of log entry. */
@@ -45,11 +45,11 @@ export function defineCommand<Body, Result>(
 }
 
 /** Wraps an apply function that has no result. */
-export function withoutResult<Body>(
+export function wrapVoidCommand<Body>(
   run: (tx: WriteTx, body: Body) => void,
 ): (tx: WriteTx, body: Body) => CommandOutcome<undefined> {
   return (tx, body) => {
     run(tx, body);
-    return VOID_OUTCOME;
+    return COMMAND_RESULT_VOID;
   };
 }

@@ -11,7 +11,7 @@ import { SESSION_COMMANDS } from "./tables/sessions.ts";
 import { TXN_COMMANDS } from "./txn.ts";
 
 /** The commands that change tables. The store itself applies `restore` and `version.raise`. */
-export const COMMANDS = {
+export const STATE_MACHINE_COMMANDS = {
   ...KV_COMMANDS,
   ...SESSION_COMMANDS,
   ...CATALOG_COMMANDS,
@@ -22,7 +22,7 @@ export const COMMANDS = {
   ...OBJECT_COMMANDS,
 };
 
-type Commands = typeof COMMANDS;
+type Commands = typeof STATE_MACHINE_COMMANDS;
 export type TableCommandType = keyof Commands;
 export type CommandType = TableCommandType | "restore" | "version.raise";
 

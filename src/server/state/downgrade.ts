@@ -7,7 +7,7 @@ type Fields = Readonly<Record<string, unknown>>;
  * Returns the error for a write that is rejected because a server in the cluster is too old to
  * apply it.
  */
-export function upgradeRequiredError(feature: string): KvorumError {
+export function createUpgradeRequiredError(feature: string): KvorumError {
   return new KvorumError(
     "unavailable",
     `Cannot use ${feature}: a server of this cluster runs an older version of Kvorum or has not reported its version. ` +
@@ -29,10 +29,10 @@ export function hasVersionedFields(type: string): boolean {
 
 /**
  * Converts a command's body so that servers at log version `version` can apply it. Each newer field
- * is handled according to its `MixedClusterPolicy`. Does not modify `body`. Throws `unavailable` if
+ * is handled according to its `VersionSkewPolicy`. Does not modify `body`. Throws `unavailable` if
  * a field with policy `reject` is set.
  */
-export function downgradeBody(
+export function downgradeCommandBody(
   type: string,
   body: unknown,
   version: number,
@@ -44,7 +44,7 @@ export function downgradeBody(
     const [root = "", property = "", only] = path.split(/[/=]/);
     const replace = (value: unknown): unknown => {
       if (only !== undefined && value !== only) return value;
-      if (policy === "reject") throw upgradeRequiredError(`"${path}"`);
+      if (policy === "reject") throw createUpgradeRequiredError(`"${path}"`);
       return undefined;
     };
     const segments = property.split(".");

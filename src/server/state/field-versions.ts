@@ -11,9 +11,9 @@
  * With `reject`, the write fails with code `unavailable`. Use this for fields that must never be
  * ignored.
  */
-export type MixedClusterPolicy = "keep" | "omit" | "reject";
+export type VersionSkewPolicy = "keep" | "omit" | "reject";
 
-export type FieldVersion = readonly [since: number, policy: MixedClusterPolicy];
+export type FieldVersion = readonly [since: number, policy: VersionSkewPolicy];
 
 /**
  * Declares each field under each parent path. Uses the `reject` policy, so a write that sets one of

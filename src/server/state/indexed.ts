@@ -2,7 +2,7 @@
  * The value of a read, and the index that blocking queries compare and report as `X-Consul-Index`
  * (never 0).
  */
-export interface Indexed<T> {
+export interface IndexedResult<T> {
   readonly index: number;
   readonly value: T;
   /**
@@ -19,11 +19,15 @@ export interface Indexed<T> {
  * Pairs a value with its index. Uses 1 instead of 0, as Consul does, because a query with index 0
  * would not block.
  */
-export function indexed<T>(index: number, value: T): Indexed<T> {
+export function createIndexedResult<T>(index: number, value: T): IndexedResult<T> {
   return { index: Math.max(1, index), value };
 }
 
 /** Like `indexed`, with a table-wide index to report to the client. */
-export function indexedWithTableIndex<T>(index: number, shown: number, value: T): Indexed<T> {
+export function createResultWithTableIndex<T>(
+  index: number,
+  shown: number,
+  value: T,
+): IndexedResult<T> {
   return { index: Math.max(1, index), value, shown: Math.max(1, index, shown) };
 }

@@ -12,10 +12,10 @@ export const MAX_SNAPSHOT_RECORD_BYTES = 256 * 1024 * 1024;
 export const RESTORE_ROWS_PER_TICK = 500;
 /**
  * Maximum number of catalog removal records, at about 300 bytes each. When the limit is exceeded,
- * the oldest records are evicted until `REMOVALS_AFTER_EVICTION` remain.
+ * the oldest records are evicted until `CATALOG_TOMBSTONE_LOW_WATERMARK` remain.
  */
-export const MAX_REMOVALS = 16_384;
-export const REMOVALS_AFTER_EVICTION = 12_288;
+export const MAX_CATALOG_TOMBSTONES = 16_384;
+export const CATALOG_TOMBSTONE_LOW_WATERMARK = 12_288;
 /** Maximum characters of check output in a status change event. */
 export const MAX_EVENT_OUTPUT_LENGTH = 300;
 /**
@@ -27,12 +27,12 @@ export const MAX_ASSIGNMENT_HISTORY = 128;
  * Backpressure settings for assignment polling. When many tasks change, nodes pause between polls
  * so that responses and reports are batched. Load is measured as an exponentially decaying count of
  * task changes. Each change above the threshold adds 1 ms to the pause, which is capped in
- * proportion to the number of nodes and at `MAX_ASSIGNMENT_PAUSE_MS`.
+ * proportion to the number of nodes and at `MAX_ASSIGNMENT_POLL_DELAY_MS`.
  */
-export const ASSIGNMENT_LOAD_DECAY_MS = 3_000;
-export const ASSIGNMENT_LOAD_THRESHOLD = 1_200;
-export const ASSIGNMENT_PAUSE_PER_NODE_MS = 2;
-export const MAX_ASSIGNMENT_PAUSE_MS = 5_000;
+export const ASSIGNMENT_THROTTLE_DECAY_MS = 3_000;
+export const ASSIGNMENT_THROTTLE_THRESHOLD = 1_200;
+export const ASSIGNMENT_POLL_DELAY_PER_NODE_MS = 2;
+export const MAX_ASSIGNMENT_POLL_DELAY_MS = 5_000;
 /**
  * Maximum number and total size of the Kubernetes object changes that are retained for watches. A
  * watcher that falls further behind must relist.

@@ -29,6 +29,6 @@ export function toRejectedOutcome({ message, code }: CommandRejectedError): Reje
   return code === undefined ? { kind: "refused", message } : { kind: "refused", message, code };
 }
 
-export const TRUE_OUTCOME: CommandOutcome<boolean> = { kind: "done", value: true };
-export const FALSE_OUTCOME: CommandOutcome<boolean> = { kind: "done", value: false };
-export const VOID_OUTCOME: CommandOutcome<undefined> = { kind: "done", value: undefined };
+export const COMMAND_RESULT_TRUE: CommandOutcome<boolean> = { kind: "done", value: true };
+export const COMMAND_RESULT_FALSE: CommandOutcome<boolean> = { kind: "done", value: false };
+export const COMMAND_RESULT_VOID: CommandOutcome<undefined> = { kind: "done", value: undefined };

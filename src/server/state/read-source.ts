@@ -1,20 +1,20 @@
-export { TOPIC } from "./topics.ts";
+export { WATCH_TOPICS } from "./topics.ts";
 
-import type { Tables } from "./tables/tables.ts";
+import type { StateTables } from "./tables/tables.ts";
 import type { WatchHub, WatchSet } from "./watch.ts";
 
 /**
  * The dependencies of table readers: the current tables and the watch hub. A restore replaces the
  * tables.
  */
-export interface ReadSource {
-  readonly tables: Tables;
+export interface TableReadContext {
+  readonly tables: StateTables;
   readonly hub: WatchHub;
 }
 
 /** Adds the topics to the watch set, if there is one. */
 export function watchTopics(
-  { hub }: ReadSource,
+  { hub }: TableReadContext,
   watch: WatchSet | undefined,
   ...topics: readonly string[]
 ): void {

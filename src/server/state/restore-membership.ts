@@ -8,14 +8,14 @@ import {
   TASK_STATES,
 } from "../../model/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
-import type { Tables } from "./tables/tables.ts";
-import { TOPIC } from "./topics.ts";
+import type { StateTables } from "./tables/tables.ts";
+import { WATCH_TOPICS } from "./topics.ts";
 
-export interface MembershipTransfer {
+export interface PreserveMembershipOptions {
   /** The state that the restore replaces. */
-  readonly current: Tables;
+  readonly current: StateTables;
   /** The state from the backup. It is modified in place. */
-  readonly restored: Tables;
+  readonly restored: StateTables;
   /** Index at which the restore takes effect. */
   readonly index: number;
   /** Accessor ID of the token that requested the restore, or empty. */
@@ -29,7 +29,7 @@ export interface MembershipTransfer {
  * the agents out. Every server runs this function when it applies the restore, so it must be
  * deterministic.
  */
-export function keepMembership(transfer: MembershipTransfer): void {
+export function preserveMembershipOnRestore(transfer: PreserveMembershipOptions): void {
   const [cluster] = listRows(transfer.current, "clusters");
   if (cluster === undefined) return;
   keepCluster(transfer, cluster);
@@ -39,8 +39,8 @@ export function keepMembership(transfer: MembershipTransfer): void {
 }
 
 /** Reports whether replacing the whole state would invalidate a node's certificate or token. */
-export function invalidatesCredentials(current: Tables, restored: Tables): boolean {
-  const getCa = (tables: Tables): string | undefined =>
+export function wouldInvalidateCredentials(current: StateTables, restored: StateTables): boolean {
+  const getCa = (tables: StateTables): string | undefined =>
     listRows(tables, "clusters")[0]?.authority.certificate;
   const usesCertificates = listRows(current, "nodes").some(({ issuer }) => issuer !== undefined);
   if (usesCertificates && getCa(current) !== getCa(restored)) return true;
@@ -53,7 +53,7 @@ export function invalidatesCredentials(current: Tables, restored: Tables): boole
  * Merges the two cluster rows. The settings that services and networks depend on come from the
  * backup, and the identity and keys come from the running cluster.
  */
-function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
+function keepCluster(transfer: PreserveMembershipOptions, cluster: ClusterRow): void {
   const [backup = cluster] = listRows(transfer.restored, "clusters");
   const { CAConfig, EncryptionConfig } = cluster.spec;
   const { defaultAddressPools, subnetSize } = backup;
@@ -71,7 +71,7 @@ function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
  * Replaces the backup's nodes with the current nodes, but restores their labels and availability
  * from the backup. Nodes are matched by ID, or by name if the ID is not in the backup.
  */
-function keepNodes(transfer: MembershipTransfer): void {
+function keepNodes(transfer: PreserveMembershipOptions): void {
   const { current, restored, index } = transfer;
   const backupNodes = listRows(restored, "nodes");
   const byId = new Map(backupNodes.map((node) => [node.id, node]));
@@ -87,9 +87,9 @@ function keepNodes(transfer: MembershipTransfer): void {
       ...node,
       spec: restoreNodeSpec(node, byId.get(node.id) ?? byName.get(node.agentName)),
     });
-    restored.indexes.rows.set(TOPIC.assignments(node.id), index);
+    restored.indexes.rows.set(WATCH_TOPICS.assignments(node.id), index);
   }
-  restored.indexes.rows.set(TOPIC.nodePlaces, index);
+  restored.indexes.rows.set(WATCH_TOPICS.nodePlaces, index);
 }
 
 function restoreNodeSpec(node: NodeRow, backup: NodeRow | undefined): NodeRow["spec"] {
@@ -104,7 +104,7 @@ function restoreNodeSpec(node: NodeRow, backup: NodeRow | undefined): NodeRow["s
  * requested the restore, because the operator may not know any token in the backup. In a cluster
  * without node tokens, a restore replaces every token, as in Consul.
  */
-function keepTokens(transfer: MembershipTransfer): void {
+function keepTokens(transfer: PreserveMembershipOptions): void {
   const { current, restored, index, callerTokenId } = transfer;
   for (const { id } of listNodeTokens(restored)) restored.objects.remove("aclTokens", id);
   const nodeTokens = listNodeTokens(current);
@@ -121,8 +121,8 @@ function keepTokens(transfer: MembershipTransfer): void {
   putRow(transfer, "aclTokens", caller);
   // Mark ACLs as bootstrapped. Otherwise, restoring a backup without ACLs would let anonymous
   // callers run `acl bootstrap`.
-  if (restored.indexes.rows.get(TOPIC.aclBootstrap) === undefined)
-    restored.indexes.rows.set(TOPIC.aclBootstrap, index);
+  if (restored.indexes.rows.get(WATCH_TOPICS.aclBootstrap) === undefined)
+    restored.indexes.rows.set(WATCH_TOPICS.aclBootstrap, index);
 }
 
 /**
@@ -131,7 +131,7 @@ function keepTokens(transfer: MembershipTransfer): void {
  * completed jobs do not run again. The remaining rows get a new index to invalidate the agents'
  * caches.
  */
-function detachAbsentNodes(transfer: MembershipTransfer): void {
+function detachAbsentNodes(transfer: PreserveMembershipOptions): void {
   const { objects } = transfer.restored;
   const isMember = (nodeId: string): boolean => objects.rows.nodes.get(nodeId) !== undefined;
   for (const task of listRows(transfer.restored, "tasks")) {
@@ -147,19 +147,22 @@ function detachAbsentNodes(transfer: MembershipTransfer): void {
 }
 
 function putRow<T extends ObjectTableName>(
-  { restored, index }: MembershipTransfer,
+  { restored, index }: PreserveMembershipOptions,
   table: T,
   row: ObjectRows[T] & ObjectRow,
 ): void {
   restored.objects.put(table, { ...row, modifyIndex: index });
-  restored.indexes.rows.set(TOPIC.objects(table), index);
+  restored.indexes.rows.set(WATCH_TOPICS.objects(table), index);
 }
 
-function listRows<T extends ObjectTableName>(tables: Tables, table: T): readonly ObjectRows[T][] {
+function listRows<T extends ObjectTableName>(
+  tables: StateTables,
+  table: T,
+): readonly ObjectRows[T][] {
   const rows: CowTree<ObjectRows[T]> = tables.objects.rows[table];
   return rows.valuesUnder("");
 }
 
-function listNodeTokens(tables: Tables): readonly AclTokenRow[] {
+function listNodeTokens(tables: StateTables): readonly AclTokenRow[] {
   return listRows(tables, "aclTokens").filter(({ swarmNode }) => swarmNode !== undefined);
 }

@@ -1,16 +1,16 @@
 import {
-  bytes,
-  integer,
+  bytesSchema,
+  discriminatedUnion,
+  integerSchema,
   oneOf,
   optional,
   record,
   type Schema,
-  text,
-  variants,
+  stringSchema,
 } from "../../lib/util/schema.ts";
 
 /** The log version that introduced the `keep` field of the commit step. */
-export const KEEP_MEMBERSHIP_VERSION = 2;
+export const PRESERVE_MEMBERSHIP_LOG_VERSION = 2;
 
 interface KeepOptions {
   /** Accessor ID of the token that requested the restore; empty without ACLs. */
@@ -33,7 +33,7 @@ export type RestoreStep =
     }
   /**
    * Replaces the state with the staged one. With `keep`, the cluster keeps its membership and the
-   * caller's token (see `keepMembership`); without it, everything is replaced.
+   * caller's token (see `preserveMembershipOnRestore`); without it, everything is replaced.
    */
   | {
       readonly step: "commit";
@@ -43,19 +43,25 @@ export type RestoreStep =
     }
   | { readonly step: "abort"; readonly id: string };
 
-export const restoreStepSchema: Schema<RestoreStep> = variants<RestoreStep>("step", {
-  begin: record<RestoreStep & { readonly step: "begin" }>({ step: oneOf("begin"), id: text }),
+export const restoreStepSchema: Schema<RestoreStep> = discriminatedUnion<RestoreStep>("step", {
+  begin: record<RestoreStep & { readonly step: "begin" }>({
+    step: oneOf("begin"),
+    id: stringSchema,
+  }),
   chunk: record<RestoreStep & { readonly step: "chunk" }>({
     step: oneOf("chunk"),
-    id: text,
-    number: integer,
-    bytes,
+    id: stringSchema,
+    number: integerSchema,
+    bytes: bytesSchema,
   }),
   commit: record<RestoreStep & { readonly step: "commit" }>({
     step: oneOf("commit"),
-    id: text,
-    chunks: integer,
-    keep: optional(record<KeepOptions>({ tokenId: text })),
+    id: stringSchema,
+    chunks: integerSchema,
+    keep: optional(record<KeepOptions>({ tokenId: stringSchema })),
   }),
-  abort: record<RestoreStep & { readonly step: "abort" }>({ step: oneOf("abort"), id: text }),
+  abort: record<RestoreStep & { readonly step: "abort" }>({
+    step: oneOf("abort"),
+    id: stringSchema,
+  }),
 });

@@ -10,11 +10,11 @@ import type {
   Session,
 } from "../../model/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
-import { END_RECORD, HEADER_RECORD, SNAPSHOT_FORMAT } from "./snapshot-format.ts";
-import { ChunkWriter } from "./snapshot-writer.ts";
+import { END_RECORD_TYPE, HEADER_RECORD_TYPE, SNAPSHOT_FORMAT_VERSION } from "./snapshot-format.ts";
+import { SnapshotChunkWriter } from "./snapshot-writer.ts";
 import { getNodeIndexName } from "./tables/node-index.ts";
-import { type TableName, Tables } from "./tables/tables.ts";
-import { TOPIC } from "./topics.ts";
+import { StateTables, type TableName } from "./tables/tables.ts";
+import { WATCH_TOPICS } from "./topics.ts";
 
 interface CatalogRows {
   readonly nodes: CatalogNode;
@@ -43,13 +43,13 @@ const INDEX_NAMES: { readonly [T in keyof CatalogRows]: TableName } = {
  */
 export class SnapshotBuilder {
   /** Empty tables, used only to look up each table's record type number. */
-  readonly #tables = new Tables();
-  readonly #writer = new ChunkWriter();
+  readonly #tables = new StateTables();
+  readonly #writer = new SnapshotChunkWriter();
   readonly #indexes = new Map<string, number>();
 
   /** `index` is the index of the last command that the snapshot includes. */
   constructor(index: number) {
-    this.#writer.add(HEADER_RECORD, { format: SNAPSHOT_FORMAT, index, ahead: 0 });
+    this.#writer.add(HEADER_RECORD_TYPE, { format: SNAPSHOT_FORMAT_VERSION, index, ahead: 0 });
   }
 
   addKey(entry: KvEntry): void {
@@ -82,11 +82,11 @@ export class SnapshotBuilder {
   }
 
   raiseObjectIndex(table: ObjectTableName, index: number): void {
-    this.raiseIndex(TOPIC.objects(table), index);
+    this.raiseIndex(WATCH_TOPICS.objects(table), index);
   }
 
   markAclBootstrapped(index: number): void {
-    this.raiseIndex(TOPIC.aclBootstrap, index);
+    this.raiseIndex(WATCH_TOPICS.aclBootstrap, index);
   }
 
   /** Returns the bytes that were encoded since the last call. */
@@ -97,7 +97,7 @@ export class SnapshotBuilder {
   /** Ends the snapshot and returns its remaining bytes. */
   finish(): Uint8Array {
     for (const entry of this.#indexes) this.#writer.add(this.#tables.indexes.record, entry);
-    this.#writer.add(END_RECORD, { records: this.#writer.records });
+    this.#writer.add(END_RECORD_TYPE, { records: this.#writer.records });
     return this.take();
   }
 }

@@ -2,7 +2,7 @@ import { byteStringToBase64, byteStringToUtf8 } from "../../lib/util/byte-string
 import type { JsonValue } from "../../lib/util/json.ts";
 import { decodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { SnapshotRecord } from "./snapshot-format.ts";
-import { decodeKv } from "./tables/kv-record.ts";
+import { decodeKvRecord } from "./tables/kv-record.ts";
 
 /**
  * Returns a record's contents as JSON, with binary data in base64. KV entries use the same field
@@ -10,7 +10,7 @@ import { decodeKv } from "./tables/kv-record.ts";
  */
 export function formatSnapshotRecord({ name, body }: SnapshotRecord): JsonValue {
   if (name !== "kv") return toJson(decodeMsgpack(body));
-  const entry = decodeKv(body);
+  const entry = decodeKvRecord(body);
   return {
     Key: byteStringToUtf8(entry.key),
     Value: byteStringToBase64(entry.value),
@@ -24,7 +24,7 @@ export function formatSnapshotRecord({ name, body }: SnapshotRecord): JsonValue 
 
 /** Returns the key of a KV record, or `undefined` for any other record. */
 export function getSnapshotRecordKey({ name, body }: SnapshotRecord): string | undefined {
-  return name === "kv" ? byteStringToUtf8(decodeKv(body).key) : undefined;
+  return name === "kv" ? byteStringToUtf8(decodeKvRecord(body).key) : undefined;
 }
 
 function toJson(value: unknown): JsonValue {

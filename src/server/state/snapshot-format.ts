@@ -2,32 +2,32 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { MAX_SNAPSHOT_RECORD_BYTES } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
-import { Tables } from "./tables/tables.ts";
+import { StateTables } from "./tables/tables.ts";
 
 /**
  * The newest snapshot format version that this build can read. Newer snapshots are rejected. Format
  * 1 covers log versions 0 and 1. From format 2 on, the format number is the cluster version at the
  * time of the snapshot.
  */
-export const SNAPSHOT_FORMAT = LOG_VERSION;
+export const SNAPSHOT_FORMAT_VERSION = LOG_VERSION;
 
 /**
  * Record type numbers are append-only. Each table declares its number in its definition. Table
  * records follow the header, in table order. A snapshot that was written before a table existed has
  * no records for that table.
  */
-export const HEADER_RECORD = 1;
+export const HEADER_RECORD_TYPE = 1;
 /** Record type of a chunk that belongs to a restore in progress. */
-export const STAGED_RECORD = 12;
+export const STAGED_RESTORE_RECORD_TYPE = 12;
 /** Record type of the final record, which holds the record count so that truncation is detected. */
-export const END_RECORD = 255;
+export const END_RECORD_TYPE = 255;
 
 /** Maps record type numbers to names. */
 const RECORD_NAMES: ReadonlyMap<number, string> = new Map([
-  [HEADER_RECORD, "header"],
-  [STAGED_RECORD, "staged"],
-  [END_RECORD, "end"],
-  ...new Tables().stored.map(([name, { record }]) => [record, name] as const),
+  [HEADER_RECORD_TYPE, "header"],
+  [STAGED_RESTORE_RECORD_TYPE, "staged"],
+  [END_RECORD_TYPE, "end"],
+  ...new StateTables().stored.map(([name, { record }]) => [record, name] as const),
 ]);
 
 export interface SnapshotRecord {
@@ -40,7 +40,7 @@ export interface SnapshotRecord {
 /**
  * Splits an arbitrarily chunked byte stream into records. Throws `KvorumError` with code `corrupt`.
  */
-export class RecordReader {
+export class SnapshotRecordReader {
   #pending: Buffer = Buffer.alloc(0);
 
   /** Consumes a chunk and yields the records that are now complete. */

@@ -13,7 +13,7 @@ export const RECORD_HEADER_BYTES = 5;
  * Appends snapshot records to a buffer that the caller takes in chunks. KV entries are written
  * directly, without intermediate objects.
  */
-export class ChunkWriter {
+export class SnapshotChunkWriter {
   #buffer = Buffer.allocUnsafe(0);
   #size = 0;
   #records = 0;

@@ -1,19 +1,19 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack } from "../../lib/util/msgpack.ts";
-import { bytes, integer, record, text } from "../../lib/util/schema.ts";
-import { FIRST_RECORDED_VERSION } from "./cluster-version.ts";
+import { bytesSchema, integerSchema, record, stringSchema } from "../../lib/util/schema.ts";
+import { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
 import {
-  END_RECORD,
-  HEADER_RECORD,
-  RecordReader,
-  SNAPSHOT_FORMAT,
+  END_RECORD_TYPE,
+  HEADER_RECORD_TYPE,
+  SNAPSHOT_FORMAT_VERSION,
   type SnapshotRecord,
-  STAGED_RECORD,
+  SnapshotRecordReader,
+  STAGED_RESTORE_RECORD_TYPE,
 } from "./snapshot-format.ts";
-import { ChunkWriter, RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
+import { RECORD_HEADER_BYTES, SnapshotChunkWriter } from "./snapshot-writer.ts";
 import type { SnapshotTable } from "./tables/table.ts";
-import type { Tables } from "./tables/tables.ts";
+import type { StateTables } from "./tables/tables.ts";
 
 /**
  * A point-in-time view of the state that can be serialized while writes continue. Implements Raft's
@@ -41,17 +41,17 @@ interface Staged {
   readonly bytes: Uint8Array;
 }
 const headerSchema = record<Header>({
-  format: integer,
-  index: integer,
-  ahead: (value, path) => (value === undefined ? 0 : integer(value, path)),
+  format: integerSchema,
+  index: integerSchema,
+  ahead: (value, path) => (value === undefined ? 0 : integerSchema(value, path)),
 });
-const formatSchema = record<Pick<Header, "format">>({ format: integer });
-const stagedSchema = record<Staged>({ id: text, bytes });
-const endSchema = record<{ readonly records: number }>({ records: integer });
+const formatSchema = record<Pick<Header, "format">>({ format: integerSchema });
+const stagedSchema = record<Staged>({ id: stringSchema, bytes: bytesSchema });
+const endSchema = record<{ readonly records: number }>({ records: integerSchema });
 
 /** Takes a snapshot synchronously by freezing the roots of the trees. */
 export function takeSnapshot(
-  tables: Tables,
+  tables: StateTables,
   at: {
     readonly index: number;
     readonly ahead: number;
@@ -60,14 +60,14 @@ export function takeSnapshot(
   },
 ): StateSnapshot {
   const { index, ahead, staged, clusterVersion } = at;
-  let sections: readonly ((to: ChunkWriter) => Iterable<unknown>)[] | undefined = [
+  let sections: readonly ((to: SnapshotChunkWriter) => Iterable<unknown>)[] | undefined = [
     ...tables.stored.map(([, table]) => table.freeze()),
     writeStaged(staged),
   ];
   return {
     *chunks() {
-      const writer = new ChunkWriter();
-      writer.add(HEADER_RECORD, {
+      const writer = new SnapshotChunkWriter();
+      writer.add(HEADER_RECORD_TYPE, {
         format: Math.max(1, clusterVersion),
         index,
         ahead,
@@ -78,7 +78,7 @@ export function takeSnapshot(
           if (writer.size >= SNAPSHOT_CHUNK_BYTES) yield writer.take();
         }
       }
-      writer.add(END_RECORD, { records: writer.records });
+      writer.add(END_RECORD_TYPE, { records: writer.records });
       yield writer.take();
     },
     release() {
@@ -87,10 +87,10 @@ export function takeSnapshot(
   };
 }
 
-function writeStaged(staged: readonly Staged[]): (to: ChunkWriter) => Iterable<unknown> {
+function writeStaged(staged: readonly Staged[]): (to: SnapshotChunkWriter) => Iterable<unknown> {
   return function* (to) {
     for (const chunk of staged) {
-      to.add(STAGED_RECORD, chunk);
+      to.add(STAGED_RESTORE_RECORD_TYPE, chunk);
       yield;
     }
   };
@@ -108,19 +108,19 @@ export class SnapshotLoader {
   readonly staged: Staged[] = [];
   #ended = false;
 
-  constructor(tables: Tables) {
+  constructor(tables: StateTables) {
     this.#tables = new Map(tables.stored.map(([, table]) => [table.record, table]));
   }
 
   take({ number, name, body }: SnapshotRecord): void {
     if (this.#ended) throw corruptSnapshotError("unexpected data after the end record");
-    if ((number === HEADER_RECORD) !== (this.#records === 0))
+    if ((number === HEADER_RECORD_TYPE) !== (this.#records === 0))
       throw corruptSnapshotError("the header is missing or misplaced");
     this.#records += 1;
     const table = this.#tables.get(number);
     if (table !== undefined) table.load(body, name);
-    else if (number === HEADER_RECORD) this.#header = decodeHeader(body);
-    else if (number === STAGED_RECORD)
+    else if (number === HEADER_RECORD_TYPE) this.#header = decodeHeader(body);
+    else if (number === STAGED_RESTORE_RECORD_TYPE)
       this.staged.push(stagedSchema(decodeMsgpack(body), "staged"));
     else this.#end(body);
   }
@@ -144,8 +144,8 @@ export class SnapshotLoader {
  * Returns the cluster version that a snapshot format number implies, or 0 if the format predates
  * cluster versions.
  */
-export function recordedVersion(format: number): number {
-  return format >= FIRST_RECORDED_VERSION ? format : 0;
+export function getClusterVersionFromFormat(format: number): number {
+  return format >= FIRST_EXPLICIT_LOG_VERSION ? format : 0;
 }
 
 /**
@@ -154,8 +154,10 @@ export function recordedVersion(format: number): number {
  */
 export function getSnapshotClusterVersion(firstChunk: Uint8Array): number {
   try {
-    const [first] = new RecordReader().push(firstChunk);
-    return first?.number === HEADER_RECORD ? recordedVersion(decodeHeader(first.body).format) : 0;
+    const [first] = new SnapshotRecordReader().push(firstChunk);
+    return first?.number === HEADER_RECORD_TYPE
+      ? getClusterVersionFromFormat(decodeHeader(first.body).format)
+      : 0;
   } catch (error) {
     if (error instanceof KvorumError && error.code === "corrupt") return 0;
     throw error;
@@ -182,12 +184,12 @@ export async function inspectSnapshot(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): Promise<SnapshotSummary> {
   const kinds = new Map<string, { count: number; sizeBytes: number }>();
-  const reader = new RecordReader();
+  const reader = new SnapshotRecordReader();
   let header: Header | undefined;
   let sizeBytes = 0;
   for await (const chunk of chunks) {
     for (const { number, name, body } of reader.push(chunk)) {
-      if (number === HEADER_RECORD) header = decodeHeader(body);
+      if (number === HEADER_RECORD_TYPE) header = decodeHeader(body);
       const size = RECORD_HEADER_BYTES + body.length;
       const sum = kinds.get(name) ?? { count: 0, sizeBytes: 0 };
       kinds.set(name, { count: sum.count + 1, sizeBytes: sum.sizeBytes + size });
@@ -196,7 +198,10 @@ export async function inspectSnapshot(
   }
   if (header === undefined || !kinds.has("end") || reader.pendingBytes > 0)
     throw corruptSnapshotError("it is cut short");
-  const logVersion = Math.max(recordedVersion(header.format), kinds.has("objects") ? 1 : 0);
+  const logVersion = Math.max(
+    getClusterVersionFromFormat(header.format),
+    kinds.has("objects") ? 1 : 0,
+  );
   return {
     ...header,
     logVersion,
@@ -209,8 +214,8 @@ function decodeHeader(body: Uint8Array): Header {
   const value = decodeMsgpack(body);
   // Check the format first, because a newer header may have a different schema.
   const { format } = formatSchema(value, "header");
-  if (format > SNAPSHOT_FORMAT)
-    throw corruptSnapshotError(`its format ${format} is newer than ${SNAPSHOT_FORMAT}`);
+  if (format > SNAPSHOT_FORMAT_VERSION)
+    throw corruptSnapshotError(`its format ${format} is newer than ${SNAPSHOT_FORMAT_VERSION}`);
   return headerSchema(value, "header");
 }
 

@@ -1,8 +1,8 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { CommandRejectedError } from "./outcome.ts";
 import { SnapshotLoader } from "./snapshot.ts";
-import { RecordReader } from "./snapshot-format.ts";
-import { Tables } from "./tables/tables.ts";
+import { SnapshotRecordReader } from "./snapshot-format.ts";
+import { StateTables } from "./tables/tables.ts";
 
 /**
  * The state that an in-progress restore is building. It is assembled chunk by chunk, separately
@@ -13,9 +13,9 @@ export class StagedRestore {
   /** The raw chunks, which a snapshot taken during the restore must include. */
   readonly chunks: Uint8Array[] = [];
   /** The rows that have been loaded so far. */
-  readonly tables = new Tables();
+  readonly tables = new StateTables();
   readonly #loader = new SnapshotLoader(this.tables);
-  readonly #reader = new RecordReader();
+  readonly #reader = new SnapshotRecordReader();
 
   constructor(id: string) {
     this.id = id;
@@ -35,7 +35,7 @@ export class StagedRestore {
   }
 
   /** Returns the restored tables and the index of their last command. */
-  finish(chunks: number): { readonly tables: Tables; readonly index: number } {
+  finish(chunks: number): { readonly tables: StateTables; readonly index: number } {
     if (chunks !== this.chunks.length)
       throw new CommandRejectedError(
         `Cannot restore: there are ${this.chunks.length} pieces of ${chunks}`,

@@ -1,31 +1,36 @@
-import { assert, unreachable } from "../../lib/util/assert.ts";
+import { assert, assertNever } from "../../lib/util/assert.ts";
 import type { AutopilotConfig, TxnOp, TxnResponse } from "../../model/index.ts";
 import { getRequiredLogVersion } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
 import {
-  COMMANDS,
   type Command,
   type CommandBodies,
   type CommandResults,
   type CommandType,
+  STATE_MACHINE_COMMANDS,
   type TableCommandType,
 } from "./commands.ts";
 import type { StateEvent } from "./events.ts";
-import { type Indexed, indexed } from "./indexed.ts";
+import { createIndexedResult, type IndexedResult } from "./indexed.ts";
 import { RESTORE_ROWS_PER_TICK } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import {
+  COMMAND_RESULT_VOID,
   CommandRejectedError,
   type RejectedOutcome,
   toRejectedOutcome,
-  VOID_OUTCOME,
 } from "./outcome.ts";
-import type { ReadSource } from "./read-source.ts";
-import { invalidatesCredentials, keepMembership } from "./restore-membership.ts";
+import type { TableReadContext } from "./read-source.ts";
+import { preserveMembershipOnRestore, wouldInvalidateCredentials } from "./restore-membership.ts";
 import type { RestoreStep } from "./restore-step.ts";
-import { recordedVersion, SnapshotLoader, type StateSnapshot, takeSnapshot } from "./snapshot.ts";
-import { RecordReader } from "./snapshot-format.ts";
+import {
+  getClusterVersionFromFormat,
+  SnapshotLoader,
+  type StateSnapshot,
+  takeSnapshot,
+} from "./snapshot.ts";
+import { SnapshotRecordReader } from "./snapshot-format.ts";
 import { StagedRestore } from "./staging.ts";
 import { AclReader } from "./tables/acl-reader.ts";
 import { readAutopilot } from "./tables/autopilot.ts";
@@ -36,11 +41,11 @@ import { CatalogDumpReader } from "./tables/dump-reader.ts";
 import { HealthReader } from "./tables/health-reader.ts";
 import { KvReader } from "./tables/kv-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
-import { markRemovalsRestored, oldestRemoval } from "./tables/removals.ts";
+import { getOldestTombstoneTime, markTombstonesRestored } from "./tables/removals.ts";
 import { ResourceReader } from "./tables/resource-reader.ts";
 import { SessionReader } from "./tables/sessions.ts";
 import { SwarmReader } from "./tables/swarm-reader.ts";
-import { Tables } from "./tables/tables.ts";
+import { StateTables } from "./tables/tables.ts";
 import { WriteTx } from "./tx.ts";
 import { isReadOnlyOp, runTxn } from "./txn.ts";
 import { WatchHub, type WatchSet } from "./watch.ts";
@@ -56,7 +61,7 @@ export interface StateStoreOptions {
  * The replicated state, which implements Raft's `StateMachine`. The Raft driver is the only writer.
  * Readers run on the same thread between writes and never block.
  */
-export class StateStore implements ReadSource {
+export class StateStore implements TableReadContext {
   readonly kv = new KvReader(this);
   readonly sessions = new SessionReader(this);
   readonly catalog = new CatalogReader(this);
@@ -71,7 +76,7 @@ export class StateStore implements ReadSource {
   /** The watch registry. Intended only for this module's table readers. */
   readonly hub = new WatchHub();
   readonly #options: StateStoreOptions;
-  #tables = new Tables();
+  #tables = new StateTables();
   #lastIndex = 0;
   #catalogIndex = 0;
   /**
@@ -92,7 +97,7 @@ export class StateStore implements ReadSource {
   }
 
   /** The current tables, for this module's readers. A restore replaces this object. */
-  get tables(): Tables {
+  get tables(): StateTables {
     return this.#tables;
   }
 
@@ -117,7 +122,7 @@ export class StateStore implements ReadSource {
    */
   get restoreInvalidatesCredentials(): boolean {
     return (
-      this.#staging !== undefined && invalidatesCredentials(this.#tables, this.#staging.tables)
+      this.#staging !== undefined && wouldInvalidateCredentials(this.#tables, this.#staging.tables)
     );
   }
 
@@ -131,19 +136,19 @@ export class StateStore implements ReadSource {
     return this.#catalogIndex;
   }
 
-  autopilot(watch?: WatchSet): Indexed<AutopilotConfig | undefined> {
+  autopilot(watch?: WatchSet): IndexedResult<AutopilotConfig | undefined> {
     return readAutopilot(this, watch);
   }
 
   /** Returns the Unix time in milliseconds of the oldest catalog removal record. */
   oldestRemoval(): number | undefined {
-    return oldestRemoval(this.#tables);
+    return getOldestTombstoneTime(this.#tables);
   }
 
   /** Runs a read-only transaction and returns the result with the state's last index. */
-  readTxn(ops: readonly TxnOp[]): Indexed<TxnResponse> {
+  readTxn(ops: readonly TxnOp[]): IndexedResult<TxnResponse> {
     assert(ops.every(isReadOnlyOp), "a read-only transaction does not write");
-    return indexed(
+    return createIndexedResult(
       this.#lastIndex,
       runTxn(new WriteTx(this.#tables, this.#lastIndex, this.#recordedVersion), ops),
     );
@@ -191,9 +196,9 @@ export class StateStore implements ReadSource {
    * remains until then, and is kept if loading fails with `corrupt`.
    */
   async restore(read: () => Promise<Uint8Array>, meta: { readonly index: number }): Promise<void> {
-    const tables = new Tables();
+    const tables = new StateTables();
     const loader = new SnapshotLoader(tables);
-    const reader = new RecordReader();
+    const reader = new SnapshotRecordReader();
     let rows = 0;
     for (let chunk = await read(); chunk.length > 0; chunk = await read()) {
       for (const row of reader.push(chunk)) {
@@ -203,7 +208,7 @@ export class StateStore implements ReadSource {
     }
     const { ahead, format } = loader.finish(reader.pendingBytes);
     this.#indexOffset = ahead;
-    this.#recordedVersion = recordedVersion(format);
+    this.#recordedVersion = getClusterVersionFromFormat(format);
     this.#lastIndex = meta.index + this.#indexOffset;
     this.#staging = await this.#reloadStaging(loader);
     this.#replace(tables);
@@ -230,10 +235,10 @@ export class StateStore implements ReadSource {
   #raiseVersion(version: number): CommandResults["version.raise"] {
     assert(version <= LOG_VERSION, `the cluster uses log version ${version}; upgrade this server`);
     this.#recordedVersion = Math.max(this.#recordedVersion, version);
-    return VOID_OUTCOME;
+    return COMMAND_RESULT_VOID;
   }
 
-  #replace(tables: Tables): void {
+  #replace(tables: StateTables): void {
     tables.objects.resourceHistory.startAt(this.#lastIndex);
     this.#tables = tables;
     this.#generation += 1;
@@ -244,28 +249,28 @@ export class StateStore implements ReadSource {
   #restoreStep(step: RestoreStep): CommandResults["restore"] {
     if (step.step === "begin") {
       this.#staging = new StagedRestore(step.id);
-      return VOID_OUTCOME;
+      return COMMAND_RESULT_VOID;
     }
     const staging = this.#staging;
     if (staging?.id !== step.id)
       return step.step === "abort"
-        ? VOID_OUTCOME
+        ? COMMAND_RESULT_VOID
         : { kind: "refused", message: "Cannot restore: another restore has begun since" };
     try {
       switch (step.step) {
         case "chunk":
           staging.take(step.number, step.bytes);
-          return VOID_OUTCOME;
+          return COMMAND_RESULT_VOID;
         case "commit":
           this.#commitRestore(staging, step);
           break;
         case "abort":
           break;
         default:
-          unreachable(step);
+          assertNever(step);
       }
       this.#staging = undefined;
-      return VOID_OUTCOME;
+      return COMMAND_RESULT_VOID;
     } catch (error) {
       if (!(error instanceof CommandRejectedError)) throw error;
       this.#staging = undefined;
@@ -278,13 +283,13 @@ export class StateStore implements ReadSource {
     { chunks, keep }: RestoreStep & { readonly step: "commit" },
   ): void {
     const { tables, index } = staging.finish(chunks);
-    markRemovalsRestored(tables);
+    markTombstonesRestored(tables);
     if (index >= this.#lastIndex) {
       this.#indexOffset += index + 1 - this.#lastIndex;
       this.#lastIndex = index + 1;
     }
     if (keep !== undefined)
-      keepMembership({
+      preserveMembershipOnRestore({
         current: this.#tables,
         restored: tables,
         index: this.#lastIndex,
@@ -327,7 +332,10 @@ function tryApply<T extends TableCommandType>(
 function getCommandDefinition<T extends TableCommandType>(
   type: T,
 ): CommandDefinition<CommandBodies[T], CommandResults[T]> {
-  return COMMANDS[type] as unknown as CommandDefinition<CommandBodies[T], CommandResults[T]>;
+  return STATE_MACHINE_COMMANDS[type] as unknown as CommandDefinition<
+    CommandBodies[T],
+    CommandResults[T]
+  >;
 }
 
 /** Returns true for a rejection or a transaction with errors, whose changes must be rolled back. */

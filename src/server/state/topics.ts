@@ -1,7 +1,7 @@
 /**
  * Watchable topics for everything other than KV keys. Writers notify the topics that readers watch.
  */
-export const TOPIC = {
+export const WATCH_TOPICS = {
   nodes: "nodes",
   /** A node and its services. */
   node: (folded: string): string => `node ${folded}`,

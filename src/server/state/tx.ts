@@ -1,5 +1,5 @@
 import type { StateEvent } from "./events.ts";
-import type { TableName, Tables } from "./tables/tables.ts";
+import type { StateTables, TableName } from "./tables/tables.ts";
 import type { WatchHub } from "./watch.ts";
 
 /**
@@ -8,7 +8,7 @@ import type { WatchHub } from "./watch.ts";
  */
 export class WriteTx {
   readonly index: number;
-  readonly tables: Tables;
+  readonly tables: StateTables;
   /**
    * The cluster version recorded in the log, or 0 if there is none yet. Any change to an existing
    * command's behavior must be gated on this version, or servers running different releases would
@@ -20,7 +20,7 @@ export class WriteTx {
   readonly #prefixes: string[] = [];
   readonly #topics = new Set<string>();
 
-  constructor(tables: Tables, index: number, recordedVersion: number) {
+  constructor(tables: StateTables, index: number, recordedVersion: number) {
     this.recordedVersion = recordedVersion;
     this.tables = tables;
     this.index = index;

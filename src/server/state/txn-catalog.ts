@@ -1,4 +1,4 @@
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { type CatalogNode, getUuidError, type TxnResult } from "../../model/index.ts";
 import { CommandRejectedError } from "./outcome.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./tables/checks.ts";
@@ -9,7 +9,7 @@ import {
   findNode,
   findNodeById,
 } from "./tables/nodes.ts";
-import { applyRemove } from "./tables/register.ts";
+import { applyDeregisterWithTombstone } from "./tables/register.ts";
 import {
   type CatalogServiceInput,
   deleteService,
@@ -26,7 +26,7 @@ export interface TxnTarget {
    * If true, a `cas` operation that passes its index check reports no error, even if the store then
    * rejects the write.
    */
-  readonly hidesFaults: boolean;
+  readonly hidesErrors: boolean;
   /** Returns the result of a `get` operation. */
   find(): { readonly result: TxnResult } | undefined;
   /**
@@ -46,8 +46,8 @@ export function createTxnNodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTa
   const find = (): CatalogNode | undefined =>
     input.id === "" ? findNode(tx.tables, input.node) : nodeById(tx, input.id);
   return {
-    what: `node ${goQuote(input.node)}`,
-    hidesFaults: true,
+    what: `node ${quoteGoString(input.node)}`,
+    hidesErrors: true,
     find: () => wrap(find(), (node) => ({ kind: "node", node })),
     stored: () => findNode(tx.tables, input.node),
     put: () => ensureNode(tx, input),
@@ -62,14 +62,20 @@ export function createTxnServiceTarget(
 ): TxnTarget {
   const find = () => findService(tx.tables, input.node, input.id);
   return {
-    hidesFaults: false,
-    what: `service ${goQuote(input.id)} on node ${goQuote(input.node)}`,
+    hidesErrors: false,
+    what: `service ${quoteGoString(input.id)} on node ${quoteGoString(input.node)}`,
     find: () => wrap(find(), (service) => ({ kind: "service", service })),
     stored: find,
     put: () => ensureService(tx, input),
     remove: () => {
       if (removedAt === undefined) deleteService(tx, input.node, input.id);
-      else applyRemove(tx, { node: input.node, serviceId: input.id, checkId: "", at: removedAt });
+      else
+        applyDeregisterWithTombstone(tx, {
+          node: input.node,
+          serviceId: input.id,
+          checkId: "",
+          at: removedAt,
+        });
     },
   };
 }
@@ -81,15 +87,20 @@ export function createTxnCheckTarget(
 ): TxnTarget {
   const find = () => findCheck(tx.tables, input.node, input.checkId);
   return {
-    hidesFaults: true,
-    what: `check ${goQuote(input.checkId)} on node ${goQuote(input.node)}`,
+    hidesErrors: true,
+    what: `check ${quoteGoString(input.checkId)} on node ${quoteGoString(input.node)}`,
     find: () => wrap(find(), (check) => ({ kind: "check", check })),
     stored: find,
     put: () => ensureCheck(tx, input),
     remove: () => {
       if (removedAt === undefined) deleteCheck(tx, input.node, input.checkId);
       else
-        applyRemove(tx, { node: input.node, serviceId: "", checkId: input.checkId, at: removedAt });
+        applyDeregisterWithTombstone(tx, {
+          node: input.node,
+          serviceId: "",
+          checkId: input.checkId,
+          at: removedAt,
+        });
     },
   };
 }

@@ -1,12 +1,12 @@
-import { BugError, unreachable } from "../../lib/util/assert.ts";
+import { assertNever, BugError } from "../../lib/util/assert.ts";
 import { type ByteString, utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { goQuote, goQuoteBytes } from "../../lib/util/go-quote.ts";
-import { integer, list, record } from "../../lib/util/schema.ts";
+import { quoteGoBytes, quoteGoString } from "../../lib/util/go-quote.ts";
+import { integerSchema, list, record } from "../../lib/util/schema.ts";
 import {
   type CatalogVerb,
   type KvEntry,
-  type KvRead,
-  type KvWrite,
+  type KvReadOp,
+  type KvWriteOp,
   type TxnError,
   type TxnOp,
   type TxnResponse,
@@ -39,7 +39,7 @@ export const TXN_COMMANDS = {
     since: 0,
     body: record<{ readonly ops: readonly TxnOp[]; readonly at: number }>({
       ops: list(txnOpSchema),
-      at: integer,
+      at: integerSchema,
     }),
     apply: (tx, { ops, at }) => runTxn(tx, ops, at),
   }),
@@ -79,7 +79,7 @@ export function isReadOnlyOp(op: TxnOp): boolean {
     case "refused":
       return true;
     default:
-      return unreachable(op);
+      return assertNever(op);
   }
 }
 
@@ -96,11 +96,11 @@ function runOp(tx: WriteTx, op: TxnOp, removedAt: number | undefined): readonly 
     case "refused":
       throw new CommandRejectedError(op.what);
     default:
-      return unreachable(op);
+      return assertNever(op);
   }
 }
 
-function runKv(tx: WriteTx, op: KvWrite | KvRead): readonly TxnResult[] {
+function runKv(tx: WriteTx, op: KvWriteOp | KvReadOp): readonly TxnResult[] {
   switch (op.verb) {
     case "get":
       return [
@@ -124,7 +124,7 @@ function runKv(tx: WriteTx, op: KvWrite | KvRead): readonly TxnResult[] {
       return withoutValue(checkSession(tx, op.key, op.session));
     case "check-not-exists":
       if (tx.tables.kv.rows.get(op.key) !== undefined)
-        throw new CommandRejectedError(`key ${goQuoteBytes(op.key)} exists`);
+        throw new CommandRejectedError(`key ${quoteGoBytes(op.key)} exists`);
       return [];
     case "delete":
     case "delete-cas":
@@ -138,7 +138,7 @@ function runKv(tx: WriteTx, op: KvWrite | KvRead): readonly TxnResult[] {
       if (!applyKvWrite(tx, op)) throw new CommandRejectedError(describeFailedCondition(op));
       return withoutValue(requireEntry(tx, op.key, () => "no such key"));
     default:
-      return unreachable(op);
+      return assertNever(op);
   }
 }
 
@@ -150,7 +150,7 @@ function checkIndex(tx: WriteTx, key: ByteString, index: number): KvEntry {
   );
   if (entry.modifyIndex !== index) {
     throw new CommandRejectedError(
-      `failed index check for key ${goQuoteBytes(key)}, current modify index ${entry.modifyIndex} != ${index}`,
+      `failed index check for key ${quoteGoBytes(key)}, current modify index ${entry.modifyIndex} != ${index}`,
     );
   }
   return entry;
@@ -164,35 +164,35 @@ function checkSession(tx: WriteTx, key: ByteString, session: string): KvEntry {
   );
   if (entry.session !== session) {
     throw new CommandRejectedError(
-      `failed session check for key ${goQuoteBytes(key)}, current session ${goQuote(entry.session)} != ${goQuote(session)}`,
+      `failed session check for key ${quoteGoBytes(key)}, current session ${quoteGoString(entry.session)} != ${quoteGoString(session)}`,
     );
   }
   return entry;
 }
 
 /** Returns the error message for a write whose condition failed. */
-function describeFailedCondition(write: KvWrite): string {
+function describeFailedCondition(write: KvWriteOp): string {
   switch (write.verb) {
     case "cas":
-      return `failed to set key ${goQuoteBytes(write.key)}, index is stale`;
+      return `failed to set key ${quoteGoBytes(write.key)}, index is stale`;
     case "lock":
-      return `failed to lock key ${goQuoteBytes(write.key)}, lock is already held`;
+      return `failed to lock key ${quoteGoBytes(write.key)}, lock is already held`;
     case "unlock":
-      return `failed to unlock key ${goQuoteBytes(write.key)}, lock isn't held, or is held by another session`;
+      return `failed to unlock key ${quoteGoBytes(write.key)}, lock isn't held, or is held by another session`;
     case "delete-cas":
-      return `failed to delete key ${goQuoteBytes(write.key)}, index is stale`;
+      return `failed to delete key ${quoteGoBytes(write.key)}, index is stale`;
     case "set":
     case "delete":
     case "delete-tree":
       throw new BugError("an unconditional write cannot fail its condition");
     default:
-      return unreachable(write);
+      return assertNever(write);
   }
 }
 
 function requireEntry(tx: WriteTx, key: ByteString, missing: (quoted: string) => string): KvEntry {
   const entry = tx.tables.kv.rows.get(key);
-  if (entry === undefined) throw new CommandRejectedError(missing(goQuoteBytes(key)));
+  if (entry === undefined) throw new CommandRejectedError(missing(quoteGoBytes(key)));
   return entry;
 }
 
@@ -219,7 +219,7 @@ function runCatalog(verb: CatalogVerb, index: number, target: TxnTarget): readon
     case "cas":
       if ((target.stored()?.modifyIndex ?? 0) !== index)
         throw new CommandRejectedError(`failed to set ${target.what}, index is stale`);
-      return target.hidesFaults ? writeIgnoringRejection(target) : write(target);
+      return target.hidesErrors ? writeIgnoringRejection(target) : write(target);
     case "set":
       return write(target);
     case "delete-cas":
@@ -231,7 +231,7 @@ function runCatalog(verb: CatalogVerb, index: number, target: TxnTarget): readon
       target.remove();
       return [];
     default:
-      return unreachable(verb);
+      return assertNever(verb);
   }
 }
 

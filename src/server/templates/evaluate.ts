@@ -1,4 +1,4 @@
-import { unreachable } from "../../lib/util/assert.ts";
+import { assertNever } from "../../lib/util/assert.ts";
 import { MAX_QUERY_FIELD_LENGTH } from "../limits.ts";
 import {
   type ArithmeticOperator,
@@ -42,7 +42,7 @@ export function evaluateQueryTemplate(
         evaluateQueryTemplate(expression.first, scope),
       );
     default:
-      return unreachable(expression);
+      return assertNever(expression);
   }
 }
 
@@ -97,7 +97,7 @@ function applyIntOperator(left: bigint, operator: ArithmeticOperator, right: big
     case "%":
       return left % right;
     default:
-      return unreachable(operator);
+      return assertNever(operator);
   }
 }
 
@@ -116,7 +116,7 @@ function applyFloatOperator(
     case "/":
       return left / right;
     default:
-      return unreachable(operator);
+      return assertNever(operator);
   }
 }
 

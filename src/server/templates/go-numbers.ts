@@ -1,5 +1,5 @@
-import { parseBoundedDigits } from "../../lib/util/digits.ts";
-import { goQuote } from "../../lib/util/go-quote.ts";
+import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
+import { quoteGoString } from "../../lib/util/go-quote.ts";
 
 /** A parsed number, or 0 with the error message from Go's `strconv`. */
 export interface NumberParseResult<T> {
@@ -19,27 +19,30 @@ const MAX = 2n ** 63n - 1n;
 export function parseInt64(text: string): NumberParseResult<bigint> {
   const [, sign = "", digits = ""] = INTEGER.exec(text) ?? [];
   if (digits === "")
-    return { found: 0n, error: `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax` };
+    return { found: 0n, error: `strconv.ParseInt: parsing ${quoteGoString(text)}: invalid syntax` };
   const octal = /^0[0-7]+$/.test(digits);
   const plain = octal ? `0o${digits.slice(1)}` : digits.replaceAll("_", "");
-  const size = /^\d+$/.test(plain) ? parseBoundedDigits(plain) : BigInt(plain);
+  const size = /^\d+$/.test(plain) ? parseSaturatingBigInt(plain) : BigInt(plain);
   const found = sign === "-" ? -size : size;
   return found < MIN || found > MAX
-    ? { found: 0n, error: `strconv.ParseInt: parsing ${goQuote(text)}: value out of range` }
+    ? { found: 0n, error: `strconv.ParseInt: parsing ${quoteGoString(text)}: value out of range` }
     : { found, error: undefined };
 }
 
 /** Parses like Go's `strconv.ParseFloat`, but accepts only decimal numbers. */
 export function parseFloat64(text: string): NumberParseResult<number> {
   if (!FLOAT.test(text))
-    return { found: 0, error: `strconv.ParseFloat: parsing ${goQuote(text)}: invalid syntax` };
+    return {
+      found: 0,
+      error: `strconv.ParseFloat: parsing ${quoteGoString(text)}: invalid syntax`,
+    };
   const sign = text.startsWith("-") ? -1 : 1;
   if (/nan$/i.test(text)) return { found: Number.NaN, error: undefined };
   if (/inf/i.test(text)) return { found: sign * Number.POSITIVE_INFINITY, error: undefined };
   const found = Number(text);
   return Number.isFinite(found)
     ? { found, error: undefined }
-    : { found: 0, error: `strconv.ParseFloat: parsing ${goQuote(text)}: value out of range` };
+    : { found: 0, error: `strconv.ParseFloat: parsing ${quoteGoString(text)}: value out of range` };
 }
 
 /**

@@ -1,4 +1,4 @@
-import { parseBoundedDigits } from "../../lib/util/digits.ts";
+import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
 import { MAX_TEMPLATE_DEPTH } from "../limits.ts";
 import {
   type ArithmeticOperator,
@@ -10,7 +10,7 @@ import {
 } from "./expression.ts";
 
 /** Names that a template may use. */
-export interface TemplateNames {
+export interface AllowedTemplateIdentifiers {
   readonly variables: ReadonlySet<string>;
   /** Names of the available functions, each of which takes one argument. */
   readonly functions: ReadonlySet<string>;
@@ -28,7 +28,10 @@ const ESCAPED: Readonly<Record<string, string>> = { n: "\n", '"': '"', "\\": "\\
  * `TemplateSyntaxError` for invalid syntax, or else `TemplateEvaluationError` for the first unknown
  * name.
  */
-export function parseTemplate(text: string, names: TemplateNames): QueryTemplateExpression {
+export function parseTemplate(
+  text: string,
+  names: AllowedTemplateIdentifiers,
+): QueryTemplateExpression {
   const parser = new Parser(text, names);
   const found = parser.literal(undefined);
   if (parser.error !== undefined) throw new TemplateEvaluationError(parser.error);
@@ -39,7 +42,7 @@ class Parser {
   /** The error message for the first unknown name. */
   error: string | undefined;
   readonly #chars: readonly string[];
-  readonly #names: TemplateNames;
+  readonly #names: AllowedTemplateIdentifiers;
   #at = 0;
   #depth = 0;
   /** Offset up to which lines have been counted, so that each character is scanned once. */
@@ -47,7 +50,7 @@ class Parser {
   #line = 1;
   #lineStart = 0;
 
-  constructor(text: string, names: TemplateNames) {
+  constructor(text: string, names: AllowedTemplateIdentifiers) {
     this.#chars = [...text];
     this.#names = names;
   }
@@ -149,7 +152,7 @@ class Parser {
     // As in Go, a leading zero means octal.
     const octal = digits.length > 1 && digits.startsWith("0");
     if (octal && /[89]/.test(digits)) throw new TemplateSyntaxError("invalid octal number");
-    const value = octal ? BigInt(`0o${digits.slice(1)}`) : parseBoundedDigits(digits);
+    const value = octal ? BigInt(`0o${digits.slice(1)}`) : parseSaturatingBigInt(digits);
     if (value > INT64_MAX) throw new TemplateSyntaxError("number out of range");
     return { kind: "value", value };
   }

@@ -4,27 +4,27 @@ import {
   type ServiceUsageHistory,
   TASK_METRICS,
   type TaskMetric,
+  type TaskUsageBuffer,
   type TaskUsageColumns,
-  type TaskUsageLog,
   type TimeGrid,
-  type UsageColumn,
+  type UsageSeriesValues,
   type UsageTimeline,
 } from "../../model/index.ts";
-import { findService, getCapacity, isRunning, mapNodeMetrics } from "./latest.ts";
-import { MAX_CHARTED_TASKS } from "./limits.ts";
+import { findService, getNodeCapacity, isRunning, mapNodeMetrics } from "./latest.ts";
+import { MAX_TASK_SERIES_PER_SERVICE } from "./limits.ts";
 import type { UsageStore } from "./store.ts";
 
 /** Each metric's values at evenly spaced timestamps. Missing values are NaN. */
 type RawColumns = Readonly<Record<TaskMetric, number[]>>;
 
 interface ServiceTask {
-  readonly log: Readonly<TaskUsageLog>;
+  readonly log: Readonly<TaskUsageBuffer>;
   readonly node: string;
   readonly isRunning: boolean;
 }
 
 /** Reads the history of the node with this agent name or node ID. */
-export function readNodeHistory(
+export function readNodeUsageHistory(
   store: UsageStore,
   { node, windowMs }: { readonly node: string; readonly windowMs: number },
 ): NodeUsageHistory | undefined {
@@ -40,11 +40,11 @@ export function readNodeHistory(
       holdLatest(values, grid, now - latest.ageMs, latest.sample.metrics[metric]);
     return toColumn(values);
   });
-  return { name, capacity: getCapacity(store, name), ...getTimeline(store, grid), ...columns };
+  return { name, capacity: getNodeCapacity(store, name), ...getTimeline(store, grid), ...columns };
 }
 
 /** Reads the history of the service with this name or ID, in total and by task. */
-export function readServiceHistory(
+export function readServiceUsageHistory(
   store: UsageStore,
   request: { readonly service: string; readonly windowMs: number },
 ): ServiceUsageHistory | undefined {
@@ -58,7 +58,7 @@ export function readServiceHistory(
     const columns = readTask(store, task, grid);
     for (const metric of TASK_METRICS) addColumn(total[metric], columns[metric]);
     addColumn(measuredTasks, columns.cpuCores, 1);
-    if (rank >= MAX_CHARTED_TASKS) return [];
+    if (rank >= MAX_TASK_SERIES_PER_SERVICE) return [];
     const { log, node, isRunning } = task;
     return { id: log.id, name: log.name, node, isRunning, ...toTaskColumns(columns) };
   });
@@ -138,6 +138,6 @@ function toTaskColumns({ cpuCores, memoryBytes }: RawColumns): TaskUsageColumns 
 }
 
 /** Rounds to the precision of the stored 32-bit floats, which keeps the JSON short. */
-function toColumn(values: readonly number[]): UsageColumn {
+function toColumn(values: readonly number[]): UsageSeriesValues {
   return values.map((value) => (Number.isNaN(value) ? null : Number(value.toPrecision(6))));
 }

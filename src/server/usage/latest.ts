@@ -10,7 +10,7 @@ import {
   type TaskRow,
   type TaskUsage,
 } from "../../model/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { SwarmStateView } from "../state/index.ts";
 import { getAgentName, type UsageStore } from "./store.ts";
 
 /** Lists every member that has not left, ordered by name. */
@@ -21,7 +21,7 @@ export function listNodeUsage(store: UsageStore): readonly NodeUsage[] {
       nodeIds.set(agentId, id);
   const members = store.options.members().filter(({ status }) => status !== "left");
   return members.sort(compareByName).map(({ id, name, status }) => {
-    const node = { name, nodeId: nodeIds.get(id) ?? "", capacity: getCapacity(store, name) };
+    const node = { name, nodeId: nodeIds.get(id) ?? "", capacity: getNodeCapacity(store, name) };
     const latest = store.getNodeSample(name);
     if (latest === undefined)
       return { ...node, usage: null, missing: status === "alive" ? "no-data" : "unreachable" };
@@ -80,12 +80,12 @@ export function listTaskUsage(
 }
 
 /** Returns the capacity that a node last reported, even if the sample is stale. */
-export function getCapacity(store: UsageStore, name: string): NodeCapacity | null {
+export function getNodeCapacity(store: UsageStore, name: string): NodeCapacity | null {
   const capacity = store.logs.get(name)?.latest?.sample.capacity;
   return capacity === undefined ? null : { ...capacity, diskBytes: capacity.diskBytes ?? null };
 }
 
-export function findService(view: SwarmView, idOrName: string): ServiceRow | undefined {
+export function findService(view: SwarmStateView, idOrName: string): ServiceRow | undefined {
   return view.services.get(idOrName) ?? view.services.get(view.idOf("services", idOrName) ?? "");
 }
 
@@ -101,7 +101,7 @@ export function isRunning({ status }: TaskRow): boolean {
 }
 
 function selectServices(
-  view: SwarmView,
+  view: SwarmStateView,
   { namespace, service }: { readonly namespace: string; readonly service: string },
 ): readonly ServiceRow[] {
   const found =

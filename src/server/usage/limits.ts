@@ -1,8 +1,8 @@
 /** Maximum number of tasks with their own columns in a service's history. */
-export const MAX_CHARTED_TASKS = 50;
+export const MAX_TASK_SERIES_PER_SERVICE = 50;
 
 /**
  * Maximum number of ended tasks whose history the leader retains, which takes about 30 MB. The
  * limit is divided evenly among the nodes.
  */
-export const MAX_ENDED_TASKS = 10_000;
+export const MAX_ENDED_TASK_HISTORIES = 10_000;

@@ -5,9 +5,9 @@ import {
   MAX_ENDED_TASKS_PER_NODE,
   MAX_USAGE_WINDOW_MS,
   type MethodRequest,
+  MISSED_SAMPLES_BEFORE_STALE,
   type NodeSample,
-  NodeUsageLog,
-  STALE_AFTER_INTERVALS,
+  NodeUsageBuffer,
   sumUsage,
   type TaskRow,
   type TaskUsageSample,
@@ -15,12 +15,12 @@ import {
   USAGE_INTERVAL_MS,
 } from "../../model/index.ts";
 import type { Member } from "../member.ts";
-import type { SwarmView } from "../state/index.ts";
-import { MAX_ENDED_TASKS } from "./limits.ts";
+import type { SwarmStateView } from "../state/index.ts";
+import { MAX_ENDED_TASK_HISTORIES } from "./limits.ts";
 
 export interface UsageStoreOptions {
   readonly clock: Pick<Clock, "now" | "wall">;
-  readonly view: () => SwarmView;
+  readonly view: () => SwarmStateView;
   readonly members: () => readonly Pick<Member, "id" | "name" | "status">[];
 }
 
@@ -33,14 +33,14 @@ const indexByName = memoizeByObject(
 /** The leader's in-memory copy of every agent's usage history. */
 export class UsageStore implements TaskUsageSource {
   readonly options: UsageStoreOptions;
-  readonly #logs = new Map<string, NodeUsageLog>();
+  readonly #logs = new Map<string, NodeUsageBuffer>();
 
   constructor(options: UsageStoreOptions) {
     this.options = options;
   }
 
   /** Maps agent names to their histories. */
-  get logs(): ReadonlyMap<string, NodeUsageLog> {
+  get logs(): ReadonlyMap<string, NodeUsageBuffer> {
     return this.#logs;
   }
 
@@ -59,7 +59,7 @@ export class UsageStore implements TaskUsageSource {
     const now = this.options.clock.now();
     const known = this.#logs.get(node);
     if (known === undefined) this.#dropExpiredNodes(now);
-    const log = known ?? new NodeUsageLog();
+    const log = known ?? new NodeUsageBuffer();
     this.#logs.set(node, log);
     const view = this.options.view();
     const tasks = sample.tasks.filter(({ id, serviceId }) => {
@@ -96,7 +96,7 @@ export class UsageStore implements TaskUsageSource {
     if (latest === undefined || this.findMember(name)?.status !== "alive") return undefined;
     const ageMs = Math.round(this.options.clock.now() - latest.at);
     const intervalMs = Math.min(latest.sample.intervalMs, IDLE_USAGE_INTERVAL_MS);
-    const isStale = ageMs > STALE_AFTER_INTERVALS * intervalMs;
+    const isStale = ageMs > MISSED_SAMPLES_BEFORE_STALE * intervalMs;
     return isStale ? undefined : { sample: latest.sample, ageMs };
   }
 
@@ -115,13 +115,13 @@ export class UsageStore implements TaskUsageSource {
     const task = log?.tasks.get(taskId);
     if (task?.latest === undefined || task.updatedAt !== log?.latest?.at) return undefined;
     const ageMs = Math.round(this.options.clock.now() - task.updatedAt);
-    if (ageMs > STALE_AFTER_INTERVALS * USAGE_INTERVAL_MS) return undefined;
+    if (ageMs > MISSED_SAMPLES_BEFORE_STALE * USAGE_INTERVAL_MS) return undefined;
     const { containers, windowMs } = task.latest;
     return { ...sumUsage(containers), ageMs, windowMs, containers };
   }
 
-  #prune(log: NodeUsageLog, now: number): void {
-    const share = Math.ceil(MAX_ENDED_TASKS / this.#logs.size);
+  #prune(log: NodeUsageBuffer, now: number): void {
+    const share = Math.ceil(MAX_ENDED_TASK_HISTORIES / this.#logs.size);
     log.prune(now, Math.min(share, MAX_ENDED_TASKS_PER_NODE));
   }
 
@@ -132,6 +132,6 @@ export class UsageStore implements TaskUsageSource {
 }
 
 /** Returns the agent name of a task's node, or an empty string if it has none. */
-export function getAgentName(view: SwarmView, task: TaskRow): string {
+export function getAgentName(view: SwarmStateView, task: TaskRow): string {
   return view.nodes.get(task.nodeId)?.agentName ?? "";
 }

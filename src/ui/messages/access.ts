@@ -1,6 +1,6 @@
 import type { LocalizedMessage } from "./text.ts";
 
-export const ACCESS_MESSAGES = {
+export const ACL_MESSAGES = {
   tokens: { en: "Tokens", ru: "Токены", zh: "令牌" },
   policies: { en: "Policies", ru: "Политики", zh: "策略" },
   roles: { en: "Roles", ru: "Роли", zh: "角色" },

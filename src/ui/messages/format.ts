@@ -1,4 +1,4 @@
-import { ACCESS_MESSAGES } from "./access.ts";
+import { ACL_MESSAGES } from "./access.ts";
 import { CLUSTER_MESSAGES } from "./cluster.ts";
 import { COMMON_MESSAGES } from "./common.ts";
 import { COMPOSE_MESSAGES } from "./compose.ts";
@@ -18,7 +18,7 @@ export const UI_MESSAGES = {
   ...KV_MESSAGES,
   ...CLUSTER_MESSAGES,
   ...ORCHESTRATOR_MESSAGES,
-  ...ACCESS_MESSAGES,
+  ...ACL_MESSAGES,
   ...OVERVIEW_MESSAGES,
   ...PROBLEM_MESSAGES,
   ...SERVICE_MESSAGES,

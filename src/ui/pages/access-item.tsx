@@ -5,11 +5,11 @@ import { useLiveQuery } from "../live.ts";
 import { buildHref, navigate } from "../router.ts";
 import { t } from "../text.ts";
 import {
-  type AccessItem,
   type AclLink,
+  type AclResource,
   type AclSection,
-  getAccessItemId,
-  getAccessItemTitle,
+  getAclResourceId,
+  getAclResourceTitle,
 } from "./access.tsx";
 
 /** API path prefixes for single items, as in `acl/token/ID`. */
@@ -18,7 +18,7 @@ const PATHS = {
   policies: "v1/acl/policy",
   roles: "v1/acl/role",
 } as const satisfies Record<AclSection, string>;
-const EMPTY: AccessItem = { Description: "", Rules: "" };
+const EMPTY: AclResource = { Description: "", Rules: "" };
 /** IDs of Consul's built-in policy and token, which cannot be deleted. */
 const BUILT_IN_IDS = [
   "00000000-0000-0000-0000-000000000001",
@@ -26,7 +26,13 @@ const BUILT_IN_IDS = [
 ];
 
 /** Page for editing or creating a token, policy or role. */
-export function AccessItemPage({ area, id }: { readonly area: AclSection; readonly id: string }) {
+export function AclResourceEditorPage({
+  area,
+  id,
+}: {
+  readonly area: AclSection;
+  readonly id: string;
+}) {
   const isNew = id === "create";
   const paths = [
     isNew ? "v1/acl/policies" : `${PATHS[area]}/${id}`,
@@ -34,7 +40,7 @@ export function AccessItemPage({ area, id }: { readonly area: AclSection; readon
     "v1/acl/roles",
   ];
   const live = useLiveQuery(paths, ([item, policies, roles]) => ({
-    item: isNew ? EMPTY : (item as AccessItem),
+    item: isNew ? EMPTY : (item as AclResource),
     policies: (policies as readonly AclLink[] | undefined) ?? [],
     roles: (roles as readonly AclLink[] | undefined) ?? [],
   }));
@@ -46,7 +52,7 @@ export function AccessItemPage({ area, id }: { readonly area: AclSection; readon
           ? t("createNew")
           : live.value === undefined
             ? id
-            : getAccessItemTitle(live.value.item)}
+            : getAclResourceTitle(live.value.item)}
       </PageTitle>
       <LoadingBoundary live={live}>
         {(found) => <Form key={id} area={area} isNew={isNew} {...found} />}
@@ -58,15 +64,15 @@ export function AccessItemPage({ area, id }: { readonly area: AclSection; readon
 interface FormProps {
   readonly area: AclSection;
   readonly isNew: boolean;
-  readonly item: AccessItem;
+  readonly item: AclResource;
   readonly policies: readonly AclLink[];
   readonly roles: readonly AclLink[];
 }
 
 function Form({ area, isNew, item, policies, roles }: FormProps) {
   const [run, error] = useMutation();
-  const isBuiltIn = BUILT_IN_IDS.includes(getAccessItemId(item)) && area !== "roles";
-  const path = isNew ? PATHS[area] : `${PATHS[area]}/${getAccessItemId(item)}`;
+  const isBuiltIn = BUILT_IN_IDS.includes(getAclResourceId(item)) && area !== "roles";
+  const path = isNew ? PATHS[area] : `${PATHS[area]}/${getAclResourceId(item)}`;
   const save = (form: FormData): void =>
     run(async () => {
       const links = (name: string): readonly Pick<AclLink, "ID">[] =>
@@ -74,19 +80,19 @@ function Form({ area, isNew, item, policies, roles }: FormProps) {
       const named = area === "tokens" ? {} : { Name: String(form.get("name")) };
       const granted =
         area === "policies" ? { Rules: String(form.get("rules")) } : { Policies: links("policy") };
-      const saved = await sendJson<AccessItem>("PUT", path, {
+      const saved = await sendJson<AclResource>("PUT", path, {
         ...(isNew ? {} : item),
         ...named,
         Description: String(form.get("description")),
         ...granted,
         ...(area === "tokens" ? { Roles: links("role") } : {}),
       });
-      navigate(isNew ? buildHref("acls", area, getAccessItemId(saved)) : buildHref("acls", area));
+      navigate(isNew ? buildHref("acls", area, getAclResourceId(saved)) : buildHref("acls", area));
       return undefined;
     });
   const remove = (): void =>
     run(async () => {
-      if (!confirm(t("deleteReally", { name: getAccessItemTitle(item) }))) return undefined;
+      if (!confirm(t("deleteReally", { name: getAclResourceTitle(item) }))) return undefined;
       await sendJson("DELETE", path);
       navigate(buildHref("acls", area));
       return undefined;
@@ -175,7 +181,7 @@ function Choice({
 }
 
 /** Shows a token's IDs. The secret stays hidden until the user reveals it. */
-function Secret({ item: { AccessorID = "", SecretID = "" } }: { readonly item: AccessItem }) {
+function Secret({ item: { AccessorID = "", SecretID = "" } }: { readonly item: AclResource }) {
   const [isShown, show] = useState(false);
   return (
     <div class="card">

@@ -12,7 +12,7 @@ export interface AclLink {
   readonly Name: string;
 }
 /** The combined fields of tokens, policies and roles. */
-export interface AccessItem {
+export interface AclResource {
   readonly ID?: string;
   readonly AccessorID?: string;
   readonly SecretID?: string;
@@ -22,18 +22,18 @@ export interface AccessItem {
   readonly Policies?: readonly AclLink[] | null;
   readonly Roles?: readonly AclLink[] | null;
 }
-export const getAccessItemId = ({ ID, AccessorID }: AccessItem): string => AccessorID ?? ID ?? "";
+export const getAclResourceId = ({ ID, AccessorID }: AclResource): string => AccessorID ?? ID ?? "";
 
-export function AccessTabs({ at }: { readonly at: AclSection }) {
+export function AclTabs({ at }: { readonly at: AclSection }) {
   return <Tabs at={`acls/${at}`} of={ACL_SECTIONS.map((area) => [`acls/${area}`, t(area)])} />;
 }
 
 /** Lists tokens, policies or roles, at the same URLs as Consul's UI. */
-export function AccessList({ area }: { readonly area: AclSection }) {
+export function AclResourceList({ area }: { readonly area: AclSection }) {
   const [filter] = useQueryParam("filter");
   const live = useLiveQuery([`v1/acl/${area}`], ([items]) =>
-    (items as readonly AccessItem[]).toSorted((a, b) =>
-      getAccessItemTitle(a).localeCompare(getAccessItemTitle(b)),
+    (items as readonly AclResource[]).toSorted((a, b) =>
+      getAclResourceTitle(a).localeCompare(getAclResourceTitle(b)),
     ),
   );
   if (live.error.includes("ACL support disabled"))
@@ -48,10 +48,10 @@ export function AccessList({ area }: { readonly area: AclSection }) {
     );
   return (
     <>
-      <AccessTabs at={area} />
+      <AclTabs at={area} />
       <PageTitle count={live.value?.length}>{t(area)}</PageTitle>
       <div class="line">
-        <FilterInput about={t("filterByName")} />
+        <FilterInput placeholder={t("filterByName")} />
         <a class="button" href={buildHref("acls", area, "create")}>
           {t("create")}
         </a>
@@ -62,21 +62,21 @@ export function AccessList({ area }: { readonly area: AclSection }) {
             {items
               .filter((item) =>
                 matchesFilter(filter, [
-                  getAccessItemTitle(item),
+                  getAclResourceTitle(item),
                   item.Description,
                   ...getLinkedNames(item),
                 ]),
               )
               .map((item) => (
-                <li key={getAccessItemId(item)}>
-                  <a class="row" href={buildHref("acls", area, getAccessItemId(item))}>
-                    <b>{getAccessItemTitle(item)}</b>
+                <li key={getAclResourceId(item)}>
+                  <a class="row" href={buildHref("acls", area, getAclResourceId(item))}>
+                    <b>{getAclResourceTitle(item)}</b>
                     <span class="more">
                       {[item.Name === undefined ? "" : item.Description, ...getLinkedNames(item)]
                         .filter(Boolean)
                         .join(" · ")}
                     </span>
-                    <span class="count">{getAccessItemId(item).slice(0, 8)}</span>
+                    <span class="count">{getAclResourceId(item).slice(0, 8)}</span>
                   </a>
                 </li>
               ))}
@@ -88,10 +88,10 @@ export function AccessList({ area }: { readonly area: AclSection }) {
 }
 
 /** Returns an item's display name. Tokens have no name, so their description is used. */
-export function getAccessItemTitle({ Name, Description, AccessorID = "" }: AccessItem): string {
+export function getAclResourceTitle({ Name, Description, AccessorID = "" }: AclResource): string {
   return Name || Description || AccessorID;
 }
 
-function getLinkedNames({ Policies, Roles }: AccessItem): readonly string[] {
+function getLinkedNames({ Policies, Roles }: AclResource): readonly string[] {
   return [...(Policies ?? []), ...(Roles ?? [])].map(({ Name }) => Name);
 }

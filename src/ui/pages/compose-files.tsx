@@ -8,7 +8,7 @@ import { formatBytes, t } from "../text.ts";
  */
 const MAX_TOTAL_BYTES = 1_000_000;
 
-export interface AddedFile {
+export interface ComposeAttachment {
   readonly name: string;
   /** The path by which the Compose file refers to the file. */
   readonly path: string;
@@ -42,14 +42,14 @@ function decodeText(bytes: Uint8Array): string | undefined {
   }
 }
 
-async function readAddedFile(file: File): Promise<AddedFile> {
+async function readAddedFile(file: File): Promise<ComposeAttachment> {
   const bytes = new Uint8Array(await file.arrayBuffer());
   const base64 = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
   return { name: file.name, path: file.name, size: file.size, base64 };
 }
 
 /** Input that reads a text file from the user's machine. */
-export function OpenFileInput({ onText }: { readonly onText: (text: string) => void }) {
+export function TextFilePicker({ onText }: { readonly onText: (text: string) => void }) {
   const [error, setError] = useState("");
   const open = async ([file]: readonly File[]): Promise<void> => {
     if (file === undefined) return;
@@ -73,15 +73,15 @@ export function OpenFileInput({ onText }: { readonly onText: (text: string) => v
 }
 
 interface AddedFilesProps {
-  readonly files: readonly AddedFile[];
-  readonly onChange: (files: readonly AddedFile[]) => void;
+  readonly files: readonly ComposeAttachment[];
+  readonly onChange: (files: readonly ComposeAttachment[]) => void;
 }
 
 /**
  * Lists the additional files that are uploaded with a Compose file. The user can edit each file's
  * path, because browsers provide only the file name.
  */
-export function AddedFiles({ files, onChange }: AddedFilesProps) {
+export function ComposeAttachmentList({ files, onChange }: AddedFilesProps) {
   const [error, setError] = useState("");
   const add = async (chosen: readonly File[]): Promise<void> => {
     const others = files.filter(({ path }) => !chosen.some(({ name }) => name === path));

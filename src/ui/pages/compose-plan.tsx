@@ -105,7 +105,7 @@ interface PlanListProps {
 }
 
 /** Lists the action for each object. A service that exists links to its page. */
-export function PlanList({ title, objects, isDeployed }: PlanListProps) {
+export function PlannedChangeList({ title, objects, isDeployed }: PlanListProps) {
   return (
     <>
       <h2>{title}</h2>

@@ -2,15 +2,15 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ResponseError, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, PageTitle } from "../components.tsx";
 import { t } from "../text.ts";
-import { type AddedFile, AddedFiles, OpenFileInput } from "./compose-files.tsx";
-import { type ComposeResponse, DiagnosticList, PlanList } from "./compose-plan.tsx";
+import { type ComposeAttachment, ComposeAttachmentList, TextFilePicker } from "./compose-files.tsx";
+import { type ComposeResponse, DiagnosticList, PlannedChangeList } from "./compose-plan.tsx";
 import { OrchestratorTabs } from "./tasks.tsx";
 
 interface Form {
   readonly compose: string;
   readonly name: string;
   readonly variables: string;
-  readonly files: readonly AddedFile[];
+  readonly files: readonly ComposeAttachment[];
   readonly removeOrphans: boolean;
 }
 const EMPTY_FORM: Form = { compose: "", name: "", variables: "", files: [], removeOrphans: false };
@@ -82,7 +82,7 @@ export function ComposePage() {
               onInput={(event) => change({ compose: event.currentTarget.value })}
             />
           </label>
-          <OpenFileInput onText={(compose) => change({ compose })} />
+          <TextFilePicker onText={(compose) => change({ compose })} />
         </div>
         <Options form={form} onChange={change} />
       </form>
@@ -125,7 +125,7 @@ function Options({ form, onChange }: OptionsProps) {
           onInput={(event) => onChange({ variables: event.currentTarget.value })}
         />
       </label>
-      <AddedFiles files={form.files} onChange={(files) => onChange({ files })} />
+      <ComposeAttachmentList files={form.files} onChange={(files) => onChange({ files })} />
       <label class="checkbox">
         <input
           type="checkbox"
@@ -161,7 +161,7 @@ function ResultView({ result, isBusy, onDeploy, onSelectLine }: ResultProps) {
       <DiagnosticList severity="error" {...list} />
       {isDeployed ? null : <DiagnosticList severity="warning" {...list} />}
       {state === "invalid" ? null : (
-        <PlanList
+        <PlannedChangeList
           title={t(isDeployed ? "composeDeployed" : "composePlanFor", { name })}
           objects={objects}
           isDeployed={isDeployed}

@@ -1,5 +1,10 @@
 import { PageTitle } from "../components.tsx";
-import { type Journal, type JournalEvent, useJournal, useJournalHistory } from "../journal.ts";
+import {
+  type JournalEvent,
+  type JournalStreamState,
+  useJournal,
+  useJournalHistory,
+} from "../journal.ts";
 import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
 import { formatElapsed, formatTime, type MessageKey, t } from "../text.ts";
@@ -84,7 +89,7 @@ export function ServiceEvents({
   );
 }
 
-function TimeLine({ journal: { events, state, error } }: { readonly journal: Journal }) {
+function TimeLine({ journal: { events, state, error } }: { readonly journal: JournalStreamState }) {
   if (state === "refused")
     return <p class="notice">{error?.status === 403 ? t("mayNotSee") : error?.message}</p>;
   return (

@@ -29,7 +29,7 @@ interface UndoState {
  * Page for viewing and editing a key. Writes use check-and-set, so concurrent changes are not
  * overwritten.
  */
-export function KeyPage({ name }: { readonly name: string }) {
+export function KvEditorPage({ name }: { readonly name: string }) {
   const live = useLiveQuery(
     [buildKeyApiPath(name)],
     ([entries]) => (entries as readonly Entry[])[0],

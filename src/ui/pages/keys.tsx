@@ -20,7 +20,7 @@ interface KeyRow {
  * Browses keys one folder at a time. A search covers all subfolders. A folder exists implicitly as
  * long as it contains keys.
  */
-export function KeysPage({ path }: { readonly path: string }) {
+export function KvBrowserPage({ path }: { readonly path: string }) {
   // Accept the URLs of Consul's UI, in which a folder may be followed by `/create` or lack the
   // trailing slash.
   const folder = path.replace(/(^|\/)create$/, "$1").replace(/[^/]$/, "$&/");
@@ -32,7 +32,7 @@ export function KeysPage({ path }: { readonly path: string }) {
         path={`v1/internal/ui/list/keys?under=${encodeURIComponent(folder)}`}
         title={folder === "" ? t("keys") : folder}
         label={t("keys")}
-        about={t(folder === "" ? "searchKeys" : "searchKeysHere")}
+        filterPlaceholder={t(folder === "" ? "searchKeys" : "searchKeysHere")}
         keyOf={({ Key }) => Key}
         empty={t("noKeys")}
         row={({ Key, Name }) => {

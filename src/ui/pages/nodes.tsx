@@ -48,7 +48,7 @@ export function NodesPage() {
     <VirtualListPage<NodeRow>
       path="v1/internal/ui/list/nodes"
       title={t("nodes")}
-      about={t("filterNodes")}
+      filterPlaceholder={t("filterNodes")}
       states={{}}
       keyOf={({ Name }) => Name}
       empty={t("noneYet")}

@@ -86,7 +86,7 @@ function Objects<T>({ at, title, live, heads, nameOf, children }: ObjectsProps<T
             <p class="empty">{t("noneYet")}</p>
           ) : (
             <>
-              <FilterInput about={t("filterByName")} />
+              <FilterInput placeholder={t("filterByName")} />
               <Table label={title} heads={heads}>
                 {items
                   .filter((item) => matchesFilter(filter, [nameOf(item)]))

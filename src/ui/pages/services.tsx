@@ -25,7 +25,7 @@ export function ServicesPage() {
     <VirtualListPage<ServiceRow>
       path="v1/internal/ui/list/services"
       title={t("services")}
-      about={t("filterServices")}
+      filterPlaceholder={t("filterServices")}
       states={{}}
       keyOf={({ Name }) => Name}
       empty={

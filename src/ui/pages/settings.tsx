@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { fetchJson, getToken, ResponseError, setToken } from "../api.ts";
 import { PageTitle } from "../components.tsx";
-import { notifyNavigation, VERSION } from "../router.ts";
+import { AGENT_VERSION, notifyNavigation } from "../router.ts";
 import { getStoredLanguage, LANGUAGES, setLanguage, t } from "../text.ts";
 
 const THEME = "theme";
@@ -61,7 +61,7 @@ export function SettingsPage() {
           <dd>{t("keyGo")}</dd>
         </div>
       </dl>
-      <p class="hint">Kvorum {VERSION}</p>
+      <p class="hint">Kvorum {AGENT_VERSION}</p>
     </>
   );
 }

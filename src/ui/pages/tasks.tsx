@@ -46,7 +46,7 @@ export function DeploymentsPage() {
       <VirtualListPage<DeploymentRow>
         path="v1/internal/ui/list/deployments"
         title={t("deployments")}
-        about={t("filterDeployments")}
+        filterPlaceholder={t("filterDeployments")}
         states={DEPLOYMENT_STATES}
         keyOf={({ Name }) => Name}
         empty={
@@ -99,7 +99,7 @@ export function TasksPage() {
       <VirtualListPage<TaskRow>
         path="v1/internal/ui/list/tasks"
         title={t("tasks")}
-        about={t("filterTasks")}
+        filterPlaceholder={t("filterTasks")}
         states={TASK_STATUS_MESSAGE_KEYS}
         keyOf={({ ID }) => ID}
         empty={t("noneYet")}

@@ -2,9 +2,9 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { Section, ToggleGroup } from "../components.tsx";
 import { useQueryParam } from "../router.ts";
 import { formatElapsed, formatNumber, formatTime, getLanguage, t } from "../text.ts";
-import { METRICS, type Metric, useSampledQuery } from "./data.ts";
-import { formatAmount, formatMemory } from "./format.ts";
-import { summarizeColumn, type UsageHistory } from "./history.ts";
+import { USAGE_METRIC_NAMES, type UsageMetricName, useUsagePolling } from "./data.ts";
+import { formatMemory, formatResourceAmount } from "./format.ts";
+import { summarizeUsageSeries, type UsageHistory } from "./history.ts";
 import type { Plot, PlotOptions } from "./plot.ts";
 
 const WINDOW_MINUTES = [5, 15, 60];
@@ -21,7 +21,7 @@ export function UsageCharts({
   const [chosen, choose] = useQueryParam("window");
   const windows = WINDOW_MINUTES.map((n) => [`${n}m`, formatElapsed(n * 60_000)] as const);
   const current = windows.find(([value]) => value === chosen)?.[0] ?? DEFAULT_WINDOW;
-  const { value: history, status } = useSampledQuery<UsageHistory>(
+  const { value: history, status } = useUsagePolling<UsageHistory>(
     `v1/usage/${kind}/${encodeURIComponent(name)}?window=${current}`,
   );
   if (status === 403) return null;
@@ -31,7 +31,7 @@ export function UsageCharts({
       controls={<ToggleGroup label={t("timeRange")} of={windows} at={current} onChange={choose} />}
     >
       <div class="charts">
-        {METRICS.map((metric) => (
+        {USAGE_METRIC_NAMES.map((metric) => (
           <Chart key={metric} metric={metric} history={history} />
         ))}
       </div>
@@ -44,7 +44,7 @@ function Chart({
   metric,
   history,
 }: {
-  readonly metric: Metric;
+  readonly metric: UsageMetricName;
   readonly history: UsageHistory | undefined;
 }) {
   const [pointed, setPointed] = useState<number>();
@@ -68,9 +68,9 @@ function Chart({
   useEffect(() => plot?.setData([times, column]), [plot, history]);
 
   const title = t(metric === "cpuCores" ? "cpuUsage" : "memoryUsage");
-  const { latest, peak } = summarizeColumn(column, history?.stepSeconds ?? 1);
+  const { latest, peak } = summarizeUsageSeries(column, history?.stepSeconds ?? 1);
   const format = (value: number | null | undefined): string =>
-    typeof value === "number" ? formatAmount(value, metric) : t("noData");
+    typeof value === "number" ? formatResourceAmount(value, metric) : t("noData");
   const pointedTime = pointed === undefined ? undefined : times[pointed];
   return (
     <figure class="chart" aria-label={title}>
@@ -88,7 +88,7 @@ function Chart({
   );
 }
 
-function buildPlotOptions(metric: Metric, onPoint: PlotOptions["onPoint"]): PlotOptions {
+function buildPlotOptions(metric: UsageMetricName, onPoint: PlotOptions["onPoint"]): PlotOptions {
   const isBytes = metric === "memoryBytes";
   return {
     isBytes,

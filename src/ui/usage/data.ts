@@ -4,21 +4,21 @@ import { type LiveQueryState, useLiveQuery } from "../live.ts";
 const SAMPLE_INTERVAL_MS = 5_000;
 
 /** An amount of CPU and memory. An unknown value is `null`, never 0. */
-export interface Usage {
+export interface ResourceUsage {
   readonly cpuCores: number | null;
   readonly memoryBytes: number | null;
 }
-export type Metric = keyof Usage;
-export const METRICS: readonly Metric[] = ["cpuCores", "memoryBytes"];
+export type UsageMetricName = keyof ResourceUsage;
+export const USAGE_METRIC_NAMES: readonly UsageMetricName[] = ["cpuCores", "memoryBytes"];
 
 export interface NodeUsage {
   readonly name: string;
-  readonly capacity: Usage | null;
-  readonly usage: Usage | null;
+  readonly capacity: ResourceUsage | null;
+  readonly usage: ResourceUsage | null;
 }
 export interface TaskUsage {
   readonly id: string;
-  readonly usage: Usage | null;
+  readonly usage: ResourceUsage | null;
 }
 
 /** A reservation or limit in the orchestrator's units. */
@@ -28,11 +28,14 @@ export interface Resources {
 }
 
 /** Returns a reservation or limit in cores or bytes, or 0 if it is not set. */
-export function getAmount({ NanoCPUs = 0, MemoryBytes = 0 }: Resources, metric: Metric): number {
+export function getResourceAmount(
+  { NanoCPUs = 0, MemoryBytes = 0 }: Resources,
+  metric: UsageMetricName,
+): number {
   return metric === "cpuCores" ? NanoCPUs / 1e9 : MemoryBytes;
 }
 
 /** Polls an endpoint as often as agents take samples. */
-export function useSampledQuery<T>(path: string): LiveQueryState<T> {
+export function useUsagePolling<T>(path: string): LiveQueryState<T> {
   return useLiveQuery([path], ([response]) => response as T, SAMPLE_INTERVAL_MS);
 }

@@ -1,12 +1,12 @@
 import { getLanguage, type MessageKey, t } from "../text.ts";
-import type { Metric } from "./data.ts";
+import type { UsageMetricName } from "./data.ts";
 
 const MEMORY_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 
-export const METRIC_NAMES = { cpuCores: "cpu", memoryBytes: "memory" } as const satisfies Record<
-  Metric,
-  MessageKey
->;
+export const METRIC_MESSAGE_KEYS = {
+  cpuCores: "cpu",
+  memoryBytes: "memory",
+} as const satisfies Record<UsageMetricName, MessageKey>;
 
 /** Formats a size in binary units, as `docker stats` does. */
 export function formatMemory(bytes: number): string {
@@ -20,7 +20,7 @@ export function formatMemory(bytes: number): string {
 }
 
 /** Formats an amount of CPU or memory with its unit. */
-export function formatAmount(value: number, metric: Metric): string {
+export function formatResourceAmount(value: number, metric: UsageMetricName): string {
   if (metric === "memoryBytes") return formatMemory(value);
   return t("cores", { n: Number(value.toFixed(value < 0.1 ? 3 : value < 10 ? 2 : 0)) });
 }

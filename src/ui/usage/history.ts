@@ -7,7 +7,7 @@ export interface UsageHistory {
   readonly memoryBytes: readonly (number | null)[];
 }
 
-export interface ColumnSummary {
+export interface UsageSeriesSummary {
   /** Undefined if there is no recent sample. */
   readonly latest: number | undefined;
   readonly peak: number | undefined;
@@ -16,10 +16,10 @@ export interface ColumnSummary {
 /** A sample counts as current for this long, because samples reach the leader with a delay. */
 const MAX_SAMPLE_AGE_SECONDS = 20;
 
-export function summarizeColumn(
+export function summarizeUsageSeries(
   column: readonly (number | null)[],
   stepSeconds: number,
-): ColumnSummary {
+): UsageSeriesSummary {
   const recent = column.slice(-1 - Math.ceil(MAX_SAMPLE_AGE_SECONDS / stepSeconds));
   const samples = column.filter((value) => value !== null);
   return {

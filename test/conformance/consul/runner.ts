@@ -107,10 +107,10 @@ export class ScenarioRunner {
   async #observe(step: Step): Promise<JsonObject> {
     if (step.wire !== undefined) return this.#observeRaw(step, [step.wire].flat().join("\r\n"));
     if (step.parallel !== undefined) {
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         step.parallel.map(async (each) => this.#normalizer.observe(each, await this.#send(each))),
       );
-      return { answers: step.unordered === false ? answers : sortNormalized(answers) };
+      return { answers: step.unordered === false ? responses : sortNormalized(responses) };
     }
     if (step.bg !== undefined) {
       const response = this.#send(step);
@@ -144,11 +144,11 @@ export class ScenarioRunner {
       timeoutMs: step.timeout ?? RAW_TIMEOUT_MS,
     });
     if ("error" in exchange) return { error: exchange.error };
-    const answers = exchange.responses.map((response) => ({
+    const responses = exchange.responses.map((response) => ({
       version: response.version,
       ...this.#normalizer.observe(step, response),
     }));
-    return { closed: exchange.closed, answers };
+    return { closed: exchange.closed, answers: responses };
   }
 
   #finish(step: Step, response: TimedResponse): JsonObject {

@@ -63,7 +63,7 @@ export class Hosts {
         name,
         address,
         namespace,
-        folder: join(this.directory, name),
+        directory: join(this.directory, name),
         engineCommand,
         agentFlags: [],
       });

@@ -15,13 +15,13 @@ const MASTER = "5f0d1c2e-9a3b-4c7d-8e1f-00c0ffee0001";
 const RECOVERY = "5f0d1c2e-9a3b-4c7d-8e1f-00c0ffee0002";
 
 describe("a cluster with access control", { timeout: 120_000 }, () => {
-  let folder = "";
+  let directory = "";
   let network = "";
   let server: RunningProgram;
   let client: RunningProgram;
 
   before(async () => {
-    folder = createTempDirectory("access");
+    directory = createTempDirectory("access");
     network = await freeLoopback();
     server = startAgent("server", 1, {
       server: true,
@@ -35,7 +35,7 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
   });
   after(async () => {
     for (const each of [client, server]) await each?.terminate();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   function acl(tokens: Readonly<Record<string, string>>): object {
@@ -43,11 +43,11 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
   }
 
   function startAgent(name: string, last: number, settings: object): RunningProgram {
-    const file = join(folder, `${name}.json`);
+    const file = join(directory, `${name}.json`);
     const address = `${network}.${last}`;
     const common = {
       node_name: name,
-      data_dir: join(folder, name),
+      data_dir: join(directory, name),
       bind_addr: address,
       client_addr: address,
       disable_update_check: true,
@@ -56,7 +56,7 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     return new RunningProgram({
       command: PROGRAM,
       args: ["agent", `-config-file=${file}`],
-      logFile: join(folder, `${name}.log`),
+      logFile: join(directory, `${name}.log`),
     });
   }
 
@@ -76,15 +76,15 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
   ): Promise<HttpResult> {
     const headers: Record<string, string> = token === "" ? {} : { "X-Consul-Token": token };
     try {
-      const answer = await fetch(`http://${network}.${last}:8500${path}`, {
+      const response = await fetch(`http://${network}.${last}:8500${path}`, {
         method,
         headers,
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
-      const missing = answer.headers.get("x-kvorum-missing-permission");
+      const missing = response.headers.get("x-kvorum-missing-permission");
       return {
-        status: answer.status,
-        text: await answer.text(),
+        status: response.status,
+        text: await response.text(),
         ...(missing === null ? {} : { missing }),
       };
     } catch {
@@ -97,8 +97,8 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
       (await send(1, "PUT", "/v1/acl/policy", MASTER, { Name: name, Rules: rules })).status,
       200,
     );
-    const made = await send(1, "PUT", "/v1/acl/token", MASTER, { Policies: [{ Name: name }] });
-    return (JSON.parse(made.text) as { readonly SecretID: string }).SecretID;
+    const created = await send(1, "PUT", "/v1/acl/token", MASTER, { Policies: [{ Name: name }] });
+    return (JSON.parse(created.text) as { readonly SecretID: string }).SecretID;
   }
 
   it("registers a client agent with the agent token and its services with their own tokens", async () => {
@@ -148,15 +148,15 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     const fetchPages = async (query: string): Promise<string[][]> => {
       const pages: string[][] = [];
       for (let next: string | null = ""; next !== null; ) {
-        const answer: Response = await fetch(
+        const response: Response = await fetch(
           `http://${network}.2:8500/v1/kv/p/?${query}&after=${next}&token=${token}`,
         );
         pages.push(
-          ((await answer.json()) as (string | { readonly Key: string })[]).map((row) =>
+          ((await response.json()) as (string | { readonly Key: string })[]).map((row) =>
             typeof row === "string" ? row : row.Key,
           ),
         );
-        next = answer.headers.get("x-kvorum-next");
+        next = response.headers.get("x-kvorum-next");
       }
       return pages;
     };
@@ -311,7 +311,7 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
         .replace(/\d{4}-\d\d-\d\d [\d:.]+/g, "<time>");
     };
     const rules = 'key "a" { policy = "read" }';
-    const made = await acl(
+    const created = await acl(
       "policy",
       "create",
       "-name",
@@ -322,7 +322,7 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
       rules,
     );
     assert.equal(
-      made,
+      created,
       `ID:           <id>\nName:         cli\nDescription:  d\nDatacenters:  \nRules:\n${rules}\n`,
     );
     assert.equal(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { ROUTES } from "../../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../../src/api/consul/routes/index.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
@@ -178,17 +178,17 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
   let cluster: Cluster;
   let agents: readonly (readonly [name: string, agent: ServerProcess])[];
   let client: ServerProcess;
-  let folder: string;
+  let directory: string;
 
   before(async () => {
     cluster = await Cluster.form({ servers: 2, config: QUICK_GOSSIP });
-    folder = createTempDirectory("any-agent");
+    directory = createTempDirectory("any-agent");
     const address = `${await freeLoopback()}.1`;
     client = new ServerProcess({
       program: PROGRAM,
       name: "c1",
       address,
-      folder: join(folder, "c1"),
+      directory: join(directory, "c1"),
       config: { ...QUICK_GOSSIP, server: false },
     });
     client.start([`-retry-join=${cluster.servers[0]?.address ?? ""}`, "-retry-interval=1s"]);
@@ -211,7 +211,7 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
   after(async () => {
     await client.kill();
     await cluster[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   async function getNormalizedResponse(
@@ -220,14 +220,14 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
     [, method, path, body]: (typeof REQUESTS)[number],
   ): Promise<string> {
     const mine = (text: string): string => text.replaceAll("$me", me);
-    const answer = await agent.api.request(
+    const response = await agent.api.request(
       method,
       `/v1/${mine(path)}`,
       body === undefined ? {} : { body: mine(body) },
     );
     const text = VOLATILE_PATTERNS.reduce(
       (shown, [own, instead]) => shown.replace(own, instead),
-      answer.body.toString("latin1"),
+      response.body.toString("latin1"),
     );
     const shown = text.startsWith("[{")
       ? (JSON.parse(text) as readonly unknown[])
@@ -238,23 +238,23 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
     const own = `${path}${body ?? ""}`.includes("$me")
       ? shown.replaceAll(me, "$me").replaceAll(Buffer.from(me).toString("base64"), "$me")
       : shown;
-    return `${answer.status} ${own.trim()}`;
+    return `${response.status} ${own.trim()}`;
   }
 
   for (const request of REQUESTS) {
     const [status, method, path, body = ""] = request;
     it(`returns ${status} on every agent: ${method} ${path} ${body}`, async () => {
-      const answers: string[] = [];
+      const responses: string[] = [];
       for (const [me, agent] of agents)
-        answers.push(await getNormalizedResponse(me, agent, request));
-      assert.match(answers[0] ?? "", new RegExp(`^${status} `));
-      assert.deepEqual(answers.slice(1), [answers[0], answers[0]]);
+        responses.push(await getNormalizedResponse(me, agent, request));
+      assert.match(responses[0] ?? "", new RegExp(`^${status} `));
+      assert.deepEqual(responses.slice(1), [responses[0], responses[0]]);
     });
   }
 
   it("has a test case for every route that servers handle", () => {
     const tried = REQUESTS.map(([, method, path]) => `${method} /v1/${path.replace(/\?.*/, "")}`);
-    const routes = ROUTES.filter(({ path }) => AREAS.test(path)).map(
+    const routes = HTTP_API_ROUTES.filter(({ path }) => AREAS.test(path)).map(
       ({ method, path }) => `${method} ${path}`,
     );
     const untried = routes.filter(

@@ -18,7 +18,7 @@ const SETTINGS = {
 describe("a client agent", { timeout: 400_000 }, () => {
   let cluster: Cluster;
   let client: ServerProcess;
-  let folder: string;
+  let directory: string;
 
   before(async () => {
     // The tests kill servers one at a time. Disable dead server cleanup, so that a server that
@@ -27,28 +27,28 @@ describe("a client agent", { timeout: 400_000 }, () => {
       servers: 3,
       config: { ...SETTINGS, autopilot: { cleanup_dead_servers: false } },
     });
-    folder = createTempDirectory("client");
+    directory = createTempDirectory("client");
     client = new ServerProcess({
       program: PROGRAM,
       name: "c1",
       address: `${await freeLoopback()}.1`,
-      folder: join(folder, "c1"),
+      directory: join(directory, "c1"),
       config: { ...SETTINGS, server: false },
     });
   });
   after(async () => {
     await client.kill();
     await cluster[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("returns 500 until it has joined a server, like Consul 1.8.7", async () => {
     client.start(["-retry-join=127.0.0.254", "-retry-interval=1s"]);
-    const answer = await until("the client responds", () =>
+    const response = await until("the client responds", () =>
       client.api.request("GET", "/v1/kv/formed"),
     );
-    assert.equal(answer.status, 500);
-    assert.equal(answer.body.toString(), "No known Consul servers");
+    assert.equal(response.status, 500);
+    assert.equal(response.body.toString(), "No known Consul servers");
     const [first] = cluster.servers;
     assert.equal(
       (await client.api.request("PUT", `/v1/agent/join/${first?.address ?? ""}`)).status,
@@ -75,22 +75,24 @@ describe("a client agent", { timeout: 400_000 }, () => {
   });
 
   it("resolves DNS names through the servers and returns NXDOMAIN for unknown datacenters", async () => {
-    const asked = (text: string) => queryDns({ server: client.address, port: 8600, text }, 20_000);
+    const requested = (text: string) =>
+      queryDns({ server: client.address, port: 8600, text }, 20_000);
     const servers = cluster.servers.map(({ address }) => `consul.service.consul 0 IN A ${address}`);
     await until(
       "DNS returns all servers",
-      async () => (await asked("A consul.service.consul"))?.answer.join() === servers.sort().join(),
+      async () =>
+        (await requested("A consul.service.consul"))?.answer.join() === servers.sort().join(),
     );
     // Each query goes to an arbitrary server, which may lag behind the others.
     await until(
       "DNS returns all name servers",
-      async () => (await asked("NS consul"))?.answer.length === 3,
+      async () => (await requested("NS consul"))?.answer.length === 3,
     );
-    assert.deepEqual((await asked("A c1.node.consul"))?.answer, [
+    assert.deepEqual((await requested("A c1.node.consul"))?.answer, [
       `c1.node.consul 0 IN A ${client.address}`,
     ]);
     const reverse = `${client.address.split(".").reverse().join(".")}.in-addr.arpa`;
-    assert.deepEqual((await asked(`PTR ${reverse}`))?.answer, [
+    assert.deepEqual((await requested(`PTR ${reverse}`))?.answer, [
       `${reverse} 0 IN PTR c1.node.dc1.consul`,
     ]);
     assert.equal(
@@ -103,7 +105,7 @@ describe("a client agent", { timeout: 400_000 }, () => {
     );
     await until(
       "the query finds all servers",
-      async () => (await asked("A servers.query.consul"))?.answer.length === 3,
+      async () => (await requested("A servers.query.consul"))?.answer.length === 3,
     );
     for (const name of [
       "nobody.query",
@@ -112,7 +114,7 @@ describe("a client agent", { timeout: 400_000 }, () => {
       "c1.node.dc7",
       "consul.service.dc7",
     ])
-      assert.equal((await asked(`A ${name}.consul`))?.head, "NXDOMAIN qr aa rd", name);
+      assert.equal((await requested(`A ${name}.consul`))?.head, "NXDOMAIN qr aa rd", name);
   });
 
   it("forwards writes, stale and consistent reads, blocking queries and snapshots", async () => {

@@ -26,7 +26,7 @@ describe("a client that is cloned with its node ID", () => {
         name,
         config,
         address: server.address.replace(/\d+$/, String(host)),
-        folder: join(server.folder, name),
+        directory: join(server.directory, name),
       });
     };
     const services = async (): Promise<string> =>
@@ -40,7 +40,7 @@ describe("a client that is cloned with its node ID", () => {
       );
       const before = await server.api.json("GET", "/v1/catalog/node/original");
 
-      copyFileSync(join(original.dataFolder, "node-id"), join(clone.dataFolder, "node-id"));
+      copyFileSync(join(original.dataDirectory, "node-id"), join(clone.dataDirectory, "node-id"));
       clone.start();
       await until(
         "the clone is rejected twice",

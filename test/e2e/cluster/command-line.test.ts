@@ -65,18 +65,18 @@ class CliProcess {
 }
 
 describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
-  let folder = "";
+  let directory = "";
   let address = "";
   let agent: RunningProgram;
   let api: Api;
   /** Returns a shell script that waits until the named file exists. */
   const waitForFileScript = (name: string): string =>
-    `until [ -e ${join(folder, name)} ]; do sleep 0.05; done`;
+    `until [ -e ${join(directory, name)} ]; do sleep 0.05; done`;
   const kvorum = (...argv: readonly string[]): CliProcess =>
     new CliProcess(PROGRAM, argv, { CONSUL_HTTP_ADDR: `${address}:8500` });
 
   before(async () => {
-    folder = createTempDirectory("cli");
+    directory = createTempDirectory("cli");
     address = `${await freeLoopback()}.1`;
     agent = new RunningProgram({
       command: PROGRAM,
@@ -88,7 +88,7 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
         "-node=cli",
         "-dns-port=-1",
       ],
-      logFile: join(folder, "log"),
+      logFile: join(directory, "log"),
     });
     api = new Api(address);
     await until("a leader", async () => (await api.leader()) !== "");
@@ -98,7 +98,7 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
     CliProcess.killAll();
     api.close();
     await agent.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("prints a startup banner in Consul's layout before the log", async () => {
@@ -126,7 +126,7 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
       out: "",
       err: "Shutdown triggered or timeout during lock acquisition\n",
     });
-    writeFileSync(join(folder, "one"), "");
+    writeFileSync(join(directory, "one"), "");
     const { code, out } = await first.ended;
     assert.equal(code, 0);
     assert.match(
@@ -138,7 +138,7 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   });
 
   it("grants a lock to all waiters, one at a time", async () => {
-    const file = join(folder, "order");
+    const file = join(directory, "order");
     const runs = Array.from({ length: 3 }, () =>
       kvorum("lock", "l/turn", `echo in >> ${file}; sleep 0.2; echo out >> ${file}`),
     );
@@ -147,7 +147,7 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   });
 
   it("enforces the semaphore limit", async () => {
-    const file = join(folder, "seats");
+    const file = join(directory, "seats");
     // The first holder waits until a second holder has entered. This guarantees an overlap, so the
     // test would detect a third holder that is admitted too early.
     const second = `until [ $(grep -c in ${file}) -ge 2 ]; do sleep 0.05; done`;
@@ -176,7 +176,7 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
       (await kvorum("lock", "-n=3", "l/limit", "true").ended).err,
       "Lock acquisition failed: semaphore limit conflict (lock: 2, local: 3)\n",
     );
-    writeFileSync(join(folder, "limit"), "");
+    writeFileSync(join(directory, "limit"), "");
     await conflict.ended;
   });
 
@@ -256,7 +256,7 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   });
 
   it("saves, inspects and restores a snapshot", async () => {
-    const path = join(folder, "s.snap");
+    const path = join(directory, "s.snap");
     await api.request("PUT", "/v1/kv/snap", { body: "before" });
     assert.match(
       (await kvorum("snapshot", "save", path).ended).out,
@@ -290,14 +290,14 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
         `-bind=${other}`,
         `-client=${other}`,
         "-dns-port=-1",
-        `-pid-file=${join(folder, "pid")}`,
+        `-pid-file=${join(directory, "pid")}`,
       ]);
     const first = start();
     await until("the agent is running", () => first.out.includes("agent running!"));
-    assert.ok(existsSync(join(folder, "pid")));
+    assert.ok(existsSync(join(directory, "pid")));
     first.signal("SIGTERM");
     assert.equal((await first.ended).code, 0);
-    assert.ok(!existsSync(join(folder, "pid")));
+    assert.ok(!existsSync(join(directory, "pid")));
     const second = start();
     await until("the agent is running", () => second.out.includes("agent running!"));
     const left = await new CliProcess(PROGRAM, ["leave", `-http-addr=${other}:8500`]).ended;

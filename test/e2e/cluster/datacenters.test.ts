@@ -34,9 +34,9 @@ describe("two datacenters", { timeout: 400_000 }, () => {
   });
 
   it("cannot reach each other before a WAN join", async () => {
-    const answer = await localServer.api.request("GET", "/v1/kv/formed?dc=far");
-    assert.equal(answer.status, 500);
-    assert.equal(answer.body.toString(), "No path to datacenter");
+    const response = await localServer.api.request("GET", "/v1/kv/formed?dc=far");
+    assert.equal(response.status, 500);
+    assert.equal(response.body.toString(), "No path to datacenter");
     assert.deepEqual(await localServer.api.json("GET", "/v1/catalog/datacenters"), ["dc1"]);
   });
 

@@ -29,7 +29,7 @@ describe("a full disk", { timeout: 400_000 }, () => {
   it("rejects writes, keeps acknowledged ones and recovers once space is freed", async (t) => {
     using disk = mountSmallDisk(48);
     if (disk === undefined) return cannotRun(t, "root, for a small file system (disk full)");
-    await using cluster = await Cluster.form({ servers: 1, folder: join(disk.path, "c") });
+    await using cluster = await Cluster.form({ servers: 1, directory: join(disk.path, "c") });
     const server = await cluster.leader();
     const acked = new Map<string, string>();
     await write(server, acked, 200);
@@ -60,7 +60,7 @@ describe("a full disk", { timeout: 400_000 }, () => {
     if (disk === undefined) return cannotRun(t, "root, for a small file system (disk full)");
     await using cluster = await Cluster.form({
       servers: 3,
-      folder: join(disk.path, "c"),
+      directory: join(disk.path, "c"),
       disks: [undefined, createTempDirectory("a"), createTempDirectory("b")],
     });
     await using writers = new Writers(cluster, 4);
@@ -139,11 +139,11 @@ describe("a damaged data directory", { timeout: 400_000 }, () => {
     const [follower] = await cluster.followers();
     assert(follower !== undefined);
     await follower.kill();
-    const id = readFileSync(join(follower.dataFolder, "node-id"), "utf8").trim();
+    const id = readFileSync(join(follower.dataDirectory, "node-id"), "utf8").trim();
     const log = findNewestLog(follower);
     truncateSync(log, statSync(log).size >> 1);
     await assertStartFails(follower);
-    rmSync(follower.dataFolder, { recursive: true });
+    rmSync(follower.dataDirectory, { recursive: true });
     const leader = await cluster.leader();
     assert.equal(
       (await leader.api.request("DELETE", `/v1/operator/raft/peer?id=${id}`)).status,
@@ -178,10 +178,10 @@ async function writeUntilRejected(
   for (let n = 0; n < 3_000; n++) {
     const key = `full/${n}`;
     const value = "z".repeat(5_000);
-    const answer = await server.api
+    const response = await server.api
       .request("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 20_000 })
       .catch(() => undefined);
-    if (answer?.status !== 200) return true;
+    if (response?.status !== 200) return true;
     acked.set(key, value);
   }
   return false;
@@ -212,11 +212,11 @@ async function assertStartFails(server: ServerProcess): Promise<void> {
 
 /** Returns the path of the newest write-ahead log file. */
 function findNewestLog(server: ServerProcess): string {
-  const folder = join(server.dataFolder, "raft", "log");
-  const logs = readdirSync(folder).filter((name) => name.endsWith(".log"));
+  const directory = join(server.dataDirectory, "raft", "log");
+  const logs = readdirSync(directory).filter((name) => name.endsWith(".log"));
   const [newest] = logs.sort((a, b) => (a < b ? 1 : -1));
-  assert(newest !== undefined, `a log in ${folder}`);
-  return join(folder, newest);
+  assert(newest !== undefined, `a log in ${directory}`);
+  return join(directory, newest);
 }
 
 /** Mounts a tmpfs of the given size. Returns `undefined` if this process may not mount. */

@@ -3,11 +3,11 @@ import { execFile } from "node:child_process";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { deriveContainerMac } from "../../../src/agent/network/overlay/forwarding-table.ts";
-import type { Overlay } from "../../../src/agent/network/overlay/index.ts";
+import type { OverlayNetworkManager } from "../../../src/agent/network/overlay/index.ts";
 import { openLocalOverlay } from "../../../src/daemon/lifecycle/local-overlay.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { NetworkRow, NodeNetworks, TrafficTask } from "../../../src/model/index.ts";
+import type { NetworkRow, NodeNetworks, TaskRoutingInfo } from "../../../src/model/index.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 import {
@@ -28,7 +28,7 @@ const NETWORK = {
  * Connects the overlay to a fake cluster. The cluster has one network and allocates an address for
  * the node.
  */
-function followFakeCluster(scope: Scope, overlay: Overlay): void {
+function followFakeCluster(scope: Scope, overlay: OverlayNetworkManager): void {
   let index = 1;
   let networks: NodeNetworks["networks"] = [];
   let wake = (): void => undefined;
@@ -62,7 +62,7 @@ function followFakeCluster(scope: Scope, overlay: Overlay): void {
  * Creates a network namespace on the bridge and starts a server in it. The server listens on `port`
  * and responds with the task's name.
  */
-function startTask(name: string, address: string, port: number): TrafficTask {
+function startTask(name: string, address: string, port: number): TaskRoutingInfo {
   shell(`
     ip netns add ${name}; mkdir /run/${name}; printf ${name} > /run/${name}/index.html
     ip -n kvorum link add kvp${name} mtu 1450 master kvb7 up type veth peer name eth0 netns ${name}
@@ -86,8 +86,8 @@ inNamespace("endpoints work in the kernel", { file: import.meta.url, tools: ["bu
     const scope = new Scope();
     const log: string[] = [];
     let node: TestRouter;
-    let tasks: readonly TrafficTask[] = [];
-    const set = (selected: readonly TrafficTask[], isSticky = false): Promise<void> => {
+    let tasks: readonly TaskRoutingInfo[] = [];
+    const set = (selected: readonly TaskRoutingInfo[], isSticky = false): Promise<void> => {
       const details = { networkId: "net", address: VIRTUAL_IP, published: [30_080], isSticky };
       return node.set([buildEndpoint("web.shop", selected, details)]);
     };

@@ -41,7 +41,7 @@ const JOBS: readonly (readonly [
 ];
 
 describe("exec", { timeout: 400_000 }, () => {
-  let folder = "";
+  let directory = "";
   const agents: {
     readonly name: string;
     readonly address: string;
@@ -49,9 +49,9 @@ describe("exec", { timeout: 400_000 }, () => {
   }[] = [];
 
   before(async () => {
-    folder = createTempDirectory("exec");
+    directory = createTempDirectory("exec");
     writeFileSync(
-      join(folder, "config.json"),
+      join(directory, "config.json"),
       JSON.stringify({
         disable_remote_exec: false,
         disable_update_check: true,
@@ -67,12 +67,12 @@ describe("exec", { timeout: 400_000 }, () => {
         "-node=n1",
         `-bind=${address}`,
         `-client=${address}`,
-        `-config-file=${join(folder, "config.json")}`,
+        `-config-file=${join(directory, "config.json")}`,
       ];
       agents.push({
         name,
         address,
-        program: new RunningProgram({ command, args, logFile: join(folder, name) }),
+        program: new RunningProgram({ command, args, logFile: join(directory, name) }),
       });
     }
     for (const { name, address } of agents) {
@@ -83,7 +83,7 @@ describe("exec", { timeout: 400_000 }, () => {
   });
   after(async () => {
     for (const { program } of agents) await program.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   for (const [agent, program] of [

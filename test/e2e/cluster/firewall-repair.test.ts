@@ -9,7 +9,7 @@ import {
 } from "../../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { TaskRow, TrafficChanges, TrafficService } from "../../../src/model/index.ts";
+import type { RoutingTableUpdate, ServiceRoutingInfo, TaskRow } from "../../../src/model/index.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 
@@ -20,7 +20,7 @@ const service = (
   id: string,
   published: number,
   task: { nodeId: string; host: string; port: number },
-): TrafficService => ({
+): ServiceRoutingInfo => ({
   ...{ id, name: id, labels: {}, ports: ports(80, published), virtualIps: [] },
   tasks: [{ ...task, id, name: id, hostname: "", ports: ports(80, task.port), networks: [] }],
 });
@@ -137,7 +137,7 @@ inNamespace(
         }: {
           seen: string;
           nodesDigest?: string | undefined;
-        }): Promise<TrafficChanges> => {
+        }): Promise<RoutingTableUpdate> => {
           await new Promise((resolve) => setTimeout(resolve, 20));
           if (!isMember) throw new Error("permission denied");
           responses++;

@@ -70,8 +70,8 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
       // Wait for the follower to apply the last write. Otherwise a stale read could return an old
       // index, and the blocking query would return immediately.
       const before = await until("the follower has applied the write", async () => {
-        const answer = await follower.api.request("GET", `/v1/kv/watched?raw${mode}`);
-        return answer.body.toString() === last && answer;
+        const response = await follower.api.request("GET", `/v1/kv/watched?raw${mode}`);
+        return response.body.toString() === last && response;
       });
       const waiting: Promise<ApiResponse> = follower.api.request(
         "GET",

@@ -68,9 +68,9 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
   ];
   for (const [name, method, path, body, status] of statuses) {
     itSurvives(`returns ${status} for ${name} and keeps running`, async () => {
-      const answer = await server.api.request(method, path, body === undefined ? {} : { body });
-      assert.equal(answer.status, status, answer.body.toString());
-      assert(status === 404 || answer.body.length > 0, "the response explains the error");
+      const response = await server.api.request(method, path, body === undefined ? {} : { body });
+      assert.equal(response.status, status, response.body.toString());
+      assert(status === 404 || response.body.length > 0, "the response explains the error");
     });
   }
 
@@ -141,7 +141,7 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
     const bodies = text
       .split("HTTP/1.1 200 OK")
       .slice(21)
-      .map((answer) => answer.split("\r\n\r\n")[1]);
+      .map((response) => response.split("\r\n\r\n")[1]);
     assert.deepEqual(
       bodies,
       Array.from({ length: 20 }, (_, n) => String(n % 10)),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { describe, it } from "node:test";
-import { asList, getPath } from "../../../src/model/kubernetes/schema/index.ts";
+import { getNestedField, toArrayOrEmpty } from "../../../src/model/kubernetes/schema/index.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { buildDeployment, buildPodSpec, CORE, TestApi } from "../../support/kubernetes-api.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
@@ -20,7 +20,7 @@ async function put(server: ServerProcess, path: string, body: object = {}): Prom
 
 async function connectApi(server: ServerProcess, query = ""): Promise<TestApi> {
   const credentials = await until("credentials", () => put(server, CREDENTIALS + query));
-  const read = (key: string): string => String(getPath(credentials, key));
+  const read = (key: string): string => String(getNestedField(credentials, key));
   return TestApi.connect(read("Server"), read("CertificateAuthority"), read("Token"));
 }
 
@@ -93,7 +93,7 @@ describe("Kubernetes API of real servers", { timeout: 300_000 }, () => {
       server.api.token = MANAGEMENT_TOKEN;
       await put(server, "/v1/acl/policy", { Name, Rules });
       const token = await put(server, "/v1/acl/token", { Policies: [{ Name }] });
-      server.api.token = String(getPath(token, "SecretID"));
+      server.api.token = String(getNestedField(token, "SecretID"));
       return connectApi(server);
     };
     server.api.token = MANAGEMENT_TOKEN;
@@ -119,9 +119,9 @@ describe("Kubernetes API of real servers", { timeout: 300_000 }, () => {
     ] as const;
     for (const [method, path, status] of expectations)
       assert.equal((await team.send(method, path)).status, status, `${method} ${path}`);
-    const secrets = asList((await team.send("GET", "/api/v1/secrets")).at("items"));
+    const secrets = toArrayOrEmpty((await team.send("GET", "/api/v1/secrets")).at("items"));
     assert.deepEqual(
-      secrets.map((secret) => getPath(secret, "metadata.name")),
+      secrets.map((secret) => getNestedField(secret, "metadata.name")),
       ["own"],
     );
 

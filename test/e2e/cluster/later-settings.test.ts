@@ -29,7 +29,7 @@ async function startAgent(t: TestContext, config: Record<string, unknown>): Prom
     program: PROGRAM,
     name: config["server"] === false ? "c1" : "s1",
     address: `${await freeLoopback()}.1`,
-    folder: directory,
+    directory,
     config: { bootstrap: true, performance: { raft_multiplier: 1 }, ...config },
   });
   t.after(async () => {
@@ -85,7 +85,7 @@ describe("settings of current Consul", () => {
     });
     const write = async (): Promise<number> => (await server.api.request("PUT", "/v1/kv/a")).status;
     assert.equal(await write(), 200);
-    const path = join(server.folder, "config.json");
+    const path = join(server.directory, "config.json");
     const limits = { request_limits: { mode: "enforcing", write_rate: 0.1 } };
     writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, "utf8")), limits }));
     await until("writes are limited", async () => (await write()) === 429, 60_000);

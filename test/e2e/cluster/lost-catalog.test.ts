@@ -16,12 +16,12 @@ import { until } from "../../support/until.ts";
 const BEFORE_INTERVAL_MS = 40_000;
 
 describe("services missing from the catalog", { timeout: 240_000 }, () => {
-  let folder = "";
+  let directory = "";
   let server: ServerProcess;
   let client: ServerProcess;
 
   before(async () => {
-    folder = createTempDirectory("lost");
+    directory = createTempDirectory("lost");
     const prefix = await freeLoopback();
     const common = {
       ...QUICK_GOSSIP,
@@ -34,7 +34,7 @@ describe("services missing from the catalog", { timeout: 240_000 }, () => {
         program: PROGRAM,
         name,
         address: `${prefix}.${host}`,
-        folder: join(folder, name),
+        directory: join(directory, name),
         config: { ...common, ...config },
       });
     server = createAgent("s1", 1, { bootstrap_expect: 1 });
@@ -48,7 +48,7 @@ describe("services missing from the catalog", { timeout: 240_000 }, () => {
   after(async () => {
     await client.kill();
     await server.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const isRegistered = async () =>
@@ -71,7 +71,7 @@ describe("services missing from the catalog", { timeout: 240_000 }, () => {
 
   it("are re-registered immediately after a server restarts without its data", async () => {
     await server.kill();
-    rmSync(server.dataFolder, { recursive: true });
+    rmSync(server.dataDirectory, { recursive: true });
     server.start();
     await until("the service is re-registered", isRegistered, BEFORE_INTERVAL_MS);
   });

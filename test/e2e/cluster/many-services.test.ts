@@ -26,17 +26,17 @@ describe(`an agent with ${SERVICES} services and ${SERVICES * CHECKS} checks`, {
 }, () => {
   let cluster: Cluster;
   let agent: ServerProcess;
-  let folder: string;
+  let directory: string;
 
   before(async () => {
     cluster = await Cluster.form({ servers: 1, config: SETTINGS });
-    folder = createTempDirectory("many");
+    directory = createTempDirectory("many");
     const address = `${await freeLoopback()}.1`;
     agent = new ServerProcess({
       program: PROGRAM,
       name: "many",
       address,
-      folder: join(folder, "many"),
+      directory: join(directory, "many"),
       config: { ...SETTINGS, server: false },
     });
     start();
@@ -45,7 +45,7 @@ describe(`an agent with ${SERVICES} services and ${SERVICES * CHECKS} checks`, {
   after(async () => {
     await agent.kill();
     await cluster[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const start = (): void =>
@@ -86,11 +86,11 @@ describe(`an agent with ${SERVICES} services and ${SERVICES * CHECKS} checks`, {
     await Promise.all(Array.from({ length: CONCURRENCY }, worker));
   };
   const put = async (path: string, body?: object): Promise<void> => {
-    const answer = await agent.api.request("PUT", path, {
+    const response = await agent.api.request("PUT", path, {
       timeoutMs: 30_000,
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
-    assert.equal(answer.status, 200, `${path}: ${answer.body.toString()}`);
+    assert.equal(response.status, 200, `${path}: ${response.body.toString()}`);
   };
 
   it("syncs all of them to the catalog, including changes and removals made during the sync", async () => {

@@ -69,13 +69,13 @@ describe("servers with bootstrap_expect", { timeout: 400_000 }, () => {
 describe("dev agents", { timeout: 400_000 }, () => {
   it("form one cluster with -join, as documented for Consul's Docker image", async () => {
     const net = await freeLoopback();
-    const folder = createTempDirectory("dev");
+    const directory = createTempDirectory("dev");
     const dev = (number: number): ServerProcess =>
       new ServerProcess({
         program: PROGRAM,
         name: `d${number}`,
         address: `${net}.${number}`,
-        folder: join(folder, `d${number}`),
+        directory: join(directory, `d${number}`),
         config: { autopilot: { server_stabilization_time: "100ms" } },
       });
     const [first, second] = [dev(1), dev(2)];
@@ -91,7 +91,7 @@ describe("dev agents", { timeout: 400_000 }, () => {
       );
     } finally {
       await Promise.all([first.kill(), second.kill()]);
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 });
@@ -165,7 +165,7 @@ describe("a member", { timeout: 400_000 }, () => {
     assert(victim !== undefined);
     const witness = findOtherServer(cluster, victim);
     await victim.kill();
-    rmSync(victim.dataFolder, { recursive: true, force: true });
+    rmSync(victim.dataDirectory, { recursive: true, force: true });
     await until(
       "the server has failed",
       async () => (await getMemberStatuses(witness)).get(victim.name) !== 1,

@@ -77,25 +77,25 @@ async function createTlsSettings(cwd: string): Promise<TlsSettings> {
  */
 class MixedPool implements AsyncDisposable {
   readonly network = new Network(NAMES.length);
-  readonly folder = createTempDirectory("mixed");
+  readonly directory = createTempDirectory("mixed");
   #cluster: Cluster | undefined;
   readonly #clients = new Map<Name, ServerProcess>();
   #tls: TlsSettings | undefined;
   #serf: SerfAgent | undefined;
 
   async start(): Promise<void> {
-    this.#tls = await createTlsSettings(this.folder);
+    this.#tls = await createTlsSettings(this.directory);
     this.#cluster = await Cluster.form({
       servers: 3,
       places: this.network.hosts.slice(0, 3),
-      folder: this.folder,
+      directory: this.directory,
       config: { ...SETTINGS, ...this.#tls.server },
     });
     for (const name of ["k1", "c1", "c2"] as const) this.#clients.set(name, this.#client(name));
     for (const client of this.#clients.values())
       client.start([`-retry-join=${this.agent("s1").address}`]);
     const { address: host, namespace } = this.#host("f1");
-    const config = join(this.folder, "f1.json");
+    const config = join(this.directory, "f1.json");
     const tags = {
       role: "node",
       dc: "dc1",
@@ -109,10 +109,16 @@ class MixedPool implements AsyncDisposable {
     writeFileSync(config, JSON.stringify({ tags, encrypt_key: KEY, reconnect_interval: "2s" }));
     const args = [
       `-config-file=${config}`,
-      `-snapshot=${join(this.folder, "f1.snapshot")}`,
+      `-snapshot=${join(this.directory, "f1.snapshot")}`,
       `-retry-join=${this.agent("s2").address}:8301`,
     ];
-    this.#serf = await SerfAgent.start({ name: "f1", host, namespace, folder: this.folder, args });
+    this.#serf = await SerfAgent.start({
+      name: "f1",
+      host,
+      namespace,
+      directory: this.directory,
+      args,
+    });
   }
 
   get serf(): SerfAgent {
@@ -231,7 +237,7 @@ class MixedPool implements AsyncDisposable {
     return new ServerProcess({
       program: name.startsWith("c") ? (CONSUL ?? "") : PROGRAM,
       name,
-      folder: join(this.folder, name),
+      directory: join(this.directory, name),
       config,
       ...this.#host(name),
     });
@@ -249,7 +255,7 @@ class MixedPool implements AsyncDisposable {
     ]);
     await this.#cluster?.[Symbol.asyncDispose]();
     this.network[Symbol.dispose]();
-    removeDirectory(this.folder);
+    removeDirectory(this.directory);
   }
 }
 

@@ -55,14 +55,14 @@ class Scenario {
   }
 
   createAgent(name: string, host: number, program: string, server: boolean): ServerProcess {
-    const { address, folder } = this.server(0);
+    const { address, directory } = this.server(0);
     const config = { server, retry_join: this.cluster.servers.map((one) => one.address) };
     return new ServerProcess({
       program,
       name,
       config,
       address: address.replace(/\d+$/, String(host)),
-      folder: join(folder, "..", name),
+      directory: join(directory, "..", name),
     });
   }
 
@@ -140,7 +140,7 @@ class Scenario {
       cli(program, agent, "members"),
       cli(program, agent, "operator", "raft", "list-peers"),
       cli(program, agent, "kv", "put", "cli", agent.name),
-      cli(program, agent, "snapshot", "save", join(agent.folder, "cli.snap")),
+      cli(program, agent, "snapshot", "save", join(agent.directory, "cli.snap")),
     ]);
     assert.match(members, /old-client/);
     assert.match(peers, /leader/);

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { text } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
-import type { Overlay } from "../../../src/agent/network/overlay/index.ts";
+import type { OverlayNetworkManager } from "../../../src/agent/network/overlay/index.ts";
 import { openLocalOverlay } from "../../../src/daemon/lifecycle/local-overlay.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { NodeNetworks, TrafficService } from "../../../src/model/index.ts";
+import type { NodeNetworks, ServiceRoutingInfo } from "../../../src/model/index.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 
@@ -25,7 +25,7 @@ const WEB = {
   virtualIps: [{ networkId: "net", address: "10.0.0.9/24" }],
   id: "web",
   tasks: [{ nodeId: "here", networks: [{ networkId: "net", addresses: ["10.0.0.3/24"] }] }],
-} as unknown as TrafficService;
+} as unknown as ServiceRoutingInfo;
 
 const DAMAGE = {
   "a deleted bridge": "ip -n kvorum link del kvb7",
@@ -98,7 +98,7 @@ inNamespace(
       let scope = new Scope();
       after(() => scope[Symbol.asyncDispose]());
 
-      async function restartAgent(whileStopped = ":"): Promise<Overlay | undefined> {
+      async function restartAgent(whileStopped = ":"): Promise<OverlayNetworkManager | undefined> {
         await scope[Symbol.asyncDispose]();
         // A stopping agent leaves a placeholder process on the plugin socket. The next agent can
         // stop that process only once it is listening, so wait for the socket.
@@ -124,7 +124,7 @@ inNamespace(
         ).overlay;
       }
 
-      async function joinCluster(overlay: Overlay | undefined): Promise<void> {
+      async function joinCluster(overlay: OverlayNetworkManager | undefined): Promise<void> {
         assert(overlay !== undefined, log.join());
         const networks = async (minIndex: number, signal: AbortSignal) => {
           if (minIndex > 0)

@@ -57,13 +57,13 @@ describe("a network partition", { timeout: 400_000 }, () => {
       const next = await waitForLeaderAmong(others);
       await until("the majority accepts a write", () => next.api.put("truth", "after"));
       for (const mode of ["", "consistent"]) {
-        const answer = await old.api.request("GET", `/v1/kv/truth?raw&${mode}`, {
+        const response = await old.api.request("GET", `/v1/kv/truth?raw&${mode}`, {
           timeoutMs: 30_000,
         });
         assert.equal(
-          answer.status,
+          response.status,
           500,
-          `${mode || "default"} read on the isolated server: ${answer.body.toString()}`,
+          `${mode || "default"} read on the isolated server: ${response.body.toString()}`,
         );
       }
       assert.equal(await old.api.get("truth", "stale"), "before");
@@ -89,11 +89,11 @@ describe("a network partition", { timeout: 400_000 }, () => {
       const [follower] = await cluster.followers();
       assert(follower !== undefined);
       const term = await getTerm(leader);
-      const asked = await readCounter(follower, "raft.state.precandidate");
+      const requested = await readCounter(follower, "raft.state.precandidate");
       isolate(follower);
       await until(
         "the follower starts a pre-vote",
-        async () => (await readCounter(follower, "raft.state.precandidate")) > asked,
+        async () => (await readCounter(follower, "raft.state.precandidate")) > requested,
       );
       await writeMany(leader, "while one is cut off");
       network.heal();

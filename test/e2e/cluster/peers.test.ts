@@ -18,7 +18,7 @@ describe("Kvorum servers in a gossip pool with Serf and Consul agents", {
 }, () => {
   let cluster: Cluster;
   let server: ServerProcess;
-  let folder: string;
+  let directory: string;
   let net: string;
 
   before(async () => {
@@ -27,12 +27,12 @@ describe("Kvorum servers in a gossip pool with Serf and Consul agents", {
     const [first] = cluster.servers;
     assert(first !== undefined);
     server = first;
-    folder = createTempDirectory("peers");
+    directory = createTempDirectory("peers");
     net = await freeLoopback();
   });
   after(async () => {
     await cluster?.[Symbol.asyncDispose]();
-    if (folder !== undefined) removeDirectory(folder);
+    if (directory !== undefined) removeDirectory(directory);
   });
 
   const waitForPassing = (name: string): Promise<unknown> =>
@@ -54,7 +54,12 @@ describe("Kvorum servers in a gossip pool with Serf and Consul agents", {
     if (SERF === undefined) return cannotRun(t, "serf (a serf agent in Kvorum's pool)");
     const id = "4e2e6f5c-8f0a-4b9c-9d3e-0c1b2a3d4e5f";
     const args = [...TAGS, `id=${id}`].flatMap((tag) => ["-tag", tag]);
-    await using agent = await SerfAgent.start({ name: "outsider", host: `${net}.1`, folder, args });
+    await using agent = await SerfAgent.start({
+      name: "outsider",
+      host: `${net}.1`,
+      directory,
+      args,
+    });
     await agent.command("join", `${server.address}:8301`);
     await waitForPassing("outsider");
     const [node] = (
@@ -85,7 +90,7 @@ describe("Kvorum servers in a gossip pool with Serf and Consul agents", {
     const agent = await ConsulAgent.start({
       name: "client",
       host: `${net}.2`,
-      folder,
+      directory,
       args: [`-retry-join=${server.address}`],
     });
     await waitForPassing("client");
@@ -126,7 +131,7 @@ describe("Kvorum servers in a gossip pool with Serf and Consul agents", {
     await using back = await ConsulAgent.start({
       name: "client",
       host: `${net}.2`,
-      folder,
+      directory,
       args: [],
     });
     await waitForPassing("client");

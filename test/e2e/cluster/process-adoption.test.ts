@@ -27,13 +27,13 @@ describe("process tasks", { timeout: 300_000 }, () => {
     it(`started by ${build} survive an upgrade and a service update, report their exit codes, and can be stopped`, async (t) => {
       const previous = await oldProgram(t, build);
       if (previous === undefined) return;
-      const folder = createTempDirectory("adoption");
+      const directory = createTempDirectory("adoption");
       const address = `${await freeLoopback()}.1`;
       const args = [
         "agent",
         "-server",
         "-bootstrap",
-        `-data-dir=${folder}/data`,
+        `-data-dir=${directory}/data`,
         `-bind=${address}`,
         `-client=${address}`,
         "-engine=none",
@@ -42,7 +42,7 @@ describe("process tasks", { timeout: 300_000 }, () => {
         new RunningProgram({
           command,
           args: [...args, "-enable-process-tasks"],
-          logFile: join(folder, "log"),
+          logFile: join(directory, "log"),
         });
       const api = (path: string, init?: RequestInit) =>
         fetch(`http://${address}:8500/v1/engine/${path}`, init);
@@ -85,7 +85,7 @@ describe("process tasks", { timeout: 300_000 }, () => {
       let agent = start(previous);
       t.after(async () => {
         await agent.terminate();
-        removeDirectory(folder);
+        removeDirectory(directory);
       });
       const stubborn = await create(
         "stubborn",

@@ -83,7 +83,7 @@ function buildConfig(agent: string): string {
 class PrometheusFixture implements AsyncDisposable {
   readonly agent: ServerProcess;
   readonly doomed: ServerProcess;
-  readonly #folder = createTempDirectory("prometheus");
+  readonly #directory = createTempDirectory("prometheus");
   readonly #cluster: Cluster;
   readonly #api: Api;
   #prometheus: RunningProgram | undefined;
@@ -95,7 +95,7 @@ class PrometheusFixture implements AsyncDisposable {
         program: PROGRAM,
         name,
         address: `${loopback}.${at}`,
-        folder: join(this.#folder, name),
+        directory: join(this.#directory, name),
         config: { ...SETTINGS, server: false, node_meta: { rack: `r${at}` } },
         flags: [`-retry-join=${cluster.servers[0]?.address}`, "-retry-interval=1s"],
       });
@@ -116,7 +116,7 @@ class PrometheusFixture implements AsyncDisposable {
   }
 
   startPrometheus(): void {
-    const config = join(this.#folder, "prometheus.json");
+    const config = join(this.#directory, "prometheus.json");
     writeFileSync(config, buildConfig(this.agent.address));
     const listen = `${this.agent.address.replace(/\d+$/, "9")}:9090`;
     this.#prometheus = new RunningProgram({
@@ -124,9 +124,9 @@ class PrometheusFixture implements AsyncDisposable {
       args: [
         `--config.file=${config}`,
         `--web.listen-address=${listen}`,
-        `--storage.tsdb.path=${join(this.#folder, "tsdb")}`,
+        `--storage.tsdb.path=${join(this.#directory, "tsdb")}`,
       ],
-      logFile: join(this.#folder, "prometheus.log"),
+      logFile: join(this.#directory, "prometheus.log"),
     });
   }
 
@@ -152,13 +152,13 @@ class PrometheusFixture implements AsyncDisposable {
 
   /** Evaluates a PromQL expression. */
   async value(expression: string): Promise<number> {
-    const answer = (await this.#api.json(
+    const response = (await this.#api.json(
       "GET",
       `/api/v1/query?query=${encodeURIComponent(expression)}`,
     )) as {
       readonly data: { readonly result: readonly { readonly value: readonly [number, string] }[] };
     };
-    return Number(answer.data.result[0]?.value[1]);
+    return Number(response.data.result[0]?.value[1]);
   }
 
   log(): string {
@@ -169,7 +169,7 @@ class PrometheusFixture implements AsyncDisposable {
     await Promise.all([this.#prometheus?.kill(), this.agent.kill(), this.doomed.kill()]);
     this.#api.close();
     await this.#cluster[Symbol.asyncDispose]();
-    removeDirectory(this.#folder);
+    removeDirectory(this.#directory);
   }
 }
 

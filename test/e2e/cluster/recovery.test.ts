@@ -22,7 +22,7 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
       non_voter: false,
     }));
     for (const server of remaining) {
-      writeFileSync(join(server.dataFolder, "raft", "peers.json"), JSON.stringify(peers));
+      writeFileSync(join(server.dataDirectory, "raft", "peers.json"), JSON.stringify(peers));
       server.start();
     }
     const leader = await cluster.leader(60_000);
@@ -30,7 +30,7 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
     assert.deepEqual([...(await getVoterIds(leader))].sort(), remaining.map(nodeId).sort());
     for (const server of remaining)
       assert(
-        !existsSync(join(server.dataFolder, "raft", "peers.json")),
+        !existsSync(join(server.dataDirectory, "raft", "peers.json")),
         "peers.json is deleted after use",
       );
   });
@@ -104,7 +104,7 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
 });
 
 function nodeId(server: ServerProcess): string {
-  return readFileSync(join(server.dataFolder, "node-id"), "utf8").trim();
+  return readFileSync(join(server.dataDirectory, "node-id"), "utf8").trim();
 }
 
 function recover(
@@ -113,7 +113,7 @@ function recover(
 ): { readonly status: number | null; readonly stdout: string; readonly stderr: string } {
   return spawnSync(
     PROGRAM,
-    ["operator", "raft", "recover", `-data-dir=${server.dataFolder}`, ...flags],
+    ["operator", "raft", "recover", `-data-dir=${server.dataDirectory}`, ...flags],
     { encoding: "utf8", input: "", timeout: 30_000 },
   );
 }

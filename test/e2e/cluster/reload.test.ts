@@ -10,11 +10,11 @@ import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
-  let folder: string;
+  let directory: string;
   let server: ServerProcess;
   const writeExtraConfig = (settings: Readonly<Record<string, unknown>> | string): void =>
     writeFileSync(
-      join(folder, "more.json"),
+      join(directory, "more.json"),
       typeof settings === "string" ? settings : JSON.stringify(settings),
     );
   const waitForLog = (text: string): Promise<unknown> =>
@@ -22,7 +22,7 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
   const reloads = (): number => server.process.log().split("Configuration reloaded").length - 1;
 
   before(async () => {
-    folder = createTempDirectory("reload");
+    directory = createTempDirectory("reload");
     writeExtraConfig({ node_meta: { rack: "1" } });
     const config = {
       bootstrap: true,
@@ -32,10 +32,10 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
       program: PROGRAM,
       name: "s1",
       address: `${await freeLoopback()}.1`,
-      folder: join(folder, "s1"),
+      directory: join(directory, "s1"),
       config,
     });
-    server.start([`-config-file=${join(folder, "more.json")}`]);
+    server.start([`-config-file=${join(directory, "more.json")}`]);
     await server.waitForHttp();
     await until(
       "the server is the leader",
@@ -44,7 +44,7 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
   });
   after(async () => {
     await server.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("applies reloadable settings and logs those that need a restart", async () => {
@@ -79,10 +79,10 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
 
   it("keeps the old configuration and reports the error when a file is invalid", async () => {
     writeExtraConfig('{"node_meta": {"rack": "3"}, "log_level": 5}');
-    const answer = await server.api.request("PUT", "/v1/agent/reload");
-    assert.equal(answer.status, 500);
+    const response = await server.api.request("PUT", "/v1/agent/reload");
+    assert.equal(response.status, 500);
     assert.match(
-      String(answer.body),
+      String(response.body),
       /more\.json: 1 error\(s\) decoding:\n\n\* 'log_level' expected type 'string', got unconvertible type 'float64'/,
     );
 
@@ -97,9 +97,9 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
       node_meta: { rack: "4" },
       services: [{ name: "web" }, { name: "odd", check: { ttl: "1s", status: "odd" } }],
     });
-    const answer = await server.api.request("PUT", "/v1/agent/reload");
-    assert.equal(answer.status, 500);
-    assert.match(String(answer.body), /Failed reloading services and checks: .*"odd"/);
+    const response = await server.api.request("PUT", "/v1/agent/reload");
+    assert.equal(response.status, 500);
+    assert.match(String(response.body), /Failed reloading services and checks: .*"odd"/);
     assert.deepEqual(Object.keys((await server.api.json("GET", "/v1/agent/services")) as object), [
       "web",
     ]);
@@ -116,11 +116,11 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
 
     // The agent's background RPCs count against the same rate limit, so the number of allowed
     // requests varies.
-    let answer = await server.api.request("GET", "/v1/kv/x");
-    for (let tries = 0; answer.status === 404 && tries < 3; tries++)
-      answer = await server.api.request("GET", "/v1/kv/x");
-    assert.equal(answer.status, 429);
-    assert.equal(String(answer.body), "");
+    let response = await server.api.request("GET", "/v1/kv/x");
+    for (let tries = 0; response.status === 404 && tries < 3; tries++)
+      response = await server.api.request("GET", "/v1/kv/x");
+    assert.equal(response.status, 429);
+    assert.equal(String(response.body), "");
     assert.equal((await server.api.request("GET", "/v1/agent/self")).status, 200);
     const closed = await Promise.all(
       [1, 2, 3].map(

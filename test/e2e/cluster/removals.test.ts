@@ -28,7 +28,7 @@ class OwnerAgent {
     at: {
       readonly address: string;
       readonly namespace?: string | undefined;
-      readonly folder: string;
+      readonly directory: string;
     },
   ) {
     this.#cluster = cluster;
@@ -117,7 +117,7 @@ class OwnerAgent {
   }
 
   #files(what: string): number {
-    return readdirSync(join(this.agent.dataFolder, what)).filter((name) => name.length === 64)
+    return readdirSync(join(this.agent.dataDirectory, what)).filter((name) => name.length === 64)
       .length;
   }
 }
@@ -129,12 +129,12 @@ function names(of: readonly string[]): string {
 describe("a catalog deregistration while the owning agent is down", { timeout: 200_000 }, () => {
   let cluster: Cluster;
   let owner: OwnerAgent;
-  let folder: string;
+  let directory: string;
 
   before(async () => {
     cluster = await Cluster.form({ servers: 3, config: SETTINGS });
-    folder = createTempDirectory("removals");
-    owner = new OwnerAgent(cluster, { address: `${await freeLoopback()}.1`, folder });
+    directory = createTempDirectory("removals");
+    owner = new OwnerAgent(cluster, { address: `${await freeLoopback()}.1`, directory });
     await owner.start();
     await owner.register("db");
     await owner.register("web");
@@ -145,7 +145,7 @@ describe("a catalog deregistration while the owning agent is down", { timeout: 2
   after(async () => {
     await owner.agent.kill();
     await cluster[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("is applied to the agent and its disk after it restarts, even under a new leader", async () => {
@@ -184,7 +184,7 @@ describe("a catalog deregistration while the owning agent is partitioned", {
   let network: Network;
   let cluster: Cluster;
   let owner: OwnerAgent;
-  let folder: string;
+  let directory: string;
 
   before(async () => {
     if (missing !== undefined) return;
@@ -192,8 +192,8 @@ describe("a catalog deregistration while the owning agent is partitioned", {
     const [place, own] = network.hosts;
     assert(place !== undefined && own !== undefined);
     cluster = await Cluster.form({ servers: 1, config: SETTINGS, places: [place] });
-    folder = createTempDirectory("removals");
-    owner = new OwnerAgent(cluster, { ...own, folder });
+    directory = createTempDirectory("removals");
+    owner = new OwnerAgent(cluster, { ...own, directory });
     await owner.start();
     for (const id of ["db", "web"]) await owner.register(id);
     await owner.registerCheck("disk");
@@ -203,7 +203,7 @@ describe("a catalog deregistration while the owning agent is partitioned", {
     await owner?.agent.kill();
     await cluster?.[Symbol.asyncDispose]();
     network?.[Symbol.dispose]();
-    if (folder !== undefined) removeDirectory(folder);
+    if (directory !== undefined) removeDirectory(directory);
   });
 
   it("is applied after the partition heals, except to services re-registered meanwhile", async (t: TestContext) => {

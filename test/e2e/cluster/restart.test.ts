@@ -115,8 +115,9 @@ describe("a paused leader", { timeout: 400_000 }, () => {
       );
       old.thaw();
       for (const read of reads) {
-        const answer = await read.answer;
-        if (answer.startsWith("HTTP/1.1 200")) assert.match(answer, new RegExp(`new ${round}$`));
+        const response = await read.answer;
+        if (response.startsWith("HTTP/1.1 200"))
+          assert.match(response, new RegExp(`new ${round}$`));
       }
       await cluster.waitForVoters();
     }
@@ -134,7 +135,7 @@ function prepareRead(
     const socket = createConnection({ host: server.address, port: 8500 });
     socket.once("error", reject);
     socket.once("connect", () => {
-      const answer = new Promise<string>((done) => {
+      const response = new Promise<string>((done) => {
         let text = "";
         socket.on("data", (bytes) => {
           text += bytes.toString("latin1");
@@ -145,7 +146,7 @@ function prepareRead(
       resolve({
         send: () =>
           socket.write("GET /v1/kv/truth?raw HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"),
-        answer,
+        answer: response,
       });
     });
   });

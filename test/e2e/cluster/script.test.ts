@@ -15,12 +15,12 @@ type Cluster = (...words: readonly string[]) => {
   readonly stdout: string;
 };
 
-function createClusterRunner(folder: string, net: string): Cluster {
+function createClusterRunner(directory: string, net: string): Cluster {
   const script = join(ROOT, "scripts", "cluster.ts");
   return (...words) =>
     spawnSync(
       process.execPath,
-      ["--import", "tsx", script, ...words, "--net", net, "--state", join(folder, "state")],
+      ["--import", "tsx", script, ...words, "--net", net, "--state", join(directory, "state")],
       {
         cwd: ROOT,
         encoding: "utf8",
@@ -31,9 +31,9 @@ function createClusterRunner(folder: string, net: string): Cluster {
 
 describe("npm run cluster", () => {
   it("starts and stops three voting servers and keeps their data across down and up", async () => {
-    const folder = createTempDirectory("script");
+    const directory = createTempDirectory("script");
     const net = await freeLoopback();
-    const cluster = createClusterRunner(folder, net);
+    const cluster = createClusterRunner(directory, net);
     const api = new Api(`${net}.2`);
     try {
       const up = cluster("up", "3");
@@ -47,25 +47,25 @@ describe("npm run cluster", () => {
       assert.equal(await again.get("kept"), "yes");
       again.close();
       assert.match(cluster("down", "--wipe").stdout, /removed their data/);
-      assert.ok(!existsSync(join(folder, "state")));
+      assert.ok(!existsSync(join(directory, "state")));
     } finally {
       cluster("down");
       api.close();
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 
   it("refuses to start when another agent uses one of its addresses", async () => {
-    const folder = createTempDirectory("script");
+    const directory = createTempDirectory("script");
     const net = await freeLoopback();
     const args = ["agent", "-dev", `-bind=${net}.1`, `-client=${net}.1`, "-dns-port=-1"];
     const agent = new RunningProgram({
       command: PROGRAM,
       args,
-      logFile: join(folder, "agent.log"),
+      logFile: join(directory, "agent.log"),
     });
     const api = new Api(`${net}.1`);
-    const cluster = createClusterRunner(folder, net);
+    const cluster = createClusterRunner(directory, net);
     try {
       await until("the agent accepts writes", () => api.put("mine", "yes").catch(() => false));
       const up = cluster("up", "3");
@@ -79,7 +79,7 @@ describe("npm run cluster", () => {
       cluster("down");
       api.close();
       await agent.terminate();
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 });

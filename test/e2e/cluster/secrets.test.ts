@@ -27,19 +27,19 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
     "a secret of tasks": "hidden-from-everybody",
     "a password in an address": "pass-word-of-somebody",
   };
-  let folder = "";
+  let directory = "";
   let address = "";
   let server: ServerProcess;
 
   before(async () => {
-    folder = createTempDirectory("secrets");
+    directory = createTempDirectory("secrets");
     address = `${await freeLoopback()}.1`;
-    writeFileSync(join(folder, "disk.key"), `${secrets["the key of the disk"]}\n`);
+    writeFileSync(join(directory, "disk.key"), `${secrets["the key of the disk"]}\n`);
     const tokens = { master: TOKEN, agent: TOKEN, agent_master: secrets["the agent's token"] };
     const config = {
       bootstrap: true,
       encrypt: secrets["the gossip key"],
-      data_key_file: join(folder, "disk.key"),
+      data_key_file: join(directory, "disk.key"),
       log_level: "trace",
       enable_debug: true,
       telemetry: { prometheus_retention_time: "1m" },
@@ -49,7 +49,7 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
       program: PROGRAM,
       name: "keeper",
       address,
-      folder,
+      directory,
       config,
       flags: ["-engine=none"],
     });
@@ -60,7 +60,7 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
   });
   after(async () => {
     await server?.stop();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   async function send(
@@ -81,7 +81,7 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
 
   async function kvorum(...args: readonly string[]): Promise<string> {
     const env = { ...process.env, KVORUM_HTTP_ADDR: `${address}:8500`, KVORUM_HTTP_TOKEN: TOKEN };
-    return (await promisify(execFile)(PROGRAM, [...args], { env, cwd: folder })).stdout;
+    return (await promisify(execFile)(PROGRAM, [...args], { env, cwd: directory })).stdout;
   }
 
   /** Returns the descriptions of the secrets that appear in the text. */
@@ -99,23 +99,23 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
     ];
     secrets["the secret of a join token"] = worker.trim().split("-").at(-1) ?? "";
     secrets["the unlock key"] = /SWMKEY-1-(\S+)/.exec(unlockKey)?.[1] ?? "";
-    const made = JSON.parse(await send("PUT", "/v1/acl/token", { Description: "made" })) as {
+    const created = JSON.parse(await send("PUT", "/v1/acl/token", { Description: "made" })) as {
       readonly SecretID: string;
     };
-    secrets["a token that was made"] = made.SecretID;
+    secrets["a token that was made"] = created.SecretID;
     assert.ok(Object.values(secrets).every((secret) => secret.length >= 20));
 
     // Start a debug capture, so that the archive includes the log output of the requests below.
     const support = kvorum("debug", "-duration=10s", "-interval=5s", "-output=support");
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       send("GET", `/v1/kv/a?token=${secrets["a wrong token"]}`, undefined, {}),
       send("GET", "/v1/kv/a", undefined, { Authorization: `Bearer ${secrets["a wrong token"]}` }),
       send("GET", `/v1/nowhere?token=${TOKEN}`),
       send("PUT", `/v1/kv/a?token=${TOKEN}&cas=none`, "x"),
       send("PUT", "/v1/operator/keyring", { Key: `${secrets["another gossip key"]}?` }),
       send("POST", "/v1/operator/keyring", { Key: secrets["another gossip key"] }),
-      send("PUT", "/v1/agent/token/default", { Token: made.SecretID }),
-      send("PUT", "/v1/agent/service/register", { Name: "web", Token: made.SecretID }),
+      send("PUT", "/v1/agent/token/default", { Token: created.SecretID }),
+      send("PUT", "/v1/agent/service/register", { Name: "web", Token: created.SecretID }),
       send("PUT", "/v1/agent/check/register", {
         Name: "c",
         HTTP: `http://somebody:${password}@${address}:1/`,
@@ -133,12 +133,12 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
       send("POST", "/v1/engine/swarm/unlock", {
         UnlockKey: `SWMKEY-1-${secrets["the unlock key"]}`,
       }),
-      send("POST", "/v1/acl/login", { AuthMethod: "none", BearerToken: made.SecretID }),
-      send("GET", `/v1/acl/info/${made.SecretID}`).then(() => ""),
+      send("POST", "/v1/acl/login", { AuthMethod: "none", BearerToken: created.SecretID }),
+      send("GET", `/v1/acl/info/${created.SecretID}`).then(() => ""),
       // Discard the response, because it echoes the secret ID from the request path.
-      send("PUT", `/v1/acl/token/${made.SecretID}`, {}).then(() => ""),
+      send("PUT", `/v1/acl/token/${created.SecretID}`, {}).then(() => ""),
     ]);
-    assert.deepEqual(findLeaks(answers.join("\n")), []);
+    assert.deepEqual(findLeaks(responses.join("\n")), []);
     for (const path of [
       "/v1/agent/self",
       "/v1/agent/metrics",
@@ -156,14 +156,14 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
     assert.deepEqual(findLeaks(readFileSync(`/proc/${server.process.pid}/cmdline`, "utf8")), []);
 
     await support;
-    const archive = gunzipSync(readFileSync(join(folder, "support.tar.gz"))).toString("latin1");
+    const archive = gunzipSync(readFileSync(join(directory, "support.tar.gz"))).toString("latin1");
     assert.match(archive, /agent\.json/);
     assert.deepEqual(findLeaks(archive), []);
     await until("the data directory is fully encrypted", () =>
-      /"complete":true/.test(readFileSync(join(server.dataFolder, "encryption.json"), "utf8")),
+      /"complete":true/.test(readFileSync(join(server.dataDirectory, "encryption.json"), "utf8")),
     );
-    assert.deepEqual(findLeaks(readFileSync(join(folder, "log"), "utf8")), []);
-    for (const name of readdirSync(server.dataFolder, { recursive: true, withFileTypes: true }))
+    assert.deepEqual(findLeaks(readFileSync(join(directory, "log"), "utf8")), []);
+    for (const name of readdirSync(server.dataDirectory, { recursive: true, withFileTypes: true }))
       if (name.isFile())
         assert.deepEqual(
           findLeaks(readFileSync(join(name.parentPath, name.name), "latin1")),

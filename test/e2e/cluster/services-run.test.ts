@@ -17,13 +17,13 @@ import { until } from "../../support/until.ts";
 
 /** Covers the first commands a new user tries, on a dev agent without a container engine. */
 describe("services on a dev agent", { timeout: 120_000 }, () => {
-  let folder = "";
+  let directory = "";
   let address = "";
   let agent: RunningProgram;
   let api: Api;
 
   before(async () => {
-    folder = createTempDirectory("services-run");
+    directory = createTempDirectory("services-run");
     address = `${await freeLoopback()}.1`;
     agent = new RunningProgram({
       command: PROGRAM,
@@ -36,7 +36,7 @@ describe("services on a dev agent", { timeout: 120_000 }, () => {
         "-dns-port=-1",
         "-engine=none",
       ],
-      logFile: join(folder, "log"),
+      logFile: join(directory, "log"),
     });
     api = new Api(address);
     await until("a leader", async () => (await api.leader()) !== "");
@@ -45,7 +45,7 @@ describe("services on a dev agent", { timeout: 120_000 }, () => {
   after(async () => {
     api.close();
     await agent.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const kvorum = (
@@ -115,8 +115,8 @@ describe("services on a dev agent", { timeout: 120_000 }, () => {
       listed,
     );
     for (const [, slot, port] of rows) {
-      const answer = await fetch(`http://${address}:${port}/`);
-      assert.match(await answer.text(), new RegExp(`^Hello from web\\.${slot}\\.`));
+      const response = await fetch(`http://${address}:${port}/`);
+      assert.match(await response.text(), new RegExp(`^Hello from web\\.${slot}\\.`));
     }
     assert.match(
       (await kvorum("why", "web.2")).out,

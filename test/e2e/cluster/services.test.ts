@@ -19,21 +19,21 @@ const WEB = JSON.stringify({ Name: "web", Port: 80, Check: { TTL: "120s" } });
 describe("services of a client agent", { timeout: 400_000 }, () => {
   let cluster: Cluster;
   let client: ServerProcess;
-  let folder: string;
+  let directory: string;
   let definitions: string;
 
   before(async () => {
     cluster = await Cluster.form({ servers: 1, config: SETTINGS });
-    folder = createTempDirectory("services");
-    definitions = join(folder, "services.json");
-    mkdirSync(folder, { recursive: true });
+    directory = createTempDirectory("services");
+    definitions = join(directory, "services.json");
+    mkdirSync(directory, { recursive: true });
     writeFileSync(definitions, JSON.stringify({ service: { name: "configured", port: 1 } }));
     const address = `${await freeLoopback()}.1`;
     client = new ServerProcess({
       program: PROGRAM,
       name: "c1",
       address,
-      folder: join(folder, "c1"),
+      directory: join(directory, "c1"),
       config: { ...SETTINGS, server: false },
     });
     start();
@@ -41,7 +41,7 @@ describe("services of a client agent", { timeout: 400_000 }, () => {
   after(async () => {
     await client.kill();
     await cluster[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const start = (): void =>

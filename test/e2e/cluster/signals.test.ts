@@ -9,18 +9,18 @@ import { createTempDirectory, RunningProgram, removeDirectory } from "../../supp
 import { PROGRAM } from "../../support/programs.ts";
 
 describe("a signal to an agent that is still starting", { timeout: 120_000 }, () => {
-  let folder = "";
+  let directory = "";
   let silent: Server;
 
   before(async () => {
-    folder = createTempDirectory("signals");
+    directory = createTempDirectory("signals");
     silent = createServer();
     silent.listen(8301, `${await freeLoopback()}.1`);
     await once(silent, "listening");
   });
   after(() => {
     silent.close();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   for (const [kind, signal, code] of [
@@ -32,7 +32,7 @@ describe("a signal to an agent that is still starting", { timeout: 120_000 }, ()
       const address = `${await freeLoopback()}.1`;
       const at = silent.address();
       assert(at !== null && typeof at === "object");
-      const data = join(folder, `${kind}-${signal}`);
+      const data = join(directory, `${kind}-${signal}`);
       const pidFile = `${data}.pid`;
       const file = `${data}.json`;
       // The join target accepts the connection but never responds.

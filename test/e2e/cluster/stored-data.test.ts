@@ -15,19 +15,19 @@ const CONFIG = { bootstrap: true, service: { name: "configured", port: 81 } };
 
 describe("data stored by an earlier version", { timeout: 120_000 }, () => {
   it("is fully loaded from a format 1 snapshot and log", async () => {
-    const folder = createTempDirectory("stored");
-    execFileSync("tar", ["-xzf", ARCHIVE, "-C", folder]);
+    const directory = createTempDirectory("stored");
+    execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
     const server = new ServerProcess({
       program: PROGRAM,
       name: "keeper",
       address: `${await freeLoopback()}.1`,
-      folder,
+      directory,
       config: CONFIG,
     });
     try {
       server.start();
       await until("a leader is elected", async () => (await server.api.leader()) !== "", 60_000);
-      const before = parseResponses(readFileSync(join(folder, "expected.txt"), "utf8"));
+      const before = parseResponses(readFileSync(join(directory, "expected.txt"), "utf8"));
       assert(before.size > 5, "the archive contains expected responses");
       for (const [path, expected] of before) {
         await until(
@@ -45,32 +45,32 @@ describe("data stored by an earlier version", { timeout: 120_000 }, () => {
       }
     } finally {
       await server.kill();
-      await removeDirectory(folder);
+      await removeDirectory(directory);
     }
   });
 
   it("is restored from a snapshot archive of format 1", async () => {
-    const folder = createTempDirectory("stored");
-    execFileSync("tar", ["-xzf", ARCHIVE, "-C", folder, "backup.snap", "expected.txt"]);
+    const directory = createTempDirectory("stored");
+    execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory, "backup.snap", "expected.txt"]);
     const server = new ServerProcess({
       program: PROGRAM,
       name: "other",
       address: `${await freeLoopback()}.1`,
-      folder,
+      directory,
       config: CONFIG,
     });
     try {
       server.start();
       await until("a leader is elected", async () => (await server.api.leader()) !== "", 60_000);
       const { status } = await server.api.request("PUT", "/v1/snapshot", {
-        body: readFileSync(join(folder, "backup.snap")),
+        body: readFileSync(join(directory, "backup.snap")),
       });
       assert.equal(status, 200);
       assert.equal(await server.api.get("config/key20"), "value 20");
       assert.equal(await server.api.get("lock/leader"), "held");
     } finally {
       await server.kill();
-      await removeDirectory(folder);
+      await removeDirectory(directory);
     }
   });
 });
@@ -93,12 +93,12 @@ function isEquivalent(a: unknown, b: unknown): boolean {
  * Removes fields that change after a restart or an address change. This includes the status of TTL
  * checks, which are critical until their next update.
  */
-function normalize(answer: unknown): unknown {
+function normalize(response: unknown): unknown {
   const replacer = (key: string, value: unknown): unknown => {
     if (/^(Address|TaggedAddresses|ModifyIndex|Output)$/.test(key)) return undefined;
     const isTtlCheck =
       typeof value === "object" && value !== null && "Type" in value && value.Type === "ttl";
     return isTtlCheck ? { ...value, Type: "its program reports", Status: undefined } : value;
   };
-  return JSON.parse(JSON.stringify(answer, replacer));
+  return JSON.parse(JSON.stringify(response, replacer));
 }

@@ -60,29 +60,29 @@ async function withArchive(
   members: readonly string[],
   body: (server: ServerProcess, expected: Expected) => Promise<void>,
 ): Promise<void> {
-  const folder = createTempDirectory("stored");
+  const directory = createTempDirectory("stored");
   execFileSync("tar", [
     "-xzf",
     ARCHIVE,
     "--no-same-owner",
     "-C",
-    folder,
+    directory,
     "expected.json",
     ...members,
   ]);
-  const expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expected;
+  const expected = JSON.parse(readFileSync(join(directory, "expected.json"), "utf8")) as Expected;
   const server = new ServerProcess({
     program: PROGRAM,
     name: "keeper",
     address: `${await freeLoopback()}.1`,
-    folder,
+    directory,
     config: CONFIG,
   });
   try {
     await withLogs([server], () => body(server, expected));
   } finally {
     await removeServices(server).finally(() => server.kill());
-    removeDirectory(folder);
+    removeDirectory(directory);
   }
 }
 
@@ -105,7 +105,7 @@ async function checkWorks(server: ServerProcess, { appToken }: Expected): Promis
       ({ Status }) => Status.State === "running",
     );
     const fresh = running.filter(
-      ({ ID }) => !readFileSync(join(server.folder, "expected.json"), "utf8").includes(ID),
+      ({ ID }) => !readFileSync(join(server.directory, "expected.json"), "utf8").includes(ID),
     );
     return (
       fresh.length === 2 &&
@@ -146,7 +146,7 @@ describe("an encrypted swarm stored by d1cff22", { timeout: 300_000 }, () => {
         /KVORUM_HTTP_TOKEN=(\S+)/.exec(
           await cli(PROGRAM, server, "init", "--listen-addr", server.address),
         )?.[1] ?? assert.fail();
-      await cli(PROGRAM, server, "snapshot", "restore", join(server.folder, "backup.snap"));
+      await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
       server.api.token = expected.managementToken;
       // The new cluster keeps its own identity, nodes and node tokens.
       const replaced = ["engine/swarm", "engine/nodes", "engine/tasks", "acl/tokens"];

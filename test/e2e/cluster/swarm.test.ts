@@ -23,13 +23,13 @@ interface AccessToken {
  * Three standalone agents, each with its own address, that form a swarm with ACLs through the CLI.
  */
 describe("a swarm of three agents", { timeout: 400_000 }, () => {
-  let folder = "";
+  let directory = "";
   let net = "";
   let accessToken = "";
   const agents: RunningProgram[] = [];
 
   before(async () => {
-    folder = createTempDirectory("swarm");
+    directory = createTempDirectory("swarm");
     net = await freeLoopback();
     for (const number of [1, 2, 3]) agents.push(start(number));
     for (const number of [1, 2, 3])
@@ -43,7 +43,7 @@ describe("a swarm of three agents", { timeout: 400_000 }, () => {
     // killed.
     for (const number of [1, 2, 3]) await tryCommand(number, "swarm", "leave", "--force");
     for (const agent of agents) await agent.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   function start(number: number): RunningProgram {
@@ -51,7 +51,7 @@ describe("a swarm of three agents", { timeout: 400_000 }, () => {
     const args = [
       "agent",
       `-node=n${number}`,
-      `-data-dir=${join(folder, String(number))}`,
+      `-data-dir=${join(directory, String(number))}`,
       `-bind=${address}`,
       `-client=${address}`,
       "-dns-port=-1",
@@ -59,7 +59,7 @@ describe("a swarm of three agents", { timeout: 400_000 }, () => {
     return new RunningProgram({
       command: PROGRAM,
       args: [...args, "-engine=none", "-enable-process-tasks"],
-      logFile: join(folder, `log${number}`),
+      logFile: join(directory, `log${number}`),
     });
   }
 

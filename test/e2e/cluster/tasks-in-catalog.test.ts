@@ -32,13 +32,13 @@ interface Instance {
 }
 
 describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
-  let folder = "";
+  let directory = "";
   let address = "";
   let agent: RunningProgram;
   let api: Api;
 
   before(async () => {
-    folder = createTempDirectory("tasks-in-catalog");
+    directory = createTempDirectory("tasks-in-catalog");
     address = `${await freeLoopback()}.1`;
     const args = [
       "agent",
@@ -48,26 +48,26 @@ describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
       "-dns-port=-1",
       "-engine=none",
     ];
-    agent = new RunningProgram({ command: PROGRAM, args, logFile: join(folder, "log") });
+    agent = new RunningProgram({ command: PROGRAM, args, logFile: join(directory, "log") });
     api = new Api(address);
     await until("a leader", async () => (await api.leader()) !== "");
   });
   after(async () => {
     api.close();
     await agent.terminate();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("are registered with port, tags and health while running, and deregistered before SIGTERM", async () => {
-    const note = join(folder, "note");
-    writeFileSync(join(folder, "server.js"), SERVER);
+    const note = join(directory, "note");
+    writeFileSync(join(directory, "server.js"), SERVER);
     const spec = {
       Name: "shop",
       Labels: { "traefik.enable": "true", blue: "" },
       TaskTemplate: {
         ContainerSpec: {
           Image: "process",
-          Args: [process.execPath, join(folder, "server.js")],
+          Args: [process.execPath, join(directory, "server.js")],
           Env: [`AGENT=http://${address}:8500`, `NOTE=${note}`],
           Healthcheck: {
             Test: ["CMD-SHELL", 'node -e "fetch(\\"http://127.0.0.1:$PORT\\")"'],

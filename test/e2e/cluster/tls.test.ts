@@ -16,8 +16,8 @@ import { Writers } from "./writers.ts";
 
 describe("TLS between agents", { timeout: 240_000 }, () => {
   it("can be rolled out server by server under load, after which clients use auto_encrypt", async () => {
-    const folder = createTempDirectory("tls");
-    const files = await writeCertificates(folder);
+    const directory = createTempDirectory("tls");
+    const files = await writeCertificates(directory);
     await using cluster = await Cluster.form({ servers: 3 });
     await using writers = new Writers(cluster, 4);
     const { cert_file: _, key_file: _k, ...authority } = files;
@@ -51,7 +51,7 @@ describe("TLS between agents", { timeout: 240_000 }, () => {
       program: PROGRAM,
       name: "client",
       address: first.address.replace(/\d+$/, "9"),
-      folder: join(folder, "client"),
+      directory: join(directory, "client"),
       config: {
         server: false,
         retry_join: [first.address],
@@ -70,17 +70,17 @@ describe("TLS between agents", { timeout: 240_000 }, () => {
     await writers.stop();
     await writers.check();
     assert.deepEqual([...writers.unsure.keys()], [], "no write failed during the rollout");
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 });
 
 describe("auto_config", { timeout: 120_000 }, () => {
   it("configures a client from a signed token and persists the result for restarts", async () => {
-    const folder = createTempDirectory("auto-config");
+    const directory = createTempDirectory("auto-config");
     const network = await freeLoopback();
-    const { cert_file, key_file, ca_file } = await writeCertificates(folder);
+    const { cert_file, key_file, ca_file } = await writeCertificates(directory);
     const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
-    const tokenFile = join(folder, "jwt");
+    const tokenFile = join(directory, "jwt");
     writeFileSync(
       tokenFile,
       await new SignJWT({ node: "client" })
@@ -91,7 +91,7 @@ describe("auto_config", { timeout: 120_000 }, () => {
     );
     const master = randomUUID();
     const gossipKey = randomBytes(32).toString("base64");
-    const keyFile = join(folder, "disk.key");
+    const keyFile = join(directory, "disk.key");
     writeFileSync(keyFile, randomBytes(32).toString("base64"));
     const method = {
       jwt_validation_pub_keys: [publicKey.export({ type: "spki", format: "pem" })],
@@ -102,7 +102,7 @@ describe("auto_config", { timeout: 120_000 }, () => {
       program: PROGRAM,
       name: "server",
       address: `${network}.1`,
-      folder: join(folder, "server"),
+      directory: join(directory, "server"),
       config: {
         ...{ bootstrap: true, encrypt: gossipKey, cert_file, key_file, ca_file },
         ...{ verify_incoming_rpc: true, verify_outgoing: true, verify_server_hostname: true },
@@ -114,7 +114,7 @@ describe("auto_config", { timeout: 120_000 }, () => {
       program: PROGRAM,
       name: "client",
       address: `${network}.2`,
-      folder: join(folder, "client"),
+      directory: join(directory, "client"),
       config: {
         server: false,
         ca_file,
@@ -142,7 +142,7 @@ describe("auto_config", { timeout: 120_000 }, () => {
       assert.equal(body.toString().split("Auto Config Token for Node").length, 2);
 
       await client.kill();
-      const files = readTree(client.dataFolder);
+      const files = readTree(client.dataDirectory);
       assert.ok(files.has("auto-config.json"));
       for (const [path, content] of files)
         assert.ok(
@@ -155,14 +155,14 @@ describe("auto_config", { timeout: 120_000 }, () => {
     } finally {
       await client.kill();
       await server.kill();
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 });
 
 /** Writes a CA and a server certificate like `kvorum tls`, and returns the matching settings. */
 async function writeCertificates(
-  folder: string,
+  directory: string,
 ): Promise<Readonly<Record<"ca_file" | "cert_file" | "key_file", string>>> {
   const now = Date.now() - 60_000;
   const authority = await createAgentCa({ days: 2, now, permittedDomains: [] });
@@ -178,8 +178,8 @@ async function writeCertificates(
     now,
   });
   const at = (name: string, text: string): string => {
-    writeFileSync(join(folder, name), text);
-    return join(folder, name);
+    writeFileSync(join(directory, name), text);
+    return join(directory, name);
   };
   return {
     ca_file: at("ca.pem", authority.certificate),
@@ -190,7 +190,7 @@ async function writeCertificates(
 
 /** Adds settings to the file that a server was started with. */
 function reconfigure(server: ServerProcess, settings: Readonly<Record<string, unknown>>): void {
-  const file = join(server.folder, "config.json");
+  const file = join(server.directory, "config.json");
   writeFileSync(
     file,
     JSON.stringify({ ...(JSON.parse(readFileSync(file, "utf8")) as object), ...settings }),

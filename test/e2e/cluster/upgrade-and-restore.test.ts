@@ -106,7 +106,7 @@ class Swarm implements AsyncDisposable {
   }
 
   async waitUntilEncrypted(): Promise<void> {
-    const isComplete = ({ dataFolder }: ServerProcess): boolean =>
+    const isComplete = ({ dataDirectory: dataFolder }: ServerProcess): boolean =>
       readFileSync(join(dataFolder, "encryption.json"), "utf8").includes('"complete":true');
     await until("all disks are encrypted", () => this.servers.every(isComplete));
   }
@@ -135,7 +135,7 @@ class Swarm implements AsyncDisposable {
 
 /** Adds a service that prints its secret, and returns a token that may write only below `app/`. */
 async function deployApplication(swarm: Swarm): Promise<string> {
-  const secretFile = join(swarm.first.folder, "secret");
+  const secretFile = join(swarm.first.directory, "secret");
   writeFileSync(secretFile, SECRET);
   await swarm.run("secret", "create", "password", secretFile);
   const script = 'echo "$(cat "$SECRETS_DIR/password")"; exec sleep 900';
@@ -181,7 +181,7 @@ async function upgrade(swarm: Swarm, writers: Writers): Promise<void> {
 /** Rotates the unlock key, both join tokens, the CA and the gossip key. */
 async function rotateKeys(swarm: Swarm): Promise<void> {
   const wrappedKeys = (server: ServerProcess): string =>
-    readFileSync(join(server.dataFolder, "encryption.json"), "utf8");
+    readFileSync(join(server.dataDirectory, "encryption.json"), "utf8");
   const before = swarm.servers.map(wrappedKeys);
   const unlockKey = await swarm.run("swarm", "unlock-key", "--rotate", "-q");
   assert.notEqual(unlockKey, swarm.unlockKey);
@@ -247,7 +247,7 @@ async function checkWorks(swarm: Swarm, appToken: string): Promise<void> {
     async () =>
       (await swarm.read<readonly unknown[]>("health/service/web?passing")).length === REPLICAS,
   );
-  for (const { api, dataFolder } of swarm.servers) {
+  for (const { api, dataDirectory: dataFolder } of swarm.servers) {
     const status = async (method: string, key: string, token: string): Promise<number> =>
       (
         await api.requestWithRetry(method, `/v1/kv/${key}`, {

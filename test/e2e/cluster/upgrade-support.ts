@@ -47,7 +47,7 @@ export async function cli(
 
 export function readFormat(server: ServerProcess): number {
   return (
-    JSON.parse(readFileSync(join(server.dataFolder, "format.json"), "utf8")) as {
+    JSON.parse(readFileSync(join(server.dataDirectory, "format.json"), "utf8")) as {
       readonly version: number;
     }
   ).version;
@@ -68,7 +68,7 @@ export async function waitUntilHealthy(cluster: Cluster): Promise<void> {
 }
 
 export async function transferLeadership(cluster: Cluster, target: ServerProcess): Promise<void> {
-  const id = readFileSync(join(target.dataFolder, "node-id"), "utf8").trim();
+  const id = readFileSync(join(target.dataDirectory, "node-id"), "utf8").trim();
   await until(`${target.name} leads`, async () => {
     const leader = await cluster.leader();
     if (leader === target) return true;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import type { NodeUsage, ServiceUsageHistory, TaskUsage } from "../../../src/model/index.ts";
-import { asList, getPath } from "../../../src/model/kubernetes/schema/index.ts";
+import { getNestedField, toArrayOrEmpty } from "../../../src/model/kubernetes/schema/index.ts";
 import { QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { buildPodSpec, TestApi } from "../../support/kubernetes-api.ts";
@@ -133,9 +133,9 @@ describe("resource usage of a cluster with ACLs", { timeout: 600_000 }, () => {
   it("serves `kubectl top`", async (t) => {
     const program = findCurrentProgram("kubectl");
     if (program === undefined) return cannotRun(t, "kubectl (kubectl top)");
-    const KUBECONFIG = join(server.folder, "kubeconfig");
+    const KUBECONFIG = join(server.directory, "kubeconfig");
     writeFileSync(KUBECONFIG, await kvorum("kubeconfig", "--namespace=shop"), { mode: 0o600 });
-    const env = { KUBECONFIG, HOME: server.folder };
+    const env = { KUBECONFIG, HOME: server.directory };
     const top = async (args: string): Promise<string> =>
       (await run(program, ["top", ...args.split(" ")], { env })).stdout;
     const nodes = await top("nodes");
@@ -167,9 +167,9 @@ describe("resource usage of a cluster with ACLs", { timeout: 600_000 }, () => {
 
     await using api = await connectKubernetes(team);
     const read = (path: string) => api.send("GET", `/apis/metrics.k8s.io/v1beta1/${path}`);
-    const items = asList((await read("pods")).at("items"));
+    const items = toArrayOrEmpty((await read("pods")).at("items"));
     assert.deepEqual(
-      items.map((item) => getPath(item, "metadata.name")),
+      items.map((item) => getNestedField(item, "metadata.name")),
       ["pair"],
     );
     assert.equal((await read("namespaces/default/pods")).status, 403);

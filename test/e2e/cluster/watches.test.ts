@@ -9,23 +9,23 @@ import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 describe("an agent's watches", { timeout: 400_000 }, () => {
-  let folder = "";
+  let directory = "";
   let server: ServerProcess;
   const recordingHandler = (name: string): readonly string[] => [
     "sh",
     "-c",
-    `echo $CONSUL_INDEX $(cat) >> ${join(folder, name)}`,
+    `echo $CONSUL_INDEX $(cat) >> ${join(directory, name)}`,
   ];
   const readRecorded = (name: string): string =>
-    existsSync(join(folder, name)) ? readFileSync(join(folder, name), "utf8") : "";
+    existsSync(join(directory, name)) ? readFileSync(join(directory, name), "utf8") : "";
 
   before(async () => {
-    folder = createTempDirectory("watching");
+    directory = createTempDirectory("watching");
     server = new ServerProcess({
       program: PROGRAM,
       name: "watching",
       address: `${await freeLoopback()}.1`,
-      folder,
+      directory,
       flags: ["-bootstrap-expect=1"],
       config: {
         watches: [
@@ -40,7 +40,7 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
   });
   after(async () => {
     await server.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("invoke handlers once per key, service or event change, and not again after a restart", async () => {
@@ -83,7 +83,7 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
   });
 
   it("are replaced on reload unless the new configuration is invalid", async () => {
-    const file = join(folder, "config.json");
+    const file = join(directory, "config.json");
     const config = JSON.parse(readFileSync(file, "utf8")) as Record<string, unknown>;
     writeFileSync(
       file,

@@ -121,11 +121,11 @@ export async function readAllKeys(
   server: ServerProcess,
   mode: "stale" | "consistent",
 ): Promise<ReadonlyMap<string, string>> {
-  const answer = await server.api.requestWithRetry("GET", `/v1/kv/?recurse&${mode}`, {
+  const response = await server.api.requestWithRetry("GET", `/v1/kv/?recurse&${mode}`, {
     timeoutMs: 60_000,
   });
-  assert.equal(answer.status, 200, answer.body.toString());
-  const entries = JSON.parse(answer.body.toString()) as readonly {
+  assert.equal(response.status, 200, response.body.toString());
+  const entries = JSON.parse(response.body.toString()) as readonly {
     readonly Key: string;
     readonly Value: string | null;
   }[];
@@ -145,8 +145,8 @@ function difference(
 
 async function tryWrite(api: Api, key: string, value: string): Promise<boolean> {
   try {
-    const answer = await api.request("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 15_000 });
-    return answer.status === 200 && answer.body.toString().trim() === "true";
+    const response = await api.request("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 15_000 });
+    return response.status === 200 && response.body.toString().trim() === "true";
   } catch {
     return false; // no response: the write may or may not have been applied
   }

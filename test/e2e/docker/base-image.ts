@@ -19,12 +19,12 @@ export function missingForBaseImage(): string | undefined {
  * minimal Debian made from locally installed packages. In the image, apt knows these packages but
  * has no sources.
  */
-export function buildBaseImageArchive(folder: string): string {
-  const root = join(folder, "root");
+export function buildBaseImageArchive(directory: string): string {
+  const root = join(directory, "root");
   installDebianRoot(root, PACKAGES);
   mkdirSync(join(root, "usr/local/bin"), { recursive: true });
   copyFileSync(process.execPath, join(root, "usr/local/bin/node"));
-  const archive = join(folder, "base.tar");
+  const archive = join(directory, "base.tar");
   execFileSync("tar", ["-C", root, "-cf", archive, "."]);
   return archive;
 }

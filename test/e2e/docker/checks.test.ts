@@ -42,17 +42,17 @@ describe("Docker checks against a real daemon", { timeout: 120_000 }, () => {
       cannotRun(t, `${missing} (Docker checks)`);
       return;
     }
-    const folder = createTempDirectory("d");
+    const directory = createTempDirectory("d");
     using network = new Network(1);
     const [place] = network.hosts;
     assert(place !== undefined);
-    const agentFolder = join(folder, "agent");
-    mkdirSync(agentFolder);
-    const socket = join(folder, "h1", "s");
+    const agentDirectory = join(directory, "agent");
+    mkdirSync(agentDirectory);
+    const socket = join(directory, "h1", "s");
     const agent = new ServerProcess({
       program: PROGRAM,
       name: "a1",
-      folder: agentFolder,
+      directory: agentDirectory,
       config: {
         bootstrap_expect: 1,
         performance: { raft_multiplier: 1 },
@@ -64,14 +64,14 @@ describe("Docker checks against a real daemon", { timeout: 120_000 }, () => {
     await using daemon = new Daemon({
       ...place,
       name: "h1",
-      folder: join(folder, "h1"),
+      directory: join(directory, "h1"),
       store: `${place.address}:8500`,
     });
     try {
       agent.start();
       await until("the agent accepts writes", () => agent.api.put("ready", "yes"));
       await daemon.start();
-      const image = join(folder, "busybox.tar");
+      const image = join(directory, "busybox.tar");
       await buildBusyboxArchive(image);
       await daemon.docker("import", "-c", 'CMD ["sh"]', image, "busybox:latest");
       await daemon.docker(
@@ -141,7 +141,7 @@ describe("Docker checks against a real daemon", { timeout: 120_000 }, () => {
       assert.match(gone.Output, /No such container: box|is not running|stopped container/);
     } finally {
       await agent.kill();
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 });

@@ -23,7 +23,7 @@ describe("a Docker daemon with --cluster-store=consul://…", { timeout: 400_000
   let cluster: Cluster;
   let store: ServerProcess;
   let daemons: Daemon[] = [];
-  let folder = "";
+  let directory = "";
   const assignedAddresses: string[] = [];
 
   const daemonTest = (name: string, run: (one: Daemon, two: Daemon) => Promise<void>): void => {
@@ -49,23 +49,23 @@ describe("a Docker daemon with --cluster-store=consul://…", { timeout: 400_000
 
   before(async () => {
     if (missing !== undefined) return;
-    folder = createTempDirectory("d");
+    directory = createTempDirectory("d");
     network = new Network(2);
-    mkdirSync(join(folder, "store"));
+    mkdirSync(join(directory, "store"));
     cluster = await Cluster.form({
       servers: 1,
-      folder: join(folder, "store"),
+      directory: join(directory, "store"),
       places: [{ address: network.outside, namespace: undefined }],
     });
     store = await cluster.leader();
-    const image = join(folder, "busybox.tar");
+    const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
     daemons = network.hosts.map(
       (host, at) =>
         new Daemon({
           ...host,
           name: `h${at + 1}`,
-          folder: join(folder, `h${at + 1}`),
+          directory: join(directory, `h${at + 1}`),
           store: `${network.outside}:8500`,
         }),
     );
@@ -86,7 +86,7 @@ describe("a Docker daemon with --cluster-store=consul://…", { timeout: 400_000
     for (const daemon of daemons) await daemon[Symbol.asyncDispose]();
     await cluster?.[Symbol.asyncDispose]();
     network?.[Symbol.dispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   daemonTest(
@@ -213,8 +213,8 @@ describe("a Docker daemon with --cluster-store=consul://…", { timeout: 400_000
 });
 
 async function nodeEntry(store: ServerProcess, daemon: Daemon): Promise<Entry | undefined> {
-  const answer = await store.api.request("GET", `/v1/kv/docker/nodes/${daemon.address}:2376`);
-  return answer.status === 200
-    ? (JSON.parse(answer.body.toString()) as readonly Entry[])[0]
+  const response = await store.api.request("GET", `/v1/kv/docker/nodes/${daemon.address}:2376`);
+  return response.status === 200
+    ? (JSON.parse(response.body.toString()) as readonly Entry[])[0]
     : undefined;
 }

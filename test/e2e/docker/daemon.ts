@@ -72,7 +72,7 @@ export interface DaemonOptions {
    * The daemon's state directory. Keep the path short, because Unix socket paths under it have a
    * length limit.
    */
-  readonly folder: string;
+  readonly directory: string;
   /** The `ip:port` of the cluster store. If unset, containers use a local bridge. */
   readonly store?: string;
   /** CIDR of registries that are accessed without TLS. */
@@ -93,24 +93,24 @@ export class Daemon implements AsyncDisposable {
     this.#options = options;
     this.name = options.name;
     this.address = options.address;
-    mkdirSync(options.folder, { recursive: true });
+    mkdirSync(options.directory, { recursive: true });
   }
 
   /** Starts the daemon and waits until it responds. */
   async start(): Promise<void> {
-    const { folder, name, namespace, store, address, plainRegistries } = this.#options;
-    rmSync(join(folder, "x"), { recursive: true, force: true });
+    const { directory, name, namespace, store, address, plainRegistries } = this.#options;
+    rmSync(join(directory, "x"), { recursive: true, force: true });
     const daemon = [
       ...[
         engineProgram(),
         "--data-root",
-        join(folder, "d"),
+        join(directory, "d"),
         "--exec-root",
-        join(folder, "x"),
+        join(directory, "x"),
         "-H",
         this.host,
         "-p",
-        join(folder, "x.pid"),
+        join(directory, "x.pid"),
       ],
       ...["--userland-proxy=false", "--cgroup-parent", this.#cgroup, "--log-level", "warn"],
       ...storeOptions(store, address),
@@ -131,10 +131,10 @@ export class Daemon implements AsyncDisposable {
         "-c",
         prepare,
         name,
-        join(folder, "x.pid"),
+        join(directory, "x.pid"),
         ...daemon,
       ],
-      logFile: join(folder, "log"),
+      logFile: join(directory, "log"),
       namespace,
       // Enable the overlay driver's compatibility mode for old kernels. Otherwise this Docker build
       // sometimes connects to the cluster store from a container's namespace.
@@ -159,7 +159,7 @@ export class Daemon implements AsyncDisposable {
   }
 
   get socket(): string {
-    return join(this.#options.folder, "s");
+    return join(this.#options.directory, "s");
   }
 
   get #cgroup(): string {
@@ -258,15 +258,15 @@ function storeOptions(store: string | undefined, address: string): readonly stri
 
 /** Builds a `docker import` archive that contains only busybox. */
 export async function buildBusyboxArchive(target: string): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "kv-image-"));
-  mkdirSync(join(folder, "bin"));
-  mkdirSync(join(folder, "tmp"));
-  await copyFile(BUSYBOX, join(folder, "bin", "busybox"));
+  const directory = mkdtempSync(join(tmpdir(), "kv-image-"));
+  mkdirSync(join(directory, "bin"));
+  mkdirSync(join(directory, "tmp"));
+  await copyFile(BUSYBOX, join(directory, "bin", "busybox"));
   const applets = execFileSync(BUSYBOX, ["--list"], { encoding: "utf8" }).trim().split("\n");
   for (const applet of applets)
-    if (applet !== "busybox") symlinkSync("busybox", join(folder, "bin", applet));
-  execFileSync("tar", ["-C", folder, "-cf", target, "."]);
-  rmSync(folder, { recursive: true });
+    if (applet !== "busybox") symlinkSync("busybox", join(directory, "bin", applet));
+  execFileSync("tar", ["-C", directory, "-cf", target, "."]);
+  rmSync(directory, { recursive: true });
 }
 
 function removeCgroup(path: string): boolean {

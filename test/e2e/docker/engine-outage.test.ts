@@ -14,7 +14,7 @@ const missing = missingForEngine();
 const IDLE = ["busybox:1", "sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait"];
 
 describe("a worker with a real engine", { timeout: 400_000 }, () => {
-  const folder = createTempDirectory("o");
+  const directory = createTempDirectory("o");
   let network: Network | undefined;
   let isFrozen = false;
   let hosts: readonly Host[] = [];
@@ -63,10 +63,11 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
     if (missing !== undefined) return;
     network = new Network(2);
     hosts = network.hosts.map(
-      (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(folder, String(at + 1)) }),
+      (host, at) =>
+        new Host({ ...host, name: `h${at + 1}`, directory: join(directory, String(at + 1)) }),
     );
     [manager, worker] = hosts as [Host, Host];
-    const image = join(folder, "busybox.tar");
+    const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
     await Promise.all(
       hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))),
@@ -83,7 +84,7 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
     if (isFrozen) worker.signalEngine("SIGCONT");
     await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
     network?.[Symbol.dispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   engineTest(
@@ -122,7 +123,7 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
   engineTest("removes its former containers after its data directory was emptied", async () => {
     const [former = ""] = await containers(worker, "all");
     await worker.stopAgent();
-    rmSync(join(folder, "2", "k"), { recursive: true });
+    rmSync(join(directory, "2", "k"), { recursive: true });
     await manager.docker("node", "rm", "--force", "h2");
     await worker.startAgent();
     await joinWorker();

@@ -11,21 +11,21 @@ import { createTempDirectory, removeDirectory } from "../../support/processes.ts
 const SCRIPT = join(ROOT, "packaging", "docker", "entrypoint.sh");
 
 describe("the image entrypoint", () => {
-  let folder = "";
+  let directory = "";
 
   before(() => {
-    folder = createTempDirectory("image");
-    const program = join(folder, "program");
+    directory = createTempDirectory("image");
+    const program = join(directory, "program");
     writeFileSync(program, '#!/bin/sh\nfor word in "$@"; do printf "[%s]" "$word"; done\n');
     chmodSync(program, 0o755);
   });
-  after(() => removeDirectory(folder));
+  after(() => removeDirectory(directory));
 
   function start(argv: readonly string[], env: Readonly<Record<string, string>> = {}): string {
     const own = {
-      KVORUM_PROGRAM: join(folder, "program"),
-      CONSUL_DATA_DIR: join(folder, "data"),
-      CONSUL_CONFIG_DIR: join(folder, "config"),
+      KVORUM_PROGRAM: join(directory, "program"),
+      CONSUL_DATA_DIR: join(directory, "data"),
+      CONSUL_CONFIG_DIR: join(directory, "config"),
     };
     const { stdout, stderr, status } = spawnSync("sh", [SCRIPT, ...argv], {
       encoding: "utf8",
@@ -34,22 +34,22 @@ describe("the image entrypoint", () => {
     assert.equal(status, 0, stderr);
     return stdout;
   }
-  const folders = (): string =>
-    `[-data-dir=${join(folder, "data")}][-config-dir=${join(folder, "config")}]`;
+  const directories = (): string =>
+    `[-data-dir=${join(directory, "data")}][-config-dir=${join(directory, "config")}]`;
 
   it("passes Consul image arguments to the agent and adds the data and config directories", () => {
     assert.equal(
       start(["agent", "-dev", "-join=10.0.0.1"]),
-      `[agent]${folders()}[-dev][-join=10.0.0.1]`,
+      `[agent]${directories()}[-dev][-join=10.0.0.1]`,
     );
-    assert.equal(start(["-server", "-bootstrap"]), `[agent]${folders()}[-server][-bootstrap]`);
+    assert.equal(start(["-server", "-bootstrap"]), `[agent]${directories()}[-server][-bootstrap]`);
   });
 
   it("binds to the interfaces set in the environment", () => {
     const out = start(["agent"], { CONSUL_BIND_INTERFACE: "eth0", CONSUL_CLIENT_INTERFACE: "lo" });
     assert.ok(
       out.endsWith(
-        `[agent]${folders()}[-bind={{ GetInterfaceIP "eth0" }}][-client={{ GetInterfaceIP "lo" }}]`,
+        `[agent]${directories()}[-bind={{ GetInterfaceIP "eth0" }}][-client={{ GetInterfaceIP "lo" }}]`,
       ),
       out,
     );
@@ -58,7 +58,7 @@ describe("the image entrypoint", () => {
   it("writes CONSUL_LOCAL_CONFIG verbatim to the config directory", () => {
     const config = '{"datacenter": "x y", "a\\\\b": 1}';
     start(["agent"], { CONSUL_LOCAL_CONFIG: config });
-    assert.equal(readFileSync(join(folder, "config", "local.json"), "utf8"), config);
+    assert.equal(readFileSync(join(directory, "config", "local.json"), "utf8"), config);
   });
 
   it("prefers KVORUM_ variables over CONSUL_ variables", () => {
@@ -78,8 +78,8 @@ describe("the image entrypoint", () => {
 
   it("runs as CONSUL_UID and chowns the directories unless permission management is disabled", (t: TestContext) => {
     if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)");
-    chmodSync(folder, 0o755);
-    const whoami = join(folder, "whoami");
+    chmodSync(directory, 0o755);
+    const whoami = join(directory, "whoami");
     writeFileSync(whoami, "#!/bin/sh\nid -u; id -g; id -G\n", { mode: 0o755 });
     const env = { KVORUM_PROGRAM: whoami, CONSUL_LOCAL_CONFIG: "{}" };
     assert.equal(
@@ -87,7 +87,7 @@ describe("the image entrypoint", () => {
       "7001\n7002\n7002\n",
     );
     for (const path of ["data", "config", "config/local.json"])
-      assert.equal(statSync(join(folder, path)).uid, 7001);
+      assert.equal(statSync(join(directory, path)).uid, 7001);
     assert.match(
       start(["agent"], { ...env, CONSUL_UID: "7001", CONSUL_DISABLE_PERM_MGMT: "" }),
       /^0\n0\n/,
@@ -96,7 +96,7 @@ describe("the image entrypoint", () => {
 
   it("allows ports below 1024 when CONSUL_ALLOW_PRIVILEGED_PORTS is set", (t: TestContext) => {
     if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)");
-    const capabilities = join(folder, "capabilities");
+    const capabilities = join(directory, "capabilities");
     writeFileSync(capabilities, "#!/bin/sh\ngrep CapEff /proc/self/status\n", { mode: 0o755 });
     const env = { KVORUM_PROGRAM: capabilities, CONSUL_UID: "7001" };
     assert.equal(start(["agent"], env), "CapEff:\t0000000000000000\n");

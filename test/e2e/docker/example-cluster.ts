@@ -100,7 +100,7 @@ export class ExampleCluster implements AsyncDisposable {
         new Host({
           ...host,
           name: `h${index + 1}`,
-          folder: join(this.directory, `${index + 1}`),
+          directory: join(this.directory, `${index + 1}`),
           engineCommand: [engineProgram(), `--insecure-registry=${this.registryAddress}`],
           agentFlags: [`-hcl=${FAST_ELECTION_HCL}`, ...(servesUi ? uiFlags : [])],
         }),

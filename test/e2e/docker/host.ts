@@ -17,7 +17,7 @@ export interface HostOptions {
    * The host's state directory. Keep the path short, because Unix socket paths under it have a
    * length limit.
    */
-  readonly folder: string;
+  readonly directory: string;
   /** If false, the host runs only an agent. */
   readonly hasEngine?: boolean;
   /**
@@ -64,7 +64,7 @@ export class Host implements AsyncDisposable {
     this.#options = options;
     this.name = options.name;
     this.address = options.address;
-    mkdirSync(options.folder, { recursive: true });
+    mkdirSync(options.directory, { recursive: true });
   }
 
   async start(): Promise<void> {
@@ -75,11 +75,11 @@ export class Host implements AsyncDisposable {
 
   /** Creates the host's namespaces without starting the engine or the agent. */
   async boot(): Promise<void> {
-    const { folder, namespace } = this.#options;
-    rmSync(join(folder, "x"), { recursive: true, force: true });
+    const { directory, namespace } = this.#options;
+    rmSync(join(directory, "x"), { recursive: true, force: true });
     // Remove the stale PID file. After a power failure, another process may have that PID, and
     // dockerd would refuse to start.
-    rmSync(join(folder, "x.pid"), { force: true });
+    rmSync(join(directory, "x.pid"), { force: true });
     this.#init = new RunningProgram({
       command: "unshare",
       args: [
@@ -94,9 +94,9 @@ export class Host implements AsyncDisposable {
         INIT,
         this.name,
         this.address,
-        join(folder, "resolv.conf"),
+        join(directory, "resolv.conf"),
       ],
-      logFile: join(folder, "init.log"),
+      logFile: join(directory, "init.log"),
       namespace,
     });
     const { pid } = this.#init;
@@ -110,20 +110,20 @@ export class Host implements AsyncDisposable {
 
   /** Starts the engine. By default, containers keep running when the engine stops. */
   async startEngine(): Promise<void> {
-    const { folder } = this.#options;
-    const folders = [
+    const { directory } = this.#options;
+    const directories = [
       "--data-root",
-      join(folder, "d"),
+      join(directory, "d"),
       "--exec-root",
-      join(folder, "x"),
+      join(directory, "x"),
       "-p",
-      join(folder, "x.pid"),
+      join(directory, "x.pid"),
     ];
     const network = ["--userland-proxy=false", "--iptables=false", "--ip6tables=false"];
     const command = this.#options.engineCommand ?? [engineProgram(), ...network, "--live-restore"];
     this.#engine = this.spawn("engine", [
       ...command,
-      ...folders,
+      ...directories,
       "-H",
       this.#socket,
       "--cgroup-parent",
@@ -146,7 +146,7 @@ export class Host implements AsyncDisposable {
   /** Starts the agent without waiting for it. */
   spawnAgent(): void {
     const {
-      folder,
+      directory,
       name,
       address,
       hasEngine = true,
@@ -154,7 +154,7 @@ export class Host implements AsyncDisposable {
     } = this.#options;
     const own = [
       `-node=${name}`,
-      `-data-dir=${join(folder, "k")}`,
+      `-data-dir=${join(directory, "k")}`,
       `-bind=${address}`,
       `-client=${address}`,
       "-dns-port=-1",
@@ -171,7 +171,7 @@ export class Host implements AsyncDisposable {
 
   /** The path of the socket on which the agent serves the Engine API. */
   get agentSocket(): string {
-    return `${this.#options.folder}/a`;
+    return `${this.#options.directory}/a`;
   }
 
   stopEngine(): Promise<void> {
@@ -235,7 +235,7 @@ export class Host implements AsyncDisposable {
     return new RunningProgram({
       command: "nsenter",
       args: [...this.#nsenterArgs(), ...words],
-      logFile: join(this.#options.folder, `${what}.log`),
+      logFile: join(this.#options.directory, `${what}.log`),
     });
   }
 
@@ -253,7 +253,7 @@ export class Host implements AsyncDisposable {
   }
 
   get #socket(): string {
-    return `unix://${this.#options.folder}/s`;
+    return `unix://${this.#options.directory}/s`;
   }
 
   /** The parent cgroup of the host's containers. It is removed with the host. */

@@ -16,7 +16,7 @@ const IDLE = ["sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait"];
  * docker CLI.
  */
 describe("a swarm of real hosts", { timeout: 300_000 }, () => {
-  const folder = createTempDirectory("h");
+  const directory = createTempDirectory("h");
   let network: Network | undefined;
   let hosts: readonly Host[] = [];
 
@@ -24,9 +24,10 @@ describe("a swarm of real hosts", { timeout: 300_000 }, () => {
     if (missing !== undefined) return;
     network = new Network(3);
     hosts = network.hosts.map(
-      (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(folder, String(at + 1)) }),
+      (host, at) =>
+        new Host({ ...host, name: `h${at + 1}`, directory: join(directory, String(at + 1)) }),
     );
-    const image = join(folder, "busybox.tar");
+    const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
     await Promise.all(
       hosts.map(async (host) => {
@@ -39,7 +40,7 @@ describe("a swarm of real hosts", { timeout: 300_000 }, () => {
   after(async () => {
     await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
     network?.[Symbol.dispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const getHost = (number: 1 | 2 | 3): Host => {

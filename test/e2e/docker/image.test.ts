@@ -18,8 +18,8 @@ const missing = missingForDocker() ?? missingForBaseImage();
  * Creates a build context whose first stage copies the local build, because tests have no registry
  * to fetch packages from.
  */
-function createBuildContext(folder: string): string {
-  const context = join(folder, "context");
+function createBuildContext(directory: string): string {
+  const context = join(directory, "context");
   mkdirSync(context, { recursive: true });
   for (const name of ["package.json", "bin", "packaging", "dist"])
     cpSync(join(ROOT, name), join(context, name), { recursive: true });
@@ -38,26 +38,26 @@ function createBuildContext(folder: string): string {
 }
 
 describe("the container image", { timeout: 400_000 }, () => {
-  let folder = "";
+  let directory = "";
   let network: Network;
   let daemon: Daemon;
 
   before(async () => {
     if (missing !== undefined) return;
-    folder = createTempDirectory("i");
+    directory = createTempDirectory("i");
     network = new Network(1);
     const [host] = network.hosts;
     assert(host !== undefined);
-    daemon = new Daemon({ ...host, name: "h1", folder: join(folder, "h1") });
+    daemon = new Daemon({ ...host, name: "h1", directory: join(directory, "h1") });
     await daemon.start();
-    await daemon.docker("import", buildBaseImageArchive(join(folder, "base")), "node:24-slim");
-    await daemon.docker("build", "-q", "-t", "kvorum:check", createBuildContext(folder));
+    await daemon.docker("import", buildBaseImageArchive(join(directory, "base")), "node:24-slim");
+    await daemon.docker("build", "-q", "-t", "kvorum:check", createBuildContext(directory));
   });
   after(async () => {
     if (missing !== undefined) return;
     await daemon[Symbol.asyncDispose]();
     network[Symbol.dispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("passes scripts/image-check", async (t: TestContext) => {

@@ -48,13 +48,13 @@ it("serves routes defined by service labels on a node that runs no tasks", {
     ...first,
     engineCommand,
     name: "h1",
-    folder: join(directory, "1"),
+    directory: join(directory, "1"),
   });
   await using worker = new Host({
     ...second,
     engineCommand,
     name: "h2",
-    folder: join(directory, "2"),
+    directory: join(directory, "2"),
   });
   const image = join(directory, "busybox.tar");
   await Promise.all([buildBusyboxArchive(image), manager.start(), worker.start()]);

@@ -20,27 +20,27 @@ describe("Docker daemons on three servers", { timeout: 400_000 }, () => {
   let network: Network;
   let cluster: Cluster;
   let daemons: Daemon[] = [];
-  let folder = "";
+  let directory = "";
 
   before(async () => {
     if (missing !== undefined) return;
-    folder = createTempDirectory("d");
+    directory = createTempDirectory("d");
     network = new Network(3);
-    mkdirSync(join(folder, "store"));
+    mkdirSync(join(directory, "store"));
     cluster = await Cluster.form({
       servers: 3,
-      folder: join(folder, "store"),
+      directory: join(directory, "store"),
       places: network.hosts,
       config: { performance: { raft_multiplier: 5 } },
     });
-    const image = join(folder, "busybox.tar");
+    const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
     daemons = network.hosts.map(
       (host, at) =>
         new Daemon({
           ...host,
           name: `h${at + 1}`,
-          folder: join(folder, `h${at + 1}`),
+          directory: join(directory, `h${at + 1}`),
           store: `${host.address}:8500`,
         }),
     );
@@ -58,7 +58,7 @@ describe("Docker daemons on three servers", { timeout: 400_000 }, () => {
     for (const daemon of daemons) await daemon[Symbol.asyncDispose]();
     await cluster?.[Symbol.asyncDispose]();
     network?.[Symbol.dispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("can create networks after the leader is killed, and only the leader's daemon is deregistered", async (t) => {
@@ -101,8 +101,8 @@ describe("Docker daemons on three servers", { timeout: 400_000 }, () => {
 /** Returns the daemon addresses registered under docker/nodes. */
 async function listRegisteredDaemons(cluster: Cluster): Promise<readonly string[]> {
   const server: ServerProcess = await cluster.leader();
-  const answer = await server.api.request("GET", "/v1/kv/docker/nodes/?keys");
-  if (answer.status !== 200) return [];
-  const keys = JSON.parse(answer.body.toString()) as readonly string[];
+  const response = await server.api.request("GET", "/v1/kv/docker/nodes/?keys");
+  if (response.status !== 200) return [];
+  const keys = JSON.parse(response.body.toString()) as readonly string[];
   return keys.map((key) => key.slice("docker/nodes/".length).replace(/:\d+$/, ""));
 }

@@ -31,13 +31,13 @@ function get(address: string, port: number): Promise<string> {
 // The engines manage iptables, as they do by default. The second host forwards published ports in
 // the kernel.
 describe("networking on hosts upgraded from the previous release", { timeout: 600_000 }, () => {
-  const folder = createTempDirectory("n");
+  const directory = createTempDirectory("n");
   let network: Network | undefined;
   let hosts: readonly Host[] = [];
   after(async () => {
     await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
     network?.[Symbol.dispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const container = (host: Host, service: string): Promise<string> =>
@@ -88,14 +88,14 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
       return new Host({
         ...host,
         name: `h${index + 1}`,
-        folder: join(folder, String(index + 1)),
+        directory: join(directory, String(index + 1)),
         engineCommand: [engineProgram()],
         agentFlags,
       });
     });
     const [first, second] = hosts;
     assert(first !== undefined && second !== undefined);
-    const image = join(folder, "busybox.tar");
+    const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
     for (const host of hosts) host.program = program;
     await Promise.all(hosts.map((host) => host.start()));
@@ -192,7 +192,7 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
     "starts tasks on an existing network after the agent has lost its record of it",
     async (first) => {
       await first.stopAgent();
-      rmSync(join(folder, "1", "k", "overlay.json"));
+      rmSync(join(directory, "1", "k", "overlay.json"));
       await first.startAgent();
       await until(
         "the manager is back",

@@ -14,19 +14,19 @@ describe("an agent without root that can use a Docker engine", { timeout: 300_00
     const missing = missingForEngine();
     if (missing !== undefined)
       return cannotRun(t, `${missing} (secrets of containers without root)`);
-    const folder = createTempDirectory("rootless");
-    t.after(() => removeDirectory(folder));
+    const directory = createTempDirectory("rootless");
+    t.after(() => removeDirectory(directory));
     using network = new Network(1);
     const [host] = network.hosts;
     assert(host !== undefined);
-    await using daemon = new Daemon({ name: "engine", ...host, folder: join(folder, "d") });
+    await using daemon = new Daemon({ name: "engine", ...host, directory: join(directory, "d") });
     await daemon.start();
-    await buildBusyboxArchive(join(folder, "busybox.tar"));
-    await daemon.docker("import", join(folder, "busybox.tar"), "busybox:latest");
+    await buildBusyboxArchive(join(directory, "busybox.tar"));
+    await daemon.docker("import", join(directory, "busybox.tar"), "busybox:latest");
     // This has the same effect as adding the user to the docker group.
     const socket = daemon.host.slice("unix://".length);
     chmodSync(socket, 0o666);
-    for (let path = dirname(socket); path.startsWith(folder); path = dirname(path))
+    for (let path = dirname(socket); path.startsWith(directory); path = dirname(path))
       chmodSync(path, 0o711);
 
     await using user = new OrdinaryUser();

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import type { Overview, Problem } from "../../../src/model/index.ts";
-import { getPath } from "../../../src/model/kubernetes/schema/index.ts";
+import type { ClusterOverview, ClusterProblem } from "../../../src/model/index.ts";
+import { getNestedField } from "../../../src/model/kubernetes/schema/index.ts";
 import { Api } from "../../support/api.ts";
 import { APPS, buildDeployment, buildPodSpec, TestApi } from "../../support/kubernetes-api.ts";
 import { cannotRun } from "../../support/missing.ts";
@@ -33,7 +33,7 @@ describe("a container that runs out of memory", { timeout: 600_000 }, () => {
     if (missing !== undefined) return;
     network = new Network(1);
     const place = network.hosts[0] ?? assert.fail("no host");
-    const host = new Host({ ...place, name: "h1", folder: join(directory, "1") });
+    const host = new Host({ ...place, name: "h1", directory: join(directory, "1") });
     running = { host, api: new Api(host.address) };
     await host.start();
     await host.command("ip", "route", "del", "default");
@@ -63,12 +63,12 @@ describe("a container that runs out of memory", { timeout: 600_000 }, () => {
   function waitForProblem(
     host: Host,
     service: string,
-    isWanted: (problem: Problem) => boolean,
-  ): Promise<Problem> {
+    isWanted: (problem: ClusterProblem) => boolean,
+  ): Promise<ClusterProblem> {
     return until(
       `the overview lists the problem of ${service}`,
       async () => {
-        const overview: Overview = JSON.parse(
+        const overview: ClusterOverview = JSON.parse(
           await request(host, `internal/ui/overview?service=${service}`),
         );
         return overview.Problems.find(isWanted) ?? assert.fail(JSON.stringify(overview.Problems));
@@ -152,7 +152,7 @@ describe("a container that runs out of memory", { timeout: 600_000 }, () => {
     const credentials: unknown = JSON.parse(
       await request(host, "kubernetes/credentials", "-XPUT", "-d{}"),
     );
-    const read = (key: string): string => String(getPath(credentials, key));
+    const read = (key: string): string => String(getNestedField(credentials, key));
     await using kubernetes = TestApi.connect(
       read("Server"),
       read("CertificateAuthority"),

@@ -28,7 +28,7 @@ const PATTERN = { byte: "6b", text: "k".repeat(16) };
 
 /** The tests use three hosts. Two run a Docker Engine, and the third runs only the leader. */
 describe("overlay networks across real hosts", { timeout: 200_000 }, () => {
-  const folder = createTempDirectory("o");
+  const directory = createTempDirectory("o");
   let network: Network | undefined;
   let hosts: readonly Host[] = [];
 
@@ -40,11 +40,11 @@ describe("overlay networks across real hosts", { timeout: 200_000 }, () => {
         new Host({
           ...host,
           name: `h${at + 1}`,
-          folder: join(folder, String(at + 1)),
+          directory: join(directory, String(at + 1)),
           hasEngine: at < 2,
         }),
     );
-    const image = join(folder, "busybox.tar");
+    const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
     await Promise.all(hosts.map((host) => host.start()));
     await Promise.all(
@@ -79,10 +79,10 @@ describe("overlay networks across real hosts", { timeout: 200_000 }, () => {
         `${getHost(3).address}:2377`,
       );
     await until("all managers are voters", async () => {
-      const answer = await fetch(
+      const response = await fetch(
         `http://${getHost(3).address}:8500/v1/operator/raft/configuration`,
       );
-      const { Servers } = (await answer.json()) as {
+      const { Servers } = (await response.json()) as {
         readonly Servers: readonly { readonly Voter: boolean }[];
       };
       return Servers.length === 3 && Servers.every(({ Voter }) => Voter);
@@ -91,7 +91,7 @@ describe("overlay networks across real hosts", { timeout: 200_000 }, () => {
   after(async () => {
     await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
     network?.[Symbol.dispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const getHost = (number: 1 | 2 | 3): Host => {
@@ -169,8 +169,14 @@ describe("overlay networks across real hosts", { timeout: 200_000 }, () => {
    * Sends two requests to a name from the first host and counts the distinct tasks that respond.
    */
   const countResponders = async (service: string, name: string): Promise<number> => {
-    const ask = `for time in 1 2; do printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout 5 nc ${name} 80 | tail -n 1; done; true`;
-    const output = await getHost(1).engine("exec", await container(1, service), "sh", "-c", ask);
+    const request = `for time in 1 2; do printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout 5 nc ${name} 80 | tail -n 1; done; true`;
+    const output = await getHost(1).engine(
+      "exec",
+      await container(1, service),
+      "sh",
+      "-c",
+      request,
+    );
     return new Set(output.split("\n").filter((line) => line !== "")).size;
   };
   /** Counts the packets that reached the second host with the payload in plaintext. */

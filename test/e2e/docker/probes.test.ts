@@ -47,7 +47,7 @@ it("updates catalog health from a readiness probe on an internal overlay network
   await using host = new Host({
     ...place,
     name: "h1",
-    folder: join(directory, "1"),
+    directory: join(directory, "1"),
     hasEngine: true,
   });
   const image = join(directory, "busybox.tar");

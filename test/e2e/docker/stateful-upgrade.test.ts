@@ -137,7 +137,7 @@ describe("a web service and a database deployed by the previous release", () => 
         new Host({
           ...host,
           name: `h${at + 1}`,
-          folder: join(directory, `${at + 1}`),
+          directory: join(directory, `${at + 1}`),
           engineCommand: [engineProgram()],
           agentFlags: AGENT_FLAGS,
         }),

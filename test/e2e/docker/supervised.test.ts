@@ -53,7 +53,7 @@ before(async () => {
   network = new Network(1);
   const [host] = network.hosts;
   assert(host !== undefined);
-  daemon = new Daemon({ name: "engine", ...host, folder: join(directory, "d") });
+  daemon = new Daemon({ name: "engine", ...host, directory: join(directory, "d") });
   await daemon.start();
   const image = join(directory, "busybox.tar");
   await buildBusyboxArchive(image);

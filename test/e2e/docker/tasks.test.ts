@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import {
+  buildTaskName,
   type ConfigRow,
   type ContainerSpec,
   type LogLine,
   type NetworkRow,
   type SecretRow,
   type TaskRow,
-  taskName,
 } from "../../../src/model/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
@@ -42,7 +42,7 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
     daemon = new Daemon({
       name: "engine",
       ...host,
-      folder: join(directory, "d"),
+      directory: join(directory, "d"),
       plainRegistries: `${network.outside}/32`,
     });
     await daemon.start();
@@ -139,7 +139,7 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
         async () => (await sandboxes(engine, "-a")).join() === sandbox,
         60_000,
       );
-      await engine.docker("kill", taskName(plain));
+      await engine.docker("kill", buildTaskName(plain));
       await until(
         "the sandbox is removed with its task",
         async () => (await sandboxes(engine, "-a")).length === 0,
@@ -403,13 +403,13 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
     "keep running across an agent restart and are adopted",
     async (servers, engine, start) => {
       const node = start();
-      const [one, dies, stranger] = [idle(), idle(), idle()];
-      for (const each of [one, dies, stranger]) servers.assign(each);
-      for (const each of [one, dies, stranger]) await servers.reached(each.id, "running");
+      const [one, dies, outsider] = [idle(), idle(), idle()];
+      for (const each of [one, dies, outsider]) servers.assign(each);
+      for (const each of [one, dies, outsider]) await servers.reached(each.id, "running");
       await node[Symbol.asyncDispose]();
       assert.equal((await engine.docker("ps", "-q")).split("\n").length, 3);
       await engine.docker("kill", `web.1.${dies.id}`);
-      servers.forget(stranger.id);
+      servers.forget(outsider.id);
 
       const next = start();
       assert.equal((await servers.ended(dies.id)).error, "task: non-zero exit (137)");
@@ -417,7 +417,7 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
       await until(
         "the deleted task's container is removed",
         async () =>
-          (await engine.docker("ps", "-a", "--format", "{{.Names}}")).includes(stranger.id) ===
+          (await engine.docker("ps", "-a", "--format", "{{.Names}}")).includes(outsider.id) ===
           false,
       );
       assert.equal(servers.states.get(one.id)?.at(-1), "running");
@@ -434,9 +434,9 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
       const auth = Buffer.from(
         JSON.stringify({ username: "me", password: "secret", serveraddress: host }),
       ).toString("base64url");
-      const stranger = idle({ Image: image });
-      servers.assign(stranger);
-      assert.match((await servers.ended(stranger.id)).error, /^No such image: /);
+      const outsider = idle({ Image: image });
+      servers.assign(outsider);
+      assert.match((await servers.ended(outsider.id)).error, /^No such image: /);
       const [one, other] = [1, 2].map(() =>
         idle({ Image: image, PullOptions: { RegistryAuth: auth } }),
       ) as [TaskRow, TaskRow];

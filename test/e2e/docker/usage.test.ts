@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, it } from "node:test";
-import { fetchEngineCounters } from "../../../src/agent/usage/engine-stats.ts";
-import { Engine, parseDockerHost } from "../../../src/lib/docker-client/index.ts";
+import { fetchContainerStats } from "../../../src/agent/usage/engine-stats.ts";
+import { DockerClient, parseDockerHost } from "../../../src/lib/docker-client/index.ts";
 import { realClock } from "../../../src/lib/platform/index.ts";
 import { parseByteSize } from "../../../src/lib/util/byte-size.ts";
 import type { ResourceUsage } from "../../../src/model/index.ts";
@@ -41,7 +41,7 @@ it("measures a container within 10% of `docker stats`", { timeout: 600_000 }, as
   using network = new Network(1);
   const [slot] = network.hosts;
   assert(slot !== undefined);
-  await using host = new Host({ ...slot, name: "h1", folder: join(directory, "1") });
+  await using host = new Host({ ...slot, name: "h1", directory: join(directory, "1") });
   const image = join(directory, "busybox.tar");
   await Promise.all([buildBusyboxArchive(image), host.start()]);
   await host.engine("import", image, "busybox:1");
@@ -55,7 +55,7 @@ it("measures a container within 10% of `docker stats`", { timeout: 600_000 }, as
     async () => (await host.engine("ps", "-q", "--no-trunc", "-f", "name=busy")) || undefined,
     WAIT_MS,
   );
-  using engine = new Engine(parseDockerHost(`unix://${directory}/1/s`), realClock);
+  using engine = new DockerClient(parseDockerHost(`unix://${directory}/1/s`), realClock);
 
   // The two tools average over different periods, so a busy machine can need several attempts.
   const agree = async (): Promise<boolean> => {
@@ -64,7 +64,7 @@ it("measures a container within 10% of `docker stats`", { timeout: 600_000 }, as
     assert(expected.memoryBytes > 20e6 && expected.cpuCores > 0, "the script is still starting");
     assertClose(task?.usage?.cpuCores, expected.cpuCores, "CPU");
     assertClose(task?.usage?.memoryBytes, expected.memoryBytes, "memory");
-    const fallback = await fetchEngineCounters(engine, container);
+    const fallback = await fetchContainerStats(engine, container);
     assertClose(fallback?.memoryBytes, expected.memoryBytes, "memory from the stats API");
     t.diagnostic(JSON.stringify({ docker: expected, kvorum: task?.usage }));
     return true;

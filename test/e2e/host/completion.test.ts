@@ -8,7 +8,7 @@ import {
   buildBashCompletion,
   buildFishCompletion,
   buildZshCompletion,
-  buildZshrcCompletion,
+  buildZshrcSnippet,
 } from "../../../src/cli/completion/scripts.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
@@ -86,24 +86,24 @@ describe("-autocomplete-install", () => {
 
 describe("shell integration", () => {
   const program = join(ROOT, "bin/kvorum");
-  let folder = "";
+  let directory = "";
   before(() => {
-    folder = createTempDirectory("shells");
-    writeFileSync(join(folder, "kept.json"), "");
-    writeFileSync(join(folder, "kvorum.bash"), buildBashCompletion(program));
-    writeFileSync(join(folder, "kvorum.fish"), buildFishCompletion(program));
-    writeFileSync(join(folder, "_kvorum"), buildZshCompletion(program));
-    writeFileSync(join(folder, ".zshrc"), buildZshrcCompletion(program));
+    directory = createTempDirectory("shells");
+    writeFileSync(join(directory, "kept.json"), "");
+    writeFileSync(join(directory, "kvorum.bash"), buildBashCompletion(program));
+    writeFileSync(join(directory, "kvorum.fish"), buildFishCompletion(program));
+    writeFileSync(join(directory, "_kvorum"), buildZshCompletion(program));
+    writeFileSync(join(directory, ".zshrc"), buildZshrcSnippet(program));
   });
-  after(() => removeDirectory(folder));
+  after(() => removeDirectory(directory));
 
   /** Runs a script in `shell` and returns its output. */
   const runScript = (shell: string, script: string): string =>
     execFileSync(shell, ["-c", script], {
-      cwd: folder,
+      cwd: directory,
       encoding: "utf8",
       timeout: 20_000,
-      env: { ...process.env, HOME: folder, PATH: `${join(ROOT, "bin")}:${process.env["PATH"]}` },
+      env: { ...process.env, HOME: directory, PATH: `${join(ROOT, "bin")}:${process.env["PATH"]}` },
     });
   const shellTest = (shell: string, name: string, run: () => void): void => {
     it(`${shell} ${name}`, (t) =>
@@ -127,7 +127,7 @@ describe("shell integration", () => {
   /** Types a line and a tab into zsh with the given settings, and returns the completed line. */
   const completeInZsh = (settings: string, line: string): string => {
     const setup = `PS1=; autoload -U compinit; compinit -u -C; ${settings}\nshow() { echo "<$BUFFER>" }; zle -N show; bindkey '^G' show`;
-    writeFileSync(join(folder, "setup.zsh"), setup);
+    writeFileSync(join(directory, "setup.zsh"), setup);
     const script = `zmodload zsh/zpty; zpty -b z zsh -f -i; zpty -w z ". ./setup.zsh; echo READ''Y"; zpty -r -m z out '*READY*'
       zpty -w -n z $'${line}\\t\\a'; zpty -r -m z out '*<*>*'; print -r -- $out; zpty -d z`;
     return /<(.*)>/.exec(runScript("zsh", script))?.[1] ?? "";

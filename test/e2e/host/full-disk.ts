@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Entry } from "../../../src/cluster/raft/index.ts";
+import type { RaftLogEntry } from "../../../src/cluster/raft/index.ts";
 import { openLevelDbStorage } from "../../../src/cluster/storage/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
@@ -18,15 +18,15 @@ import {
 } from "../../unit/cluster/storage/fixture.ts";
 
 const [mount = ""] = process.argv.slice(2);
-const folder = join(mount, "data");
+const directory = join(mount, "data");
 const ballast = join(mount, "ballast");
 await writeFile(ballast, Buffer.alloc(20 * 1024 * 1024));
 const platform = createRealPlatform(new Scope(), {
   log: { level: "warn", write: (text) => void process.stderr.write(text) },
 });
 
-const acknowledged: Entry[] = [];
-const storage = await openLevelDbStorage({ platform, folder });
+const acknowledged: RaftLogEntry[] = [];
+const storage = await openLevelDbStorage({ platform, directory });
 await storage.log.load();
 await storage.log.write(batch([], { hardState: hardState(1, "voted") }));
 let failure: unknown;
@@ -56,7 +56,7 @@ await storage[Symbol.asyncDispose]();
 // Free as much space as the data takes, because LevelDB writes new tables before deleting the old
 // ones.
 await rm(ballast);
-const again = await openLevelDbStorage({ platform, folder });
+const again = await openLevelDbStorage({ platform, directory });
 const stored = await again.log.load();
 assertEntries(stored.entries.slice(0, acknowledged.length), acknowledged);
 assert.deepEqual(stored.hardState, hardState(1, "voted"));

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
-import type { Backend } from "../../../src/agent/network/proxy/balancer.ts";
+import type { ProxyBackend } from "../../../src/agent/network/proxy/balancer.ts";
 import { KernelForwarder } from "../../../src/agent/network/proxy/kernel-path.ts";
 import type { KernelRoute } from "../../../src/agent/network/proxy/kernel-rules.ts";
 import { ForwardingPathSelector } from "../../../src/agent/network/proxy/path-selector.ts";
@@ -47,20 +47,20 @@ const rules = (): readonly string[] =>
 const machine = spawn("unshare", ["--net", process.execPath, "-e", MACHINE], {
   stdio: ["pipe", "pipe", "inherit"],
 });
-const answers = createInterface(machine.stdout)[Symbol.asyncIterator]();
+const responses = createInterface(machine.stdout)[Symbol.asyncIterator]();
 const runOnPeer = (...args: readonly string[]): string =>
   run("nsenter", "--net", "--target", String(machine.pid), ...args);
 const platform = createRealPlatform(new Scope(), {
   log: { level: "warn", write: (line) => console.error(line) },
 });
 const options = { ...platform, logger: platform.log.logger };
-const task = (port: number, host = "10.9.0.2"): Backend => ({
+const task = (port: number, host = "10.9.0.2"): ProxyBackend => ({
   taskId: `${host}:${port}`,
   host,
   port,
   isLocal: host === "10.9.0.1",
 });
-const route = (...backends: readonly Backend[]): KernelRoute => ({
+const route = (...backends: readonly ProxyBackend[]): KernelRoute => ({
   protocol: "tcp",
   port: 8080,
   backends,
@@ -73,7 +73,7 @@ async function client(
   host = "10.9.0.1",
 ): Promise<string> {
   machine.stdin.write(`${verb} ${host}\n`);
-  return String((await answers.next()).value);
+  return String((await responses.next()).value);
 }
 
 async function clients(count: number, host?: string): Promise<readonly string[]> {
@@ -131,7 +131,7 @@ async function connectMachines(): Promise<void> {
     "--to-destination",
     "10.9.0.1:83",
   );
-  await answers.next();
+  await responses.next();
 }
 
 async function testRoundRobin(): Promise<unknown> {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readlinkSync } from "node:fs";
 import { it } from "node:test";
 import { dialInNamespace } from "../../../src/lib/platform/index.ts";
-import { RealWebClient } from "../../../src/lib/platform/web-client.ts";
+import { NodeOutboundHttpClient } from "../../../src/lib/platform/web-client.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
 
@@ -31,7 +31,7 @@ it("connects to a server that is reachable only from another network namespace",
   const own = readlinkSync("/proc/self/ns/net");
   const namespace = `/proc/${server.pid}/ns/net`;
   const limits = { timeoutMs: 60_000, signal: new AbortController().signal };
-  const { body } = await new RealWebClient().ask({
+  const { body } = await new NodeOutboundHttpClient().request({
     ...limits,
     method: "GET",
     url: "http://127.0.0.1/",

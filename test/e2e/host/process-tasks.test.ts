@@ -3,7 +3,7 @@ import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { RealCgroups } from "../../../src/lib/platform/cgroups.ts";
+import { LinuxCgroupManager } from "../../../src/lib/platform/cgroups.ts";
 import type {
   ContainerSpec,
   LogLine,
@@ -267,7 +267,7 @@ describe("process tasks", () => {
       cannotRun(t, "root (processes as other users)");
       return;
     }
-    if ((await new RealCgroups().checkLimits()) !== undefined)
+    if ((await new LinuxCgroupManager().checkLimits()) !== undefined)
       return cannotRun(t, "cgroups (limits of processes)");
     await withNode(async (servers) => {
       const limits = {

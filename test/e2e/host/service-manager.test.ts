@@ -33,11 +33,11 @@ while True:
         print(struct.unpack("iii", parts[socket.SCM_CREDENTIALS])[0], " ".join(said.decode().split("\\n")), flush=True)`;
 
 describe("under systemd", { timeout: 120_000 }, () => {
-  let folder = "";
+  let directory = "";
   before(() => {
-    folder = createTempDirectory("notify");
+    directory = createTempDirectory("notify");
   });
-  after(() => removeDirectory(folder));
+  after(() => removeDirectory(directory));
 
   /** Starts a fake service manager that records the notifications it receives. */
   async function listen(
@@ -46,9 +46,9 @@ describe("under systemd", { timeout: 120_000 }, () => {
     prefix = "",
   ): Promise<{ readonly socket: string; heard(): readonly string[] }> {
     const [socket, log, bound] = [
-      prefix + join(folder, name),
-      join(folder, `${name}.log`),
-      join(folder, `${name}.bound`),
+      prefix + join(directory, name),
+      join(directory, `${name}.log`),
+      join(directory, `${name}.bound`),
     ];
     const listener = new RunningProgram({
       command: PYTHON,
@@ -62,11 +62,11 @@ describe("under systemd", { timeout: 120_000 }, () => {
 
   it("the agent reports READY, RELOADING and STOPPING, and hides NOTIFY_SOCKET from child processes", async (t) => {
     if (!isInstalled(PYTHON)) return cannotRun(t, "python3 (systemd notifications)");
-    const { socket, heard } = await listen("agent", t);
+    const { socket, heard: received } = await listen("agent", t);
     const [address, envFile, file] = [
       `${await freeLoopback()}.1`,
-      join(folder, "told"),
-      join(folder, "agent.json"),
+      join(directory, "told"),
+      join(directory, "agent.json"),
     ];
     const checks = [
       {
@@ -88,7 +88,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
     const agent = new RunningProgram({
       command: PROGRAM,
       args: ["agent", "-dev", `-config-file=${file}`],
-      logFile: join(folder, "log"),
+      logFile: join(directory, "log"),
       env,
     });
     const messages = ["READY=1", "RELOADING=1 MONOTONIC_USEC=0", "READY=1", "STOPPING=1"].map(
@@ -99,7 +99,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
         `${count} notifications have arrived`,
         () =>
           assert.deepEqual(
-            heard().map((line) => line.replace(/(?<=USEC=)\d+/, "0")),
+            received().map((line) => line.replace(/(?<=USEC=)\d+/, "0")),
             messages.slice(0, count),
           ) === undefined,
       );
@@ -116,20 +116,20 @@ describe("under systemd", { timeout: 120_000 }, () => {
 
   it("notifies an abstract socket without systemd-notify", async (t) => {
     if (!isInstalled(PYTHON)) return cannotRun(t, "python3 (systemd notifications)");
-    const { socket, heard } = await listen("abstract", t, "@");
+    const { socket, heard: received } = await listen("abstract", t, "@");
     const env = { PATH: "/nowhere", NOTIFY_SOCKET: socket, LANG: "C" };
     const manager = new SystemdNotifier(env, assert.ifError);
     assert.deepEqual(Object.keys(env), ["PATH", "LANG"]);
     manager.ready();
     await manager.done;
-    await until("the notification arrives", () => heard().length > 0);
-    assert.deepEqual(heard(), [`${process.pid} READY=1`]);
+    await until("the notification arrives", () => received().length > 0);
+    assert.deepEqual(received(), [`${process.pid} READY=1`]);
   });
 
   it("falls back to systemd-notify if sending the datagram fails, and reports a failure of the fallback", async () => {
     const errors: unknown[] = [];
     const manager = new SystemdNotifier(
-      { PATH: "/nowhere", NOTIFY_SOCKET: join(folder, "missing") },
+      { PATH: "/nowhere", NOTIFY_SOCKET: join(directory, "missing") },
       (error) => errors.push(error),
     );
     manager.ready();

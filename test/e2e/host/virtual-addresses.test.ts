@@ -4,17 +4,17 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { OverlayDevices } from "../../../src/agent/network/overlay/devices.ts";
+import { OverlayDeviceManager } from "../../../src/agent/network/overlay/devices.ts";
 import type { EngineNetwork } from "../../../src/agent/network/overlay/engine-network.ts";
 import { KernelNetworkClient } from "../../../src/agent/network/overlay/kernel.ts";
-import { VirtualAddresses } from "../../../src/agent/network/overlay/virtual-addresses.ts";
+import { IptablesVirtualIpBalancer } from "../../../src/agent/network/overlay/virtual-addresses.ts";
 import {
   createRealPlatform,
-  type Processes,
+  type ProcessRunner,
   type RealPlatform,
 } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { TrafficService } from "../../../src/model/index.ts";
+import type { ServiceRoutingInfo } from "../../../src/model/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
@@ -50,12 +50,17 @@ it("virtual IPs are disabled when kernel setup fails, and setup is retried until
         timedOut: false,
       });
     },
-  } as unknown as Processes;
+  } as unknown as ProcessRunner;
   const kernel = new KernelNetworkClient(processes);
   const { logger } = new TestLog();
-  const addresses = new VirtualAddresses({
+  const addresses = new IptablesVirtualIpBalancer({
     kernel,
-    devices: new OverlayDevices({ kernel, clock, processId: 1, findNetwork: () => undefined }),
+    devices: new OverlayDeviceManager({
+      kernel,
+      clock,
+      processId: 1,
+      findNetwork: () => undefined,
+    }),
     clock,
     logger,
     startOffset: 0,
@@ -74,7 +79,7 @@ it("virtual IPs are disabled when kernel setup fails, and setup is retried until
 
 /** The host and each container are simulated by network namespaces. */
 describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
-  const folder = createTempDirectory("v");
+  const directory = createTempDirectory("v");
   const scope = new Scope();
   let host: RunningProgram | undefined;
   let platform: RealPlatform | undefined;
@@ -103,7 +108,7 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
     host = new RunningProgram({
       command: "unshare",
       args: ["--net", "--mount", "sh", "-c", prepare],
-      logFile: join(folder, "host.log"),
+      logFile: join(directory, "host.log"),
     });
     await until("the host is ready", () =>
       run("cat", "/run/ready").then(
@@ -119,23 +124,23 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
       for (const pid of (await run("ip", "netns", "pids", name)).match(/\d+/g) ?? [])
         process.kill(Number(pid));
     await host?.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   /** Simulates an agent start on top of the state left by a previous run. */
   async function startAgent(): Promise<{
-    readonly devices: OverlayDevices;
-    readonly addresses: VirtualAddresses;
+    readonly devices: OverlayDeviceManager;
+    readonly addresses: IptablesVirtualIpBalancer;
   }> {
     assert(platform !== undefined && host !== undefined);
     const { processes, clock, log } = platform;
-    const there: Processes = {
+    const there: ProcessRunner = {
       shell: (line) => processes.shell(line),
       scriptFile: (script) => processes.scriptFile(script),
       run: (request) => processes.run({ ...request, command: onHost(...request.command) }),
     };
     const kernel = new KernelNetworkClient(there);
-    const devices = new OverlayDevices({
+    const devices = new OverlayDeviceManager({
       kernel,
       clock,
       processId: host.pid,
@@ -146,7 +151,7 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
         ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }]
         : [];
     const addresses = scope.use(
-      new VirtualAddresses({
+      new IptablesVirtualIpBalancer({
         kernel,
         devices,
         clock,
@@ -162,7 +167,7 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
 
   /** Starts a container that serves its name on port 80. */
   async function startContainer(
-    devices: OverlayDevices,
+    devices: OverlayDeviceManager,
     name: string,
     address: string,
   ): Promise<void> {
@@ -172,16 +177,16 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
     await run("ip", "link", "set", device, "netns", name, "name", "eth0");
     await run("ip", "-n", name, "addr", "add", `${address}/24`, "dev", "eth0");
     for (const link of ["lo", "eth0"]) await run("ip", "-n", name, "link", "set", link, "up");
-    mkdirSync(join(folder, name));
-    writeFileSync(join(folder, name, "index.html"), name);
-    await inside(name, "httpd", "-h", join(folder, name));
+    mkdirSync(join(directory, name));
+    writeFileSync(join(directory, name, "index.html"), name);
+    await inside(name, "httpd", "-h", join(directory, name));
   }
 
   const web = (
     ...tasks: readonly string[]
   ): {
     readonly whole: boolean;
-    readonly services: readonly TrafficService[];
+    readonly services: readonly ServiceRoutingInfo[];
     readonly removed: readonly string[];
   } => {
     const virtualIps = [{ networkId: "net", address: `${ADDRESS}/24` }];
@@ -203,9 +208,9 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
     await startContainer(first.devices, "a", "10.0.0.2");
     await startContainer(first.devices, "b", "10.0.0.3");
     const collectResponses = async (container: string): Promise<string> => {
-      const ask = `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout 2 busybox nc ${ADDRESS} 80 2> /dev/null | tail -n 1 | grep . || printf -`;
+      const request = `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout 2 busybox nc ${ADDRESS} 80 2> /dev/null | tail -n 1 | grep . || printf -`;
       return (
-        await inside(container, "sh", "-c", `for time in 1 2 3 4; do ${ask}; done`)
+        await inside(container, "sh", "-c", `for time in 1 2 3 4; do ${request}; done`)
       ).replaceAll("\n", "");
     };
 

@@ -11,22 +11,22 @@ import { until } from "../../support/until.ts";
 
 describe("the examples", () => {
   let agent: Agent;
-  let folder = "";
+  let directory = "";
 
   before(async () => {
     agent = await startAgent();
-    folder = createTempDirectory("examples");
+    directory = createTempDirectory("examples");
   });
   after(async () => {
     await agent[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   function start(example: string, ...args: readonly string[]): RunningProgram {
     return new RunningProgram({
       command: process.execPath,
       args: ["--import", "tsx", join(ROOT, "examples", example), ...args],
-      logFile: join(folder, [example, ...args].join("-").replaceAll("/", "-")),
+      logFile: join(directory, [example, ...args].join("-").replaceAll("/", "-")),
       env: { KVORUM_HTTP_ADDR: agent.httpAddress },
     });
   }

@@ -25,7 +25,7 @@ const STRICT = {
 };
 
 describe("the npm package installed in an empty directory", () => {
-  let folder = "";
+  let directory = "";
   let hasNpm = true;
 
   before(async () => {
@@ -35,25 +35,25 @@ describe("the npm package installed in an empty directory", () => {
       hasNpm = false;
       return;
     }
-    folder = createTempDirectory("package");
+    directory = createTempDirectory("package");
     await using registry = await LocalRegistry.start();
-    const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", folder], {
+    const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", directory], {
       cwd: ROOT,
     });
-    writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
+    writeFileSync(join(directory, "package.json"), JSON.stringify({ type: "module" }));
     const options = [
       "--no-audit",
       "--no-fund",
       "--registry",
       registry.url,
       "--cache",
-      join(folder, "cache"),
+      join(directory, "cache"),
     ];
     await run("npm", ["install", ...options, `./${stdout.trim().split("\n").at(-1)}`], {
-      cwd: folder,
+      cwd: directory,
     });
   });
-  after(() => removeDirectory(folder));
+  after(() => removeDirectory(directory));
 
   const packageTest = (name: string, body: () => Promise<void>): void => {
     it(name, async (t: TestContext) =>
@@ -65,7 +65,7 @@ describe("the npm package installed in an empty directory", () => {
     "installs the program, its licences and its dependencies, but no development tools",
     async () => {
       const { packages } = JSON.parse(
-        readFileSync(join(folder, "node_modules", ".package-lock.json"), "utf8"),
+        readFileSync(join(directory, "node_modules", ".package-lock.json"), "utf8"),
       ) as { readonly packages: object };
       const { dependencies, devDependencies } = JSON.parse(
         readProjectFile("package.json"),
@@ -75,28 +75,28 @@ describe("the npm package installed in an empty directory", () => {
       for (const name of Object.keys(devDependencies))
         assert(!(`node_modules/${name}` in packages), `${name} is installed`);
       assert.match(
-        readFileSync(join(folder, "node_modules/kvorum/dist/licenses.txt"), "utf8"),
+        readFileSync(join(directory, "node_modules/kvorum/dist/licenses.txt"), "utf8"),
         /^koa [\d.]+ \(MIT\)$/m,
       );
-      const alerts = join(folder, "node_modules/kvorum/packaging/prometheus/alerts.yml");
+      const alerts = join(directory, "node_modules/kvorum/packaging/prometheus/alerts.yml");
       assert.match(readFileSync(alerts, "utf8"), /alert: KvorumNoLeader/);
     },
   );
 
   packageTest("runs an agent and queries it with the CLI", async () => {
     const address = `${await freeLoopback()}.1`;
-    const kvorum = join(folder, "node_modules", ".bin", "kvorum");
+    const kvorum = join(directory, "node_modules", ".bin", "kvorum");
     const agent = new RunningProgram({
       command: kvorum,
       args: [
         "agent",
         "-server",
         "-bootstrap",
-        `-data-dir=${join(folder, "data")}`,
+        `-data-dir=${join(directory, "data")}`,
         `-bind=${address}`,
         `-client=${address}`,
       ],
-      logFile: join(folder, "log"),
+      logFile: join(directory, "log"),
     });
     const runKv = (...words: readonly string[]) =>
       run(kvorum, ["kv", ...words], {
@@ -111,23 +111,29 @@ describe("the npm package installed in an empty directory", () => {
   });
 
   packageTest("compiles and runs as a library in a strict TypeScript project", async () => {
-    mkdirSync(join(folder, "node_modules", "@types"));
-    symlinkSync(join(ROOT, "node_modules/@types/node"), join(folder, "node_modules/@types/node"));
-    symlinkSync(join(ROOT, "node_modules/undici-types"), join(folder, "node_modules/undici-types"));
+    mkdirSync(join(directory, "node_modules", "@types"));
+    symlinkSync(
+      join(ROOT, "node_modules/@types/node"),
+      join(directory, "node_modules/@types/node"),
+    );
+    symlinkSync(
+      join(ROOT, "node_modules/undici-types"),
+      join(directory, "node_modules/undici-types"),
+    );
     writeFileSync(
-      join(folder, "tsconfig.json"),
+      join(directory, "tsconfig.json"),
       JSON.stringify({ compilerOptions: STRICT, include: ["*.ts"] }),
     );
-    writeFileSync(join(folder, "test.ts"), readProjectFile("examples/agent-in-a-test.test.ts"));
+    writeFileSync(join(directory, "test.ts"), readProjectFile("examples/agent-in-a-test.test.ts"));
     for (const name of ["watch-key", "leader-election", "register-service"])
-      writeFileSync(join(folder, `${name}.ts`), readProjectFile(`examples/${name}.ts`));
+      writeFileSync(join(directory, `${name}.ts`), readProjectFile(`examples/${name}.ts`));
     await run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc")], {
-      cwd: folder,
+      cwd: directory,
     }).catch(({ stdout }) => assert.fail(stdout));
     // Unset NODE_TEST_CONTEXT, so that the child starts its own test run.
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const { stdout } = await run(process.execPath, ["--test", "--test-reporter=tap", "test.js"], {
-      cwd: folder,
+      cwd: directory,
       env,
     });
     assert.match(stdout, /^# pass 1$/m);

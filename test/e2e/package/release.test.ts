@@ -26,53 +26,53 @@ const missingForDebian = !existsSync("/usr/bin/dpkg-query")
     : "root";
 
 describe("a release", () => {
-  let folder = "";
+  let directory = "";
   const findArtifact = (ending: string): string => {
-    const name = readdirSync(join(folder, "one")).find((file) => file.endsWith(ending));
+    const name = readdirSync(join(directory, "one")).find((file) => file.endsWith(ending));
     assert(name !== undefined, `a release has a file that ends in ${ending}`);
-    return join(folder, "one", name);
+    return join(directory, "one", name);
   };
 
   before(async () => {
-    folder = createTempDirectory("release");
+    directory = createTempDirectory("release");
     const release = (name: string) =>
       run(
         process.execPath,
-        ["--import", "tsx", "scripts/release.ts", "--fast", join(folder, name)],
+        ["--import", "tsx", "scripts/release.ts", "--fast", join(directory, name)],
         { cwd: ROOT },
       );
     await Promise.all([release("one"), release("two")]);
   });
-  after(() => removeDirectory(folder));
+  after(() => removeDirectory(directory));
 
   it("is reproducible and has valid checksums", () => {
     const [one, two] = ["one", "two"].map((name) =>
-      readFileSync(join(folder, name, "SHA256SUMS"), "utf8"),
+      readFileSync(join(directory, name, "SHA256SUMS"), "utf8"),
     );
     assert.equal(one, two);
     execFileSync("sha256sum", ["--check", "--strict", "--quiet", "SHA256SUMS"], {
-      cwd: join(folder, "one"),
+      cwd: join(directory, "one"),
     });
   });
 
   it("runs from an empty directory on a machine without Node", async () => {
-    const empty = join(folder, "empty");
+    const empty = join(directory, "empty");
     mkdirSync(empty);
     execFileSync("tar", ["-xzf", findArtifact(".tar.gz"), "-C", empty, "--strip-components=1"]);
     const kvorum = join(empty, "bin/kvorum");
     const address = `${await freeLoopback()}.1`;
-    const env = { PATH: join(folder, "nothing"), KVORUM_HTTP_ADDR: `${address}:8500` };
+    const env = { PATH: join(directory, "nothing"), KVORUM_HTTP_ADDR: `${address}:8500` };
     const agent = new RunningProgram({
       command: kvorum,
       args: [
         "agent",
         "-server",
         "-bootstrap",
-        `-data-dir=${join(folder, "data")}`,
+        `-data-dir=${join(directory, "data")}`,
         `-bind=${address}`,
         `-client=${address}`,
       ],
-      logFile: join(folder, "log"),
+      logFile: join(directory, "log"),
       env,
     });
     await until("a key is written", async () => {
@@ -103,7 +103,7 @@ describe("a release", () => {
   it("installs, upgrades and uninstalls on Debian without Node", (t) => {
     if (missingForDebian !== undefined)
       return cannotRun(t, `${missingForDebian} (installing the package for Debian)`);
-    const root = join(folder, "root");
+    const root = join(directory, "root");
     const inside = (...words: readonly string[]): string =>
       execFileSync("chroot", [root, ...words], {
         encoding: "utf8",

@@ -170,7 +170,7 @@ describe("fillAddress (go-sockaddr templates)", () => {
   it("produces the same results as Consul 1.8.7", (t) => {
     if (consul === undefined)
       return cannotRun(t, "consul 1.8.7, to compare template expansion (scripts/peers)");
-    const folder = createTempDirectory("templates");
+    const directory = createTempDirectory("templates");
     const loopback = [createInterface("lo", "127.0.0.1", 8), createInterface("lo", "::1", 128)].map(
       (one) => ({
         ...one,
@@ -206,10 +206,10 @@ describe("fillAddress (go-sockaddr templates)", () => {
     try {
       for (const list of lists) {
         const template = `x{{ GetAllInterfaces | include "name" "^lo$" | ${list} }}`;
-        const path = join(folder, "c.json");
+        const path = join(directory, "c.json");
         writeFileSync(
           path,
-          JSON.stringify({ data_dir: folder, bind_addr: "127.0.0.1", advertise_addr: template }),
+          JSON.stringify({ data_dir: directory, bind_addr: "127.0.0.1", advertise_addr: template }),
         );
         const { stderr }: SpawnSyncReturns<string> = spawnSync(consul, ["validate", path], {
           encoding: "utf8",
@@ -222,7 +222,7 @@ describe("fillAddress (go-sockaddr templates)", () => {
         );
       }
     } finally {
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 });

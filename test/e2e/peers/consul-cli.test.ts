@@ -29,18 +29,18 @@ for (const { agent, program, lines } of [
   },
 ]) {
   describe(`the CLI compared with Consul's, against a ${agent} agent`, () => {
-    let folder = "";
+    let directory = "";
     let address = "";
     let running: RunningProgram | undefined;
 
     before(async () => {
       if (consul === undefined || program === undefined) return;
-      folder = createTempDirectory("peer");
+      directory = createTempDirectory("peer");
       address = `${await freeLoopback()}.1`;
       running = new RunningProgram({
         command: program,
         args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`, "-node=peer"],
-        logFile: join(folder, "log"),
+        logFile: join(directory, "log"),
       });
       await until(
         "the agent is the leader",
@@ -61,7 +61,7 @@ for (const { agent, program, lines } of [
 
     after(async () => {
       await running?.kill();
-      if (folder !== "") removeDirectory(folder);
+      if (directory !== "") removeDirectory(directory);
     });
 
     for (const line of lines) {
@@ -69,7 +69,7 @@ for (const { agent, program, lines } of [
         if (consul === undefined) return cannotRun(t, MISSING);
         const env = { CONSUL_HTTP_ADDR: `${address}:8500` };
         const words = (name: string): string[] =>
-          line.map((word) => substitutePlaceholders(word, { name, address, folder }));
+          line.map((word) => substitutePlaceholders(word, { name, address, directory }));
         const theirs = await runConsul(words("P1"), env);
         const ours = await kvorum(words("P2"), { env });
         assert.deepEqual(normalizeOutcome(ours), normalizeOutcome(theirs));
@@ -105,8 +105,8 @@ function substitutePlaceholders(
   {
     name,
     address,
-    folder,
-  }: { readonly name: string; readonly address: string; readonly folder: string },
+    directory,
+  }: { readonly name: string; readonly address: string; readonly directory: string },
 ): string {
   return word
     .replace("ADDRESS", address)
@@ -114,8 +114,8 @@ function substitutePlaceholders(
     .replace(/=P(?=[/-]|$)/, `=${name}`)
     .replace('"P/', `"${name}/`)
     .replace('"P/', `"${name}/`)
-    .replace("SCRATCH/P", `${folder}/${name}`)
-    .replace("SCRATCH", folder);
+    .replace("SCRATCH/P", `${directory}/${name}`)
+    .replace("SCRATCH", directory);
 }
 
 /** Masks the values that are expected to differ: key prefixes, indexes, times and counts. */

@@ -204,13 +204,13 @@ describe("a configuration file", () => {
   it("gets the same validation result and message from Consul 1.8.7", (t) => {
     if (consul === undefined)
       return cannotRun(t, "consul 1.8.7, to compare configuration validation (scripts/peers)");
-    const folder = createTempDirectory("rules");
+    const directory = createTempDirectory("rules");
     try {
       for (const [settings, expectedError] of CASES) {
         // Skip this case, because its result depends on the machine's open file limit.
         if (settings.includes("http_max_conns_per_client")) continue;
-        const path = join(folder, "c.json");
-        writeFileSync(path, `{"data_dir": "${folder}", "bind_addr": "10.1.2.3", ${settings}}`);
+        const path = join(directory, "c.json");
+        writeFileSync(path, `{"data_dir": "${directory}", "bind_addr": "10.1.2.3", ${settings}}`);
         const { stdout, stderr }: SpawnSyncReturns<string> = spawnSync(consul, ["validate", path], {
           encoding: "utf8",
         });
@@ -225,7 +225,7 @@ describe("a configuration file", () => {
         );
       }
     } finally {
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { AGENT_FLAGS } from "../../../src/daemon/config/index.ts";
-import type { KeySchema, SettingKind } from "../../../src/daemon/config/schema/kinds.ts";
+import type { ConfigObjectSchema, SettingKind } from "../../../src/daemon/config/schema/kinds.ts";
 import { ROOT_CONFIG_SCHEMA } from "../../../src/daemon/config/schema/root.ts";
 import { ALL_SETTINGS } from "../../../src/daemon/config/table/index.ts";
 import { cannotRun } from "../../support/missing.ts";
@@ -32,9 +32,9 @@ const OWN_SECTIONS = ["journal", "backup"];
 describe("the configuration keys", () => {
   it("are all accepted by Consul 1.8.7, except Kvorum's extensions", (t) => {
     if (consul === undefined) return cannotRun(t, MISSING);
-    const folder = createTempDirectory("keys");
+    const directory = createTempDirectory("keys");
     try {
-      const path = join(folder, "all.json");
+      const path = join(directory, "all.json");
       writeFileSync(path, JSON.stringify(buildConfigTree(ROOT_CONFIG_SCHEMA, 0)));
       const { stderr } = spawnSync(consul, ["validate", path], { encoding: "utf8" });
       // When a whole section is unknown, Consul reports only the section name, so match parents of
@@ -56,7 +56,7 @@ describe("the configuration keys", () => {
         ].sort(),
       );
     } finally {
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 });
@@ -74,7 +74,7 @@ describe("the agent flags", () => {
  * Builds a configuration with every key set to `null`, which Consul accepts for any type. Nests
  * services three levels deep.
  */
-function buildConfigTree(keys: KeySchema, depth: number): Record<string, unknown> {
+function buildConfigTree(keys: ConfigObjectSchema, depth: number): Record<string, unknown> {
   return Object.fromEntries(
     [...keys.kinds].map(([key, kind]) => [key, buildSampleValue(kind, depth + 1)]),
   );

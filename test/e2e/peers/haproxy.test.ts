@@ -73,7 +73,7 @@ class HaproxyFixture implements AsyncDisposable {
     const address = elsewhere
       ? this.#agent.address.replace(/\d+$/, String(port % 100))
       : this.#agent.address;
-    const server = createServer((_request, answer) => answer.end(name));
+    const server = createServer((_request, response) => response.end(name));
     await new Promise<void>((resolve) => server.listen(port, address, resolve));
     this.#servers.push(server);
     const check = { TTL: "10m", Status: "passing" };

@@ -3,10 +3,10 @@ import { describe, it } from "node:test";
 import type { StateMachine } from "../../../src/cluster/raft/index.ts";
 import type { MaybeAsync } from "../../../src/lib/util/later.ts";
 import type {
-  Backend,
   MethodName,
   MethodRequest,
   MethodResponse,
+  RpcBackend,
 } from "../../../src/model/index.ts";
 import { type FaultProfile, NO_FAULTS } from "../../sim/fault-profile.ts";
 import { firstFailure } from "../../sim/first-failure.ts";
@@ -25,9 +25,9 @@ const MAX_SEEDS = 20;
 
 /** Wraps a backend to override some calls. */
 function overrideBackend(
-  backend: Backend,
+  backend: RpcBackend,
   override: (method: MethodName, request: unknown) => MaybeAsync<unknown> | undefined,
-): Backend {
+): RpcBackend {
   return {
     call: async <M extends MethodName>(
       method: M,
@@ -98,7 +98,7 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
       backend: (backend) =>
         overrideBackend(backend, (method, request) =>
           method === "Session.Renew"
-            ? answerAsGet(backend, request as MethodRequest<"Session.Renew">)
+            ? respondAsGet(backend, request as MethodRequest<"Session.Renew">)
             : undefined,
         ),
     },
@@ -222,8 +222,8 @@ describe("a bug injected into full servers", () => {
   }
 });
 
-async function answerAsGet(
-  backend: Backend,
+async function respondAsGet(
+  backend: RpcBackend,
   { id, options }: MethodRequest<"Session.Renew">,
 ): Promise<MethodResponse<"Session.Renew">> {
   const reading = {
@@ -238,7 +238,7 @@ async function answerAsGet(
 }
 
 async function applySequentially(
-  backend: Backend,
+  backend: RpcBackend,
   requests: readonly MethodRequest<"Txn.Apply">[],
 ): Promise<MethodResponse<"Txn.Apply">> {
   for (const request of requests) await backend.call("Txn.Apply", request);

@@ -179,7 +179,7 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
       "the API listens",
       async () => (await api.send("GET", `${CORE}/pods`)).status === 200,
     );
-    const marker = join(server.folder, "started");
+    const marker = join(server.directory, "started");
     const script = `if mkdir "${marker}"; then echo first run; exit 3; fi; ${IDLE}`;
     const pod = buildPodSpec({ image: "process", command: ["sh", "-c", script] });
     await api.create(`${APPS}/deployments`, buildDeployment("cart", pod));

@@ -1,6 +1,10 @@
-import type { Configuration, Entry, HardState } from "../../../src/cluster/raft/core/types.ts";
-import type { LogWrite, StoredRaft } from "../../../src/cluster/raft/index.ts";
-import type { Index, NodeId, Term } from "../../../src/lib/util/ids.ts";
+import type {
+  HardState,
+  RaftConfiguration,
+  RaftLogEntry,
+} from "../../../src/cluster/raft/core/types.ts";
+import type { LogWriteBatch, PersistedRaftState } from "../../../src/cluster/raft/index.ts";
+import type { LogIndex, NodeId, Term } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes, hashText } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
@@ -16,7 +20,7 @@ interface Mark {
 /** A copy of a server's log, including writes in progress. */
 interface Mirror {
   hardState: HardState;
-  entries: Entry[];
+  entries: RaftLogEntry[];
   /** Term of the entry preceding `entries`, or `undefined` if unknown. */
   baseTerm: Term | undefined;
   /**
@@ -46,7 +50,7 @@ export class RaftInvariants implements StorageWatcher {
   readonly #chains = new Map<number, number>();
   /** Highest term persisted by any server. */
   #highestTerm = 0 as Term;
-  readonly #activeConfigurations = new Map<NodeId, Configuration>();
+  readonly #activeConfigurations = new Map<NodeId, RaftConfiguration>();
 
   constructor(parts: {
     readonly scheduler: Scheduler;
@@ -79,11 +83,11 @@ export class RaftInvariants implements StorageWatcher {
   }
 
   /** Records the server's active configuration. */
-  configured(id: NodeId, configuration: Configuration): void {
+  configured(id: NodeId, configuration: RaftConfiguration): void {
     this.#activeConfigurations.set(id, configuration);
   }
 
-  loaded(process: SimProcess, stored: StoredRaft): void {
+  loaded(process: SimProcess, stored: PersistedRaftState): void {
     const first = stored.entries[0];
     const baseTerm =
       first === undefined || first.index === (stored.snapshot?.index ?? 0) + 1
@@ -97,7 +101,7 @@ export class RaftInvariants implements StorageWatcher {
     });
   }
 
-  wrote(process: SimProcess, batch: LogWrite): void {
+  wrote(process: SimProcess, batch: LogWriteBatch): void {
     const id = this.#idOf(process);
     const mirror = this.#mirror(id);
     if (batch.hardState !== undefined) this.#checkHardState(id, mirror, batch.hardState);
@@ -111,7 +115,7 @@ export class RaftInvariants implements StorageWatcher {
    */
   appliedCommand(
     process: SimProcess,
-    applied: { readonly index: Index; readonly chain: number; readonly digest: number },
+    applied: { readonly index: LogIndex; readonly chain: number; readonly digest: number },
   ): void {
     const { index, chain, digest } = applied;
     const other = this.#chains.get(index);
@@ -168,12 +172,12 @@ export class RaftInvariants implements StorageWatcher {
   /**
    * Checks that no committed entry is truncated unless a snapshot covers it. Raft paper §5.4, §7.
    */
-  #checkTruncation(id: NodeId, mirror: Mirror, from: Index): void {
-    const kept = this.#images.get(id)?.snapshots.at(-1)?.meta.index ?? 0;
+  #checkTruncation(id: NodeId, mirror: Mirror, from: LogIndex): void {
+    const retained = this.#images.get(id)?.snapshots.at(-1)?.meta.index ?? 0;
     for (const entry of mirror.entries) {
       if (
         entry.index >= from &&
-        entry.index > kept &&
+        entry.index > retained &&
         this.#committed[entry.index]?.term === entry.term
       )
         this.#scheduler.fail(
@@ -188,7 +192,7 @@ export class RaftInvariants implements StorageWatcher {
    * Checks log matching: an index and term identify an entry and all entries before it. Raft paper
    * §5.3.
    */
-  #checkAppend(id: NodeId, mirror: Mirror, entry: Entry): void {
+  #checkAppend(id: NodeId, mirror: Mirror, entry: RaftLogEntry): void {
     const last = mirror.entries.at(-1);
     if (last !== undefined && last.index + 1 !== entry.index) {
       if (last.index >= entry.index)
@@ -227,7 +231,7 @@ export class RaftInvariants implements StorageWatcher {
    * Checks leader completeness: a leader has every entry committed in earlier terms. Raft paper
    * §5.4.
    */
-  #checkLeaderCompleteness(id: NodeId, mirror: Mirror, own: Entry): void {
+  #checkLeaderCompleteness(id: NodeId, mirror: Mirror, own: RaftLogEntry): void {
     const beforeOwn = mirror.entries.at(-2);
     if (beforeOwn === undefined || beforeOwn.term === own.term) return;
     const first = mirror.entries[0]?.index ?? 0;
@@ -269,8 +273,12 @@ export class RaftInvariants implements StorageWatcher {
    * different entry was committed at this index. Snapshots and unknown configurations then do not
    * count as evidence of a quorum.
    */
-  #isOnQuorum(mirror: Mirror, entry: Entry, { isOther }: { readonly isOther: boolean }): boolean {
-    const configurations: Configuration[] = [];
+  #isOnQuorum(
+    mirror: Mirror,
+    entry: RaftLogEntry,
+    { isOther }: { readonly isOther: boolean },
+  ): boolean {
+    const configurations: RaftConfiguration[] = [];
     const unwritten = [...this.#activeConfigurations.values()];
     for (const one of mirror.entries) {
       if (one.kind !== "config") continue;
@@ -288,14 +296,18 @@ export class RaftInvariants implements StorageWatcher {
   }
 }
 
-function hasSynced(image: RaftImage | undefined, entry: Entry, countsSnapshots: boolean): boolean {
+function hasSynced(
+  image: RaftImage | undefined,
+  entry: RaftLogEntry,
+  countsSnapshots: boolean,
+): boolean {
   if (image === undefined) return false;
   if (countsSnapshots && (image.snapshots.at(-1)?.meta.index ?? 0) >= entry.index) return true;
   const first = image.entries[0]?.index ?? 0;
   return image.entries[entry.index - first]?.term === entry.term;
 }
 
-function hashEntry(entry: Entry): number {
+function hashEntry(entry: RaftLogEntry): number {
   switch (entry.kind) {
     case "command":
       return hashBytes(entry.data);

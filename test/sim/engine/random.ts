@@ -1,10 +1,10 @@
-import type { Random } from "../../../src/lib/platform/index.ts";
+import type { RandomSource } from "../../../src/lib/platform/index.ts";
 
 /**
  * A seeded sfc32 generator (Chris Doty-Humphrey's Small Fast Counter), deterministic on every
  * machine.
  */
-export class SimRandom implements Random {
+export class SimRandom implements RandomSource {
   #a: number;
   #b: number;
   #c: number;

@@ -1,4 +1,4 @@
-import type { Files, FileWriter } from "../../../src/lib/platform/index.ts";
+import type { FileSystem, FileWriter } from "../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimDisk } from "./disk.ts";
@@ -22,7 +22,7 @@ export class FileImage {
  * An in-memory file system. A crash loses some or all unsynced data. Renames and removals are
  * durable immediately.
  */
-export class SimFiles implements Files {
+export class SimFiles implements FileSystem {
   readonly #image: FileImage;
   readonly #disk: SimDisk;
   readonly #process: SimProcess;
@@ -125,9 +125,9 @@ export class SimFiles implements Files {
     for (const file of this.#image.files.values()) {
       const { content, synced } = file;
       if (content === synced) continue;
-      const kept =
+      const retained =
         synced.length + this.#disk.random.int(Math.max(1, content.length - synced.length + 1));
-      file.content = content.subarray(0, kept);
+      file.content = content.subarray(0, retained);
       file.synced = file.content;
     }
   }

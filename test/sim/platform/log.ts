@@ -1,7 +1,7 @@
 import type {
+  LogBroadcaster,
   LogFields,
   Logger,
-  LogHub,
   LogLevel,
   Metrics,
 } from "../../../src/lib/platform/index.ts";
@@ -9,7 +9,7 @@ import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 
 /** Creates a log hub that writes only to the simulation trace. */
-export function simLog(scheduler: Scheduler, process: SimProcess): LogHub {
+export function simLog(scheduler: Scheduler, process: SimProcess): LogBroadcaster {
   return {
     logger: loggerNamed(scheduler, process, "main"),
     listen: () => ({ [Symbol.dispose]: () => undefined }),

@@ -1,5 +1,9 @@
-import type { Entry, HardState, SnapshotMeta } from "../../../src/cluster/raft/core/types.ts";
-import { asIndex, asTerm, type Index } from "../../../src/lib/util/ids.ts";
+import type {
+  HardState,
+  RaftLogEntry,
+  SnapshotMeta,
+} from "../../../src/cluster/raft/core/types.ts";
+import { asLogIndex, asTerm, type LogIndex } from "../../../src/lib/util/ids.ts";
 
 export interface StoredSnapshot {
   readonly meta: SnapshotMeta;
@@ -10,11 +14,11 @@ export interface StoredSnapshot {
 export class RaftImage {
   hardState: HardState = { term: asTerm(0), votedFor: undefined };
   /** Contiguous log entries. */
-  entries: Entry[] = [];
+  entries: RaftLogEntry[] = [];
   snapshots: StoredSnapshot[] = [];
   /**
    * The last index of the most recent compaction, if that compaction has not been synced to disk
    * yet.
    */
-  unsyncedCompaction: Index = asIndex(0);
+  unsyncedCompaction: LogIndex = asLogIndex(0);
 }

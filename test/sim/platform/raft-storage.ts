@@ -1,12 +1,12 @@
-import type { Entry } from "../../../src/cluster/raft/core/types.ts";
+import type { RaftLogEntry } from "../../../src/cluster/raft/core/types.ts";
 import type {
-  LogWrite,
+  LogWriteBatch,
+  PersistedRaftState,
   RaftLog,
   RaftStorage,
-  StoredRaft,
 } from "../../../src/cluster/raft/index.ts";
 import { assert } from "../../../src/lib/util/assert.ts";
-import { asIndex, type Index } from "../../../src/lib/util/ids.ts";
+import { asLogIndex, type LogIndex } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimDisk } from "./disk.ts";
 import type { RaftImage } from "./raft-image.ts";
@@ -17,8 +17,8 @@ import { SimSnapshotStore } from "./snapshot-store.ts";
  * the disk.
  */
 export interface StorageWatcher {
-  wrote(process: SimProcess, batch: LogWrite): void;
-  loaded(process: SimProcess, stored: StoredRaft): void;
+  wrote(process: SimProcess, batch: LogWriteBatch): void;
+  loaded(process: SimProcess, stored: PersistedRaftState): void;
 }
 
 /**
@@ -32,7 +32,7 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
   readonly #disk: SimDisk;
   readonly #process: SimProcess;
   readonly #watcher: StorageWatcher | undefined;
-  #pending: LogWrite | undefined;
+  #pending: LogWriteBatch | undefined;
 
   constructor(parts: {
     readonly image: RaftImage;
@@ -48,7 +48,7 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
     parts.process.onKill(() => this.#die());
   }
 
-  async load(): Promise<StoredRaft> {
+  async load(): Promise<PersistedRaftState> {
     await this.#disk.touch(this.#process);
     const { hardState, entries, snapshots } = this.#image;
     const stored = { hardState, snapshot: snapshots.at(-1)?.meta, entries: [...entries] };
@@ -56,7 +56,7 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
     return stored;
   }
 
-  async write(batch: LogWrite): Promise<void> {
+  async write(batch: LogWriteBatch): Promise<void> {
     assert(this.#pending === undefined, "one write to the log at a time");
     const copy = { ...batch, entries: batch.entries.map(copyEntry) };
     this.#pending = copy;
@@ -71,7 +71,7 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
     }
   }
 
-  async compact(upTo: Index): Promise<void> {
+  async compact(upTo: LogIndex): Promise<void> {
     await this.#disk.touch(this.#process);
     if (upTo > this.#image.unsyncedCompaction) this.#image.unsyncedCompaction = upTo;
   }
@@ -85,12 +85,12 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
     if (this.#pending !== undefined && this.#disk.random.chance(0.5))
       applyWrite(this.#image, this.#pending);
     if (this.#disk.random.chance(0.5)) forgetCompacted(this.#image);
-    else this.#image.unsyncedCompaction = asIndex(0);
+    else this.#image.unsyncedCompaction = asLogIndex(0);
   }
 }
 
 /** Applies a synced write to the disk image. */
-export function applyWrite(image: RaftImage, batch: LogWrite): void {
+export function applyWrite(image: RaftImage, batch: LogWriteBatch): void {
   if (batch.hardState !== undefined) image.hardState = batch.hardState;
   const { truncateFrom } = batch;
   if (truncateFrom !== undefined)
@@ -113,9 +113,9 @@ function forgetCompacted(image: RaftImage): void {
   const upTo = image.unsyncedCompaction;
   if (upTo === 0) return;
   image.entries = image.entries.filter((entry) => entry.index > upTo);
-  image.unsyncedCompaction = asIndex(0);
+  image.unsyncedCompaction = asLogIndex(0);
 }
 
-function copyEntry(entry: Entry): Entry {
+function copyEntry(entry: RaftLogEntry): RaftLogEntry {
   return entry.kind === "command" ? { ...entry, data: Uint8Array.from(entry.data) } : entry;
 }

@@ -111,11 +111,11 @@ export class Operators {
       latencyMs: 0.2,
       timeoutMs: 10_000,
       run: () => run(node),
-    }).then((answer) => {
+    }).then((response) => {
       this.#scheduler.trace(
-        `operator at ${name}: ${what}: ${answer.outcome} ${answer.error?.message ?? ""}`,
+        `operator at ${name}: ${what}: ${response.outcome} ${response.error?.message ?? ""}`,
       );
-      then?.(answer.outcome);
+      then?.(response.outcome);
     });
   }
 }

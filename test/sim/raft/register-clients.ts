@@ -76,7 +76,7 @@ export class RegisterClients {
       nowMs: scheduler.now,
       stamp: scheduler.stamp(),
     });
-    const answer: SimCallResult<RegisterOutput> = await simulateCall(scheduler, {
+    const response: SimCallResult<RegisterOutput> = await simulateCall(scheduler, {
       process: server.process,
       latencyMs: this.#random.between(0.05, 0.5),
       timeoutMs,
@@ -87,14 +87,14 @@ export class RegisterClients {
     });
     operation.returned = scheduler.stamp();
     operation.returnedMs = scheduler.now;
-    operation.outcome = answer.outcome;
-    operation.output = answer.output;
-    if (answer.output !== undefined && "value" in answer.output)
-      this.#lastSeen.set(input.key, answer.output.value);
+    operation.outcome = response.outcome;
+    operation.output = response.output;
+    if (response.output !== undefined && "value" in response.output)
+      this.#lastSeen.set(input.key, response.output.value);
     scheduler.note(
       operation.returned,
       () =>
-        `${client} ${server.name} ${JSON.stringify(input)} -> ${answer.outcome} ${JSON.stringify(answer.output)} ${answer.error?.code ?? ""}`,
+        `${client} ${server.name} ${JSON.stringify(input)} -> ${response.outcome} ${JSON.stringify(response.output)} ${response.error?.code ?? ""}`,
     );
     return operation;
   }

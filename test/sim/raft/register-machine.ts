@@ -1,6 +1,6 @@
 import type { SnapshotMeta } from "../../../src/cluster/raft/core/types.ts";
 import type { StateMachine, StateSnapshot } from "../../../src/cluster/raft/index.ts";
-import type { Index } from "../../../src/lib/util/ids.ts";
+import type { LogIndex } from "../../../src/lib/util/ids.ts";
 import type { Value } from "../checkers/register.ts";
 import { hashBytes } from "../engine/random.ts";
 
@@ -11,7 +11,7 @@ export type RegisterCommand =
 
 export interface MachineWatcher {
   appliedCommand(applied: {
-    readonly index: Index;
+    readonly index: LogIndex;
     readonly chain: number;
     readonly digest: number;
   }): void;
@@ -47,7 +47,7 @@ export class RegisterMachine implements StateMachine {
     return this.#rows.get(key);
   }
 
-  apply(index: Index, data: Uint8Array): boolean {
+  apply(index: LogIndex, data: Uint8Array): boolean {
     const digest = hashBytes(data);
     this.#chain = (Math.imul(this.#chain, 31) + digest + index) | 0;
     this.#watcher.appliedCommand({ index, chain: this.#chain, digest });
@@ -58,7 +58,7 @@ export class RegisterMachine implements StateMachine {
     return true;
   }
 
-  applied(_upTo: Index): void {
+  applied(_upTo: LogIndex): void {
     this.#watcher.appliedUpTo();
   }
 

@@ -1,5 +1,5 @@
 import { byteStringToUtf8, EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
-import type { Backend } from "../../../src/model/index.ts";
+import type { RpcBackend } from "../../../src/model/index.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import { type SimCallResult, simulateCall } from "../simulate-call.ts";
 import type { ServerEndpoint } from "./store-client.ts";
@@ -74,28 +74,28 @@ async function mustCall<T>(
   scheduler: Scheduler,
   site: ServerEndpoint,
   what: string,
-  run: (backend: Backend) => Promise<T>,
+  run: (backend: RpcBackend) => Promise<T>,
 ): Promise<T> {
   const { backend, process } = site;
   if (backend === undefined) throw new Error(`${site.name} is not ready to ${what}`);
-  let answer: SimCallResult<{ readonly done: T }> | undefined;
+  let response: SimCallResult<{ readonly done: T }> | undefined;
   const question = {
     process,
     latencyMs: 0.2,
     timeoutMs: WITHIN_MS,
     run: async () => ({ done: await run(backend) }),
   };
-  void simulateCall(scheduler, question).then((given) => {
-    answer = given;
+  void simulateCall(scheduler, question).then((input) => {
+    response = input;
   });
-  await scheduler.run(WITHIN_MS + 1, () => answer !== undefined);
-  if (answer?.output === undefined)
+  await scheduler.run(WITHIN_MS + 1, () => response !== undefined);
+  if (response?.output === undefined)
     scheduler.fail(
       "snapshot",
-      `${site.name} failed to ${what} after faults stopped: ${answer?.error?.message ?? "no response"}`,
+      `${site.name} failed to ${what} after faults stopped: ${response?.error?.message ?? "no response"}`,
     );
-  if (answer?.output === undefined) throw scheduler.failure;
-  return answer.output.done;
+  if (response?.output === undefined) throw scheduler.failure;
+  return response.output.done;
 }
 
 async function* inChunks(bytes: Buffer): AsyncIterable<Uint8Array> {

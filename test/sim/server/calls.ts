@@ -1,4 +1,4 @@
-import type { Consistency } from "../../../src/model/index.ts";
+import type { ConsistencyMode } from "../../../src/model/index.ts";
 import type { History, Operation } from "../checkers/history.ts";
 
 /** Client operations of the full-server simulation, as recorded for the checkers. */
@@ -13,10 +13,10 @@ export type StoreInput =
       readonly expected: string | undefined;
       readonly value: string;
     }
-  | { readonly kind: "get"; readonly key: string; readonly mode: Consistency }
+  | { readonly kind: "get"; readonly key: string; readonly mode: ConsistencyMode }
   /** Sets two keys to the same value in one transaction. */
   | { readonly kind: "set-pair"; readonly value: string }
-  | { readonly kind: "get-pair"; readonly mode: Consistency }
+  | { readonly kind: "get-pair"; readonly mode: ConsistencyMode }
   | {
       readonly kind: "watch";
       readonly key: string;

@@ -1,5 +1,5 @@
 import type { StateMachine } from "../../../src/cluster/raft/index.ts";
-import type { Index } from "../../../src/lib/util/ids.ts";
+import type { LogIndex } from "../../../src/lib/util/ids.ts";
 import type { RaftInvariants } from "../checkers/raft-rules.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes, hashText } from "../engine/random.ts";
@@ -11,7 +11,7 @@ export function observeMachine(
   rules: RaftInvariants,
 ): StateMachine {
   return {
-    apply: (index: Index, data) => {
+    apply: (index: LogIndex, data) => {
       const result = machine.apply(index, data);
       const digest = hashBytes(data);
       rules.appliedCommand(process, {

@@ -32,9 +32,9 @@ const QUIET = [{ fromMs: 0, toMs: 100_000, wakeWithinMs: 500, members: new Set([
  * times must be distinct.
  */
 function history(lines: readonly Line[]): StoreHistory {
-  const made: StoreHistory = new History();
+  const created: StoreHistory = new History();
   for (const [at, [fromMs, toMs, input, output]] of lines.entries()) {
-    const operation = made.begin({
+    const operation = created.begin({
       client: `c${at}`,
       server: "n1",
       input,
@@ -46,7 +46,7 @@ function history(lines: readonly Line[]): StoreHistory {
     operation.outcome = toMs === undefined ? "unknown" : "ok";
     operation.output = toMs === undefined ? undefined : output;
   }
-  return made;
+  return created;
 }
 
 const CREATE_A: Line = [1, 2, { kind: "session-create", ttlMs: 1_000, delayMs: 500 }, session("A")];

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asPromise, type MaybeAsync } from "../../../src/lib/util/later.ts";
-import type { Backend } from "../../../src/model/index.ts";
+import type { RpcBackend } from "../../../src/model/index.ts";
 import type { Outcome } from "../checkers/history.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
@@ -110,11 +110,11 @@ export class ServerOperators {
       latencyMs: 0.2,
       timeoutMs: 10_000,
       run: begin,
-    }).then((answer) => {
+    }).then((response) => {
       this.#scheduler.trace(
-        `operator at ${server.name}: ${what}: ${answer.outcome} ${answer.error?.message ?? ""}`,
+        `operator at ${server.name}: ${what}: ${response.outcome} ${response.error?.message ?? ""}`,
       );
-      then?.(answer.outcome);
+      then?.(response.outcome);
     });
   }
 }
@@ -122,8 +122,8 @@ export class ServerOperators {
 /** Calls the backend. Returns `undefined`, not a promise, if the server is unavailable. */
 function call(
   server: SimServer,
-  ask: (backend: Backend) => MaybeAsync<unknown>,
+  request: (backend: RpcBackend) => MaybeAsync<unknown>,
 ): Promise<unknown> | undefined {
   const { backend } = server;
-  return backend === undefined ? undefined : asPromise(() => ask(backend));
+  return backend === undefined ? undefined : asPromise(() => request(backend));
 }

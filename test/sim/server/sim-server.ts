@@ -1,9 +1,13 @@
 import type { RaftNode, StateMachine } from "../../../src/cluster/raft/index.ts";
-import { type NodePlatform, type RunningNode, startNode } from "../../../src/daemon/roles/index.ts";
+import {
+  type NodePlatform,
+  type RunningServer,
+  startServerAgent,
+} from "../../../src/daemon/roles/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
-import type { Backend } from "../../../src/model/index.ts";
-import type { OrchestratorFactory, StateHub } from "../../../src/server/index.ts";
+import type { RpcBackend } from "../../../src/model/index.ts";
+import type { OrchestratorFactory, StateEventPublisher } from "../../../src/server/index.ts";
 import type { StateStore } from "../../../src/server/state/index.ts";
 import type { RaftInvariants } from "../checkers/raft-rules.ts";
 import { SimProcess } from "../engine/process.ts";
@@ -31,8 +35,8 @@ const STOP_WITHIN_MS = 20_000;
 
 /** Hooks for injecting bugs into a server. */
 export interface ServerBugHooks {
-  readonly backend?: (backend: Backend, process: SimProcess) => Backend;
-  readonly hub?: (hub: StateHub, process: SimProcess) => void;
+  readonly backend?: (backend: RpcBackend, process: SimProcess) => RpcBackend;
+  readonly hub?: (hub: StateEventPublisher, process: SimProcess) => void;
   readonly machine?: (machine: StateMachine, process: SimProcess) => StateMachine;
   readonly started?: (process: SimProcess) => void;
 }
@@ -52,8 +56,8 @@ export interface SimServerDeps {
 }
 
 interface Running {
-  readonly node: RunningNode;
-  readonly backend: Backend;
+  readonly node: RunningServer;
+  readonly backend: RpcBackend;
 }
 
 export function getSimHost(number: number): string {
@@ -110,7 +114,7 @@ export class SimServer implements FaultTarget, ServerEndpoint {
   }
 
   /** The agent's local state, once available. */
-  get local(): RunningNode["local"] {
+  get local(): RunningServer["local"] {
     return this.#running?.node.local;
   }
 
@@ -125,7 +129,7 @@ export class SimServer implements FaultTarget, ServerEndpoint {
       : new Map(members.map(({ name, status }) => [name, status]));
   }
 
-  get backend(): Backend | undefined {
+  get backend(): RpcBackend | undefined {
     return this.#running?.backend;
   }
 
@@ -224,7 +228,7 @@ export class SimServer implements FaultTarget, ServerEndpoint {
       metrics: NO_METRICS,
     };
     plants.started?.(process);
-    const node = await startNode({
+    const node = await startServerAgent({
       config: buildSimConfig({
         id,
         name,
@@ -243,9 +247,13 @@ export class SimServer implements FaultTarget, ServerEndpoint {
         });
         return { id, raft, [Symbol.asyncDispose]: () => raft[Symbol.asyncDispose]() };
       },
-      machineOf: (made) => {
-        plants.hub?.(made, process);
-        return observeMachine(plants.machine?.(made.state, process) ?? made.state, process, rules);
+      machineOf: (created) => {
+        plants.hub?.(created, process);
+        return observeMachine(
+          plants.machine?.(created.state, process) ?? created.state,
+          process,
+          rules,
+        );
       },
     });
     node.stopped.then(

@@ -1,10 +1,16 @@
-import { unreachable } from "../../../src/lib/util/assert.ts";
+import { assertNever } from "../../../src/lib/util/assert.ts";
 import {
   type ByteString,
   byteStringToUtf8,
   utf8ToByteString,
 } from "../../../src/lib/util/byte-string.ts";
-import type { Backend, KvEntry, KvWrite, ReadOptions, TxnOp } from "../../../src/model/index.ts";
+import type {
+  KvEntry,
+  KvWriteOp,
+  ReadOptions,
+  RpcBackend,
+  TxnOp,
+} from "../../../src/model/index.ts";
 import { History } from "../checkers/history.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
@@ -24,7 +30,7 @@ export interface ServerEndpoint {
   readonly name: string;
   readonly process: SimProcess | undefined;
   /** The server's backend, or `undefined` while the server is not ready. */
-  readonly backend: Backend | undefined;
+  readonly backend: RpcBackend | undefined;
   readonly leads: boolean;
 }
 
@@ -57,7 +63,7 @@ export class StoreClient {
     });
     scheduler.note(operation.invoked, () => `${client} ${server.name} ${JSON.stringify(input)}`);
     const { backend } = server;
-    const answer = await simulateCall(scheduler, {
+    const response = await simulateCall(scheduler, {
       process: backend === undefined ? undefined : server.process,
       latencyMs: this.#random.between(0.05, 0.5),
       timeoutMs: CALL_TIMEOUT_MS + (input.kind === "watch" ? input.waitMs * 2 : 0),
@@ -65,12 +71,12 @@ export class StoreClient {
     });
     operation.returned = scheduler.stamp();
     operation.returnedMs = scheduler.now;
-    operation.outcome = answer.outcome;
-    operation.output = answer.output;
+    operation.outcome = response.outcome;
+    operation.output = response.output;
     scheduler.note(
       operation.returned,
       () =>
-        `${client} ${server.name} ${JSON.stringify(input)} -> ${answer.outcome} ${JSON.stringify(answer.output)} ${answer.error?.message ?? ""}`,
+        `${client} ${server.name} ${JSON.stringify(input)} -> ${response.outcome} ${JSON.stringify(response.output)} ${response.error?.message ?? ""}`,
     );
     return operation;
   }
@@ -90,17 +96,17 @@ export class StoreClient {
     const registration = { node, skipNodeUpdate: false, service: undefined, checks: [] };
     const run = async (): Promise<unknown> =>
       backend.call("Catalog.Register", { registration, options: WRITE });
-    const answer = await simulateCall(this.#scheduler, {
+    const response = await simulateCall(this.#scheduler, {
       process,
       latencyMs: 0.2,
       timeoutMs: CALL_TIMEOUT_MS,
       run,
     });
-    return answer.outcome === "ok";
+    return response.outcome === "ok";
   }
 }
 
-async function perform(backend: Backend | undefined, input: StoreInput): Promise<StoreOutput> {
+async function perform(backend: RpcBackend | undefined, input: StoreInput): Promise<StoreOutput> {
   if (backend === undefined) throw new Error("A call to a server that is not ready");
   switch (input.kind) {
     case "set":
@@ -175,12 +181,12 @@ async function perform(backend: Backend | undefined, input: StoreInput): Promise
     case "session-destroy":
       return performSession(backend, input);
     default:
-      return unreachable(input);
+      return assertNever(input);
   }
 }
 
 async function performSession(
-  backend: Backend,
+  backend: RpcBackend,
   input: StoreInput & { readonly kind: `session-${string}` },
 ): Promise<StoreOutput> {
   switch (input.kind) {
@@ -209,15 +215,15 @@ async function performSession(
       await backend.call("Session.Destroy", { id: input.session, options: WRITE });
       return { kind: "done", done: true };
     default:
-      return unreachable(input);
+      return assertNever(input);
   }
 }
 
-async function write(backend: Backend, body: KvWrite): Promise<StoreOutput> {
+async function write(backend: RpcBackend, body: KvWriteOp): Promise<StoreOutput> {
   return { kind: "done", done: await backend.call("KV.Apply", { write: body, options: WRITE }) };
 }
 
-async function setPair(backend: Backend, value: string): Promise<StoreOutput> {
+async function setPair(backend: RpcBackend, value: string): Promise<StoreOutput> {
   const one = (name: string): TxnOp => ({
     kind: "kv",
     op: { verb: "set", key: key(`${PAIR}/${name}`), value: Buffer.from(value), flags: 0n },

@@ -1,9 +1,9 @@
 import { createEngineAdapter } from "../../../src/api/docker/swarm/index.ts";
 import type { EngineResponse, NodeRow, SwarmChange, TaskRow } from "../../../src/model/index.ts";
 import { createOrchestrator } from "../../../src/orchestrator/index.ts";
-import { hasEnded, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
+import { isTaskTerminal, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import type { OrchestratorFactory } from "../../../src/server/index.ts";
-import type { SwarmView } from "../../../src/server/state/index.ts";
+import type { SwarmStateView } from "../../../src/server/state/index.ts";
 import { findModelViolation } from "../../unit/orchestrator/chaos/model-invariants.ts";
 import {
   buildModelServices,
@@ -333,7 +333,7 @@ function findServiceViolation(
   tasks: readonly TaskRow[],
   { wanted, containers }: { readonly wanted: number; readonly containers: ReadonlySet<string> },
 ): string | undefined {
-  const active = tasks.filter((task) => shouldTaskRun(task) && !hasEnded(task));
+  const active = tasks.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task));
   const slots = new Set(active.map(({ slot }) => slot));
   const running = active.filter(({ id }) => containers.has(id)).length;
   if (active.length === wanted && slots.size === wanted && running === wanted) return undefined;
@@ -341,7 +341,10 @@ function findServiceViolation(
 }
 
 /** Finds a running container that has no desired task. */
-function findStrayContainer(view: SwarmView, containers: ReadonlySet<string>): string | undefined {
+function findStrayContainer(
+  view: SwarmStateView,
+  containers: ReadonlySet<string>,
+): string | undefined {
   for (const id of containers) {
     const task = view.tasks.get(id);
     if (task === undefined || !shouldTaskRun(task)) return `container ${id} still runs`;

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { COMMANDS } from "../../../src/cli/commands.ts";
-import { consulVersion, version } from "../../../src/model/index.ts";
+import { CONSUL_VERSION, KVORUM_VERSION } from "../../../src/model/index.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
@@ -94,7 +94,7 @@ describe("the command line", () => {
   it("prints its version and the compatible Consul version", async () => {
     assert.equal(
       (await kvorum(["version"])).out,
-      `Kvorum v${version}\nCompatible with Consul v${consulVersion}\nProtocol 2 spoken by default, understands 2 to 3\n\n`,
+      `Kvorum v${KVORUM_VERSION}\nCompatible with Consul v${CONSUL_VERSION}\nProtocol 2 spoken by default, understands 2 to 3\n\n`,
     );
     assert.equal((await kvorum(["--version"])).code, 0);
     const json = JSON.parse((await kvorum(["version", "-format=json"])).out) as Record<
@@ -105,7 +105,7 @@ describe("the command line", () => {
     const manifest = JSON.parse(
       readFileSync(new URL("../../../package.json", import.meta.url), "utf8"),
     ) as { readonly version: string };
-    assert.equal(version, manifest.version);
+    assert.equal(KVORUM_VERSION, manifest.version);
   });
 
   it("generates random 32-byte keys", async () => {

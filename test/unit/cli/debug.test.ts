@@ -8,7 +8,7 @@ import { gunzipSync } from "node:zlib";
 import { extract } from "tar-stream";
 import { Client } from "../../../src/api/client/index.ts";
 import { archiveDirectory } from "../../../src/cli/consul/debug/archive.ts";
-import { type CaptureTarget, DebugCapture } from "../../../src/cli/consul/debug/capture.ts";
+import { DebugCapture, type DebugCaptureTarget } from "../../../src/cli/consul/debug/capture.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum } from "./support.ts";
 
@@ -144,7 +144,7 @@ describe("debug", () => {
       print: (line: string) => void printed.push(line),
       error: (line: string) => void printed.push(line),
     };
-    const targets: readonly CaptureTarget[] = ["metrics", "logs", "pprof"];
+    const targets: readonly DebugCaptureTarget[] = ["metrics", "logs", "pprof"];
 
     await new DebugCapture({
       client,

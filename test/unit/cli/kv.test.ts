@@ -38,9 +38,9 @@ describe("kv get", () => {
   });
 
   it("prints all metadata with -detailed, including flags above 2^53", async () => {
-    const answer = `[{"LockIndex":2,"Key":"a","Flags":18446744073709551615,"Value":"MQ==","Session":"s-1","CreateIndex":7,"ModifyIndex":9}]`;
+    const response = `[{"LockIndex":2,"Key":"a","Flags":18446744073709551615,"Value":"MQ==","Session":"s-1","CreateIndex":7,"ModifyIndex":9}]`;
     const { out } = await runWithAgent(
-      [{ request: "GET /v1/kv/a", answer }],
+      [{ request: "GET /v1/kv/a", answer: response }],
       ["kv", "get", "-detailed", "a"],
     );
     assert.equal(
@@ -50,16 +50,20 @@ describe("kv get", () => {
   });
 
   it("lists keys with their values, including empty values", async () => {
-    const answer = list(entry("a", "1"), entry("b", null));
+    const response = list(entry("a", "1"), entry("b", null));
     assert.equal(
-      (await runWithAgent([{ request: "GET /v1/kv/?recurse=", answer }], ["kv", "get", "-recurse"]))
-        .out,
+      (
+        await runWithAgent(
+          [{ request: "GET /v1/kv/?recurse=", answer: response }],
+          ["kv", "get", "-recurse"],
+        )
+      ).out,
       "a:1\nb:\n",
     );
     assert.equal(
       (
         await runWithAgent(
-          [{ request: "GET /v1/kv/?recurse=", answer }],
+          [{ request: "GET /v1/kv/?recurse=", answer: response }],
           ["kv", "get", "-recurse", "-base64"],
         )
       ).out,
@@ -200,8 +204,8 @@ describe("kv put", () => {
   });
 
   it("sends flags and conditions, and prints a specific message for each result", async () => {
-    const put = (request: string, answer: string, argv: readonly string[]): Promise<Outcome> =>
-      runWithAgent([{ request, answer }], ["kv", "put", ...argv, "k", "v"]);
+    const put = (request: string, response: string, argv: readonly string[]): Promise<Outcome> =>
+      runWithAgent([{ request, answer: response }], ["kv", "put", ...argv, "k", "v"]);
     await put("PUT /v1/kv/k?flags=18446744073709551615", "true", ["-flags=18446744073709551615"]);
     assert.equal(
       (await put("PUT /v1/kv/k?cas=5", "true", ["-cas", "-modify-index=5"])).out,
@@ -256,8 +260,8 @@ describe("kv put", () => {
 
 describe("kv delete", () => {
   it("deletes a key, a prefix, or a key with check-and-set", async () => {
-    const remove = (request: string, answer: string, argv: readonly string[]): Promise<Outcome> =>
-      runWithAgent([{ request, answer }], ["kv", "delete", ...argv]);
+    const remove = (request: string, response: string, argv: readonly string[]): Promise<Outcome> =>
+      runWithAgent([{ request, answer: response }], ["kv", "delete", ...argv]);
     assert.equal(
       (await remove("DELETE /v1/kv/k", "true", ["/k"])).out,
       "Success! Deleted key: k\n",
@@ -293,10 +297,14 @@ describe("kv export and import", () => {
   const exported = `[\n\t{\n\t\t"key": "d/",\n\t\t"flags": 0,\n\t\t"value": ""\n\t},\n\t{\n\t\t"key": "d/x\\u0026",\n\t\t"flags": 18446744073709551615,\n\t\t"value": "MQ=="\n\t}\n]\n`;
 
   it("exports entries, including directory keys, in Consul's import format", async () => {
-    const answer = `[{"Key":"d/","Flags":0,"Value":null},{"Key":"d/x&","Flags":18446744073709551615,"Value":"MQ=="}]`;
+    const response = `[{"Key":"d/","Flags":0,"Value":null},{"Key":"d/x&","Flags":18446744073709551615,"Value":"MQ=="}]`;
     assert.equal(
-      (await runWithAgent([{ request: "GET /v1/kv/d?recurse=", answer }], ["kv", "export", "/d"]))
-        .out,
+      (
+        await runWithAgent(
+          [{ request: "GET /v1/kv/d?recurse=", answer: response }],
+          ["kv", "export", "/d"],
+        )
+      ).out,
       exported,
     );
     assert.equal(

@@ -14,9 +14,9 @@ describe("bin/kvorum", () => {
 
   before(() => {
     prefix = createTempDirectory("launcher");
-    const folder = join(prefix, "lib", "node_modules", "kvorum", "bin");
-    program = join(folder, "kvorum");
-    mkdirSync(folder, { recursive: true });
+    const directory = join(prefix, "lib", "node_modules", "kvorum", "bin");
+    program = join(directory, "kvorum");
+    mkdirSync(directory, { recursive: true });
     cpSync(join(ROOT, "bin", "kvorum"), program);
   });
   after(() => removeDirectory(prefix));

@@ -182,13 +182,13 @@ describe("membership commands", () => {
         answer: `[${one},${two}]`,
       },
     ]);
-    const folder = createTempDirectory("watch");
+    const directory = createTempDirectory("watch");
     try {
-      const script = `cat >> ${folder}/seen; [ $CONSUL_INDEX = ${index} ]`;
+      const script = `cat >> ${directory}/seen; [ $CONSUL_INDEX = ${index} ]`;
       assert.equal((await kvorum(["watch", "-type=event", "-name=w", script], agent)).code, 1);
-      assert.equal(readFileSync(join(folder, "seen"), "utf8"), `[${one}]\n[${two}]\n`);
+      assert.equal(readFileSync(join(directory, "seen"), "utf8"), `[${one}]\n[${two}]\n`);
     } finally {
-      removeDirectory(folder);
+      removeDirectory(directory);
     }
   });
 });

@@ -7,13 +7,13 @@ import { createTempDirectory, removeDirectory } from "../../support/processes.ts
 import { PROGRAM } from "../../support/programs.ts";
 
 describe("bin/kvorum", () => {
-  const folder = createTempDirectory("program");
-  after(() => removeDirectory(folder));
+  const directory = createTempDirectory("program");
+  after(() => removeDirectory(directory));
   const getOutput = (command: string, args: readonly string[]): string =>
     execFileSync(command, args, { encoding: "utf8", timeout: 60_000 });
 
   it("runs directly, through a symlink, and as an argument to Node", () => {
-    const link = join(folder, "consul with a blank");
+    const link = join(directory, "consul with a blank");
     symlinkSync(PROGRAM, link);
     const expected = getOutput(PROGRAM, ["version"]);
     assert.match(expected, /^Kvorum v/);

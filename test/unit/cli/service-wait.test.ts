@@ -131,9 +131,9 @@ describe("waiting for a service", () => {
 
 describe("service release", () => {
   it("passes the slot and the node, and prints the new binding", async () => {
-    const answer = JSON.stringify({ released: [{ slot: "db.2", from: "n1", to: "n3" }] });
+    const response = JSON.stringify({ released: [{ slot: "db.2", from: "n1", to: "n3" }] });
     await using agent = await ScriptedAgent.start([
-      { request: "POST /v1/engine/services/db/release?node=n3&slot=2", answer },
+      { request: "POST /v1/engine/services/db/release?node=n3&slot=2", answer: response },
     ]);
     const { code, out } = await kvorum(["service", "release", "--node", "n3", "db.2"], {
       env: agent.env,

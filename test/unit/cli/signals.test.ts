@@ -14,7 +14,7 @@ import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 describe("signals", { timeout: 120_000 }, () => {
-  const folder = createTempDirectory("signals-of-commands");
+  const directory = createTempDirectory("signals-of-commands");
   let agent: ServerProcess;
 
   before(async () => {
@@ -22,7 +22,7 @@ describe("signals", { timeout: 120_000 }, () => {
       program: PROGRAM,
       name: "a",
       address: `${await freeLoopback()}.1`,
-      folder,
+      directory,
       config: { bootstrap: true },
     });
     agent.start();
@@ -33,7 +33,7 @@ describe("signals", { timeout: 120_000 }, () => {
   });
   after(async () => {
     await agent.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   it("SIGUSR1 prints an agent's metrics and does not open the debugger", async () => {
@@ -71,7 +71,7 @@ describe("signals", { timeout: 120_000 }, () => {
     name: string,
     before: readonly string[] = [],
   ): Promise<{ readonly holder: RunningProgram; readonly program: number }> {
-    const pidFile = join(folder, name);
+    const pidFile = join(directory, name);
     const words = [
       ...before,
       PROGRAM,

@@ -3,7 +3,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { describe, it } from "node:test";
-import { Syslog } from "../../../src/cli/syslog.ts";
+import { SyslogWriter } from "../../../src/cli/syslog.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory } from "../../support/processes.ts";
 
@@ -14,13 +14,13 @@ s.bind(sys.argv[1])
 print("ready", flush=True)
 print(s.recv(9999).decode(), flush=True)`;
 
-describe("Syslog", () => {
+describe("SyslogWriter", () => {
   it("reports an unavailable daemon once and resumes sending prioritized lines when it recovers", async (t) => {
     if (process.platform !== "linux" || spawnSync("python3", ["-V"]).status !== 0)
       return cannotRun(t, "Linux and Python 3, to receive datagrams");
     const path = join(createTempDirectory("syslog"), "log");
     const errors: string[] = [];
-    using syslog = await Syslog.open("local1", (message) => errors.push(message), path);
+    using syslog = await SyslogWriter.open("local1", (message) => errors.push(message), path);
     syslog.write("lost\n", "info");
     syslog.write("lost\n", "info");
     assert.equal(errors.length, 1);
@@ -36,6 +36,9 @@ describe("Syslog", () => {
   });
 
   it("rejects an unknown facility", async () => {
-    await assert.rejects(Syslog.open("LOCAL9", assert.fail), /syslog_facility must be one of/);
+    await assert.rejects(
+      SyslogWriter.open("LOCAL9", assert.fail),
+      /syslog_facility must be one of/,
+    );
   });
 });

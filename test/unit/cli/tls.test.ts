@@ -8,12 +8,12 @@ import { createTempDirectory, removeDirectory } from "../../support/processes.ts
 import { PROGRAM } from "../../support/programs.ts";
 
 describe("tls", () => {
-  const folder = createTempDirectory("tls");
-  after(() => removeDirectory(folder));
+  const directory = createTempDirectory("tls");
+  after(() => removeDirectory(directory));
   const run = (...args: readonly string[]) =>
-    spawnSync(PROGRAM, ["tls", ...args], { cwd: folder, encoding: "utf8" });
+    spawnSync(PROGRAM, ["tls", ...args], { cwd: directory, encoding: "utf8" });
   const certificate = (name: string): X509Certificate =>
-    new X509Certificate(readFileSync(join(folder, name)));
+    new X509Certificate(readFileSync(join(directory, name)));
 
   it("creates a CA only once, and signs certificates using Consul's file names", () => {
     assert.equal(
@@ -46,12 +46,12 @@ describe("tls", () => {
       assert.equal(issued.checkIssued(ca) && issued.verify(ca.publicKey), true, name);
       assert.equal(issued.subjectAltName, names);
     }
-    assert.equal(statSync(join(folder, "dc2-server-consul-0-key.pem")).mode & 0o777, 0o600);
+    assert.equal(statSync(join(directory, "dc2-server-consul-0-key.pem")).mode & 0o777, 0o600);
   });
 
   it("signs with a CA created by openssl, and rejects a mismatched key", () => {
     const openssl = (...args: readonly string[]) =>
-      spawnSync("openssl", args, { cwd: folder, encoding: "utf8" }).status;
+      spawnSync("openssl", args, { cwd: directory, encoding: "utf8" }).status;
     assert.equal(
       openssl(
         "req",

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  type ExpansionContext,
   expandContainerSpec,
   expandPayload,
+  type SpecTemplateContext,
 } from "../../../src/model/index.ts";
 
-const CONTEXT: ExpansionContext = {
+const CONTEXT: SpecTemplateContext = {
   service: { id: "s1", name: "web", labels: { a: "b" } },
   node: { id: "n1", hostname: "h1", architecture: "x86_64", os: "linux" },
   task: { id: "t1", slot: 2 },

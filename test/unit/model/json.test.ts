@@ -7,7 +7,7 @@ import {
   type Check,
   decodeAutopilotConfig,
   decodeDeregistration,
-  decodeQuery,
+  decodePreparedQuery,
   decodeRegistration,
   decodeSessionBody,
   decodeTxn,
@@ -132,8 +132,8 @@ describe("decodeRegistration", () => {
   });
 
   it("defaults missing weights to 1 and keeps partially specified ones", () => {
-    const weights = (given: unknown) =>
-      decodeRegistration(body({ Node: "n", Service: { Service: "w", Weights: given } }))
+    const weights = (input: unknown) =>
+      decodeRegistration(body({ Node: "n", Service: { Service: "w", Weights: input } }))
         .registration.service?.weights;
     assert.deepEqual(weights(undefined), { passing: 1, warning: 1 });
     assert.deepEqual(weights({}), { passing: 1, warning: 1 });
@@ -141,7 +141,7 @@ describe("decodeRegistration", () => {
   });
 
   it("normalizes a check definition to Consul's format, with durations as strings", () => {
-    const given = {
+    const input = {
       TCP: "l:1",
       Timeout: "2s",
       Interval: 10_000_000_000,
@@ -150,7 +150,7 @@ describe("decodeRegistration", () => {
       DeregisterCriticalServiceAfter: "30m",
     };
     const { registration } = decodeRegistration(
-      body({ Node: "n", Check: { Name: "c", Definition: given } }),
+      body({ Node: "n", Check: { Name: "c", Definition: input } }),
     );
     const printed = writeChecks(
       registration.checks.map((one) => ({ ...one, createIndex: 1, modifyIndex: 1 })),
@@ -174,12 +174,12 @@ describe("decodeRegistration", () => {
   });
 
   it("normalizes proxy settings, including legacy field names", () => {
-    const given = {
+    const input = {
       destination_service_name: "db",
       Config: { b: 1, a: { d: 1, c: 2 } },
       Upstreams: [{ DestinationName: "z", LocalBindPort: 1 }],
     };
-    const service = decodeRegistration(body({ Node: "n", Service: { Service: "p", Proxy: given } }))
+    const service = decodeRegistration(body({ Node: "n", Service: { Service: "p", Proxy: input } }))
       .registration.service;
     assert.equal(
       JSON.stringify(service?.proxy),
@@ -209,9 +209,9 @@ describe("decodeRegistration", () => {
     [{ Check: { Definition: { Interval: "x" } } }, 'time: invalid duration "x"'],
     [[], "json: cannot unmarshal array into Go value of type structs.RegisterRequest"],
   ];
-  for (const [given, message] of invalidCases) {
-    it(`rejects ${JSON.stringify(given)} with Go's error message`, () =>
-      assert.throws(() => decodeRegistration(body(given)), { name: "JsonDecodeError", message }));
+  for (const [input, message] of invalidCases) {
+    it(`rejects ${JSON.stringify(input)} with Go's error message`, () =>
+      assert.throws(() => decodeRegistration(body(input)), { name: "JsonDecodeError", message }));
   }
 
   it("treats a null body as empty", () => assert.equal(decodeDeregistration(null).node, ""));
@@ -240,8 +240,8 @@ describe("decodeTxn", () => {
   });
 
   it("skips empty operations but counts them", () => {
-    const { ops, given } = decodeTxn(body([{}, { KV: null }]), "dc1");
-    assert.deepEqual([ops.length, given], [0, 2]);
+    const { ops, requestedCount: input } = decodeTxn(body([{}, { KV: null }]), "dc1");
+    assert.deepEqual([ops.length, input], [0, 2]);
   });
 
   it("decodes full-precision flags and base64 values", () => {
@@ -286,9 +286,9 @@ describe("decodeSessionBody", () => {
     [true, 0],
     [null, undefined],
   ];
-  for (const [given, nanoseconds] of delays) {
-    it(`decodes a LockDelay of ${JSON.stringify(given)} as ${nanoseconds} ns`, () =>
-      assert.equal(decodeSessionBody(body({ LockDelay: given })).lockDelayNs, nanoseconds));
+  for (const [input, nanoseconds] of delays) {
+    it(`decodes a LockDelay of ${JSON.stringify(input)} as ${nanoseconds} ns`, () =>
+      assert.equal(decodeSessionBody(body({ LockDelay: input })).lockDelayNs, nanoseconds));
   }
 
   it("uses the default serfHealth check when the first element of NodeChecks is null", () => {
@@ -321,7 +321,8 @@ describe("other request bodies", () => {
 
   it("rejects nested unknown fields in a prepared query", () => {
     assert.throws(
-      () => decodeQuery(body({ Name: "q", Service: { Service: "x", Failover: { Bogus: 1 } } })),
+      () =>
+        decodePreparedQuery(body({ Name: "q", Service: { Service: "x", Failover: { Bogus: 1 } } })),
       { message: 'json: unknown field "Bogus"' },
     );
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { inspect } from "node:util";
-import { parseTime } from "../../../src/lib/platform/index.ts";
+import { parseRfc3339Time } from "../../../src/lib/platform/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../src/lib/util/json.ts";
 import * as model from "../../../src/model/index.ts";
 
@@ -147,7 +147,7 @@ const REQUESTS: Readonly<Record<string, readonly [(body: JsonObject) => unknown,
     },
   ],
   PreparedQueryDefinition: [
-    model.decodeQuery,
+    model.decodePreparedQuery,
     {
       ...fill("x", "ID Name Session Token"),
       DNS: { TTL: "x" },
@@ -163,7 +163,7 @@ const REQUESTS: Readonly<Record<string, readonly [(body: JsonObject) => unknown,
     },
   ],
   ACLToken: [
-    (body) => model.decodeToken(body, parseTime),
+    (body) => model.decodeToken(body, parseRfc3339Time),
     {
       ...ACL_OBJECT,
       ...GRANTS,
@@ -198,7 +198,7 @@ const REQUESTS: Readonly<Record<string, readonly [(body: JsonObject) => unknown,
       BindVars: { Name: "x" },
     },
   ],
-  ACLLoginParams: [model.decodeLogin, { ...fill("x", "AuthMethod BearerToken"), Meta: MAP }],
+  ACLLoginParams: [model.decodeLoginRequest, { ...fill("x", "AuthMethod BearerToken"), Meta: MAP }],
 };
 
 /** Fields that Consul 1.8.7 drops in transactions. */

@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  CAPABILITY_TITLES,
-  type Capability,
+  CAPABILITY_DISPLAY_NAMES,
+  type NodeCapability,
   type NodeDescription,
-  type SwarmExplanation,
+  type SwarmExplainResponse,
   type TaskRow,
 } from "../../../src/model/index.ts";
 import { shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
-import { TrafficTable } from "../../../src/orchestrator/traffic-table.ts";
+import { VersionedRoutingTable } from "../../../src/orchestrator/traffic-table.ts";
 import { ApiSwarm } from "./control/support.ts";
 
 const CONTAINER = { ContainerSpec: { Image: "web" } };
 const PROCESS = { ContainerSpec: { Image: "process", Args: ["true"] } };
 
 /** Maps each capability to a task template that requires it. */
-const TEMPLATES: Readonly<Record<Exclude<Capability, "task-options">, object>> = {
+const TEMPLATES: Readonly<Record<Exclude<NodeCapability, "task-options">, object>> = {
   containers: CONTAINER,
   processes: PROCESS,
   "process-limits": { ...PROCESS, Resources: { Limits: { MemoryBytes: 2 ** 25 } } },
@@ -74,8 +74,8 @@ function wantedTasks(swarm: ApiSwarm, id: string): readonly TaskRow[] {
   return swarm.tasks(id).filter(shouldTaskRun);
 }
 
-async function why(swarm: ApiSwarm, name: string): Promise<SwarmExplanation> {
-  return (await swarm.requestOk(`GET /swarm/why?name=${name}`)) as unknown as SwarmExplanation;
+async function why(swarm: ApiSwarm, name: string): Promise<SwarmExplainResponse> {
+  return (await swarm.requestOk(`GET /swarm/why?name=${name}`)) as unknown as SwarmExplainResponse;
 }
 
 describe("scheduling by node capabilities", () => {
@@ -86,7 +86,7 @@ describe("scheduling by node capabilities", () => {
         await report(swarm, node, { MissingCapabilities: { [capability]: { reason: "Broken" } } });
       const id = await createService(swarm, template);
       await swarm.run(2_000);
-      const title = CAPABILITY_TITLES[capability as Capability];
+      const title = CAPABILITY_DISPLAY_NAMES[capability as NodeCapability];
       assert.deepEqual(
         swarm.tasks(id).map(({ status }) => [status.state, status.error]),
         [
@@ -208,7 +208,7 @@ describe("an engine outage", () => {
     const id = await createService(swarm, TEMPLATES.overlay);
     await swarm.run(1_000);
     const taskIds = wantedTasks(swarm, id).map((task) => task.id);
-    const table = new TrafficTable();
+    const table = new VersionedRoutingTable();
     const routed = (): readonly string[] => {
       table.applyView(swarm.view);
       return table

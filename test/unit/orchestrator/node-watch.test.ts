@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { Platform } from "../../../src/lib/platform/index.ts";
 import { MEMBER_RESCAN_MIN_INTERVAL_MS } from "../../../src/orchestrator/limits.ts";
-import { NodeWatch } from "../../../src/orchestrator/node-watch.ts";
+import { NodeChangeTracker } from "../../../src/orchestrator/node-watch.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-it("NodeWatch detects a new agent even if its timer fires early", async () => {
+it("NodeChangeTracker detects a new agent even if its timer fires early", async () => {
   await using swarm = new FakeSwarm();
   swarm.addNode("n1");
   const { clock } = swarm;
@@ -17,7 +17,7 @@ it("NodeWatch detects a new agent even if its timer fires early", async () => {
     after: (ms: number, run: () => void) => clock.after(ms - 0.5, run),
   };
   let calls = 0;
-  using watch = new NodeWatch(
+  using watch = new NodeChangeTracker(
     {
       ...swarm.context,
       platform: { ...swarm.context.platform, clock: early } as unknown as Platform,

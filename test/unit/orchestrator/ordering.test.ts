@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isTaskReady, type ServiceDependency } from "../../../src/model/index.ts";
-import { hasEnded } from "../../../src/orchestrator/plan/index.ts";
+import { isTaskTerminal } from "../../../src/orchestrator/plan/index.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";
 import {
   budget,
@@ -22,7 +22,7 @@ import {
 async function recordStates(swarm: FakeSwarm, ms: number): Promise<readonly string[]> {
   const states: string[] = [];
   await swarm.run(ms, () => {
-    const live = swarm.tasks("db").filter((task) => !hasEnded(task));
+    const live = swarm.tasks("db").filter((task) => !isTaskTerminal(task));
     const state = live
       .map((task) => `${task.slot}${isTaskReady(task) ? "+" : ""}`)
       .sort()

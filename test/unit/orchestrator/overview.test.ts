@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ContainerStatus, Problem, TaskStatus } from "../../../src/model/index.ts";
+import type { ClusterProblem, ContainerStatus, TaskStatus } from "../../../src/model/index.ts";
 import { WorkloadSummaryCache } from "../../../src/orchestrator/overview/cache.ts";
-import { RECENT_FAILURE_MS, START_GRACE_MS } from "../../../src/orchestrator/overview/limits.ts";
+import {
+  RECENT_FAILURE_WINDOW_MS,
+  TASK_STARTUP_GRACE_PERIOD_MS,
+} from "../../../src/orchestrator/overview/limits.ts";
 import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
 import { KubeSwarm } from "./kubernetes/support.ts";
@@ -37,7 +40,7 @@ function listCodes(swarm: FakeSwarm, afterMs = 0): readonly string[] {
   );
 }
 
-function findProblem(swarm: FakeSwarm, code: Problem["Code"]): Problem {
+function findProblem(swarm: FakeSwarm, code: ClusterProblem["Code"]): ClusterProblem {
   return summarize(swarm).problems.find(({ Code }) => Code === code) ?? assert.fail(`no ${code}`);
 }
 
@@ -110,7 +113,7 @@ describe("the workload summary", () => {
     const { TaskID, Node, ExitCode, MemoryBytes, Ready } = findProblem(swarm, "out-of-memory");
     assert.deepEqual([TaskID, Node, ExitCode, MemoryBytes, Ready], [taskId, "n1", 137, 64, 1]);
     assert.deepEqual(listCodes(swarm), ["web out-of-memory warning"]);
-    assert.deepEqual(listCodes(swarm, RECENT_FAILURE_MS), []);
+    assert.deepEqual(listCodes(swarm, RECENT_FAILURE_WINDOW_MS), []);
   });
 
   it("reports container failures while the container's task keeps running", async () => {
@@ -132,7 +135,9 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm), ["web crash-loop critical"]);
 
     await report(swarm, "web", container({ state: "waiting", reason: "image-pull-failed" }));
-    assert.deepEqual(listCodes(swarm, RECENT_FAILURE_MS), ["web image-pull-failed critical"]);
+    assert.deepEqual(listCodes(swarm, RECENT_FAILURE_WINDOW_MS), [
+      "web image-pull-failed critical",
+    ]);
   });
 
   it("classifies failures by cause, and clears an image pull failure once the task is running", async () => {
@@ -171,7 +176,7 @@ describe("the workload summary", () => {
     swarm.addService("job", { TaskTemplate, Mode: { ReplicatedJob: { TotalCompletions: 1 } } });
     swarm.addService("once", { TaskTemplate });
     await swarm.run(1_000);
-    for (const afterMs of [0, RECENT_FAILURE_MS])
+    for (const afterMs of [0, RECENT_FAILURE_WINDOW_MS])
       assert.deepEqual(listCodes(swarm, afterMs), [
         "job job-failed critical",
         "once task-failed critical",
@@ -185,7 +190,7 @@ describe("the workload summary", () => {
     await swarm.run(500);
     await report(swarm, "unready", { state: "running", ready: false });
     assert.deepEqual(listCodes(swarm), []);
-    assert.deepEqual(listCodes(swarm, START_GRACE_MS), [
+    assert.deepEqual(listCodes(swarm, TASK_STARTUP_GRACE_PERIOD_MS), [
       "slow replicas-missing critical",
       "unready task-unready critical",
     ]);

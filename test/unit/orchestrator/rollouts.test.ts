@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { hasEnded } from "../../../src/orchestrator/plan/index.ts";
+import { isTaskTerminal } from "../../../src/orchestrator/plan/index.ts";
 import {
   budget,
   countReady,
@@ -167,7 +167,7 @@ describe("an update with a budget", () => {
     await swarm.run(1_500);
     swarm.setImage("app", "app:2");
     await swarm.run(4_000, () => {
-      const live = swarm.tasks("app").filter((task) => !hasEnded(task));
+      const live = swarm.tasks("app").filter((task) => !isTaskTerminal(task));
       assert(new Set(live.map(({ specIndex }) => specIndex)).size <= 1);
     });
     assert.deepEqual(swarm.images("app"), Array(3).fill("app:2"));

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   getRouteLabelError,
-  listLabelRoutes,
+  parseRoutesFromLabels,
+  type RoutingTableUpdate,
   type ServiceEndpointSpec,
   type TaskRow,
   type TaskSpec,
-  type TrafficChanges,
 } from "../../../src/model/index.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { RoutingTablePublisher } from "../../../src/orchestrator/traffic-directory.ts";
-import { TrafficTable } from "../../../src/orchestrator/traffic-table.ts";
+import { VersionedRoutingTable } from "../../../src/orchestrator/traffic-table.ts";
 import { SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
@@ -69,7 +69,7 @@ function putEndpoint(swarm: FakeSwarm, change: Partial<ServiceEndpointSpec> = {}
 describe("endpoints and routes in the routing table", () => {
   it("select ready tasks from several services and resolve a named port for each task", async () => {
     await using swarm = await createSwarm();
-    const table = new TrafficTable();
+    const table = new VersionedRoutingTable();
     const listTasks = (id: string) => {
       table.applyView(swarm.view);
       return table.since(0, EXTENDED).services.find((one) => one.id === id)?.tasks ?? [];
@@ -98,7 +98,7 @@ describe("endpoints and routes in the routing table", () => {
   it("are hidden from older agents", async () => {
     await using swarm = await createSwarm();
     putEndpoint(swarm);
-    const table = new TrafficTable();
+    const table = new VersionedRoutingTable();
     table.applyView(swarm.view);
     const { services, ingress } = table.since(0, { partial: true, extended: false });
     assert.deepEqual([services.map(({ id }) => id), ingress], [["blue"], undefined]);
@@ -108,7 +108,7 @@ describe("endpoints and routes in the routing table", () => {
     await using swarm = await createSwarm();
     putEndpoint(swarm);
     const publisher = new RoutingTablePublisher(swarm.context);
-    const poll = (nodeId: string, seen: string): Promise<TrafficChanges> =>
+    const poll = (nodeId: string, seen: string): Promise<RoutingTableUpdate> =>
       publisher.changes({ nodeId, seen, busy: [], waitMs: 0, ...EXTENDED });
     const { seen } = await poll("n1", "");
     const Backend = { Kind: "endpoint", Name: "web.shop", Port: "www" } as const;
@@ -141,7 +141,7 @@ describe("endpoints and routes in the routing table", () => {
 });
 
 it("parses the routes in the route label and names an invalid route in the error", () => {
-  assert.deepEqual(listLabelRoutes({ "kvorum.route": "Shop.test:80, *.a.test/x:81,/y:82" }), [
+  assert.deepEqual(parseRoutesFromLabels({ "kvorum.route": "Shop.test:80, *.a.test/x:81,/y:82" }), [
     { host: "shop.test", path: "/", port: 80 },
     { host: "*.a.test", path: "/x", port: 81 },
     { host: "", path: "/y", port: 82 },

@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RoutingTable } from "../../../src/agent/network/proxy/table.ts";
-import type { TrafficChanges } from "../../../src/model/index.ts";
-import { MAX_TRAFFIC_HISTORY, TRAFFIC_POLLER_IDLE_MS } from "../../../src/orchestrator/limits.ts";
+import type { RoutingTableUpdate } from "../../../src/model/index.ts";
+import {
+  MAX_RETAINED_ROUTING_CHANGES,
+  ROUTING_WATCHER_IDLE_TIMEOUT_MS,
+} from "../../../src/orchestrator/limits.ts";
 import { RoutingTablePublisher } from "../../../src/orchestrator/traffic-directory.ts";
-import { TrafficHistory } from "../../../src/orchestrator/traffic-history.ts";
+import { RoutingChangeLog } from "../../../src/orchestrator/traffic-history.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const EndpointSpec = {
@@ -22,7 +25,7 @@ async function createPublishedSwarm(): Promise<FakeSwarm> {
   return swarm;
 }
 
-const slots = ({ services }: TrafficChanges): readonly string[] =>
+const slots = ({ services }: RoutingTableUpdate): readonly string[] =>
   services.flatMap(({ name, tasks }) => tasks.map((task) => `${name}@${task.nodeId}`)).sort();
 
 describe("RoutingTablePublisher", () => {
@@ -32,7 +35,7 @@ describe("RoutingTablePublisher", () => {
     const first = await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 1_000 });
     assert.deepEqual([first.whole, slots(first)], [true, ["web@n1", "web@n2"]]);
 
-    const received: TrafficChanges[] = [];
+    const received: RoutingTableUpdate[] = [];
     const waiting = directory.changes({ nodeId: "n1", seen: first.seen, busy: [], waitMs: 60_000 });
     void waiting.then((changes) => received.push(changes));
     swarm.setService("quiet", { Mode: { Replicated: { Replicas: 3 } } });
@@ -80,10 +83,10 @@ describe("RoutingTablePublisher", () => {
   it("sends per-task deltas to agents that support them and whole services to older agents", async () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);
-    const poll = (seen: string, partial?: boolean): Promise<TrafficChanges> =>
+    const poll = (seen: string, partial?: boolean): Promise<RoutingTableUpdate> =>
       directory.changes({ nodeId: "n1", seen, busy: [], partial, waitMs: 0 });
     const table = new RoutingTable();
-    const inOrder = (services: TrafficChanges["services"]): unknown =>
+    const inOrder = (services: RoutingTableUpdate["services"]): unknown =>
       services
         .map((service) => ({
           ...service,
@@ -162,7 +165,7 @@ describe("RoutingTablePublisher", () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);
     const request = { taskId: swarm.tasks("web")[0]?.id ?? "", waitMs: 5_000 };
-    const poll = (seen: string): Promise<TrafficChanges> =>
+    const poll = (seen: string): Promise<RoutingTableUpdate> =>
       directory.changes({ nodeId: "n1", seen, busy: [], waitMs: 0 });
     const earlier = await poll("");
     await swarm.run(3_000);
@@ -181,7 +184,7 @@ describe("RoutingTablePublisher", () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);
     await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 0 });
-    await swarm.run(TRAFFIC_POLLER_IDLE_MS - 1_000);
+    await swarm.run(ROUTING_WATCHER_IDLE_TIMEOUT_MS - 1_000);
     const retired = directory.retire({ taskId: swarm.tasks("web")[0]?.id ?? "", waitMs: 5_000 });
     await swarm.run(3_000);
     assert.equal(await retired, true);
@@ -189,9 +192,9 @@ describe("RoutingTablePublisher", () => {
   });
 });
 
-describe("TrafficHistory", () => {
+describe("RoutingChangeLog", () => {
   it("returns the changes since a version, or undefined if it is too old", () => {
-    const history = new TrafficHistory();
+    const history = new RoutingChangeLog();
     assert.equal(history.commit(), false);
     history.add("web", "t1");
     history.add("mail", undefined);
@@ -208,7 +211,8 @@ describe("TrafficHistory", () => {
       ]),
     );
 
-    for (let count = 0; count <= MAX_TRAFFIC_HISTORY; count++) history.add("web", `t${count}`);
+    for (let count = 0; count <= MAX_RETAINED_ROUTING_CHANGES; count++)
+      history.add("web", `t${count}`);
     history.commit();
     assert.equal(history.since(version), undefined);
     assert.deepEqual([...(history.since(history.version) ?? ["unknown"])], []);

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Mount, ServiceSpec, SwarmExplanation, TaskSpec } from "../../../src/model/index.ts";
+import type {
+  Mount,
+  ServiceSpec,
+  SwarmExplainResponse,
+  TaskSpec,
+} from "../../../src/model/index.ts";
 import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
 import { omitStoreMetadata, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm } from "./control/support.ts";
@@ -48,7 +53,7 @@ function forgetBindings(swarm: ApiSwarm): void {
 async function remedies(swarm: ApiSwarm, name: string): Promise<string> {
   const { tasks } = (await swarm.requestOk(
     `GET /swarm/why?name=${name}`,
-  )) as unknown as SwarmExplanation;
+  )) as unknown as SwarmExplainResponse;
   return tasks.flatMap((task) => task.remedies).join("\n");
 }
 

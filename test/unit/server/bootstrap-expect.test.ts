@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftNode } from "../../../src/cluster/raft/index.ts";
-import { asIndex, asNodeId } from "../../../src/lib/util/ids.ts";
-import { BootstrapPromises } from "../../../src/server/bootstrap-promises.ts";
+import { asLogIndex, asNodeId } from "../../../src/lib/util/ids.ts";
+import { BootstrapVoteTracker } from "../../../src/server/bootstrap-promises.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, TestCluster } from "./cluster.ts";
 
 const SELF = "00000000-0000-4000-8000-000000000002";
 
-/** Creates a `BootstrapPromises` tracker for a server whose log ends at the given index. */
-function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapPromises {
+/** Creates a `BootstrapVoteTracker` tracker for a server whose log ends at the given index. */
+function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapVoteTracker {
   const status = {
     id: asNodeId(SELF),
-    lastLogIndex: asIndex(lastLogIndex),
-    snapshotIndex: asIndex(0),
+    lastLogIndex: asLogIndex(lastLogIndex),
+    snapshotIndex: asLogIndex(0),
   };
-  return new BootstrapPromises(
+  return new BootstrapVoteTracker(
     { status: () => status } as unknown as RaftNode,
     { now: () => at.nowMs } as never,
   );
 }
 
-describe("BootstrapPromises", () => {
+describe("BootstrapVoteTracker", () => {
   it("rejects a different coordinator or server set until the current promise expires", () => {
     const at = { nowMs: 0 };
     const promises = createPromises(at);

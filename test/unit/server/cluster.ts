@@ -1,18 +1,18 @@
-import { openMemory } from "../../../src/cluster/storage/index.ts";
+import { openInMemoryStorage } from "../../../src/cluster/storage/index.ts";
 import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
 import { ConfigReader } from "../../../src/daemon/config/reader.ts";
 import { readSettings } from "../../../src/daemon/config/table/entry.ts";
 import {
   HTTP_CONNECTION_SETTINGS,
-  LATER_GENERAL_SETTINGS,
+  NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
 } from "../../../src/daemon/config/table/later.ts";
 import {
   type NodeOptions,
   type OpenedStorage,
   openNodeStorage,
-  type RunningNode,
-  startNode,
+  type RunningServer,
+  startServerAgent,
 } from "../../../src/daemon/roles/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
@@ -37,7 +37,7 @@ export function createServerConfig(
 ): RuntimeConfig {
   const defaults = new ConfigReader({});
   return {
-    ...readSettings(defaults, LATER_GENERAL_SETTINGS),
+    ...readSettings(defaults, NEWER_CONSUL_SETTINGS),
     requestLimits: readSettings(defaults, REQUEST_LIMIT_SETTINGS),
     devMode: false,
     server: true,
@@ -278,7 +278,7 @@ export function createServerConfig(
 /** An in-process cluster with real sockets and in-memory storage. */
 export class TestCluster implements AsyncDisposable {
   readonly #scope = new Scope();
-  readonly nodes: RunningNode[] = [];
+  readonly nodes: RunningServer[] = [];
   /** Logged warnings, each prefixed with the server's name. */
   readonly warnings: string[] = [];
   readonly #orchestrator: NodeOptions["orchestrator"];
@@ -312,7 +312,7 @@ export class TestCluster implements AsyncDisposable {
     return cluster;
   }
 
-  async add(number: number, changes: Partial<RuntimeConfig> = {}): Promise<RunningNode> {
+  async add(number: number, changes: Partial<RuntimeConfig> = {}): Promise<RunningServer> {
     const debug = process.env["KVORUM_TEST_LOG"] === "debug";
     const write = (text: string): void => {
       if (text.includes("[WARN]")) this.warnings.push(`s${number} ${text}`);
@@ -323,7 +323,7 @@ export class TestCluster implements AsyncDisposable {
     });
     const config = createServerConfig(number, changes);
     const { signals: _signals, ...world } = platform;
-    const node = await startNode({
+    const node = await startServerAgent({
       config,
       platform: world,
       orchestrator: this.#orchestrator,
@@ -334,18 +334,18 @@ export class TestCluster implements AsyncDisposable {
     return node;
   }
 
-  get leader(): RunningNode {
+  get leader(): RunningServer {
     const leader = this.nodes.find((node) => node.raft.status().role === "leader");
     if (leader === undefined) throw new Error("There is no leader");
     return leader;
   }
 
-  get followers(): readonly RunningNode[] {
+  get followers(): readonly RunningServer[] {
     return this.nodes.filter((node) => node.raft.status().role !== "leader");
   }
 
   /** Stops a server. A leader transfers leadership first. */
-  async stop(node: RunningNode): Promise<void> {
+  async stop(node: RunningServer): Promise<void> {
     this.nodes.splice(this.nodes.indexOf(node), 1);
     await node[Symbol.asyncDispose]();
   }
@@ -374,6 +374,6 @@ async function openMemoryStorage({
 }: {
   readonly wantedId: string;
 }): Promise<OpenedStorage> {
-  const raft = openMemory();
+  const raft = openInMemoryStorage();
   return { id: asNodeId(wantedId), raft, [Symbol.asyncDispose]: () => raft[Symbol.asyncDispose]() };
 }

@@ -1,17 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { LeadershipView } from "../../../src/cluster/raft/index.ts";
-import type { Deadlines } from "../../../src/cluster/rpc/index.ts";
+import type { LeadershipStatus } from "../../../src/cluster/raft/index.ts";
+import type { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
-import { BlockingQueries, type BlockingQueryRequirement } from "../../../src/server/blocking.ts";
-import { onContactLost } from "../../../src/server/contact-lost.ts";
+import {
+  BlockingQueryManager,
+  type BlockingQueryRequirement,
+} from "../../../src/server/blocking.ts";
+import { watchLeaderContactLoss } from "../../../src/server/contact-lost.ts";
 import { LEADER_CONTACT_TIMEOUT_MS } from "../../../src/server/limits.ts";
-import { LockHandover } from "../../../src/server/lock-handover.ts";
+import { FairLockNotifier } from "../../../src/server/lock-handover.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 function createFakeRaft() {
-  let notify: (view: LeadershipView) => void = () => undefined;
+  let notify: (view: LeadershipStatus) => void = () => undefined;
   const onLeadership = (listener: typeof notify): Disposable => {
     notify = listener;
     return { [Symbol.dispose]: () => undefined };
@@ -21,7 +24,7 @@ function createFakeRaft() {
       role: "follower",
       term: 1,
       leader: id === "" ? undefined : { id: asNodeId(id), address: "" },
-    } as LeadershipView);
+    } as LeadershipStatus);
   return { onLeadership, leader };
 }
 
@@ -30,7 +33,7 @@ describe("loss of leader contact", () => {
     const clock = new ManualClock();
     const raft = createFakeRaft();
     let lost = 0;
-    using _watch = onContactLost(raft, clock, () => lost++);
+    using _watch = watchLeaderContactLoss(raft, clock, () => lost++);
 
     raft.leader("");
     clock.advanceTo(LEADER_CONTACT_TIMEOUT_MS - 1);
@@ -51,10 +54,10 @@ describe("loss of leader contact", () => {
   it("fails only the waits that depend on leader contact", async () => {
     const state = new StateStore({ pause: async () => undefined });
     const clock = new ManualClock();
-    const deadlines: Deadlines = { add: () => ({}), cancel: () => undefined } as never;
-    const blocking = new BlockingQueries({
+    const deadlines: DeadlineScheduler = { add: () => ({}), cancel: () => undefined } as never;
+    const blocking = new BlockingQueryManager({
       deadlines,
-      locks: new LockHandover({ clock, deadlines }),
+      locks: new FairLockNotifier({ clock, deadlines }),
       clock,
       random: { int: () => 0, bytes: () => new Uint8Array() },
       waiting: { set: () => undefined } as never,

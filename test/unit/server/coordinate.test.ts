@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import type { RunningNode } from "../../../src/daemon/roles/index.ts";
+import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import type { Coordinate } from "../../../src/lib/util/network-coordinate.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
@@ -11,7 +11,7 @@ function at(first: number): Coordinate {
 
 describe("network coordinates", () => {
   let cluster: TestCluster;
-  let node: RunningNode;
+  let node: RunningServer;
   const positions = { a: 0, b: 9, c: 3 };
 
   before(async () => {

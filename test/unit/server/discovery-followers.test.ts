@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import type { RunningNode } from "../../../src/daemon/roles/index.ts";
+import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { sampleQuery as query } from "../../support/samples.ts";
 import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
@@ -43,7 +43,7 @@ const SERVICE = {
 
 describe("service discovery through a follower", () => {
   let cluster: TestCluster;
-  let follower: RunningNode;
+  let follower: RunningServer;
 
   before(async () => {
     cluster = await TestCluster.start(3);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import type { RunningNode } from "../../../src/daemon/roles/index.ts";
+import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { asPromise } from "../../../src/lib/util/later.ts";
 import type {
   Check,
@@ -25,7 +25,7 @@ const DEFAULT_PAGE_QUERY: InstanceQuery = {
 
 describe("service discovery on a server", () => {
   let cluster: TestCluster;
-  let node: RunningNode;
+  let node: RunningServer;
 
   before(async () => {
     cluster = await TestCluster.start(1);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import dgram from "node:dgram";
 import { describe, it } from "node:test";
-import { clientTags } from "../../../src/cluster/gossip/index.ts";
+import { buildClientTags } from "../../../src/cluster/gossip/index.ts";
 import { encodeMessage } from "../../../src/cluster/gossip/wire/memberlist.ts";
 import { encodeTags } from "../../../src/cluster/gossip/wire/serf.ts";
 import { MemberFailureLimiter } from "../../../src/server/leader/failure-limiter.ts";
@@ -63,7 +63,10 @@ describe("a leader during a mass failure", () => {
       socket.send(encodeMessage(message), Number(port), host);
     const versions = Uint8Array.of(1, 5, 2, 2, 5, 4);
     const metas = new Map(
-      names.map((name) => [name, encodeTags(clientTags({ datacenter: "dc1", id: randomUUID() }))]),
+      names.map((name) => [
+        name,
+        encodeTags(buildClientTags({ datacenter: "dc1", id: randomUUID() })),
+      ]),
     );
     const alive = (node: string, incarnation: number): void =>
       send({

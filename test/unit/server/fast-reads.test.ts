@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import type { RunningNode } from "../../../src/daemon/roles/index.ts";
+import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import { Later, type MaybeAsync } from "../../../src/lib/util/later.ts";
+import { type MaybeAsync, SyncFuture } from "../../../src/lib/util/later.ts";
 import type { MethodResponse, ReadOptions } from "../../../src/model/index.ts";
 import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
@@ -17,18 +17,18 @@ describe("synchronous read fast path", () => {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  const follower = (): RunningNode => {
+  const follower = (): RunningServer => {
     const found = cluster.nodes.find((node) => node !== cluster.leader);
     assert.ok(found);
     return found;
   };
-  const put = async (node: RunningNode, name: string, value: string): Promise<boolean> =>
+  const put = async (node: RunningServer, name: string, value: string): Promise<boolean> =>
     node.backend.call("KV.Apply", {
       write: { verb: "set", key: utf8ToByteString(name), value: Buffer.from(value), flags: 0n },
       options: WRITE,
     });
   const readKey = (
-    node: RunningNode,
+    node: RunningServer,
     name: string,
     options: Partial<ReadOptions> = {},
     onCancel?: (cancel: () => void) => void,
@@ -39,7 +39,7 @@ describe("synchronous read fast path", () => {
       onCancel,
     );
   const expectSync = (found: MaybeAsync<Found>): Found => {
-    assert.ok(!(found instanceof Later || found instanceof Promise));
+    assert.ok(!(found instanceof SyncFuture || found instanceof Promise));
     return found;
   };
   /** Retries, because a leader on a busy machine occasionally loses its lease for a moment. */
@@ -47,7 +47,7 @@ describe("synchronous read fast path", () => {
     name: string,
     options: Partial<ReadOptions> = {},
     onCancel?: (cancel: () => void) => void,
-  ): Promise<{ readonly found: Found | Later<Found> }> =>
+  ): Promise<{ readonly found: Found | SyncFuture<Found> }> =>
     until("the leader holds its lease", () => {
       const found = readKey(cluster.leader, name, options, onCancel);
       return found instanceof Promise ? undefined : { found };
@@ -59,9 +59,9 @@ describe("synchronous read fast path", () => {
     minIndex: number,
     maxWaitMs: number,
     onCancel?: (cancel: () => void) => void,
-  ): Promise<{ readonly later: Later<Found> }> => {
+  ): Promise<{ readonly later: SyncFuture<Found> }> => {
     const { found } = await atLeader(name, { minIndex, maxWaitMs }, onCancel);
-    assert.ok(found instanceof Later);
+    assert.ok(found instanceof SyncFuture);
     // Wrap the result, because returning a thenable directly would cause it to be awaited.
     return { later: found };
   };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { LeadershipView, RaftNode } from "../../../src/cluster/raft/index.ts";
-import { Deadlines } from "../../../src/cluster/rpc/index.ts";
+import type { LeadershipStatus, RaftNode } from "../../../src/cluster/raft/index.ts";
+import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, asTerm } from "../../../src/lib/util/ids.ts";
 import { CallCancellation } from "../../../src/server/cancel.ts";
@@ -16,12 +16,12 @@ const B = { id: asNodeId("b"), address: "b:1" };
 class Follower {
   readonly clock = new ManualClock();
   readonly forwarder: LeaderForwarder;
-  #notify: (view: LeadershipView) => void = () => undefined;
+  #notify: (view: LeadershipStatus) => void = () => undefined;
 
-  constructor(leader: LeadershipView["leader"]) {
+  constructor(leader: LeadershipStatus["leader"]) {
     const raft = {
       status: () => ({ role: "follower", term: asTerm(1), leader }),
-      onLeadership: (listener: (view: LeadershipView) => void) => {
+      onLeadership: (listener: (view: LeadershipStatus) => void) => {
         this.#notify = listener;
         return { [Symbol.dispose]: () => undefined };
       },
@@ -29,7 +29,7 @@ class Follower {
     } as unknown as RaftNode;
     this.forwarder = new LeaderForwarder({
       leadership: new LeadershipTracker(raft),
-      deadlines: new Deadlines(this.clock),
+      deadlines: new DeadlineScheduler(this.clock),
       clock: this.clock,
       random: { int: () => 0, bytes: (count) => new Uint8Array(count) },
       holdMs: 7_000,
@@ -37,7 +37,7 @@ class Follower {
     });
   }
 
-  setLeader(leader: LeadershipView["leader"], role: LeadershipView["role"] = "follower"): void {
+  setLeader(leader: LeadershipStatus["leader"], role: LeadershipStatus["role"] = "follower"): void {
     this.#notify({ role, term: asTerm(2), leader });
   }
 
@@ -52,10 +52,10 @@ class Follower {
  * never responds.
  */
 function createCall(reads: boolean, responses: Readonly<Record<string, () => Promise<string>>>) {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const cancel = new CallCancellation();
   const send = (server: string, onCancel?: (run: () => void) => void): Promise<string> => {
-    asked.push(server);
+    requested.push(server);
     const response = responses[server];
     if (response !== undefined) return response();
     return new Promise((_resolve, reject) =>
@@ -63,7 +63,7 @@ function createCall(reads: boolean, responses: Readonly<Record<string, () => Pro
     );
   };
   return {
-    asked,
+    asked: requested,
     cancel,
     call: {
       runLocally: () => send("here"),
@@ -81,7 +81,7 @@ const failing = (code: ConstructorParameters<typeof KvorumError>[0]) => () =>
 describe("Forwarder", () => {
   it("waits for a leader until the hold timeout, then fails with No cluster leader", async () => {
     const follower = new Follower(undefined);
-    const { call, asked } = createCall(false, {});
+    const { call, asked: requested } = createCall(false, {});
     const failed = assert.rejects(follower.forwarder.run(call), {
       code: "no-leader",
       message: "No cluster leader",
@@ -91,7 +91,7 @@ describe("Forwarder", () => {
     await follower.advanceTo(7_001);
 
     await failed;
-    assert.deepEqual(asked, []);
+    assert.deepEqual(requested, []);
   });
 
   it("proceeds as soon as a local or remote leader is elected", async () => {
@@ -100,7 +100,7 @@ describe("Forwarder", () => {
       ["follower", B, "b"],
     ] as const) {
       const follower = new Follower(undefined);
-      const { call, asked } = createCall(false, {
+      const { call, asked: requested } = createCall(false, {
         here: async () => "done",
         b: async () => "done",
       });
@@ -110,7 +110,7 @@ describe("Forwarder", () => {
       follower.setLeader(leader, role);
 
       assert.equal(await response, "done");
-      assert.deepEqual(asked, [server]);
+      assert.deepEqual(requested, [server]);
     }
   });
 
@@ -135,19 +135,22 @@ describe("Forwarder", () => {
 
   it("retries a write that was rejected with not-leader", async () => {
     const follower = new Follower(A);
-    const { call, asked } = createCall(false, { a: failing("not-leader"), b: async () => "done" });
+    const { call, asked: requested } = createCall(false, {
+      a: failing("not-leader"),
+      b: async () => "done",
+    });
     const response = follower.forwarder.run(call);
     await follower.advanceTo(0);
 
     follower.setLeader(B);
 
     assert.equal(await response, "done");
-    assert.deepEqual(asked, ["a", "b"]);
+    assert.deepEqual(requested, ["a", "b"]);
   });
 
   it("retries a blocked read on the new leader immediately", async () => {
     const follower = new Follower(A);
-    const { call, asked } = createCall(true, { b: async () => "done" });
+    const { call, asked: requested } = createCall(true, { b: async () => "done" });
     const response = follower.forwarder.run(call);
     await follower.advanceTo(60_000);
 
@@ -156,12 +159,12 @@ describe("Forwarder", () => {
     await follower.advanceTo(60_200);
 
     assert.equal(await response, "done");
-    assert.deepEqual(asked, ["a", "b"]);
+    assert.deepEqual(requested, ["a", "b"]);
   });
 
   it("fails a write that is pending on a former leader after the grace period", async () => {
     const follower = new Follower(A);
-    const { call, asked } = createCall(false, { b: async () => "done late" });
+    const { call, asked: requested } = createCall(false, { b: async () => "done late" });
     const failed = assert.rejects(follower.forwarder.run(call), { code: "leadership-lost" });
     await follower.advanceTo(1_000);
 
@@ -170,13 +173,13 @@ describe("Forwarder", () => {
     await follower.advanceTo(1_501);
 
     await failed;
-    assert.deepEqual(asked, ["a"]);
+    assert.deepEqual(requested, ["a"]);
   });
 
   it("does not retry a write after the hold timeout, even if the last attempt was slow", async () => {
     const follower = new Follower(A);
     let rejectCall: (error: Error) => void = () => undefined;
-    const { call, asked } = createCall(false, {
+    const { call, asked: requested } = createCall(false, {
       a: () => new Promise((_resolve, reject) => (rejectCall = reject)),
     });
     const failed = assert.rejects(follower.forwarder.run(call), { code: "no-leader" });
@@ -185,18 +188,18 @@ describe("Forwarder", () => {
     rejectCall(new KvorumError("not-leader", "at last"));
 
     await failed;
-    assert.deepEqual(asked, ["a"]);
+    assert.deepEqual(requested, ["a"]);
   });
 
   it("stops when the client cancels", async () => {
     const follower = new Follower(A);
-    const { call, cancel, asked } = createCall(true, {});
+    const { call, cancel, asked: requested } = createCall(true, {});
     const failed = assert.rejects(follower.forwarder.run(call), { code: "unavailable" });
     await follower.advanceTo(10);
 
     cancel.fire();
 
     await failed;
-    assert.deepEqual(asked, ["a"]);
+    assert.deepEqual(requested, ["a"]);
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import { createAuthorizer, parseRules } from "../../../src/model/acl/index.ts";
+import { createAuthorizer, parseAclRules } from "../../../src/model/acl/index.ts";
 import type { JournalPayload } from "../../../src/model/index.ts";
 import { canReadJournalEvent } from "../../../src/server/journal.ts";
 
@@ -25,7 +25,7 @@ const keyWriteEvent = (key: string): JournalPayload => ({
 describe("journal ACL filtering", () => {
   const authorizer = createAuthorizer(
     [
-      parseRules(
+      parseAclRules(
         'key_prefix "a/" { policy = "read" } node "n1" { policy = "read" } service "web" { policy = "read" }',
       ),
     ],

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { type LeaderTask, LeaderTaskRunner } from "../../../src/server/leader/tasks.ts";
-import { VERSION_NEGOTIATION_MS } from "../../../src/server/limits.ts";
+import { VERSION_NEGOTIATION_TIMEOUT_MS } from "../../../src/server/limits.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /**
@@ -73,10 +73,10 @@ describe("leader tasks", () => {
   it("time out version negotiation if the previous term's cleanup is blocked", async () => {
     const { clock, events, become } = createServer();
     await become("leader");
-    clock.advanceTo(VERSION_NEGOTIATION_MS);
+    clock.advanceTo(VERSION_NEGOTIATION_TIMEOUT_MS);
     assert.deepEqual(events, ["start 1"]);
     await become("leader");
-    clock.advanceTo(2 * VERSION_NEGOTIATION_MS);
+    clock.advanceTo(2 * VERSION_NEGOTIATION_TIMEOUT_MS);
     assert.deepEqual(events, ["start 1", "negotiation ended"]);
   });
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Deadlines } from "../../../src/cluster/rpc/index.ts";
+import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
 import { EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
 import type { KvEntry } from "../../../src/model/index.ts";
 import { LOCK_HANDOVER_GRACE_MS, MAX_LOCK_NOTIFY_DELAY_MS } from "../../../src/server/limits.ts";
-import { LockHandover, type LockWait } from "../../../src/server/lock-handover.ts";
+import { FairLockNotifier, type LockWaiter } from "../../../src/server/lock-handover.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const entry = (session: string, lockIndex: number): KvEntry => ({
@@ -19,44 +19,44 @@ const entry = (session: string, lockIndex: number): KvEntry => ({
 
 function createHandover(waiting: number): {
   readonly clock: ManualClock;
-  readonly turns: LockHandover;
+  readonly turns: FairLockNotifier;
   readonly told: number[];
   look(value: unknown): readonly boolean[];
 } {
   const clock = new ManualClock();
-  const turns = new LockHandover({ clock, deadlines: new Deadlines(clock) });
-  const waits = Array.from({ length: waiting }, () => turns.begin(entry("a", 1)) as LockWait);
-  const told: number[] = [];
+  const turns = new FairLockNotifier({ clock, deadlines: new DeadlineScheduler(clock) });
+  const waits = Array.from({ length: waiting }, () => turns.begin(entry("a", 1)) as LockWaiter);
+  const reported: number[] = [];
   clock.advanceTo(1);
   return {
     clock,
     turns,
-    told,
+    told: reported,
     look: (value) =>
-      waits.map((wait, at) => turns.deferNotification(wait, value, () => told.push(at))),
+      waits.map((wait, at) => turns.deferNotification(wait, value, () => reported.push(at))),
   };
 }
 
-describe("LockHandover", () => {
+describe("FairLockNotifier", () => {
   it("notifies the longest-waiting client first and the remaining waiters after a delay", () => {
-    const { clock, told, look } = createHandover(3);
+    const { clock, told: reported, look } = createHandover(3);
     assert.deepEqual(look(entry("", 1)), [false, true, true]);
     clock.advanceTo(LOCK_HANDOVER_GRACE_MS);
-    assert.deepEqual(told, []);
+    assert.deepEqual(reported, []);
     clock.advanceTo(1 + LOCK_HANDOVER_GRACE_MS);
-    assert.deepEqual(told, [1, 2]);
+    assert.deepEqual(reported, [1, 2]);
   });
 
   it("bounds the notification delay when the lock keeps changing hands", () => {
-    const { clock, told, look } = createHandover(1);
+    const { clock, told: reported, look } = createHandover(1);
     for (let at = 0; at * 10 < MAX_LOCK_NOTIFY_DELAY_MS; at++) {
       clock.advanceTo(1 + at * 10);
       assert.deepEqual(look(entry("b", 2 + at)), [true]);
     }
     clock.advanceTo(MAX_LOCK_NOTIFY_DELAY_MS);
-    assert.deepEqual(told, []);
+    assert.deepEqual(reported, []);
     clock.advanceTo(1 + MAX_LOCK_NOTIFY_DELAY_MS);
-    assert.deepEqual(told, [0]);
+    assert.deepEqual(reported, [0]);
     assert.deepEqual(look(entry("c", 99)), [false]);
   });
 

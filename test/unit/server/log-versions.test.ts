@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftNode } from "../../../src/cluster/raft/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { checkRestorable } from "../../../src/server/endpoints/restore-version.ts";
+import { checkSnapshotRestorable } from "../../../src/server/endpoints/restore-version.ts";
 import { LogVersionTracker } from "../../../src/server/log-versions.ts";
 import type { SnapshotArchive } from "../../../src/server/snapshot-archive/index.ts";
 import { LOG_VERSION } from "../../../src/server/state/index.ts";
@@ -74,7 +74,7 @@ describe("LogVersionTracker", () => {
   });
 });
 
-describe("checkRestorable", () => {
+describe("checkSnapshotRestorable", () => {
   it("rejects a backup only if its version is newer than the oldest server supports", async () => {
     for (const backupVersion of [0, 1, 2]) {
       const chunks = snapshotChunks(createHarnessAtVersion(backupVersion));
@@ -83,7 +83,10 @@ describe("checkRestorable", () => {
         chunks: () => chunks,
       } as unknown as SnapshotArchive;
       for (const common of [0, 1, 2]) {
-        const check = checkRestorable({ logVersions: { common } } as ServerContext, archive);
+        const check = checkSnapshotRestorable(
+          { logVersions: { common } } as ServerContext,
+          archive,
+        );
         await (backupVersion > common
           ? assert.rejects(check, { code: "unavailable", message: /Cannot use this snapshot/ })
           : check);

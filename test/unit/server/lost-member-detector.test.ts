@@ -3,10 +3,10 @@ import { describe, it } from "node:test";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import type { Member, MemberSource } from "../../../src/server/interfaces.ts";
 import {
-  SUSPECT_RESCHEDULE_CONFIRMATIONS,
-  SUSPECT_RESCHEDULE_DELAY_MS,
+  MIN_FAILURE_CONFIRMATIONS,
+  SUSPECT_NODE_FAILOVER_DELAY_MS,
 } from "../../../src/server/limits.ts";
-import { LostMemberDetector } from "../../../src/server/lost-member-detector.ts";
+import { EarlyFailureDetector } from "../../../src/server/lost-member-detector.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const createMember = (name: string, status: Member["status"]): Member => ({
@@ -50,11 +50,11 @@ function setUp() {
     clock,
     accuse,
     refute: (name: string) => suspected.delete(name),
-    lost: new LostMemberDetector(pool, clock),
+    lost: new EarlyFailureDetector(pool, clock),
   };
 }
 
-describe("LostMemberDetector", () => {
+describe("EarlyFailureDetector", () => {
   const members = [
     createMember("a", "alive"),
     createMember("b", "alive"),
@@ -67,18 +67,18 @@ describe("LostMemberDetector", () => {
     using _listening = lost.onChange(() => changes++);
     const statuses = (): readonly string[] => lost.markLost(members).map(({ status }) => status);
     clock.advanceTo(60_000);
-    accuse("a", SUSPECT_RESCHEDULE_CONFIRMATIONS);
-    accuse("b", SUSPECT_RESCHEDULE_CONFIRMATIONS - 1);
-    accuse("c", SUSPECT_RESCHEDULE_CONFIRMATIONS);
+    accuse("a", MIN_FAILURE_CONFIRMATIONS);
+    accuse("b", MIN_FAILURE_CONFIRMATIONS - 1);
+    accuse("c", MIN_FAILURE_CONFIRMATIONS);
 
-    clock.advanceTo(60_000 + SUSPECT_RESCHEDULE_DELAY_MS - 1);
+    clock.advanceTo(60_000 + SUSPECT_NODE_FAILOVER_DELAY_MS - 1);
     assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 0]);
 
-    clock.advanceTo(61_000 + SUSPECT_RESCHEDULE_DELAY_MS);
+    clock.advanceTo(61_000 + SUSPECT_NODE_FAILOVER_DELAY_MS);
     assert.deepEqual([statuses(), changes], [["failed", "alive", "left"], 1]);
 
     refute("a");
-    clock.advanceTo(62_000 + SUSPECT_RESCHEDULE_DELAY_MS);
+    clock.advanceTo(62_000 + SUSPECT_NODE_FAILOVER_DELAY_MS);
     assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 2]);
   });
 
@@ -87,12 +87,12 @@ describe("LostMemberDetector", () => {
     let changes = 0;
     using _listening = lost.onChange(() => changes++);
     clock.advanceTo(1);
-    accuse("a", SUSPECT_RESCHEDULE_CONFIRMATIONS);
-    clock.advanceTo(1 + SUSPECT_RESCHEDULE_DELAY_MS);
+    accuse("a", MIN_FAILURE_CONFIRMATIONS);
+    clock.advanceTo(1 + SUSPECT_NODE_FAILOVER_DELAY_MS);
     assert.deepEqual([lost.markLost(members)[0]?.status, changes], ["failed", 0]);
 
     refute("a");
-    clock.advanceTo(1_001 + SUSPECT_RESCHEDULE_DELAY_MS);
+    clock.advanceTo(1_001 + SUSPECT_NODE_FAILOVER_DELAY_MS);
     assert.equal(changes, 1);
   });
 });

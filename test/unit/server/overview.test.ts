@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { RunningNode } from "../../../src/daemon/roles/index.ts";
-import type { Overview } from "../../../src/model/index.ts";
+import type { RunningServer } from "../../../src/daemon/roles/index.ts";
+import type { ClusterOverview } from "../../../src/model/index.ts";
 import { until } from "../../support/until.ts";
 import { TestCluster, WRITE } from "./cluster.ts";
 
-async function readOverview({ backend }: RunningNode): Promise<Overview> {
+async function readOverview({ backend }: RunningServer): Promise<ClusterOverview> {
   return backend.call("Internal.Overview", { service: "", workloads: true, options: WRITE });
 }
 

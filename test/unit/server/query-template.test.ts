@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import {
-  checkTemplate,
   renderQueryTemplate,
+  validateQueryTemplate,
 } from "../../../src/server/endpoints/query-template.ts";
 import { MAX_TEMPLATE_NAME_LENGTH } from "../../../src/server/limits.ts";
 import { sampleQuery as query } from "../../support/samples.ts";
@@ -95,7 +95,7 @@ describe("prepared query templates", () => {
         { service: template },
       );
 
-      assert.throws(() => checkTemplate(invalid), {
+      assert.throws(() => validateQueryTemplate(invalid), {
         code: "internal",
         message: `failed compiling template: ${reason}`,
       });
@@ -113,7 +113,7 @@ describe("prepared query templates", () => {
       );
       const rendered = (): string => {
         // Validate the template first, as the server does when a query is created.
-        checkTemplate(stored);
+        validateQueryTemplate(stored);
         return renderQueryTemplate(stored, "geo-db-42").service.service;
       };
 
@@ -209,7 +209,7 @@ describe("prepared query templates", () => {
         { service, tags: [tag] },
       );
 
-      assert.throws(() => checkTemplate(invalid), {
+      assert.throws(() => validateQueryTemplate(invalid), {
         message: `failed compiling template: ${reason}`,
       });
     });
@@ -237,7 +237,7 @@ describe("prepared query templates", () => {
   it("rejects an invalid regular expression with Go's message", () => {
     const invalid = query({ template: { type: TYPE, regexp: "(", removeEmptyTags: false } }, {});
 
-    assert.throws(() => checkTemplate(invalid), {
+    assert.throws(() => validateQueryTemplate(invalid), {
       message:
         "failed compiling template: Bad Regexp: error parsing regexp: missing closing ): `(`",
     });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { after, before, describe, it } from "node:test";
-import type { RunningNode } from "../../../src/daemon/roles/index.ts";
+import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import { sleep, until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
@@ -10,7 +10,7 @@ const key = utf8ToByteString;
 
 describe("a single server", () => {
   let cluster: TestCluster;
-  let node: RunningNode;
+  let node: RunningServer;
 
   before(async () => {
     cluster = await TestCluster.start(1);
@@ -77,7 +77,7 @@ describe("a single server", () => {
   });
 
   it("streams journal events and traces a log entry", async () => {
-    const asked = {
+    const requested = {
       journal: "",
       limit: 10,
       kinds: ["key"],
@@ -85,9 +85,9 @@ describe("a single server", () => {
       values: true,
       options: WRITE,
     } as const;
-    const { last } = await node.backend.call("Journal.Read", { ...asked, after: 0, waitMs: 0 });
+    const { last } = await node.backend.call("Journal.Read", { ...requested, after: 0, waitMs: 0 });
     const pendingRead = node.backend.call("Journal.Read", {
-      ...asked,
+      ...requested,
       after: last,
       waitMs: 10_000,
     });
@@ -230,9 +230,9 @@ describe("a single server", () => {
     let began = performance.now();
     for (const end = began + 2.2 * ttlMs; performance.now() < end; ) {
       await sleep(ttlMs / 5);
-      const asked = performance.now();
+      const requested = performance.now();
       if ((await node.backend.call("Session.Renew", { id, options: WRITE })) !== undefined)
-        began = asked;
+        began = requested;
       else assert.ok(performance.now() - began >= ttlMs, "the session expired despite renewals");
     }
 

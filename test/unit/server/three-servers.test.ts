@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import type { RunningNode } from "../../../src/daemon/roles/index.ts";
+import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import { asPromise } from "../../../src/lib/util/later.ts";
 import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
 const key = utf8ToByteString;
-const put = async (node: RunningNode, name: string, value: string): Promise<boolean> =>
+const put = async (node: RunningServer, name: string, value: string): Promise<boolean> =>
   node.backend.call("KV.Apply", {
     write: { verb: "set", key: key(name), value: Buffer.from(value), flags: 0n },
     options: WRITE,
   });
-const get = async (node: RunningNode, name: string, options = {}) =>
+const get = async (node: RunningServer, name: string, options = {}) =>
   node.backend.call("KV.Get", { key: key(name), options: { ...READ, ...options } });
 
 describe("a three-server cluster", () => {
@@ -23,7 +23,7 @@ describe("a three-server cluster", () => {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  const follower = (at = 0): RunningNode => {
+  const follower = (at = 0): RunningServer => {
     const node = cluster.followers[at];
     if (node === undefined) throw new Error("There is no such follower");
     return node;

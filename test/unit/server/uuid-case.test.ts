@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import type { AclTable, AclWrite, Backend } from "../../../src/model/index.ts";
+import type { AclTable, AclWriteRequest, RpcBackend } from "../../../src/model/index.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
 
@@ -41,7 +41,7 @@ const TOKEN_INPUT = {
 
 describe("a UUID in upper case", () => {
   let cluster: TestCluster;
-  let backend: Backend;
+  let backend: RpcBackend;
 
   before(async () => {
     const { access } = createServerConfig(1);
@@ -72,7 +72,7 @@ describe("a UUID in upper case", () => {
   };
   const readAcl = async (table: AclTable, of: string, by: "id" | "policy" | "role" = "id") =>
     (await backend.call("Acl.Read", { table, by, of, options: read })).value.rows[table] ?? [];
-  const writeAcl = async (input: AclWrite): Promise<string> => {
+  const writeAcl = async (input: AclWriteRequest): Promise<string> => {
     const { rows } = await backend.call("Acl.Write", { input, options: write });
     return Object.values(rows)[0]?.[0]?.id ?? assert.fail();
   };

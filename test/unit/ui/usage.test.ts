@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseLogLines } from "../../../src/ui/pages/service/log-lines.ts";
-import { summarizeColumn } from "../../../src/ui/usage/history.ts";
+import { summarizeUsageSeries } from "../../../src/ui/usage/history.ts";
 
 describe("the summary of a chart", () => {
   it("uses the latest sample, even if it is zero or slightly late", () => {
-    assert.deepEqual(summarizeColumn([3, 0, null], 5), { latest: 0, peak: 3 });
+    assert.deepEqual(summarizeUsageSeries([3, 0, null], 5), { latest: 0, peak: 3 });
   });
 
   it("has no current value once samples have stopped", () => {
     const column = [2, ...Array.from({ length: 5 }, () => null)];
-    assert.deepEqual(summarizeColumn(column, 5), { latest: undefined, peak: 2 });
-    assert.deepEqual(summarizeColumn([], 30), { latest: undefined, peak: undefined });
+    assert.deepEqual(summarizeUsageSeries(column, 5), { latest: undefined, peak: 2 });
+    assert.deepEqual(summarizeUsageSeries([], 30), { latest: undefined, peak: undefined });
   });
 });
 

@@ -1,5 +1,5 @@
 import type { LocalCheck, ReadOptions } from "../../../model/index.ts";
-import { ALIAS_RETRY_MS } from "../limits.ts";
+import { ALIAS_CHECK_RETRY_DELAY_MS } from "../limits.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
 /**
@@ -25,7 +25,7 @@ function watchLocal(job: CheckJob, { local, clock }: CheckDependencies): CheckRu
     job.report(
       aliasService !== "" && local.service(aliasService) === undefined
         ? notFound(aliasService, aliasNode)
-        : getWorstResult(checks),
+        : getWorstCheckResult(checks),
     );
   };
   // Listeners fire in the middle of a state update, so defer the evaluation until the update has
@@ -87,7 +87,7 @@ function watchRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunne
     if (!stopped)
       job.report(
         exists
-          ? getWorstResult(value.filter((check) => appliesToAlias(check, aliasService)))
+          ? getWorstCheckResult(value.filter((check) => appliesToAlias(check, aliasService)))
           : notFound(aliasService, aliasNode),
       );
     return meta.index < minIndex ? 0 : meta.index;
@@ -101,7 +101,7 @@ function watchRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunne
       () => {
         if (!stopped)
           timer = dependencies.clock.after(
-            ALIAS_RETRY_MS + dependencies.random.int(ALIAS_RETRY_MS),
+            ALIAS_CHECK_RETRY_DELAY_MS + dependencies.random.int(ALIAS_CHECK_RETRY_DELAY_MS),
             () => loop(0),
           );
       },
@@ -123,7 +123,7 @@ function appliesToAlias(check: Pick<LocalCheck, "serviceId">, aliasService: stri
 }
 
 /** Returns the worst status, with the output of the first check that has it. */
-export function getWorstResult(
+export function getWorstCheckResult(
   checks: readonly Pick<LocalCheck, "name" | "status" | "output">[],
 ): CheckResult {
   if (checks.length === 0) return { status: "passing", output: "No checks found." };

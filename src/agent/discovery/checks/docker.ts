@@ -4,10 +4,10 @@ import {
   stripFrameHeaders,
 } from "../../../lib/docker-client/index.ts";
 import type {
+  HttpClientRequest,
+  HttpClientResponse,
+  OutboundHttpClient,
   OutputTail,
-  WebClient,
-  WebRequest,
-  WebResponse,
 } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
@@ -96,14 +96,14 @@ async function run(
  * must be truncated instead of rejected.
  */
 class ExecClient {
-  readonly #web: WebClient;
+  readonly #web: OutboundHttpClient;
   readonly #address: EngineAddress;
-  readonly #limits: Pick<WebRequest, "timeoutMs"> & { readonly signal: AbortSignal };
+  readonly #limits: Pick<HttpClientRequest, "timeoutMs"> & { readonly signal: AbortSignal };
 
   constructor(
-    web: WebClient,
+    web: OutboundHttpClient,
     at: EngineAddress,
-    limits: Pick<WebRequest, "timeoutMs"> & { readonly signal: AbortSignal },
+    limits: Pick<HttpClientRequest, "timeoutMs"> & { readonly signal: AbortSignal },
   ) {
     this.#web = web;
     this.#address = at;
@@ -128,9 +128,9 @@ class ExecClient {
     }
   }
 
-  #send(method: string, path: string, body?: JsonObject): Promise<WebResponse> {
+  #send(method: string, path: string, body?: JsonObject): Promise<HttpClientResponse> {
     const sent = body === undefined ? undefined : Buffer.from(writeJson(body));
-    return this.#web.ask({
+    return this.#web.request({
       method,
       url: `${this.#address.url}${path}`,
       headers:

@@ -20,7 +20,7 @@ async function probe(
   if (web === undefined)
     throw new KvorumError("unavailable", "HTTP checks are not supported on this agent");
   const method = definition.method === "" ? "GET" : definition.method;
-  const { status, statusText, body } = await web.ask({
+  const { status, statusText, body } = await web.request({
     method,
     url: definition.http,
     headers: buildHeaders(definition.header, method, definition.body),

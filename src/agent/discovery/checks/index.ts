@@ -1,4 +1,4 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { startAliasCheck } from "./alias.ts";
 import { startDockerCheck } from "./docker.ts";
 import { startGrpcCheck } from "./grpc.ts";
@@ -36,6 +36,6 @@ export function startCheck(
     case "alias":
       return startAliasCheck(job, dependencies);
     default:
-      return unreachable(kind);
+      return assertNever(kind);
   }
 }

@@ -10,7 +10,7 @@ import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./ty
  * One run of a check. The signal is specific to this run. It is aborted when the check stops, and
  * must cancel everything the run started.
  */
-export type CheckRun = (signal: AbortSignal) => Promise<CheckResult>;
+export type CheckFunction = (signal: AbortSignal) => Promise<CheckResult>;
 
 /**
  * Runs a check periodically. The first run is delayed by a random fraction of the interval to
@@ -20,7 +20,7 @@ export type CheckRun = (signal: AbortSignal) => Promise<CheckResult>;
 export function schedulePeriodicCheck(
   job: CheckJob,
   dependencies: CheckDependencies,
-  options: { readonly slots: ConcurrencyLimiter; readonly run: CheckRun },
+  options: { readonly slots: ConcurrencyLimiter; readonly run: CheckFunction },
 ): CheckRunner {
   const intervalMs = Math.max(CHECK_INTERVAL_MIN_MS, job.definition.intervalMs);
   const thresholds = new CheckThresholds(job.definition);
@@ -63,7 +63,7 @@ export function schedulePeriodicCheck(
   };
 }
 
-async function runAndCatch(run: CheckRun, signal: AbortSignal): Promise<CheckResult> {
+async function runAndCatch(run: CheckFunction, signal: AbortSignal): Promise<CheckResult> {
   try {
     return await run(signal);
   } catch (error) {

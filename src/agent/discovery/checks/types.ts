@@ -3,14 +3,14 @@ import type {
   GrpcClient,
   Logger,
   Network,
-  Processes,
+  OutboundHttpClient,
   ProcessPauseTracker,
-  Random,
+  ProcessRunner,
+  RandomSource,
   TlsIdentity,
-  WebClient,
 } from "../../../lib/platform/index.ts";
 import type { ConcurrencyLimiter } from "../../../lib/util/slots.ts";
-import type { Backend, CheckDefinition } from "../../../model/index.ts";
+import type { CheckDefinition, RpcBackend } from "../../../model/index.ts";
 import type { LocalState } from "../local-state.ts";
 
 /** The result of one check run. */
@@ -29,10 +29,10 @@ export type CheckRunner = Disposable;
 export interface CheckDependencies {
   readonly clock: Clock;
   readonly lost: ProcessPauseTracker;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly network: Network;
-  readonly web: WebClient | undefined;
-  readonly processes: Processes | undefined;
+  readonly web: OutboundHttpClient | undefined;
+  readonly processes: ProcessRunner | undefined;
   readonly grpc: GrpcClient | undefined;
   /**
    * TLS identity for HTTPS and gRPC checks (`enable_agent_tls_for_checks`). If `undefined`, checks
@@ -41,7 +41,7 @@ export interface CheckDependencies {
   readonly identity: TlsIdentity | undefined;
   readonly logger: Logger;
   readonly local: LocalState;
-  readonly backend: Pick<Backend, "call">;
+  readonly backend: Pick<RpcBackend, "call">;
   readonly nodeName: string;
   readonly networkSlots: ConcurrencyLimiter;
   readonly programSlots: ConcurrencyLimiter;

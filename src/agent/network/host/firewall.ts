@@ -1,14 +1,14 @@
-import type { Processes } from "../../../lib/platform/index.ts";
+import type { ProcessRunner } from "../../../lib/platform/index.ts";
 import {
+  type IptablesRuleSet,
   type IptablesTables,
   parseIptablesSave,
   planIptablesChanges,
-  type RuleSet,
 } from "./rule-set.ts";
-import { runTool } from "./run-tool.ts";
+import { runNetworkCommand } from "./run-tool.ts";
 
 export interface FirewallOptions {
-  readonly processes: Processes;
+  readonly processes: ProcessRunner;
   readonly program: "iptables" | "ip6tables";
   /** Name of a network namespace. Defaults to the agent's own namespace. */
   readonly namespace?: string;
@@ -36,7 +36,7 @@ export class Firewall {
    * Updates the managed rules to match `desired`, atomically for each table. Pass `actual` to skip
    * reading the current rules. Resolves with whether anything changed.
    */
-  async apply(desired: RuleSet, actual?: IptablesTables): Promise<boolean> {
+  async apply(desired: IptablesRuleSet, actual?: IptablesTables): Promise<boolean> {
     const { program, owns } = this.#options;
     const lines = planIptablesChanges(actual ?? (await this.read()), desired, owns);
     if (lines.length === 0) return false;
@@ -47,6 +47,6 @@ export class Firewall {
   #run(command: readonly string[], lines?: readonly string[]): Promise<string> {
     const { processes, namespace } = this.#options;
     const prefix = namespace === undefined ? [] : ["ip", "netns", "exec", namespace];
-    return runTool(processes, [...prefix, ...command], lines);
+    return runNetworkCommand(processes, [...prefix, ...command], lines);
   }
 }

@@ -1,13 +1,13 @@
 export { Firewall, type FirewallOptions } from "./firewall.ts";
-export { type ReconcilePass, Reconciler, type ReconcilerOptions } from "./reconciler.ts";
+export { type ReconcilePassOptions, Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export {
-  canonicalCidr,
+  canonicalizeCidr,
+  EMPTY_IPTABLES_RULE_SET,
   type IptablesChains,
   type IptablesHook,
+  type IptablesRuleSet,
   type IptablesTables,
-  NO_RULES,
   parseIptablesSave,
   planIptablesChanges,
-  type RuleSet,
 } from "./rule-set.ts";
-export { ignoreFailure, runTool } from "./run-tool.ts";
+export { ignoreCommandFailure, runNetworkCommand } from "./run-tool.ts";

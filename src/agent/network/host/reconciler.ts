@@ -3,7 +3,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { RECONCILE_INTERVAL_MS } from "./limits.ts";
 
-export interface ReconcilePass {
+export interface ReconcilePassOptions {
   /**
    * Whether to read the actual kernel state instead of assuming that earlier writes are still in
    * place.
@@ -17,7 +17,7 @@ export interface ReconcilerOptions {
   /** Names the managed state in log messages, such as "overlay devices". */
   readonly subject: string;
   /** Brings the kernel to the desired state. Resolves with whether it changed anything. */
-  reconcile(pass: ReconcilePass): Promise<boolean>;
+  reconcile(pass: ReconcilePassOptions): Promise<boolean>;
 }
 
 /**

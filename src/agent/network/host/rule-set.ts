@@ -19,15 +19,15 @@ export interface IptablesHook {
 }
 
 /** The desired iptables chains and hooks of one component. */
-export interface RuleSet {
+export interface IptablesRuleSet {
   readonly chains: IptablesTables;
   readonly hooks: readonly IptablesHook[];
 }
 
-export const NO_RULES: RuleSet = { chains: {}, hooks: [] };
+export const EMPTY_IPTABLES_RULE_SET: IptablesRuleSet = { chains: {}, hooks: [] };
 
 /** Formats an address or a CIDR block as `iptables-save` does. Returns `undefined` if invalid. */
-export function canonicalCidr(text: string): string | undefined {
+export function canonicalizeCidr(text: string): string | undefined {
   const [, address = "", length] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? [];
   const bytes = parseIpBytes(address);
   if (bytes === undefined) return undefined;
@@ -63,7 +63,7 @@ export function parseIptablesSave(saved: string): IptablesTables {
  */
 export function planIptablesChanges(
   actual: IptablesTables,
-  desired: RuleSet,
+  desired: IptablesRuleSet,
   owns: (chain: string) => boolean,
 ): readonly string[] {
   const tables = new Set([

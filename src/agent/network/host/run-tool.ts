@@ -1,6 +1,6 @@
-import type { Processes } from "../../../lib/platform/index.ts";
+import type { ProcessRunner } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { MAX_TOOL_OUTPUT_BYTES, TOOL_TIMEOUT_MS } from "./limits.ts";
+import { NETWORK_COMMAND_MAX_OUTPUT_BYTES, NETWORK_COMMAND_TIMEOUT_MS } from "./limits.ts";
 
 /** Number of leading command arguments to include in an error message. */
 const QUOTED_WORDS = 5;
@@ -10,16 +10,16 @@ const QUOTED_WORDS = 5;
  * standard error even when they succeed, so that stream is used only for error messages.
  * Rejects with `unavailable` if the tool is missing, fails, times out or prints too much.
  */
-export async function runTool(
-  processes: Processes,
+export async function runNetworkCommand(
+  processes: ProcessRunner,
   command: readonly string[],
   lines: readonly string[] = [],
 ): Promise<string> {
   const { exitCode, output, stderr, timedOut } = await processes.run({
     command,
     privileged: true,
-    timeoutMs: TOOL_TIMEOUT_MS,
-    keepBytes: MAX_TOOL_OUTPUT_BYTES,
+    timeoutMs: NETWORK_COMMAND_TIMEOUT_MS,
+    keepBytes: NETWORK_COMMAND_MAX_OUTPUT_BYTES,
     separateStderr: true,
     ...(lines.length === 0 ? {} : { stdin: Buffer.from(`${lines.join("\n")}\n`) }),
   });
@@ -33,12 +33,12 @@ export async function runTool(
         `exit status ${exitCode ?? "unknown"}`,
     );
   if (output.totalBytes > output.retained.length)
-    fail(`printed more than ${MAX_TOOL_OUTPUT_BYTES} bytes`);
+    fail(`printed more than ${NETWORK_COMMAND_MAX_OUTPUT_BYTES} bytes`);
   return output.retained.toString("utf8");
 }
 
 /** Turns a tool's failure into empty output, for commands whose target may not exist. */
-export function ignoreFailure(error: unknown): "" {
+export function ignoreCommandFailure(error: unknown): "" {
   if (!(error instanceof KvorumError)) throw error;
   return "";
 }

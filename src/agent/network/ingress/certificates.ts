@@ -1,18 +1,18 @@
 import { createSecureContext, type SecureContext } from "node:tls";
 import type { Logger } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { TrafficCertificate } from "../../../model/index.ts";
+import type { IngressCertificate } from "../../../model/index.ts";
 import { listHostPatterns } from "./route-matcher.ts";
 
 /** Selects a certificate by server name (SNI). */
 export class CertificateStore {
   /** The certificate for clients that send no known name, or `undefined` if none is valid. */
-  readonly fallback: TrafficCertificate | undefined;
+  readonly fallback: IngressCertificate | undefined;
   readonly #byHost = new Map<string, SecureContext>();
 
   /** Skips invalid certificates with a warning. */
-  constructor(certificates: readonly TrafficCertificate[], logger: Logger) {
-    const valid: TrafficCertificate[] = [];
+  constructor(certificates: readonly IngressCertificate[], logger: Logger) {
+    const valid: IngressCertificate[] = [];
     for (const entry of certificates) {
       try {
         const context = createSecureContext({ cert: entry.certificate, key: entry.key });

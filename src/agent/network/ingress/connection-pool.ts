@@ -1,7 +1,11 @@
 import { connect, type Socket } from "node:net";
 import { type Clock, enableTcpKeepAlive } from "../../../lib/platform/index.ts";
-import type { Backend } from "../proxy/index.ts";
-import { BACKEND_IDLE_MS, CONNECT_TIMEOUT_MS, MAX_IDLE_BACKEND_CONNECTIONS } from "./limits.ts";
+import type { ProxyBackend } from "../proxy/index.ts";
+import {
+  BACKEND_IDLE_TIMEOUT_MS,
+  CONNECT_TIMEOUT_MS,
+  MAX_IDLE_BACKEND_CONNECTIONS,
+} from "./limits.ts";
 
 /** Event handlers of the request that is currently using a pooled connection. */
 export interface ConnectionUser {
@@ -62,7 +66,7 @@ export class ConnectionPool implements Disposable {
   }
 
   /** Returns an idle connection, or a new one that is still connecting. */
-  acquire({ host, port }: Backend): TaskConnection {
+  acquire({ host, port }: ProxyBackend): TaskConnection {
     const address = `${host}:${port}`;
     const idle = this.#idle.get(address) ?? [];
     for (let connection = idle.pop(); connection !== undefined; connection = idle.pop())
@@ -102,13 +106,13 @@ export class ConnectionPool implements Disposable {
 
   /** Reports whether an idle connection may be reused, and closes it otherwise. */
   #checkUsable({ socket, releasedAt = 0 }: TaskConnection): boolean {
-    const isUsable = socket.writable && this.#clock.now() - releasedAt < BACKEND_IDLE_MS;
+    const isUsable = socket.writable && this.#clock.now() - releasedAt < BACKEND_IDLE_TIMEOUT_MS;
     if (!isUsable) socket.destroy();
     return isUsable;
   }
 
   #scheduleSweep(): void {
-    this.#sweepTimer ??= this.#clock.after(BACKEND_IDLE_MS, () => this.#sweep());
+    this.#sweepTimer ??= this.#clock.after(BACKEND_IDLE_TIMEOUT_MS, () => this.#sweep());
   }
 
   #sweep(): void {

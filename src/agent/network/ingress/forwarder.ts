@@ -1,20 +1,20 @@
 import type { Clock } from "../../../lib/platform/index.ts";
-import type { Balancer } from "../proxy/index.ts";
+import type { RoundRobinBalancer } from "../proxy/index.ts";
 import { ConnectionPool } from "./connection-pool.ts";
-import { type Exchange, sendStatus } from "./exchange.ts";
+import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 import { buildRequestHead, hasBody, type RequestTarget } from "./headers.ts";
-import { MAX_ATTEMPTS } from "./limits.ts";
+import { MAX_BACKEND_ATTEMPTS } from "./limits.ts";
 import { type RequestOutcome, TaskRequest } from "./task-request.ts";
 
 const IDEMPOTENT_METHODS = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
 
-interface RoutedExchange extends Exchange {
+interface RoutedExchange extends HttpExchange {
   readonly target: RequestTarget;
-  readonly balancer: Balancer;
+  readonly balancer: RoundRobinBalancer;
 }
 
 /** Sends requests to tasks over pooled connections, and tracks which tasks are still responding. */
-export class Forwarder implements Disposable {
+export class HttpRequestForwarder implements Disposable {
   readonly #pool: ConnectionPool;
   /** Number of requests in progress, by task ID. */
   readonly #active = new Map<string, number>();
@@ -35,8 +35,8 @@ export class Forwarder implements Disposable {
   forward(exchange: RoutedExchange, tried?: ReadonlySet<string>, attempt = 1): void {
     const { request, response, balancer, target } = exchange;
     const backend = balancer.nextFor(request.socket.remoteAddress ?? "", tried);
-    if (backend === undefined || attempt > MAX_ATTEMPTS) {
-      sendStatus(response, attempt === 1 ? 503 : 502);
+    if (backend === undefined || attempt > MAX_BACKEND_ATTEMPTS) {
+      sendStatusResponse(response, attempt === 1 ? 503 : 502);
       return;
     }
     const connection = this.#pool.acquire(backend);
@@ -44,7 +44,8 @@ export class Forwarder implements Disposable {
       this.#count(backend.taskId, -1);
       if (outcome === "finished") return;
       if (outcome === "reusable") this.#pool.release(connection);
-      else if (outcome === "unanswered" && !isRepeatable(exchange)) sendStatus(response, 502);
+      else if (outcome === "unanswered" && !isRepeatable(exchange))
+        sendStatusResponse(response, 502);
       // A closed pooled connection does not mean that the task has failed, so the task stays
       // eligible for the retry.
       else if (connection.releasedAt !== undefined) this.forward(exchange, tried, attempt + 1);
@@ -68,6 +69,6 @@ export class Forwarder implements Disposable {
   }
 }
 
-function isRepeatable({ request }: Exchange): boolean {
+function isRepeatable({ request }: HttpExchange): boolean {
   return !hasBody(request) && IDEMPOTENT_METHODS.has(request.method ?? "");
 }

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
-import type { Exchange } from "./exchange.ts";
+import type { HttpExchange } from "./exchange.ts";
 import type { ResponseHead } from "./response-parser.ts";
 
 /** Hop-by-hop headers (RFC 9110 §7.6.1). */
@@ -39,7 +39,10 @@ export interface RequestTarget {
  * Returns a request's target, or `undefined` if it is invalid. Dot segments are resolved, so that a
  * task never receives a path outside its route.
  */
-export function parseTarget({ url = "", headers }: IncomingMessage): RequestTarget | undefined {
+export function parseRequestTarget({
+  url = "",
+  headers,
+}: IncomingMessage): RequestTarget | undefined {
   const authority = headers.host ?? "";
   const isPath = url.startsWith("/");
   if (isPath && !/[/\\](\.|%2e)/i.test(url)) return { authority, path: url };
@@ -51,7 +54,7 @@ export function parseTarget({ url = "", headers }: IncomingMessage): RequestTarg
 
 /** Returns the request line and the headers to send to a task, in Latin-1. */
 export function buildRequestHead(
-  { request, isUpgrade }: Exchange,
+  { request, isUpgrade }: HttpExchange,
   { authority, path }: RequestTarget,
 ): string {
   const { socket, method, rawHeaders, headers } = request;

@@ -1,1 +1,1 @@
-export { Ingress } from "./ingress.ts";
+export { HttpIngressProxy } from "./ingress.ts";

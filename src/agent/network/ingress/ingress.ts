@@ -1,50 +1,53 @@
 import { createServer } from "node:http";
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
-import type { TrafficIngress, TrafficRoute, TrafficService } from "../../../model/index.ts";
+import type { IngressProxyConfig, IngressRoute, ServiceRoutingInfo } from "../../../model/index.ts";
 import {
-  Balancer,
   getRouteBackends,
   type IngressOptions,
   type IngressProxy,
   type IngressState,
+  RoundRobinBalancer,
 } from "../proxy/index.ts";
 import { CertificateStore } from "./certificates.ts";
-import { type Exchange, sendStatus } from "./exchange.ts";
-import { Forwarder } from "./forwarder.ts";
-import { parseTarget } from "./headers.ts";
-import { IngressListener, SERVER_OPTIONS } from "./listener.ts";
+import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
+import { HttpRequestForwarder } from "./forwarder.ts";
+import { parseRequestTarget } from "./headers.ts";
+import { INGRESS_HTTP_SERVER_OPTIONS, IngressListener } from "./listener.ts";
 import { RouteMatcher } from "./route-matcher.ts";
 
 /** The tasks behind one port of a service or endpoint. */
 interface Upstream {
-  readonly balancer: Balancer;
+  readonly balancer: RoundRobinBalancer;
   /** The routing table entry that the balancer's tasks were taken from. */
-  service: TrafficService | undefined;
+  service: ServiceRoutingInfo | undefined;
 }
 
 /** Routes HTTP and HTTPS requests to tasks by host and path. */
-export class Ingress implements IngressProxy {
+export class HttpIngressProxy implements IngressProxy {
   readonly #options: IngressOptions;
-  readonly #forwarder: Forwarder;
+  readonly #forwarder: HttpRequestForwarder;
   readonly #tlsServer: TlsServer;
   readonly #http: IngressListener;
   readonly #https: IngressListener;
   /** Upstreams by backend ID and port. They are created on first use. */
   readonly #upstreams = new Map<string, Upstream>();
-  #config: TrafficIngress | undefined;
+  #config: IngressProxyConfig | undefined;
   #matcher = new RouteMatcher([]);
   #certificates: CertificateStore | undefined;
 
   constructor(options: IngressOptions) {
     this.#options = options;
-    this.#forwarder = new Forwarder(options.clock);
+    this.#forwarder = new HttpRequestForwarder(options.clock);
     this.#tlsServer = createTlsServer({
-      ...SERVER_OPTIONS,
+      ...INGRESS_HTTP_SERVER_OPTIONS,
       SNICallback: (name, done) => done(null, this.#certificates?.find(name)),
     });
-    const common = { ...options, onRequest: (exchange: Exchange) => this.#handle(exchange) };
+    const common = { ...options, onRequest: (exchange: HttpExchange) => this.#handle(exchange) };
     const { http, https } = options.ports;
-    this.#http = new IngressListener(createServer(SERVER_OPTIONS), { ...common, port: http });
+    this.#http = new IngressListener(createServer(INGRESS_HTTP_SERVER_OPTIONS), {
+      ...common,
+      port: http,
+    });
     this.#https = new IngressListener(this.#tlsServer, { ...common, port: https });
   }
 
@@ -65,7 +68,7 @@ export class Ingress implements IngressProxy {
     for (const part of [this.#http, this.#https, this.#forwarder]) part[Symbol.dispose]();
   }
 
-  #configure(config: TrafficIngress): void {
+  #configure(config: IngressProxyConfig): void {
     this.#config = config;
     this.#matcher = new RouteMatcher(config.routes);
     const used = new Set(config.routes.map(({ backend }) => backend && getUpstreamKey(backend)));
@@ -76,13 +79,13 @@ export class Ingress implements IngressProxy {
       this.#tlsServer.setSecureContext({ cert: fallback.certificate, key: fallback.key });
   }
 
-  #handle(exchange: Exchange): void {
+  #handle(exchange: HttpExchange): void {
     const { request, response, isUpgrade } = exchange;
-    const target = parseTarget(request);
+    const target = parseRequestTarget(request);
     const route = target && this.#matcher.find(target.authority, target.path);
-    if (target === undefined) sendStatus(response, 400);
-    else if (route === undefined) sendStatus(response, 404);
-    else if (route.backend === undefined) sendStatus(response, 503);
+    if (target === undefined) sendStatusResponse(response, 400);
+    else if (route === undefined) sendStatusResponse(response, 404);
+    else if (route.backend === undefined) sendStatusResponse(response, 503);
     else {
       const balancer = this.#getBalancer(route.backend);
       this.#forwarder.forward({ request, response, isUpgrade, target, balancer });
@@ -90,11 +93,11 @@ export class Ingress implements IngressProxy {
   }
 
   /** Returns a backend's balancer, with the tasks that the routing table lists now. */
-  #getBalancer(backend: NonNullable<TrafficRoute["backend"]>): Balancer {
+  #getBalancer(backend: NonNullable<IngressRoute["backend"]>): RoundRobinBalancer {
     const key = getUpstreamKey(backend);
     let upstream = this.#upstreams.get(key);
     if (upstream === undefined) {
-      upstream = { balancer: new Balancer(this.#options), service: undefined };
+      upstream = { balancer: new RoundRobinBalancer(this.#options), service: undefined };
       this.#upstreams.set(key, upstream);
     }
     const service = this.#options.findService(backend.id);
@@ -107,6 +110,6 @@ export class Ingress implements IngressProxy {
   }
 }
 
-function getUpstreamKey({ id, port }: NonNullable<TrafficRoute["backend"]>): string {
+function getUpstreamKey({ id, port }: NonNullable<IngressRoute["backend"]>): string {
   return `${id}:${port}`;
 }

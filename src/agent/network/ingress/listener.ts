@@ -4,18 +4,18 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { Exchange } from "./exchange.ts";
+import type { HttpExchange } from "./exchange.ts";
 import { buildHeadWithoutUpgrade, hasBody } from "./headers.ts";
 import {
-  CLIENT_IDLE_MS,
+  CLIENT_IDLE_TIMEOUT_MS,
   HEADERS_TIMEOUT_MS,
   LISTEN_RETRY_MS,
-  MAX_CLIENTS,
+  MAX_CLIENT_CONNECTIONS,
   MAX_HEADER_BYTES,
 } from "./limits.ts";
 
-export const SERVER_OPTIONS = {
-  keepAliveTimeout: CLIENT_IDLE_MS,
+export const INGRESS_HTTP_SERVER_OPTIONS = {
+  keepAliveTimeout: CLIENT_IDLE_TIMEOUT_MS,
   headersTimeout: HEADERS_TIMEOUT_MS,
   requestTimeout: 0,
   maxHeaderSize: MAX_HEADER_BYTES,
@@ -27,7 +27,7 @@ export interface IngressListenerOptions {
   /** Candidate listen addresses. The first one that can be bound is used. */
   readonly hosts: readonly string[];
   readonly port: number;
-  readonly onRequest: (exchange: Exchange) => void;
+  readonly onRequest: (exchange: HttpExchange) => void;
 }
 
 /**
@@ -50,7 +50,7 @@ export class IngressListener implements Disposable {
   constructor(server: Server, options: IngressListenerOptions) {
     this.#server = server;
     this.#options = options;
-    server.maxConnections = MAX_CLIENTS;
+    server.maxConnections = MAX_CLIENT_CONNECTIONS;
     server.on("error", () => undefined); // a failed accept affects only that client
     server.on("connection", (socket: Socket) => {
       if (this.#sockets.has(socket)) return;

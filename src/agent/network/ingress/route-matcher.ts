@@ -1,4 +1,4 @@
-import type { TrafficRoute } from "../../../model/index.ts";
+import type { IngressRoute } from "../../../model/index.ts";
 
 /** Lists the host patterns that match a host name, from the most specific to the least. */
 export function listHostPatterns(host: string): readonly string[] {
@@ -12,10 +12,10 @@ export function listHostPatterns(host: string): readonly string[] {
  */
 export class RouteMatcher {
   /** Routes by host pattern, in order of precedence. Prefixes have no trailing slash. */
-  readonly #byHost = new Map<string, TrafficRoute[]>();
-  readonly #defaults = new Map<string, TrafficRoute>();
+  readonly #byHost = new Map<string, IngressRoute[]>();
+  readonly #defaults = new Map<string, IngressRoute>();
 
-  constructor(routes: readonly TrafficRoute[]) {
+  constructor(routes: readonly IngressRoute[]) {
     for (const route of routes) {
       const { host, path, match } = route;
       if (match === "default") {
@@ -30,7 +30,7 @@ export class RouteMatcher {
   }
 
   /** `authority` is the Host header, and `target` is the path with its query. */
-  find(authority: string, target: string): TrafficRoute | undefined {
+  find(authority: string, target: string): IngressRoute | undefined {
     const patterns = listHostPatterns(authority.toLowerCase().replace(/\.?(:\d*)?$/, ""));
     const queryStart = target.indexOf("?");
     const path = queryStart < 0 ? target : target.slice(0, queryStart);
@@ -42,11 +42,11 @@ export class RouteMatcher {
   }
 }
 
-function comparePrecedence(a: TrafficRoute, b: TrafficRoute): number {
+function comparePrecedence(a: IngressRoute, b: IngressRoute): number {
   return b.path.length - a.path.length || Number(b.match === "exact") - Number(a.match === "exact");
 }
 
-function matchesPath(route: TrafficRoute, path: string): boolean {
+function matchesPath(route: IngressRoute, path: string): boolean {
   if (path === route.path) return true;
   return route.match === "prefix" && path.startsWith(route.path) && path[route.path.length] === "/";
 }

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { enableTcpKeepAlive } from "../../../lib/platform/index.ts";
 import type { ConnectionUser, TaskConnection } from "./connection-pool.ts";
-import { type Exchange, sendStatus } from "./exchange.ts";
+import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 import { buildResponseHeaders, formatHeaders, hasBody, isChunked } from "./headers.ts";
 import { type ResponseHead, type ResponseListener, ResponseParser } from "./response-parser.ts";
 
@@ -19,7 +19,7 @@ export type RequestOutcome =
 
 /** Sends a client's request over one connection, and relays the task's response. */
 export class TaskRequest implements ConnectionUser, ResponseListener {
-  readonly #exchange: Exchange;
+  readonly #exchange: HttpExchange;
   readonly #connection: TaskConnection;
   readonly #onOutcome: (outcome: RequestOutcome) => void;
   readonly #parser: ResponseParser;
@@ -29,7 +29,7 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
 
   /** `onOutcome` is called exactly once. */
   constructor(
-    exchange: Exchange,
+    exchange: HttpExchange,
     connection: TaskConnection,
     onOutcome: (outcome: RequestOutcome) => void,
   ) {
@@ -78,7 +78,7 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
     } catch {
       // `writeHead` throws on some invalid headers, such as Trailer combined with Content-Length.
       this.#close("finished");
-      sendStatus(response, 502);
+      sendStatusResponse(response, 502);
       return;
     }
     // A streaming response may not send its first data until much later.

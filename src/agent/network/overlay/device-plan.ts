@@ -3,7 +3,7 @@ import type { NetworkLink } from "./kernel.ts";
 import { getBridgeName, getVxlanName } from "./names.ts";
 
 /** The desired devices of one network. */
-export interface DesiredDevices {
+export interface DesiredNetworkDevices {
   readonly network: EngineNetwork;
   /** Hardware address of the bridge, which containers cache for the gateway and for services. */
   readonly mac: string;
@@ -18,8 +18,8 @@ export interface DesiredDevices {
  * (`links`) to the desired state. The caller must create the VXLAN device first, because it is
  * created in a different namespace.
  */
-export function planDevices(
-  { network, mac, ports, services }: DesiredDevices,
+export function planNetworkDeviceChanges(
+  { network, mac, ports, services }: DesiredNetworkDevices,
   links: ReadonlyMap<string, NetworkLink>,
 ): readonly string[] {
   const { vxlanId, mtu, gateways } = network;

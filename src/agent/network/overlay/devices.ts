@@ -1,7 +1,11 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
-import { buildBridgePortCommands, getBridgeVirtualIps, planDevices } from "./device-plan.ts";
+import {
+  buildBridgePortCommands,
+  getBridgeVirtualIps,
+  planNetworkDeviceChanges,
+} from "./device-plan.ts";
 import type { EngineNetwork } from "./engine-network.ts";
 import { type ForwardingTable, planForwardingChanges } from "./forwarding-table.ts";
 import type { KernelNetworkClient, NetworkLink } from "./kernel.ts";
@@ -19,7 +23,7 @@ import {
   TUNNEL_NAMESPACE,
 } from "./names.ts";
 
-export interface OverlayDevicesOptions {
+export interface OverlayDeviceManagerOptions {
   readonly kernel: KernelNetworkClient;
   readonly clock: Clock;
   /**
@@ -53,8 +57,8 @@ const EMPTY_FORWARDING_TABLE: ForwardingTable = new Map();
  * pair for each container. The devices outlive the agent. Changes are applied incrementally;
  * `reconcile` compares the result with the kernel.
  */
-export class OverlayDevices {
-  readonly #options: OverlayDevicesOptions;
+export class OverlayDeviceManager {
+  readonly #options: OverlayDeviceManagerOptions;
   readonly #kernel: KernelNetworkClient;
   readonly #networks = new Map<number, LocalNetwork>();
   /**
@@ -66,7 +70,7 @@ export class OverlayDevices {
   #isUnused = false;
   readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
 
-  constructor(options: OverlayDevicesOptions) {
+  constructor(options: OverlayDeviceManagerOptions) {
     this.#options = options;
     this.#kernel = options.kernel;
   }
@@ -272,7 +276,7 @@ export class OverlayDevices {
     links: ReadonlyMap<string, NetworkLink>,
   ): Promise<boolean> {
     if (!links.has(getVxlanName(desired.network.vxlanId))) await this.#createVxlan(desired.network);
-    const lines = planDevices(desired, links);
+    const lines = planNetworkDeviceChanges(desired, links);
     await this.#kernel.runBatch("ip", lines);
     return lines.length > 0;
   }

@@ -40,7 +40,7 @@ export interface EngineNetwork {
 }
 
 /** Driver and IPAM settings for creating a cluster network in Docker Engine. */
-export interface EngineSettings {
+export interface DockerNetworkSettings {
   readonly Driver: string;
   readonly Options: Readonly<Record<string, string>>;
   readonly IPAM: JsonObject;
@@ -50,10 +50,10 @@ export interface EngineSettings {
  * Builds the Docker Engine settings for a network that uses this driver. Throws `config` if the
  * cluster has not allocated a VXLAN ID yet.
  */
-export function buildEngineSettings(
+export function buildDockerNetworkSettings(
   network: NetworkRow,
   { port, mtu, local }: Pick<EngineNetwork, "port" | "mtu" | "local">,
-): EngineSettings {
+): DockerNetworkSettings {
   const { id, spec, ipam, driverOptions } = network;
   const [vxlanId = ""] = (driverOptions[OVERLAY_OPTIONS.vxlanIds] ?? "").split(",");
   if (vxlanId === "") throw new KvorumError("config", `network ${spec.Name} has no VXLAN id yet`);
@@ -112,7 +112,7 @@ export function parseEngineNetwork(request: JsonObject): EngineNetwork {
  * Decodes an entry of the engine's `GET /networks`. Returns `undefined` unless it is a network of
  * this driver.
  */
-export function decodeListedNetwork({
+export function decodeDockerNetworkListItem({
   Driver,
   Options,
   IPAM,

@@ -41,7 +41,7 @@ export function deriveContainerMac(addresses: readonly string[]): string {
 }
 
 /** Lines for `ip -batch` and `bridge -batch`. */
-export interface BatchCommands {
+export interface IprouteBatchCommands {
   readonly ip: readonly string[];
   readonly bridge: readonly string[];
 }
@@ -54,7 +54,7 @@ export function planForwardingChanges(
   vxlanId: number,
   before: ForwardingTable,
   after: ForwardingTable,
-): BatchCommands {
+): IprouteBatchCommands {
   const device = getVxlanName(vxlanId);
   const ip: string[] = [];
   const bridge: string[] = [];

@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import type { NetworkRow, NodeNetworks } from "../../../model/index.ts";
-import { ignoreFailure, Reconciler } from "../host/index.ts";
+import { ignoreCommandFailure, Reconciler } from "../host/index.ts";
 import type { EngineNetwork } from "./engine-network.ts";
 import { deriveContainerMac } from "./forwarding-table.ts";
 import type { KernelNetworkClient } from "./kernel.ts";
@@ -9,7 +9,7 @@ import type { ClusterAddressAllocator } from "./local-addresses.ts";
 /** Name prefix of the host's end of a link. The network's VXLAN ID follows. */
 const HOST_LINK_PREFIX = "kvh";
 
-export interface HostLinksOptions {
+export interface HostVethManagerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly kernel: Pick<KernelNetworkClient, "hostVeths" | "run" | "runWithInput">;
@@ -30,8 +30,8 @@ export interface HostLinksOptions {
  * that have no host port. The node joins like a standalone container: it has an address of its own
  * and a veth pair, one end of which stays on the host.
  */
-export class HostLinks implements AsyncDisposable {
-  readonly #options: HostLinksOptions;
+export class HostVethManager implements AsyncDisposable {
+  readonly #options: HostVethManagerOptions;
   readonly #reconciler: Reconciler;
   /** IDs of the networks to join. Until this is set, the node stays in its current networks. */
   #wanted: ReadonlySet<string> | undefined;
@@ -43,7 +43,7 @@ export class HostLinks implements AsyncDisposable {
    */
   #isClean = false;
 
-  constructor(options: HostLinksOptions) {
+  constructor(options: HostVethManagerOptions) {
     this.#options = options;
     this.#reconciler = new Reconciler({
       ...options,
@@ -66,7 +66,8 @@ export class HostLinks implements AsyncDisposable {
   /** Removes the links and their routes. The addresses stay allocated for the next run. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#reconciler[Symbol.asyncDispose]();
-    for (const device of this.#configured.keys()) await this.#remove(device).catch(ignoreFailure);
+    for (const device of this.#configured.keys())
+      await this.#remove(device).catch(ignoreCommandFailure);
   }
 
   async #reconcile(verify: boolean): Promise<boolean> {
@@ -147,7 +148,7 @@ export class HostLinks implements AsyncDisposable {
     await this.#options.leave(getEndpointId(device));
     // `leave` does not delete the device if the agent is not tracking the device's bridge, so
     // delete it explicitly.
-    await this.#options.kernel.run("ip", "link", "del", device).catch(ignoreFailure);
+    await this.#options.kernel.run("ip", "link", "del", device).catch(ignoreCommandFailure);
   }
 }
 

@@ -1,2 +1,6 @@
-export type { EngineSettings } from "./engine-network.ts";
-export { Overlay, type OverlayOptions, type OverlaySource } from "./overlay.ts";
+export type { DockerNetworkSettings } from "./engine-network.ts";
+export {
+  type OverlayClusterClient,
+  OverlayNetworkManager,
+  type OverlayNetworkManagerOptions,
+} from "./overlay.ts";

@@ -1,5 +1,5 @@
 import { open } from "node:fs/promises";
-import type { Processes } from "../../../lib/platform/index.ts";
+import type { ProcessRunner } from "../../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   isJsonArray,
@@ -8,7 +8,7 @@ import {
   type JsonValue,
 } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import { Firewall, ignoreFailure, runTool } from "../host/index.ts";
+import { Firewall, ignoreCommandFailure, runNetworkCommand } from "../host/index.ts";
 import type { ForwardingEntry, ForwardingTable } from "./forwarding-table.ts";
 import { OVERLAY_NAMESPACE } from "./names.ts";
 import { isServiceChain } from "./service-rules.ts";
@@ -38,11 +38,11 @@ const NSFS_MAGIC = "6e736673";
 export class KernelNetworkClient {
   /** Manages the iptables rules in the overlay network namespace. */
   readonly firewall: Firewall;
-  readonly #processes: Processes;
+  readonly #processes: ProcessRunner;
   /** Paths of open file descriptors that keep namespaces alive, by namespace name. */
   readonly #pinned = new Map<string, string>();
 
-  constructor(processes: Processes) {
+  constructor(processes: ProcessRunner) {
     this.#processes = processes;
     this.firewall = new Firewall({
       processes,
@@ -54,12 +54,12 @@ export class KernelNetworkClient {
 
   /** Runs a command in the agent's network namespace and returns its standard output. */
   run(...command: readonly string[]): Promise<string> {
-    return runTool(this.#processes, command);
+    return runNetworkCommand(this.#processes, command);
   }
 
   /** Like `run`, with `lines` as standard input. */
   runWithInput(lines: readonly string[], ...command: readonly string[]): Promise<string> {
-    return runTool(this.#processes, command, lines);
+    return runNetworkCommand(this.#processes, command, lines);
   }
 
   /** Checks that the agent has the tools, privileges and kernel support for overlay networks. */
@@ -73,7 +73,7 @@ export class KernelNetworkClient {
 
   /** Creates a named namespace unless it exists. Replaces a leftover file of the same name. */
   async ensureNamespace(name: string): Promise<void> {
-    const path = namespacePath(name);
+    const path = getNetworkNamespacePath(name);
     const type = await this.#fileSystemType(path);
     if (type === NSFS_MAGIC) return;
     if (type !== "") await this.run("rm", "-df", path);
@@ -98,7 +98,7 @@ export class KernelNetworkClient {
 
   /** Holds a namespace open, so that `ensureNamespace` can undo an `ip netns delete`. */
   async pinNamespace(name: string, processId: number): Promise<AsyncDisposable> {
-    const handle = await open(namespacePath(name));
+    const handle = await open(getNetworkNamespacePath(name));
     this.#pinned.set(name, `/proc/${processId}/fd/${handle.fd}`);
     return {
       [Symbol.asyncDispose]: () => {
@@ -121,7 +121,7 @@ export class KernelNetworkClient {
   async runBatchIgnoringErrors(tool: Tool, lines: readonly string[]): Promise<void> {
     if (lines.length > 0)
       await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-force", "-batch", "-").catch(
-        ignoreFailure,
+        ignoreCommandFailure,
       );
   }
 
@@ -135,7 +135,7 @@ export class KernelNetworkClient {
 
   /** Returns the devices of a namespace, or none if the namespace does not exist. */
   async links(namespace: string): Promise<readonly NetworkLink[]> {
-    if ((await this.#fileSystemType(namespacePath(namespace))) !== NSFS_MAGIC) return [];
+    if ((await this.#fileSystemType(getNetworkNamespacePath(namespace))) !== NSFS_MAGIC) return [];
     return (await this.#list("ip", "-n", namespace, "-d", "addr", "show")).map(decodeLink);
   }
 
@@ -204,7 +204,7 @@ export class KernelNetworkClient {
   }
 }
 
-export function namespacePath(name: string): string {
+export function getNetworkNamespacePath(name: string): string {
   return `/run/netns/${name}`;
 }
 

@@ -1,4 +1,4 @@
-import type { Files, Logger } from "../../../lib/platform/index.ts";
+import type { FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
@@ -11,13 +11,13 @@ const FILE = "overlay.json";
  * Stores the networks that Docker Engine has created with this driver. The networks are persisted
  * to a file, because the engine reports each one only once.
  */
-export class KnownNetworks {
-  readonly #files: Files;
+export class OverlayNetworkStore {
+  readonly #files: FileSystem;
   readonly #directory: string;
   readonly #networks: Map<string, EngineNetwork>;
   readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
 
-  private constructor(files: Files, directory: string, networks: Map<string, EngineNetwork>) {
+  private constructor(files: FileSystem, directory: string, networks: Map<string, EngineNetwork>) {
     this.#files = files;
     this.#directory = directory;
     this.#networks = networks;
@@ -27,7 +27,11 @@ export class KnownNetworks {
    * Loads the saved networks. An unreadable file or entry is skipped, and recovered from Docker
    * Engine later.
    */
-  static async read(files: Files, directory: string, logger: Logger): Promise<KnownNetworks> {
+  static async read(
+    files: FileSystem,
+    directory: string,
+    logger: Logger,
+  ): Promise<OverlayNetworkStore> {
     const path = `${directory}/${FILE}`;
     const networks = new Map<string, EngineNetwork>();
     try {
@@ -41,7 +45,7 @@ export class KnownNetworks {
         error: getErrorMessage(error),
       });
     }
-    return new KnownNetworks(files, directory, networks);
+    return new OverlayNetworkStore(files, directory, networks);
   }
 
   has(engineId: string): boolean {

@@ -15,7 +15,7 @@ export const TUNNEL_OVERHEAD_BYTES = { 4: 60, 6: 80 };
  * Keepalive interval that keeps the tunnel open through stateful firewalls. This is the value that
  * WireGuard recommends.
  */
-export const TUNNEL_KEEPALIVE_S = 25;
+export const TUNNEL_KEEPALIVE_SECONDS = 25;
 /** Startup timeout for a userspace WireGuard process, and the interval for polling it. */
 export const TUNNEL_START_TIMEOUT_MS = 10_000;
 export const TUNNEL_POLL_INTERVAL_MS = 50;
@@ -28,4 +28,4 @@ export const VETH_ATTACH_GRACE_MS = 120_000;
  * How long a stopped task's IP address stays reserved for its container, so that `docker restart`
  * can reuse it.
  */
-export const RESTART_GRACE_MS = 60_000;
+export const IP_RELEASE_GRACE_PERIOD_MS = 60_000;

@@ -1,7 +1,7 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import type { NodeNetworks } from "../../../model/index.ts";
-import { RESTART_GRACE_MS } from "./limits.ts";
-import type { AddressSource } from "./plugin/address-driver.ts";
+import { IP_RELEASE_GRACE_PERIOD_MS } from "./limits.ts";
+import type { IpamBackend } from "./plugin/address-driver.ts";
 
 /** Allocates addresses for standalone containers. */
 export interface ClusterAddressAllocator {
@@ -17,7 +17,7 @@ export interface ClusterAddressAllocator {
   detach(networkId: string, address: string): Promise<unknown>;
 }
 
-export interface LocalAddressesOptions {
+export interface ContainerAddressTrackerOptions {
   readonly clock: Pick<Clock, "now">;
   /** Throws `unavailable` if the node is not part of a cluster. */
   cluster(): ClusterAddressAllocator;
@@ -29,8 +29,8 @@ export interface LocalAddressesOptions {
  * Tracks the overlay addresses of this node's containers. Task addresses are preallocated.
  * Standalone containers get an address from the cluster on start and release it on exit.
  */
-export class LocalAddresses implements AddressSource {
-  readonly #options: LocalAddressesOptions;
+export class ContainerAddressTracker implements IpamBackend {
+  readonly #options: ContainerAddressTrackerOptions;
   /** Network and address of each task container that the task runner has registered. */
   readonly #tasks = new Set<string>();
   /** Network and address of each standalone container started during this run of the agent. */
@@ -44,7 +44,7 @@ export class LocalAddresses implements AddressSource {
    */
   readonly #released = new Map<string, number>();
 
-  constructor(options: LocalAddressesOptions) {
+  constructor(options: ContainerAddressTrackerOptions) {
     this.#options = options;
   }
 
@@ -118,7 +118,7 @@ export class LocalAddresses implements AddressSource {
   #expireReleased(): void {
     const now = this.#options.clock.now();
     for (const [key, releasedAt] of this.#released)
-      if (now - releasedAt > RESTART_GRACE_MS) this.#released.delete(key);
+      if (now - releasedAt > IP_RELEASE_GRACE_PERIOD_MS) this.#released.delete(key);
   }
 
   /**

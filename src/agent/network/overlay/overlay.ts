@@ -2,8 +2,8 @@ import {
   type Logger,
   NamespaceNetwork,
   type Network,
-  pause,
   type RealPlatform,
+  sleepUnlessAborted,
   startStandbyServer,
   stopStandbyServer,
 } from "../../../lib/platform/index.ts";
@@ -13,26 +13,26 @@ import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   isEncryptedNetwork,
+  type KernelNetworkState,
   type MissingCapabilities,
   type NetworkRow,
   type NodeNetworks,
   OVERLAY_OPTIONS,
-  type ProgrammedNetwork,
   parseMtuOption,
   type ReadResponse,
 } from "../../../model/index.ts";
 import { Reconciler } from "../host/index.ts";
-import { OverlayDevices } from "./devices.ts";
+import { OverlayDeviceManager } from "./devices.ts";
 import {
-  buildEngineSettings,
-  decodeListedNetwork,
+  buildDockerNetworkSettings,
+  type DockerNetworkSettings,
+  decodeDockerNetworkListItem,
   type EngineNetwork,
-  type EngineSettings,
 } from "./engine-network.ts";
 import { buildForwardingTables, type ForwardingTable } from "./forwarding-table.ts";
-import { HostLinks } from "./host-links.ts";
-import { KernelNetworkClient, namespacePath } from "./kernel.ts";
-import { KnownNetworks } from "./known-networks.ts";
+import { HostVethManager } from "./host-links.ts";
+import { getNetworkNamespacePath, KernelNetworkClient } from "./kernel.ts";
+import { OverlayNetworkStore } from "./known-networks.ts";
 import {
   DEFAULT_MTU,
   RETRY_MAX_MS,
@@ -40,15 +40,15 @@ import {
   TUNNEL_OVERHEAD_BYTES,
   VXLAN_OVERHEAD_BYTES,
 } from "./limits.ts";
-import { type ClusterAddressAllocator, LocalAddresses } from "./local-addresses.ts";
+import { type ClusterAddressAllocator, ContainerAddressTracker } from "./local-addresses.ts";
 import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
 import { createIpamDriver } from "./plugin/address-driver.ts";
 import { createNetworkDriver } from "./plugin/network-driver.ts";
 import { buildPluginError, servePlugin } from "./plugin/server.ts";
 import { readKernelNetworkState } from "./programmed.ts";
 import type { LocalOverlayNetwork } from "./service-rules.ts";
-import { isTunnelKey, Tunnel } from "./tunnel.ts";
-import { VirtualAddresses } from "./virtual-addresses.ts";
+import { isWireGuardKey, WireGuardTunnel } from "./tunnel.ts";
+import { IptablesVirtualIpBalancer } from "./virtual-addresses.ts";
 
 const SOCKET_DIRECTORY = "/run/docker/plugins";
 const ACTIVATED = { Implements: ["NetworkDriver", "IpamDriver"] };
@@ -61,7 +61,7 @@ const OFFLINE_RESPONSES = {
   fallback: JSON.stringify(buildPluginError("the Kvorum agent of this node is not running")),
 };
 
-export interface OverlayOptions {
+export interface OverlayNetworkManagerOptions {
   readonly platform: Pick<RealPlatform, "files" | "processes" | "clock" | "random">;
   readonly logger: Logger;
   /** Directory in which the known networks are persisted. */
@@ -73,7 +73,7 @@ export interface OverlayOptions {
 }
 
 /** The cluster operations that a node's overlay networks depend on. */
-export interface OverlaySource extends ClusterAddressAllocator {
+export interface OverlayClusterClient extends ClusterAddressAllocator {
   /** This node's advertised address. */
   readonly address: string;
   /**
@@ -89,28 +89,28 @@ export interface OverlaySource extends ClusterAddressAllocator {
  * Manages multi-host container networks as a Docker network plugin. The devices stay in the kernel
  * when the agent stops, so traffic is not interrupted.
  */
-export class Overlay {
+export class OverlayNetworkManager {
   /**
    * Opens sockets in the overlay network namespace. Containers connect to these sockets at their
    * network's gateway address, and are identified by their source address.
    */
-  readonly network: Network = new NamespaceNetwork(namespacePath(OVERLAY_NAMESPACE));
+  readonly network: Network = new NamespaceNetwork(getNetworkNamespacePath(OVERLAY_NAMESPACE));
   /** Path of the overlay network namespace file. */
-  readonly namespace = namespacePath(OVERLAY_NAMESPACE);
+  readonly namespace = getNetworkNamespacePath(OVERLAY_NAMESPACE);
   /** Virtual IPs. Each service has one on each of its networks. */
-  readonly virtualAddresses: VirtualAddresses;
+  readonly virtualAddresses: IptablesVirtualIpBalancer;
   /** The node's own addresses on overlay networks. */
-  readonly hostLinks: HostLinks;
-  readonly #options: OverlayOptions;
+  readonly hostLinks: HostVethManager;
+  readonly #options: OverlayNetworkManagerOptions;
   readonly #kernel: KernelNetworkClient;
-  readonly #devices: OverlayDevices;
-  readonly #tunnel: Tunnel;
-  readonly #known: KnownNetworks;
+  readonly #devices: OverlayDeviceManager;
+  readonly #tunnel: WireGuardTunnel;
+  readonly #known: OverlayNetworkStore;
   /** Forwarding tables from the latest cluster update, by network ID. */
   #forwardingTables: ReadonlyMap<string, ForwardingTable> = new Map();
-  #source: OverlaySource | undefined;
+  #source: OverlayClusterClient | undefined;
   #latest: NodeNetworks | undefined;
-  readonly #addresses: LocalAddresses;
+  readonly #addresses: ContainerAddressTracker;
   readonly #deviceReconciler: Reconciler;
   readonly #tunnelReconciler: Reconciler;
   #onAttachable: (networks: readonly NetworkRow[]) => void = () => undefined;
@@ -120,7 +120,7 @@ export class Overlay {
   /** Resolves after the first update from the cluster. */
   readonly #firstUpdate = new Promise<void>((resolve) => (this.#resolveFirstUpdate = resolve));
 
-  private constructor(options: OverlayOptions, known: KnownNetworks) {
+  private constructor(options: OverlayNetworkManagerOptions, known: OverlayNetworkStore) {
     this.#options = options;
     this.#known = known;
     this.#kernel = new KernelNetworkClient(options.platform.processes);
@@ -130,9 +130,14 @@ export class Overlay {
     // ID.
     const findNetwork = (vxlanId: number) =>
       known.all().findLast((network) => network.vxlanId === vxlanId);
-    this.#devices = new OverlayDevices({ kernel: this.#kernel, clock, processId, findNetwork });
-    this.#tunnel = new Tunnel(this.#kernel, clock);
-    this.#addresses = new LocalAddresses({
+    this.#devices = new OverlayDeviceManager({
+      kernel: this.#kernel,
+      clock,
+      processId,
+      findNetwork,
+    });
+    this.#tunnel = new WireGuardTunnel(this.#kernel, clock);
+    this.#addresses = new ContainerAddressTracker({
       clock,
       cluster: () => this.#cluster(),
       getLatestNetworks: () => this.#latest,
@@ -149,7 +154,7 @@ export class Overlay {
       subject: "the tunnel of encrypted networks",
       reconcile: () => this.#tunnel.reconcile(),
     });
-    this.virtualAddresses = new VirtualAddresses({
+    this.virtualAddresses = new IptablesVirtualIpBalancer({
       kernel: this.#kernel,
       devices: this.#devices,
       clock: options.platform.clock,
@@ -157,7 +162,7 @@ export class Overlay {
       startOffset: options.platform.random.int(1_000),
       networks: () => this.#localNetworks(),
     });
-    this.hostLinks = new HostLinks({
+    this.hostLinks = new HostVethManager({
       clock,
       logger,
       kernel: this.#kernel,
@@ -174,11 +179,14 @@ export class Overlay {
    * process cannot create overlay networks. A failure to repair an existing device or rule is only
    * logged.
    */
-  static async open(scope: Scope, options: OverlayOptions): Promise<Overlay> {
+  static async open(
+    scope: Scope,
+    options: OverlayNetworkManagerOptions,
+  ): Promise<OverlayNetworkManager> {
     const { files } = options.platform;
-    const overlay = new Overlay(
+    const overlay = new OverlayNetworkManager(
       options,
-      await KnownNetworks.read(files, options.directory, options.logger),
+      await OverlayNetworkStore.read(files, options.directory, options.logger),
     );
     await overlay.#kernel.probe();
     await overlay.#kernel.ensureNamespace(OVERLAY_NAMESPACE);
@@ -216,7 +224,7 @@ export class Overlay {
   }
 
   /** Keeps the networks in sync with the cluster until the scope closes. */
-  follow(scope: Scope, source: OverlaySource): void {
+  follow(scope: Scope, source: OverlayClusterClient): void {
     this.#address = source.address;
     this.#source = source;
     scope.spawn("overlay networks", (signal) => this.#watch(source, signal));
@@ -231,7 +239,7 @@ export class Overlay {
    * Returns the settings for creating a network in Docker Engine. Rejects with `unavailable` if the
    * network is encrypted and WireGuard is missing.
    */
-  async getEngineSettings(network: NetworkRow): Promise<EngineSettings> {
+  async getEngineSettings(network: NetworkRow): Promise<DockerNetworkSettings> {
     await this.#firstUpdate;
     const encrypted = isEncryptedNetwork(network);
     if (encrypted) await this.#tunnel.check();
@@ -246,7 +254,7 @@ export class Overlay {
       (typeof option === "number" ? option : await this.#mtu()) -
       VXLAN_OVERHEAD_BYTES[this.#version] -
       (encrypted ? TUNNEL_OVERHEAD_BYTES[this.#version] : 0);
-    return buildEngineSettings(network, {
+    return buildDockerNetworkSettings(network, {
       port: this.#port,
       mtu,
       local: this.#version === 6 ? this.#address : "",
@@ -268,7 +276,7 @@ export class Overlay {
    * Returns a network's state in the kernel, or `undefined` if no local container is attached to
    * it.
    */
-  async readProgrammedNetwork(networkId: string): Promise<ProgrammedNetwork | undefined> {
+  async readProgrammedNetwork(networkId: string): Promise<KernelNetworkState | undefined> {
     const network = this.#devices.networks.find(({ id }) => id === networkId);
     return (
       network &&
@@ -283,7 +291,7 @@ export class Overlay {
     let recovered = false;
     for (const entry of listed) {
       const engineId = String(entry["Id"]);
-      const network = this.#known.has(engineId) ? undefined : decodeListedNetwork(entry);
+      const network = this.#known.has(engineId) ? undefined : decodeDockerNetworkListItem(entry);
       if (network === undefined) continue;
       await this.#known.add(engineId, network);
       recovered = true;
@@ -360,7 +368,7 @@ export class Overlay {
     }
   }
 
-  async #watch(source: OverlaySource, signal: AbortSignal): Promise<void> {
+  async #watch(source: OverlayClusterClient, signal: AbortSignal): Promise<void> {
     const { platform, logger } = this.#options;
     let index = 0;
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
@@ -375,13 +383,13 @@ export class Overlay {
         logger.debug("Failed to fetch overlay network members; retrying", {
           error: getErrorMessage(error),
         });
-        await pause(platform.clock, waitMs, signal);
+        await sleepUnlessAborted(platform.clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
     }
   }
 
-  async #applyUpdate(latest: NodeNetworks, source: OverlaySource): Promise<void> {
+  async #applyUpdate(latest: NodeNetworks, source: OverlayClusterClient): Promise<void> {
     this.#latest = latest;
     this.#port = latest.dataPathPort;
     this.#forwardingTables = buildForwardingTables(latest, source.nodeId);
@@ -398,7 +406,7 @@ export class Overlay {
   /** Keeps the tunnel open and its peers current for as long as a local task needs it. */
   async #syncTunnel(
     { networks, nodes }: NodeNetworks,
-    { nodeId, publish }: OverlaySource,
+    { nodeId, publish }: OverlayClusterClient,
   ): Promise<void> {
     const encrypted = networks.filter(({ network }) => isEncryptedNetwork(network));
     if (encrypted.length === 0) return this.#tunnel.close();
@@ -413,13 +421,13 @@ export class Overlay {
     );
     const peers = [...others].sort().flatMap((id) => {
       const { address = "", tunnelKey = "" } = nodes[id] ?? {};
-      return address === "" || !isTunnelKey(tunnelKey) ? [] : [{ address, key: tunnelKey }];
+      return address === "" || !isWireGuardKey(tunnelKey) ? [] : [{ address, key: tunnelKey }];
     });
     await this.#tunnel.setPeers(peers);
     if (nodes[nodeId]?.tunnelKey !== this.#tunnel.publicKey) await publish(this.#tunnel.publicKey);
   }
 
-  #cluster(): OverlaySource {
+  #cluster(): OverlayClusterClient {
     if (this.#source === undefined)
       throw new KvorumError("unavailable", "this node is not currently part of a cluster");
     return this.#source;
@@ -451,7 +459,10 @@ export class Overlay {
   async #describe(row: NetworkRow): Promise<EngineNetwork> {
     const network =
       this.#known.all().find(({ id }) => id === row.id) ??
-      decodeListedNetwork({ ...(await this.getEngineSettings(row)), Internal: row.spec.Internal });
+      decodeDockerNetworkListItem({
+        ...(await this.getEngineSettings(row)),
+        Internal: row.spec.Internal,
+      });
     assert(network !== undefined, "the settings name this driver");
     return network;
   }

@@ -1,4 +1,4 @@
-import type { ProgrammedNetwork } from "../../../model/index.ts";
+import type { KernelNetworkState } from "../../../model/index.ts";
 import { getBridgeVirtualIps } from "./device-plan.ts";
 import type { KernelNetworkClient } from "./kernel.ts";
 import { getBridgeName, getVxlanName, OVERLAY_NAMESPACE } from "./names.ts";
@@ -12,7 +12,7 @@ export async function readKernelNetworkState(
   kernel: KernelNetworkClient,
   vxlanId: number,
   { balances }: { readonly balances: boolean },
-): Promise<ProgrammedNetwork> {
+): Promise<KernelNetworkState> {
   const [entries, links, tables] = await Promise.all([
     kernel.reach(),
     kernel.links(OVERLAY_NAMESPACE),

@@ -1,7 +1,16 @@
 import { isIPv4 } from "node:net";
-import type { TrafficEndpoint, TrafficService, TrafficTask } from "../../../model/index.ts";
-import type { IptablesChains, IptablesHook, IptablesTables, RuleSet } from "../host/index.ts";
-import { canonicalCidr } from "../host/index.ts";
+import type {
+  EndpointRoutingInfo,
+  ServiceRoutingInfo,
+  TaskRoutingInfo,
+} from "../../../model/index.ts";
+import type {
+  IptablesChains,
+  IptablesHook,
+  IptablesRuleSet,
+  IptablesTables,
+} from "../host/index.ts";
+import { canonicalizeCidr } from "../host/index.ts";
 
 /** A network that has containers on this node. */
 export interface LocalOverlayNetwork {
@@ -44,13 +53,13 @@ export function isServiceChain(chain: string): boolean {
 }
 
 /** Returns a rule set that keeps the chains in `actual` and adds any missing base chains. */
-export function adoptExistingServiceRules(actual: IptablesTables): RuleSet {
+export function adoptExistingServiceRules(actual: IptablesTables): IptablesRuleSet {
   const owned = (table: string): IptablesChains =>
     new Map([...(actual[table] ?? [])].filter(([chain]) => isServiceChain(chain)));
   return withBaseChains(owned("nat"), owned("raw"));
 }
 
-function withBaseChains(nat: IptablesChains, raw: IptablesChains): RuleSet {
+function withBaseChains(nat: IptablesChains, raw: IptablesChains): IptablesRuleSet {
   const chains = {
     raw: new Map([[UDP, []], ...raw, [TRIAL, ["-p udp -j CT --zone-orig 1"]]]),
     nat: new Map([
@@ -67,7 +76,7 @@ function withBaseChains(nat: IptablesChains, raw: IptablesChains): RuleSet {
  * A service's virtual IP on one network and its backend tasks. All addresses are IPv4, without
  * prefix lengths.
  */
-export interface VirtualAddress {
+export interface ServiceVirtualIp {
   readonly networkId: string;
   readonly address: string;
   readonly tasks: readonly { readonly nodeId: string; readonly address: string }[];
@@ -79,10 +88,10 @@ export interface VirtualAddress {
  * Builds a service's virtual IPs. `offset` selects the first task of the round robin, so that nodes
  * do not all send their first connection to the same task.
  */
-export function buildVirtualAddresses(
-  { virtualIps, tasks, endpoint }: TrafficService,
+export function buildServiceVirtualIps(
+  { virtualIps, tasks, endpoint }: ServiceRoutingInfo,
   offset: number,
-): readonly VirtualAddress[] {
+): readonly ServiceVirtualIp[] {
   if (endpoint !== undefined)
     return isIPv4(endpoint.address) ? [buildEndpointAddress(endpoint, tasks, offset)] : [];
   return virtualIps.flatMap(({ networkId, address }) => {
@@ -101,10 +110,10 @@ export function buildVirtualAddresses(
  * that matches no rule is delivered to the bridge itself and is refused.
  */
 function buildEndpointAddress(
-  { networkId, address, ports, isSticky }: TrafficEndpoint,
-  all: readonly TrafficTask[],
+  { networkId, address, ports, isSticky }: EndpointRoutingInfo,
+  all: readonly TaskRoutingInfo[],
   offset: number,
-): VirtualAddress {
+): ServiceVirtualIp {
   const tasks = all.filter(({ networks }) => networks.length > 0);
   const rules = ports.flatMap(({ protocol, port }) => {
     // Skip SCTP. Its kernel module may be missing, and one failing rule would prevent all rules
@@ -138,8 +147,8 @@ function addAffinity(rules: readonly string[], address: string): readonly string
 
 function findTaskAddress(
   networkId: string,
-  { nodeId, networks }: TrafficTask,
-): VirtualAddress["tasks"] {
+  { nodeId, networks }: TaskRoutingInfo,
+): ServiceVirtualIp["tasks"] {
   const { addresses = [] } = networks.find((network) => network.networkId === networkId) ?? {};
   const address = addresses.map(withoutPrefix).find(isIPv4);
   return address === undefined ? [] : [{ nodeId, address }];
@@ -154,9 +163,9 @@ export interface ServiceRulesContext {
 
 /** Builds the rules that balance connections across tasks in round-robin order. */
 export function buildServiceRules(
-  addresses: Iterable<VirtualAddress>,
+  addresses: Iterable<ServiceVirtualIp>,
   { networks, nodeId, before }: ServiceRulesContext,
-): RuleSet {
+): IptablesRuleSet {
   const nat = new Map<string, readonly string[]>();
   const zones: string[] = [];
   const self = new Set<string>();
@@ -198,7 +207,7 @@ function buildResolverRules({ gateways }: LocalOverlayNetwork): readonly string[
       .filter((other) => other !== own)
       .map(
         (other) =>
-          `-s ${canonicalCidr(own)} -d ${withoutPrefix(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${withoutPrefix(own)}`,
+          `-s ${canonicalizeCidr(own)} -d ${withoutPrefix(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${withoutPrefix(own)}`,
       ),
   );
 }

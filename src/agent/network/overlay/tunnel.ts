@@ -1,11 +1,11 @@
-import { type Clock, formatAddress, pause } from "../../../lib/platform/index.ts";
+import { type Clock, formatAddress, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import type { KernelNetworkClient, NetworkLink } from "./kernel.ts";
 import {
   MAX_QUEUED_DEVICE_CHANGES,
-  TUNNEL_KEEPALIVE_S,
+  TUNNEL_KEEPALIVE_SECONDS,
   TUNNEL_POLL_INTERVAL_MS,
   TUNNEL_START_TIMEOUT_MS,
 } from "./limits.ts";
@@ -27,7 +27,7 @@ export interface TunnelPeer {
 }
 
 /** Reports whether the text is a WireGuard key: 32 bytes in base64. */
-export function isTunnelKey(text: string): boolean {
+export function isWireGuardKey(text: string): boolean {
   return /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/.test(text);
 }
 
@@ -40,7 +40,7 @@ export function isTunnelKey(text: string): boolean {
  * every connection. A leaked static key cannot decrypt past traffic, since WireGuard rotates its
  * session keys every two minutes.
  */
-export class Tunnel {
+export class WireGuardTunnel {
   readonly #kernel: KernelNetworkClient;
   readonly #clock: Clock;
   #privateKey = "";
@@ -204,7 +204,7 @@ export class Tunnel {
       ...["[Interface]", `PrivateKey = ${this.#privateKey}`, `ListenPort = ${port}`],
       ...peers.flatMap(({ address, key }) => [
         ...["[Peer]", `PublicKey = ${key}`, `Endpoint = ${formatAddress(address, port)}`],
-        ...[`AllowedIPs = ${address}`, `PersistentKeepalive = ${TUNNEL_KEEPALIVE_S}`],
+        ...[`AllowedIPs = ${address}`, `PersistentKeepalive = ${TUNNEL_KEEPALIVE_SECONDS}`],
       ]),
     ];
     // `wg` opens its input by path. Node.js provides stdin as a socket, which cannot be opened by
@@ -245,7 +245,7 @@ export class Tunnel {
             `wireguard-go does not start: ${getErrorMessage(error)}`,
             { cause: error },
           );
-        await pause(this.#clock, TUNNEL_POLL_INTERVAL_MS);
+        await sleepUnlessAborted(this.#clock, TUNNEL_POLL_INTERVAL_MS);
       }
     }
   }

@@ -1,25 +1,25 @@
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
-import type { TrafficChanges } from "../../../model/index.ts";
+import type { RoutingTableUpdate } from "../../../model/index.ts";
 import {
   type IptablesTables,
   planIptablesChanges,
-  type ReconcilePass,
+  type ReconcilePassOptions,
   Reconciler,
 } from "../host/index.ts";
-import type { OverlayDevices } from "./devices.ts";
+import type { OverlayDeviceManager } from "./devices.ts";
 import type { KernelNetworkClient } from "./kernel.ts";
 import {
   adoptExistingServiceRules,
   buildServiceRules,
-  buildVirtualAddresses,
+  buildServiceVirtualIps,
   isServiceChain,
   type LocalOverlayNetwork,
-  type VirtualAddress,
+  type ServiceVirtualIp,
 } from "./service-rules.ts";
 
-export interface VirtualAddressesOptions {
+export interface VirtualIpBalancerOptions {
   readonly kernel: KernelNetworkClient;
-  readonly devices: OverlayDevices;
+  readonly devices: OverlayDeviceManager;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Offset at which this node starts its round robin. */
@@ -33,10 +33,10 @@ export interface VirtualAddressesOptions {
  * overlay namespace. The rules stay in place when the agent stops, and are adopted when it
  * restarts.
  */
-export class VirtualAddresses implements AsyncDisposable {
-  readonly #options: VirtualAddressesOptions;
+export class IptablesVirtualIpBalancer implements AsyncDisposable {
+  readonly #options: VirtualIpBalancerOptions;
   /** Virtual IPs by service ID. */
-  readonly #addresses = new Map<string, readonly VirtualAddress[]>();
+  readonly #addresses = new Map<string, readonly ServiceVirtualIp[]>();
   readonly #reconciler: Reconciler;
   #nodeId = "";
   /** The chains as last written; `undefined` before the first write and after a failed one. */
@@ -47,7 +47,7 @@ export class VirtualAddresses implements AsyncDisposable {
    */
   #updated = false;
 
-  constructor(options: VirtualAddressesOptions) {
+  constructor(options: VirtualIpBalancerOptions) {
     this.#options = options;
     const { clock, logger } = options;
     this.#reconciler = new Reconciler({
@@ -70,7 +70,7 @@ export class VirtualAddresses implements AsyncDisposable {
 
   /** Applies service changes. Resolves once removed tasks no longer receive new connections. */
   update(
-    { whole, services, removed }: Omit<TrafficChanges, "seen">,
+    { whole, services, removed }: Omit<RoutingTableUpdate, "seen">,
     nodeId: string,
   ): Promise<void> {
     this.#nodeId = nodeId;
@@ -78,7 +78,7 @@ export class VirtualAddresses implements AsyncDisposable {
     if (whole) this.#addresses.clear();
     for (const id of removed) this.#addresses.delete(id);
     for (const service of services)
-      this.#addresses.set(service.id, buildVirtualAddresses(service, this.#options.startOffset));
+      this.#addresses.set(service.id, buildServiceVirtualIps(service, this.#options.startOffset));
     return this.renew();
   }
 
@@ -95,7 +95,7 @@ export class VirtualAddresses implements AsyncDisposable {
     return this.#reconciler[Symbol.asyncDispose]();
   }
 
-  async #reconcile({ verify }: ReconcilePass): Promise<boolean> {
+  async #reconcile({ verify }: ReconcilePassOptions): Promise<boolean> {
     const { kernel, devices } = this.#options;
     const networks = new Map(this.#options.networks().map((network) => [network.id, network]));
     const addresses = this.#updated ? [...this.#addresses.values()].flat() : undefined;

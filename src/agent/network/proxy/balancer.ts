@@ -1,8 +1,8 @@
-import type { Clock, Random } from "../../../lib/platform/index.ts";
+import type { Clock, RandomSource } from "../../../lib/platform/index.ts";
 import { FAILED_BACKEND_PENALTY_MS, MAX_STICKY_CLIENTS } from "./limits.ts";
 
 /** The address at which a task accepts connections. */
-export interface Backend {
+export interface ProxyBackend {
   readonly taskId: string;
   readonly host: string;
   readonly port: number;
@@ -11,7 +11,7 @@ export interface Backend {
 }
 
 /** Selects among the tasks behind one published port in round-robin order. */
-export class Balancer {
+export class RoundRobinBalancer {
   /** Whether `nextFor` keeps each client on its task. */
   isSticky = false;
   /** Task IDs by client address, with the least recently seen client first. */
@@ -22,30 +22,30 @@ export class Balancer {
    * tasks first.
    */
   readonly #failed = new Map<string, number>();
-  #backends: readonly Backend[] = [];
+  #backends: readonly ProxyBackend[] = [];
   #nextIndex: number;
 
-  constructor({ clock, random }: { readonly clock: Clock; readonly random: Random }) {
+  constructor({ clock, random }: { readonly clock: Clock; readonly random: RandomSource }) {
     this.#clock = clock;
     // Start at a random offset so that nodes do not all send their first connection to the same
     // task.
     this.#nextIndex = random.int(1_000);
   }
 
-  get backends(): readonly Backend[] {
+  get backends(): readonly ProxyBackend[] {
     return this.#backends;
   }
 
-  set backends(backends: readonly Backend[]) {
+  set backends(backends: readonly ProxyBackend[]) {
     this.#backends = backends;
     for (const id of this.#failed.keys())
       if (!backends.some(({ taskId }) => taskId === id)) this.#failed.delete(id);
   }
 
   /** Returns the next task that is not in `tried`, or `undefined` if none is left. */
-  next(tried?: ReadonlySet<string>): Backend | undefined {
+  next(tried?: ReadonlySet<string>): ProxyBackend | undefined {
     const { length } = this.#backends;
-    let last: Backend | undefined;
+    let last: ProxyBackend | undefined;
     for (let step = 0; step < length; step++) {
       const backend = this.#backends[(this.#nextIndex + step) % length];
       if (backend === undefined || tried?.has(backend.taskId) === true) continue;
@@ -60,7 +60,7 @@ export class Balancer {
   }
 
   /** Like `next`, but a sticky balancer prefers the task that the client used before. */
-  nextFor(client: string, tried?: ReadonlySet<string>): Backend | undefined {
+  nextFor(client: string, tried?: ReadonlySet<string>): ProxyBackend | undefined {
     if (!this.isSticky) return this.next(tried);
     const previous = this.#affinity.get(client);
     const backend =
@@ -74,11 +74,11 @@ export class Balancer {
     return backend;
   }
 
-  markFailed({ taskId }: Backend): void {
+  markFailed({ taskId }: ProxyBackend): void {
     this.#failed.set(taskId, this.#clock.now() + FAILED_BACKEND_PENALTY_MS);
   }
 
-  #isAvoided({ taskId }: Backend): boolean {
+  #isAvoided({ taskId }: ProxyBackend): boolean {
     const until = this.#failed.get(taskId);
     if (until === undefined) return false;
     if (until > this.#clock.now()) return true;

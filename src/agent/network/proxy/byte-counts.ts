@@ -1,13 +1,13 @@
 import type { Clock, Counter } from "../../../lib/platform/index.ts";
-import { BYTE_COUNT_FLUSH_MS } from "./limits.ts";
+import { TRAFFIC_METRICS_FLUSH_INTERVAL_MS } from "./limits.ts";
 import type { TrafficMetrics } from "./metrics.ts";
-import type { RelayCounts } from "./relay.ts";
+import type { RelayByteCounter } from "./relay.ts";
 
 /**
  * Accumulates the byte counts of all connections to a port and flushes them to the metrics in
  * batches.
  */
-export class ByteCounts implements RelayCounts {
+export class BatchedByteCounter implements RelayByteCounter {
   readonly #clock: Clock;
   readonly #metrics: TrafficMetrics;
   #received = 0;
@@ -31,7 +31,7 @@ export class ByteCounts implements RelayCounts {
 
   #arm(): void {
     this.#armed = true;
-    this.#clock.after(BYTE_COUNT_FLUSH_MS, () => {
+    this.#clock.after(TRAFFIC_METRICS_FLUSH_INTERVAL_MS, () => {
       this.#armed = false;
       addIfPositive(this.#metrics.received, this.#received);
       addIfPositive(this.#metrics.sent, this.#sent);

@@ -1,5 +1,5 @@
-import type { HostPort, Processes } from "../../../lib/platform/index.ts";
-import { ignoreFailure, runTool } from "../host/index.ts";
+import type { HostPort, ProcessRunner } from "../../../lib/platform/index.ts";
+import { ignoreCommandFailure, runNetworkCommand } from "../host/index.ts";
 import { CONNECTION_MARKS, type IpFamily, type KernelRoute } from "./kernel-rules.ts";
 
 /** A mapping from a published port to one task. */
@@ -24,15 +24,16 @@ const ENTRY =
 
 /** Reads and deletes connection tracking entries for published ports with the `conntrack` tool. */
 export class Conntrack {
-  readonly #processes: Processes;
+  readonly #processes: ProcessRunner;
 
-  private constructor(processes: Processes) {
+  private constructor(processes: ProcessRunner) {
     this.#processes = processes;
   }
 
   /** Returns `undefined` if the tool is not installed or the kernel does not support it. */
-  static async open(processes: Processes): Promise<Conntrack | undefined> {
-    return (await runTool(processes, ["conntrack", "-C"]).catch(ignoreFailure)) === ""
+  static async open(processes: ProcessRunner): Promise<Conntrack | undefined> {
+    return (await runNetworkCommand(processes, ["conntrack", "-C"]).catch(ignoreCommandFailure)) ===
+      ""
       ? undefined
       : new Conntrack(processes);
   }
@@ -42,7 +43,7 @@ export class Conntrack {
     // Filter out closed connections, which are most entries on a busy node. The trailing `echo`
     // keeps grep from failing on an empty list.
     const script = `{ conntrack -L -f ipv${version} --mark ${CONNECTION_MARKS.any} 2> /dev/null && echo end; } | grep -Ev ' (TIME_WAIT|LAST_ACK|CLOSE) '`;
-    return parseFlows(await runTool(this.#processes, ["sh", "-c", script]));
+    return parseFlows(await runNetworkCommand(this.#processes, ["sh", "-c", script]));
   }
 
   /**
@@ -59,7 +60,7 @@ export class Conntrack {
       String(to.port),
     ];
     const state = protocol === "tcp" ? ["--state", "SYN_SENT"] : [];
-    await runTool(this.#processes, [
+    await runNetworkCommand(this.#processes, [
       "conntrack",
       "-D",
       "-f",
@@ -68,7 +69,7 @@ export class Conntrack {
       protocol,
       ...ends,
       ...state,
-    ]).catch(ignoreFailure);
+    ]).catch(ignoreCommandFailure);
   }
 
   /**
@@ -76,7 +77,7 @@ export class Conntrack {
    * the rules are removed.
    */
   async releaseUdp({ version }: IpFamily): Promise<void> {
-    await runTool(this.#processes, [
+    await runNetworkCommand(this.#processes, [
       "conntrack",
       "-D",
       "-f",
@@ -85,7 +86,7 @@ export class Conntrack {
       "udp",
       "--mark",
       CONNECTION_MARKS.any,
-    ]).catch(ignoreFailure);
+    ]).catch(ignoreCommandFailure);
   }
 }
 

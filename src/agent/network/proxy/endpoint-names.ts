@@ -1,5 +1,9 @@
-import { ENDPOINT_DOMAIN, type TrafficService, type TrafficTask } from "../../../model/index.ts";
-import type { VirtualAddresses } from "./interfaces.ts";
+import {
+  ENDPOINT_DOMAIN,
+  type ServiceRoutingInfo,
+  type TaskRoutingInfo,
+} from "../../../model/index.ts";
+import type { VirtualIpBalancer } from "./interfaces.ts";
 
 const SERVICE_SUFFIX = `.svc.${ENDPOINT_DOMAIN}`;
 /**
@@ -9,7 +13,7 @@ const SERVICE_SUFFIX = `.svc.${ENDPOINT_DOMAIN}`;
 const ADDRESS_NAME = /^(\d{1,3}(?:-\d{1,3}){3})\.[^.]+\.pod\./;
 
 /** The records of one name in the cluster's domain. */
-export type EndpointRecords =
+export type EndpointDnsRecords =
   | { readonly kind: "missing" }
   | { readonly kind: "alias"; readonly target: string }
   | {
@@ -18,17 +22,17 @@ export type EndpointRecords =
       readonly services: readonly { readonly target: string; readonly port: number }[];
     };
 
-const MISSING: EndpointRecords = { kind: "missing" };
-const EMPTY: EndpointRecords = { kind: "records", addresses: [], services: [] };
+const MISSING: EndpointDnsRecords = { kind: "missing" };
+const EMPTY: EndpointDnsRecords = { kind: "records", addresses: [], services: [] };
 
 /** Resolves the names of endpoints under `cluster.local`, following the Kubernetes DNS schema. */
-export class EndpointNames {
+export class EndpointDnsResolver {
   /** Whether any task on this node has the cluster domain in its DNS search list. */
   hasClients = false;
-  readonly #virtualAddresses: Pick<VirtualAddresses, "work"> | undefined;
-  readonly #byName = new Map<string, TrafficService>();
+  readonly #virtualAddresses: Pick<VirtualIpBalancer, "work"> | undefined;
+  readonly #byName = new Map<string, ServiceRoutingInfo>();
 
-  constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
+  constructor(virtualAddresses?: Pick<VirtualIpBalancer, "work">) {
     this.#virtualAddresses = virtualAddresses;
   }
 
@@ -36,7 +40,7 @@ export class EndpointNames {
    * Updates the name index after a routing table entry changes. Only endpoints are indexed, not
    * Swarm services.
    */
-  update(before: TrafficService | undefined, after: TrafficService | undefined): void {
+  update(before: ServiceRoutingInfo | undefined, after: ServiceRoutingInfo | undefined): void {
     // A new endpoint may already have taken over the name.
     if (before !== undefined && this.#byName.get(before.name.toLowerCase()) === before)
       this.#byName.delete(before.name.toLowerCase());
@@ -61,7 +65,7 @@ export class EndpointNames {
    * endpoint or task uses that domain, always returns `undefined`, because the host's name servers
    * may serve the same domain.
    */
-  find(query: string): EndpointRecords | undefined {
+  find(query: string): EndpointDnsRecords | undefined {
     const name = query.toLowerCase();
     const isInUse = this.hasClients || this.#byName.size > 0;
     if (!isInUse || !`.${name}`.endsWith(`.${ENDPOINT_DOMAIN}`)) return undefined;
@@ -77,7 +81,7 @@ export class EndpointNames {
   }
 
   /** Resolves the labels that precede an endpoint's name. */
-  #findBelow(service: TrafficService, labels: readonly string[]): EndpointRecords {
+  #findBelow(service: ServiceRoutingInfo, labels: readonly string[]): EndpointDnsRecords {
     const { address = "", externalName = "" } = service.endpoint ?? {};
     const [first, second] = labels;
     if (externalName !== "")
@@ -110,7 +114,7 @@ export class EndpointNames {
 function toRecords(
   addresses: readonly string[],
   services: readonly { readonly target: string; readonly port: number }[],
-): EndpointRecords {
+): EndpointDnsRecords {
   return addresses.length + services.length === 0
     ? MISSING
     : { kind: "records", addresses: [...new Set(addresses)], services };
@@ -121,7 +125,7 @@ function toRecords(
  * its `_NAME._PROTOCOL` label.
  */
 function listServices(
-  { name, endpoint, tasks }: TrafficService,
+  { name, endpoint, tasks }: ServiceRoutingInfo,
   accepts: (label: string) => boolean,
 ): readonly { readonly target: string; readonly port: number }[] {
   const domain = `${name}${SERVICE_SUFFIX}`;
@@ -143,7 +147,7 @@ function listServices(
 }
 
 /** Lists the labels under which a task resolves, with the preferred one first. */
-function listInstanceNames({ hostname, name, host }: TrafficTask): readonly string[] {
+function listInstanceNames({ hostname, name, host }: TaskRoutingInfo): readonly string[] {
   return [hostname, name, host.replaceAll(/[.:]/g, "-")]
     .filter((label) => label !== "" && !label.includes("."))
     .map((label) => label.toLowerCase());

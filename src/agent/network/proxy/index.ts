@@ -1,14 +1,14 @@
-export { type Backend, Balancer } from "./balancer.ts";
-export type { EndpointNames } from "./endpoint-names.ts";
+export { type ProxyBackend, RoundRobinBalancer } from "./balancer.ts";
+export type { EndpointDnsResolver } from "./endpoint-names.ts";
 export { getRouteBackends } from "./ingress-controller.ts";
 export type {
   IngressOptions,
   IngressProxy,
   IngressState,
-  TrafficClient,
-  VirtualAddresses,
+  RoutingTableClient,
+  VirtualIpBalancer,
 } from "./interfaces.ts";
 export { getDrainTimeoutMs } from "./labels.ts";
-export type { TrafficPath } from "./path-selector.ts";
-export type { ServiceNames } from "./service-names.ts";
+export type { PortForwardingMode } from "./path-selector.ts";
+export type { ServiceNameResolver } from "./service-names.ts";
 export { TrafficRouter, type TrafficRouterOptions } from "./traffic.ts";

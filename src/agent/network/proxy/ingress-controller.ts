@@ -1,14 +1,14 @@
 import type {
-  TrafficChanges,
-  TrafficIngress,
-  TrafficRoute,
-  TrafficService,
+  IngressProxyConfig,
+  IngressRoute,
+  RoutingTableUpdate,
+  ServiceRoutingInfo,
 } from "../../../model/index.ts";
-import type { Backend } from "./balancer.ts";
+import type { ProxyBackend } from "./balancer.ts";
 import type { IngressOptions, IngressProxy } from "./interfaces.ts";
 import { getBackends } from "./table.ts";
 
-const NO_ROUTES: TrafficIngress = { routes: [], certificates: [] };
+const NO_ROUTES: IngressProxyConfig = { routes: [], certificates: [] };
 
 /** Holds the cluster's HTTP routes, and loads the ingress proxy when the first route is added. */
 export class IngressController implements Disposable {
@@ -27,7 +27,7 @@ export class IngressController implements Disposable {
     this.#load = load;
   }
 
-  get routes(): readonly TrafficRoute[] {
+  get routes(): readonly IngressRoute[] {
     return this.#config.routes;
   }
 
@@ -53,7 +53,7 @@ export class IngressController implements Disposable {
     return [...(this.#proxy?.activeTasks ?? [])];
   }
 
-  setConfig({ whole, ingress }: Pick<TrafficChanges, "whole" | "ingress">): void {
+  setConfig({ whole, ingress }: Pick<RoutingTableUpdate, "whole" | "ingress">): void {
     this.#config = ingress ?? (whole ? NO_ROUTES : this.#config);
   }
 
@@ -79,7 +79,10 @@ export class IngressController implements Disposable {
  * Returns the backends of a route. Each backend uses its task's host port if there is one, and
  * otherwise the task's overlay address.
  */
-export function getRouteBackends(service: TrafficService, port: number): readonly Backend[] {
+export function getRouteBackends(
+  service: ServiceRoutingInfo,
+  port: number,
+): readonly ProxyBackend[] {
   const mapped = getBackends(service, { TargetPort: port, Protocol: "tcp" }, "");
   const mappedIds = new Set(mapped.map(({ taskId }) => taskId));
   const networkId = findRouteNetwork(service, port);
@@ -98,7 +101,7 @@ export function getRouteBackends(service: TrafficService, port: number): readonl
  * Returns `undefined` for an endpoint or a published port.
  */
 function findRouteNetwork(
-  { endpoint, ports, virtualIps, tasks }: TrafficService,
+  { endpoint, ports, virtualIps, tasks }: ServiceRoutingInfo,
   port: number,
 ): string | undefined {
   const isPublished = ports.some(

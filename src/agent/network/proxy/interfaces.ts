@@ -1,34 +1,34 @@
-import type { Clock, Logger, Random } from "../../../lib/platform/index.ts";
+import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts";
 import type {
-  TrafficChanges,
-  TrafficIngress,
-  TrafficRequest,
-  TrafficService,
+  IngressProxyConfig,
+  RoutingTableUpdate,
+  RoutingUpdateRequest,
+  ServiceRoutingInfo,
 } from "../../../model/index.ts";
 
 /** The cluster operations that the proxy depends on. */
-export interface TrafficClient {
+export interface RoutingTableClient {
   /** This node's ID in the swarm. */
   readonly nodeId: string;
   /**
    * Returns routing changes, blocking until the state differs from `seen` or `waitMs` elapses.
    * Rejects if no server is reachable.
    */
-  changes(request: Omit<TrafficRequest, "nodeId">): Promise<TrafficChanges>;
+  changes(request: Omit<RoutingUpdateRequest, "nodeId">): Promise<RoutingTableUpdate>;
 }
 
 /** The node's own addresses on overlay networks, through which it reaches tasks directly. */
-export interface HostLinks {
+export interface HostOverlayConnector {
   /** Sets the networks to join. Failures are logged and retried. */
   setNetworks(ids: ReadonlySet<string>): Promise<void>;
 }
 
 /** The virtual IPs of services. Each one balances across all tasks of its service. */
-export interface VirtualAddresses {
+export interface VirtualIpBalancer {
   /** Whether connections to virtual IPs reach their tasks. */
   readonly work: boolean;
   /** Applies service changes. Resolves once removed tasks no longer receive connections. */
-  update(changes: Omit<TrafficChanges, "seen">, nodeId: string): Promise<void>;
+  update(changes: Omit<RoutingTableUpdate, "seen">, nodeId: string): Promise<void>;
 }
 
 /** The ports of the ingress proxy. A port that is not positive is disabled. */
@@ -39,17 +39,17 @@ export interface IngressPorts {
 
 export interface IngressOptions {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly logger: Logger;
   /** Candidate listen addresses. The first one that can be bound is used. */
   readonly hosts: readonly string[];
   readonly ports: IngressPorts;
   /** Returns the current routing table entry of a service or endpoint. */
-  findService(id: string): TrafficService | undefined;
+  findService(id: string): ServiceRoutingInfo | undefined;
 }
 
 export interface IngressState {
-  readonly config: TrafficIngress;
+  readonly config: IngressProxyConfig;
   readonly openPorts: readonly number[];
 }
 

@@ -1,12 +1,12 @@
-import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type Conntrack, getDestinationKey, type PortDestination } from "./conntrack.ts";
-import { getPortChainName, type IpFamily, type PortChains } from "./kernel-rules.ts";
-import { CONNTRACK_POLL_MS, KERNEL_DRAIN_MS } from "./limits.ts";
+import { getPortChainName, type IpFamily, type RoutesByIptablesChain } from "./kernel-rules.ts";
+import { CONNTRACK_POLL_MS, FALLBACK_DRAIN_PERIOD_MS } from "./limits.ts";
 
-export interface KernelDrainOptions {
+export interface ConntrackDrainerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** If `undefined`, connections cannot be listed and each task gets a fixed drain period. */
@@ -24,12 +24,12 @@ interface Draining {
  * to the first packet of a flow, so UDP clients and unanswered connection attempts must be moved to
  * another task. Established connections are given time to finish.
  */
-export class KernelDrain implements Disposable {
+export class ConntrackDrainer implements Disposable {
   readonly #family: IpFamily;
-  readonly #options: KernelDrainOptions;
+  readonly #options: ConntrackDrainerOptions;
   readonly #draining = new Set<Draining>();
   readonly #abort = new AbortController();
-  #chains: PortChains = new Map();
+  #chains: RoutesByIptablesChain = new Map();
   /**
    * Whether conntrack entries may still point to a removed task. Initially true, because a previous
    * agent process may have been killed before it deleted such entries.
@@ -37,7 +37,7 @@ export class KernelDrain implements Disposable {
   #isStale = true;
   #isWatching = false;
 
-  constructor(family: IpFamily, options: KernelDrainOptions) {
+  constructor(family: IpFamily, options: ConntrackDrainerOptions) {
     this.#family = family;
     this.#options = options;
   }
@@ -50,13 +50,14 @@ export class KernelDrain implements Disposable {
   }
 
   /** Records the rules that are now in the kernel and starts draining removed tasks. */
-  update(chains: PortChains): void {
+  update(chains: RoutesByIptablesChain): void {
     const { clock, conntrack, logger } = this.#options;
     for (const [name, route] of this.#chains) {
       const backends = chains.get(name)?.backends ?? [];
       if (backends === route.backends) continue;
       const remaining = new Set(backends.map(({ taskId }) => taskId));
-      const deadline = clock.now() + (conntrack === undefined ? KERNEL_DRAIN_MS : route.drainMs);
+      const deadline =
+        clock.now() + (conntrack === undefined ? FALLBACK_DRAIN_PERIOD_MS : route.drainMs);
       for (const to of route.backends.filter(({ taskId }) => !remaining.has(taskId))) {
         this.#draining.add({
           taskId: to.taskId,
@@ -88,12 +89,12 @@ export class KernelDrain implements Disposable {
         crashOnBug(error);
         logger.warn("Failed to list conntrack entries", { error: getErrorMessage(error) });
       });
-      await pause(clock, CONNTRACK_POLL_MS, signal);
+      await sleepUnlessAborted(clock, CONNTRACK_POLL_MS, signal);
     }
     this.#isWatching = false;
   }
 
-  async #sweep(conntrack: NonNullable<KernelDrainOptions["conntrack"]>): Promise<void> {
+  async #sweep(conntrack: NonNullable<ConntrackDrainerOptions["conntrack"]>): Promise<void> {
     // Copy the set of draining tasks before listing the flows. The listing may miss connections of
     // a task that starts draining in the meantime.
     const draining = [...this.#draining];

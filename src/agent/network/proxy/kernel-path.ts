@@ -1,15 +1,15 @@
-import type { Clock, Logger, Network, Processes } from "../../../lib/platform/index.ts";
+import type { Clock, Logger, Network, ProcessRunner } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { ignoreFailure, type ReconcilePass } from "../host/index.ts";
+import { ignoreCommandFailure, type ReconcilePassOptions } from "../host/index.ts";
 import { Conntrack } from "./conntrack.ts";
-import { KernelDrain } from "./kernel-drain.ts";
+import { ConntrackDrainer } from "./kernel-drain.ts";
 import { buildPortChains, IP_FAMILIES, type IpFamily, type KernelRoute } from "./kernel-rules.ts";
 import { PublishedPortRules } from "./kernel-tables.ts";
 
 export interface KernelForwarderOptions {
   readonly clock: Clock;
   readonly network: Network;
-  readonly processes: Processes;
+  readonly processes: ProcessRunner;
   readonly logger: Logger;
   /**
    * Whether `open` fails if the `conntrack` tool is missing. Without the tool, requests can be lost
@@ -26,7 +26,7 @@ export interface KernelForwarderOptions {
 export class KernelForwarder implements Disposable {
   readonly #families: readonly {
     readonly tables: PublishedPortRules;
-    readonly drain: KernelDrain;
+    readonly drain: ConntrackDrainer;
   }[];
   readonly #conntrack: Conntrack | undefined;
   /** The routes as last written; `undefined` before the first write and after a failed one. */
@@ -40,7 +40,7 @@ export class KernelForwarder implements Disposable {
   ) {
     this.#families = all.map((tables) => ({
       tables,
-      drain: new KernelDrain(tables.family, { ...options, conntrack }),
+      drain: new ConntrackDrainer(tables.family, { ...options, conntrack }),
     }));
     this.#conntrack = conntrack;
   }
@@ -69,7 +69,7 @@ export class KernelForwarder implements Disposable {
         });
         firstError ??= error;
         // Remove any rules left by a previous run, because this agent cannot update them.
-        await table.remove().catch(ignoreFailure);
+        await table.remove().catch(ignoreCommandFailure);
       }
     }
     if (tables.length === 0 && firstError !== undefined) throw firstError;
@@ -85,7 +85,9 @@ export class KernelForwarder implements Disposable {
     for (const family of IP_FAMILIES) {
       // Ignore failures: the kernel may not support this IP version, or the agent may lack
       // privileges.
-      const removed = await new PublishedPortRules(family, options).remove().catch(ignoreFailure);
+      const removed = await new PublishedPortRules(family, options)
+        .remove()
+        .catch(ignoreCommandFailure);
       if (removed === true) await (await Conntrack.open(options.processes))?.releaseUdp(family);
     }
   }
@@ -104,7 +106,7 @@ export class KernelForwarder implements Disposable {
    * Updates the iptables rules to match the routes, and returns whether any active rule changed.
    * Rejects with `unavailable` on failure. Must not be called concurrently.
    */
-  async update(all: readonly KernelRoute[], { verify }: ReconcilePass): Promise<boolean> {
+  async update(all: readonly KernelRoute[], { verify }: ReconcilePassOptions): Promise<boolean> {
     // Without the conntrack tool, forward only TCP: UDP clients would stay pinned to removed tasks.
     const routes =
       this.#conntrack === undefined ? all.filter(({ protocol }) => protocol === "tcp") : all;

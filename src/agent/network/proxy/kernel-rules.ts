@@ -1,12 +1,12 @@
 import { formatAddress, type HostPort, parseAddress } from "../../../lib/platform/index.ts";
-import type { IptablesHook, RuleSet } from "../host/index.ts";
-import type { Backend } from "./balancer.ts";
+import type { IptablesHook, IptablesRuleSet } from "../host/index.ts";
+import type { ProxyBackend } from "./balancer.ts";
 
 /** A published port and its backends. */
 export interface KernelRoute {
   readonly protocol: "tcp" | "udp";
   readonly port: number;
-  readonly backends: readonly Backend[];
+  readonly backends: readonly ProxyBackend[];
   /**
    * Whether all tasks run on this node. If so, responses pass through this node without
    * masquerading, and tasks see the client's real address.
@@ -44,7 +44,7 @@ export const IP_FAMILIES: readonly IpFamily[] = [
  * Dedicated chains, so that other programs' rules are never modified. Each published port also has
  * its own chain, which can be updated independently.
  */
-export const PUBLISH_CHAINS = {
+export const PUBLISHED_PORT_CHAINS = {
   destination: "KVORUM-PUBLISH",
   source: "KVORUM-MASQUERADE",
   forward: "KVORUM-FORWARD",
@@ -70,30 +70,32 @@ const HOOKS: readonly IptablesHook[] = [
   {
     table: "nat",
     chain: "PREROUTING",
-    rule: `-m addrtype --dst-type LOCAL -j ${PUBLISH_CHAINS.destination}`,
+    rule: `-m addrtype --dst-type LOCAL -j ${PUBLISHED_PORT_CHAINS.destination}`,
   },
-  { table: "nat", chain: "POSTROUTING", rule: `-j ${PUBLISH_CHAINS.source}` },
+  { table: "nat", chain: "POSTROUTING", rule: `-j ${PUBLISHED_PORT_CHAINS.source}` },
   // Insert this rule after DOCKER-USER, so that an operator's filters for published ports run
   // before the packet is accepted.
   {
     table: "filter",
     chain: "FORWARD",
-    rule: `-j ${PUBLISH_CHAINS.forward}`,
+    rule: `-j ${PUBLISHED_PORT_CHAINS.forward}`,
     after: "-j DOCKER-USER",
   },
   {
     table: "mangle",
     chain: "POSTROUTING",
-    rule: `-m conntrack ! --ctstatus ASSURED -m connmark --mark ${CONNECTION_MARKS.any} -j ${PUBLISH_CHAINS.retry}`,
+    rule: `-m conntrack ! --ctstatus ASSURED -m connmark --mark ${CONNECTION_MARKS.any} -j ${PUBLISHED_PORT_CHAINS.retry}`,
   },
 ];
 
-export function isPublishChain(chain: string): boolean {
-  return chain.startsWith(PORT_CHAIN) || Object.values<string>(PUBLISH_CHAINS).includes(chain);
+export function isPublishedPortChain(chain: string): boolean {
+  return (
+    chain.startsWith(PORT_CHAIN) || Object.values<string>(PUBLISHED_PORT_CHAINS).includes(chain)
+  );
 }
 
 /** Routes by the name of their chain. */
-export type PortChains = ReadonlyMap<string, KernelRoute>;
+export type RoutesByIptablesChain = ReadonlyMap<string, KernelRoute>;
 
 /**
  * Returns the routes that have a backend of this IP version. A route without such a backend gets no
@@ -102,7 +104,7 @@ export type PortChains = ReadonlyMap<string, KernelRoute>;
 export function buildPortChains(
   routes: readonly KernelRoute[],
   version: IpFamily["version"],
-): PortChains {
+): RoutesByIptablesChain {
   const reachable = routes.filter(({ backends }) =>
     backends.some((backend) => hasIpVersion(backend, version)),
   );
@@ -122,9 +124,9 @@ export function getPortChainName({
  * would not run after ours.
  */
 export function resolveContainerBackends(
-  chains: PortChains,
+  chains: RoutesByIptablesChain,
   engineRules: readonly string[],
-): PortChains {
+): RoutesByIptablesChain {
   const containers = new Map<string, HostPort>();
   for (const rule of engineRules) {
     // Skip rules with `-d`, which bind a port to one host address. Task ports never do that.
@@ -149,7 +151,10 @@ export function resolveContainerBackends(
  * every third connection, the second matches every other remaining one, and the last matches the
  * rest.
  */
-export function buildKernelRules(ports: PortChains, version: IpFamily["version"]): RuleSet {
+export function buildPublishedPortRules(
+  ports: RoutesByIptablesChain,
+  version: IpFamily["version"],
+): IptablesRuleSet {
   const nat = new Map<string, readonly string[]>();
   // Skip DNAT for traffic from local containers, so that the agent proxies it. A bridge does not
   // send a packet back out of the port on which the packet arrived.
@@ -162,12 +167,15 @@ export function buildKernelRules(ports: PortChains, version: IpFamily["version"]
     ]);
     dispatch.push(`-p ${protocol} -m ${protocol} --dport ${port} -j ${name}`);
   }
-  nat.set(PUBLISH_CHAINS.destination, dispatch);
-  nat.set(PUBLISH_CHAINS.source, [
+  nat.set(PUBLISHED_PORT_CHAINS.destination, dispatch);
+  nat.set(PUBLISHED_PORT_CHAINS.source, [
     `-m connmark --mark ${CONNECTION_MARKS.masqueraded} -j MASQUERADE`,
   ]);
   const filter = new Map([
-    [PUBLISH_CHAINS.forward, [`-m connmark --mark ${CONNECTION_MARKS.masqueraded} -j ACCEPT`]],
+    [
+      PUBLISHED_PORT_CHAINS.forward,
+      [`-m connmark --mark ${CONNECTION_MARKS.masqueraded} -j ACCEPT`],
+    ],
   ]);
   // When a task refuses a connection, conntrack deletes its entry. Drop the rejection packet, so
   // that the client retransmits its SYN and is routed to the next task.
@@ -176,14 +184,14 @@ export function buildKernelRules(ports: PortChains, version: IpFamily["version"]
     `${UNREACHABLE[version]} -j DROP`,
   ];
   return {
-    chains: { nat, filter, mangle: new Map([[PUBLISH_CHAINS.retry, retry]]) },
+    chains: { nat, filter, mangle: new Map([[PUBLISHED_PORT_CHAINS.retry, retry]]) },
     hooks: HOOKS,
   };
 }
 
 function buildRoundRobinRules(
   protocol: KernelRoute["protocol"],
-  backends: readonly Backend[],
+  backends: readonly ProxyBackend[],
 ): readonly string[] {
   return backends.map(({ host, port }, index) => {
     const every = backends.length - index;
@@ -192,25 +200,25 @@ function buildRoundRobinRules(
   });
 }
 
-function hasIpVersion({ host }: Backend, version: IpFamily["version"]): boolean {
+function hasIpVersion({ host }: ProxyBackend, version: IpFamily["version"]): boolean {
   return host.includes(":") === (version === 6);
 }
 
 /** Returns rules that redirect this machine's connections from one loopback port to another. */
-export function buildProbeRules(
+export function buildLoopbackProbeRules(
   { loopback }: IpFamily,
   ports: { readonly from: number; readonly to: number },
-): RuleSet {
+): IptablesRuleSet {
   const target = `-m statistic --mode nth --every 1 --packet 0 -j DNAT --to-destination ${formatAddress(loopback, ports.to)}`;
   const match = `-p tcp -d ${loopback} --dport ${ports.from}`;
   const nat = new Map([
     [
-      PUBLISH_CHAINS.probe,
+      PUBLISHED_PORT_CHAINS.probe,
       [`${match} -j CONNMARK --set-xmark ${CONNECTION_MARKS.local}`, `${match} ${target}`],
     ],
   ]);
   return {
     chains: { nat },
-    hooks: [{ table: "nat", chain: "OUTPUT", rule: `-p tcp -j ${PUBLISH_CHAINS.probe}` }],
+    hooks: [{ table: "nat", chain: "OUTPUT", rule: `-p tcp -j ${PUBLISHED_PORT_CHAINS.probe}` }],
   };
 }

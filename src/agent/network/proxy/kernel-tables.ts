@@ -1,18 +1,23 @@
 import {
   formatAddress,
   type Network,
-  type Processes,
+  type ProcessRunner,
   parseAddress,
 } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { Firewall, ignoreFailure, NO_RULES, runTool } from "../host/index.ts";
 import {
-  buildKernelRules,
-  buildProbeRules,
+  EMPTY_IPTABLES_RULE_SET,
+  Firewall,
+  ignoreCommandFailure,
+  runNetworkCommand,
+} from "../host/index.ts";
+import {
+  buildLoopbackProbeRules,
+  buildPublishedPortRules,
   type IpFamily,
-  isPublishChain,
-  type PortChains,
-  PUBLISH_CHAINS,
+  isPublishedPortChain,
+  PUBLISHED_PORT_CHAINS,
+  type RoutesByIptablesChain,
   resolveContainerBackends,
 } from "./kernel-rules.ts";
 import { PROBE_TIMEOUT_MS } from "./limits.ts";
@@ -29,24 +34,28 @@ const PROBE_PORT = 1;
  */
 export class PublishedPortRules {
   readonly family: IpFamily;
-  readonly #processes: Processes;
+  readonly #processes: ProcessRunner;
   readonly #network: Network;
   readonly #firewall: Firewall;
 
   constructor(
     family: IpFamily,
-    { processes, network }: { readonly processes: Processes; readonly network: Network },
+    { processes, network }: { readonly processes: ProcessRunner; readonly network: Network },
   ) {
     this.family = family;
     this.#processes = processes;
     this.#network = network;
-    this.#firewall = new Firewall({ processes, program: family.program, owns: isPublishChain });
+    this.#firewall = new Firewall({
+      processes,
+      program: family.program,
+      owns: isPublishedPortChain,
+    });
   }
 
   /** Tests destination NAT on the loopback address, without touching the rules that are in use. */
   async probe(): Promise<void> {
     const { forwarding, loopback, version, program } = this.family;
-    if ((await runTool(this.#processes, ["cat", forwarding])).trim() !== "1")
+    if ((await runNetworkCommand(this.#processes, ["cat", forwarding])).trim() !== "1")
       throw new KvorumError(
         "unavailable",
         `the kernel forwards no packets: set ${toSysctlName(forwarding)} to 1`,
@@ -54,13 +63,16 @@ export class PublishedPortRules {
     const firewall = new Firewall({
       processes: this.#processes,
       program,
-      owns: (chain) => chain === PUBLISH_CHAINS.probe,
+      owns: (chain) => chain === PUBLISHED_PORT_CHAINS.probe,
     });
     const ignoreData = () => ({ onData: () => undefined, onClose: () => undefined });
     await using listener = await this.#network.listen(formatAddress(loopback, 0), ignoreData);
     try {
       await firewall.apply(
-        buildProbeRules(this.family, { from: PROBE_PORT, to: parseAddress(listener.address).port }),
+        buildLoopbackProbeRules(this.family, {
+          from: PROBE_PORT,
+          to: parseAddress(listener.address).port,
+        }),
       );
       (
         await this.#network.connect(
@@ -76,7 +88,7 @@ export class PublishedPortRules {
           })
         : error;
     } finally {
-      await firewall.apply(NO_RULES).catch(ignoreFailure);
+      await firewall.apply(EMPTY_IPTABLES_RULE_SET).catch(ignoreCommandFailure);
     }
   }
 
@@ -85,19 +97,22 @@ export class PublishedPortRules {
    * addresses resolved, and whether any rule changed.
    */
   async write(
-    chains: PortChains,
-  ): Promise<{ readonly written: PortChains; readonly changed: boolean }> {
+    chains: RoutesByIptablesChain,
+  ): Promise<{ readonly written: RoutesByIptablesChain; readonly changed: boolean }> {
     const actual = await this.#firewall.read();
     const written = resolveContainerBackends(chains, actual["nat"]?.get("DOCKER") ?? []);
     return {
       written,
-      changed: await this.#firewall.apply(buildKernelRules(written, this.family.version), actual),
+      changed: await this.#firewall.apply(
+        buildPublishedPortRules(written, this.family.version),
+        actual,
+      ),
     };
   }
 
   /** Removes all rules, including those of a previous run. Resolves with whether there were any. */
   remove(): Promise<boolean> {
-    return this.#firewall.apply(NO_RULES);
+    return this.#firewall.apply(EMPTY_IPTABLES_RULE_SET);
   }
 }
 

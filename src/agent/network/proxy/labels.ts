@@ -1,9 +1,9 @@
 import { getServiceOptions, type Labels } from "../../../model/index.ts";
-import { DEFAULT_DRAIN_MS } from "./limits.ts";
+import { DEFAULT_DRAIN_TIMEOUT_MS } from "./limits.ts";
 import type { ProxyProtocol } from "./proxy-header.ts";
 
 export function getDrainTimeoutMs(labels: Labels): number {
-  return getServiceOptions(labels).drainMs ?? DEFAULT_DRAIN_MS;
+  return getServiceOptions(labels).drainMs ?? DEFAULT_DRAIN_TIMEOUT_MS;
 }
 
 export function getProxyProtocol(labels: Labels): ProxyProtocol | undefined {

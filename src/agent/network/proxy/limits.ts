@@ -16,7 +16,7 @@ export const FAILED_BACKEND_PENALTY_MS = 2_000;
  * Maximum number of concurrent proxied connections per agent. Each uses two file descriptors and
  * about 10 KB.
  */
-export const MAX_RELAYS = 16_384;
+export const MAX_PROXIED_CONNECTIONS = 16_384;
 /** Maximum number of client-to-task mappings stored for a port with session affinity. */
 export const MAX_STICKY_CLIENTS = 10_000;
 /** Listen backlog of each port. The kernel applies its own limit as well. */
@@ -25,7 +25,7 @@ export const ACCEPT_BACKLOG = 4_096;
  * Interval for flushing byte counts to the metrics. Updating them for every chunk would cost as
  * much as forwarding it.
  */
-export const BYTE_COUNT_FLUSH_MS = 100;
+export const TRAFFIC_METRICS_FLUSH_INTERVAL_MS = 100;
 /**
  * A connection is idle after this long without traffic, unless its client is waiting for a
  * response. Idle connections do not keep a task from stopping.
@@ -36,8 +36,8 @@ export const CONNECTION_IDLE_MS = 200;
  * tasks are draining or a port has failed to open, so that it can report progress promptly.
  */
 export const ROUTING_QUERY_WAIT_MS = 10_000;
-export const ROUTING_QUERY_DRAINING_WAIT_MS = 50;
-export const ROUTING_QUERY_PORT_ERROR_WAIT_MS = 1_000;
+export const DRAIN_POLL_TIMEOUT_MS = 50;
+export const BIND_ERROR_POLL_TIMEOUT_MS = 1_000;
 /**
  * After applying routing changes, the agent delays its next query by this factor times the duration
  * of the update, up to `ROUTING_THROTTLE_MAX_MS`. This limits CPU use while thousands of tasks
@@ -49,7 +49,7 @@ export const ROUTING_THROTTLE_MAX_MS = 100;
  * How long a starting agent waits for a server before it uses its saved routing table. The agent
  * prefers to wait because the saved ports may have been reassigned to other tasks.
  */
-export const SAVED_TABLE_FALLBACK_MS = 2_000;
+export const ROUTING_INITIAL_SYNC_TIMEOUT_MS = 2_000;
 /**
  * Delay before saving the routing table after a change. Changes made in the meantime are included.
  */
@@ -60,9 +60,9 @@ export const RETRY_MAX_MS = 2_000;
 /** Retry interval for listening on a port that another program is using. */
 export const LISTEN_RETRY_MS = 5_000;
 /** Default drain timeout for a stopping task. It equals the default stop grace period. */
-export const DEFAULT_DRAIN_MS = 10_000;
+export const DEFAULT_DRAIN_TIMEOUT_MS = 10_000;
 /** Idle timeout of a UDP session. The client's next datagram may then go to another task. */
-export const UDP_IDLE_MS = 60_000;
+export const UDP_IDLE_TIMEOUT_MS = 60_000;
 /** Maximum number of concurrent clients per UDP port. Each uses one file descriptor. */
 export const MAX_UDP_CLIENTS = 4_096;
 /**
@@ -76,6 +76,6 @@ export const CONNTRACK_POLL_MS = 200;
  * Fixed drain period that applies if the `conntrack` tool is missing, since open connections cannot
  * be listed without it.
  */
-export const KERNEL_DRAIN_MS = 2_000;
+export const FALLBACK_DRAIN_PERIOD_MS = 2_000;
 /** Timeout of the loopback connection that tests kernel forwarding. */
 export const PROBE_TIMEOUT_MS = 2_000;

@@ -8,7 +8,12 @@ import {
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { ACCEPT_BACKLOG, CONNECT_TIMEOUT_MS, CONNECTION_IDLE_MS } from "./limits.ts";
 import type { ConnectionEndpoints } from "./proxy-header.ts";
-import type { Relay, RelayCounts, RelayListener, RelayListenerOptions } from "./relay.ts";
+import type {
+  ProxiedConnection,
+  RelayByteCounter,
+  RelayListener,
+  RelayListenerOptions,
+} from "./relay.ts";
 
 export interface TcpRelayOptions extends RelayListenerOptions {
   readonly clock: Clock;
@@ -58,7 +63,7 @@ export class TcpRelayListener implements RelayListener {
   }
 }
 
-class TcpRelay implements Relay {
+class TcpRelay implements ProxiedConnection {
   readonly #clock: Clock;
   readonly #client: Socket;
   #task: Socket | undefined;
@@ -90,7 +95,7 @@ class TcpRelay implements Relay {
 
   async join(
     to: HostPort,
-    { first, counts }: { readonly first: Buffer | undefined; readonly counts: RelayCounts },
+    { first, counts }: { readonly first: Buffer | undefined; readonly counts: RelayByteCounter },
   ): Promise<boolean> {
     this.#lastActivityAt = this.#clock.now(); // count the relay as busy while it connects
     const task = await this.#connect(to);

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { type ReconcilePass, Reconciler } from "../host/index.ts";
+import { type ReconcilePassOptions, Reconciler } from "../host/index.ts";
 import { KernelForwarder, type KernelForwarderOptions } from "./kernel-path.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
 
@@ -7,10 +7,10 @@ import type { KernelRoute } from "./kernel-rules.ts";
  * The `publish_path` setting, which selects whether the agent or the kernel forwards published
  * ports.
  */
-export type TrafficPath = "auto" | "agent" | "kernel";
+export type PortForwardingMode = "auto" | "agent" | "kernel";
 
 export interface ForwardingPathSelectorOptions extends KernelForwarderOptions {
-  readonly path: TrafficPath;
+  readonly path: PortForwardingMode;
   /** Leaves the rules in place when the agent stops, so that connections survive a restart. */
   readonly keepRules: boolean;
 }
@@ -77,7 +77,7 @@ export class ForwardingPathSelector implements AsyncDisposable {
       await KernelForwarder.clear(this.#options);
   }
 
-  async #reconcile(pass: ReconcilePass): Promise<boolean> {
+  async #reconcile(pass: ReconcilePassOptions): Promise<boolean> {
     const isNeeded = this.#options.path === "kernel" || (this.#routes?.length ?? 0) > 0;
     // Retry on periodic passes, because IP forwarding may be enabled later, for example when Docker
     // starts.

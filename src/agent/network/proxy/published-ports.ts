@@ -1,25 +1,25 @@
-import type { Clock, Logger, Metrics, Network, Random } from "../../../lib/platform/index.ts";
+import type { Clock, Logger, Metrics, Network, RandomSource } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { PortConfig, TrafficChanges, TrafficService } from "../../../model/index.ts";
-import { Balancer } from "./balancer.ts";
+import type { PortConfig, RoutingTableUpdate, ServiceRoutingInfo } from "../../../model/index.ts";
+import { RoundRobinBalancer } from "./balancer.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
 import { getDrainTimeoutMs, getProxyProtocol, isPublishedLocally } from "./labels.ts";
 import { LISTEN_RETRY_MS } from "./limits.ts";
 import { createTrafficMetrics } from "./metrics.ts";
-import type { Relays } from "./relays.ts";
-import type { Route } from "./route.ts";
+import type { ProxiedConnectionTracker } from "./relays.ts";
+import type { PublishedPortRoute } from "./route.ts";
 import { getBackends } from "./table.ts";
-import { TcpPort } from "./tcp-port.ts";
-import { UdpPort } from "./udp-port.ts";
+import { TcpPortProxy } from "./tcp-port.ts";
+import { UdpPortProxy } from "./udp-port.ts";
 
-export interface PublishedPortsOptions {
+export interface PublishedPortManagerOptions {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly logger: Logger;
   readonly network: Network;
   readonly metrics: Metrics;
-  readonly relays: Relays;
+  readonly relays: ProxiedConnectionTracker;
   /** Candidate listen addresses for published ports. The first one that can be bound is used. */
   readonly hosts: readonly string[];
   /** Called after a port is opened. */
@@ -31,7 +31,7 @@ interface Published {
   readonly config: PortConfig;
   readonly serviceId: string;
   readonly isEndpoint: boolean;
-  readonly route: Route;
+  readonly route: PublishedPortRoute;
   isLocal: boolean;
   drainMs: number;
   port: AsyncDisposable | undefined;
@@ -42,18 +42,18 @@ interface Published {
 }
 
 /** Manages this node's listeners for the ports that services publish on all nodes. */
-export class PublishedPorts implements AsyncDisposable {
-  readonly #options: PublishedPortsOptions;
+export class PublishedPortManager implements AsyncDisposable {
+  readonly #options: PublishedPortManagerOptions;
   readonly #open = new Map<string, Published>();
   /** Keys of the open ports, by service ID. */
   readonly #keys = new Map<string, ReadonlySet<string>>();
   /** The endpoints that request ports, by ID. */
-  readonly #endpoints = new Map<string, TrafficService>();
+  readonly #endpoints = new Map<string, ServiceRoutingInfo>();
   /** Pending attempts to open a port. They never reject. */
   readonly #attempts = new Set<Promise<void>>();
   #disposed = false;
 
-  constructor(options: PublishedPortsOptions) {
+  constructor(options: PublishedPortManagerOptions) {
     this.#options = options;
   }
 
@@ -85,7 +85,7 @@ export class PublishedPorts implements AsyncDisposable {
 
   /** Opens and closes ports to match the changes, and updates each port's backends. */
   update(
-    { whole, services, removed }: Omit<TrafficChanges, "seen">,
+    { whole, services, removed }: Omit<RoutingTableUpdate, "seen">,
     nodeId: string,
     reserved: readonly number[] = [],
   ): void {
@@ -123,7 +123,7 @@ export class PublishedPorts implements AsyncDisposable {
     }
   }
 
-  #updateService(service: TrafficService, ports: readonly PortConfig[], nodeId: string): void {
+  #updateService(service: ServiceRoutingInfo, ports: readonly PortConfig[], nodeId: string): void {
     const { labels, endpoint } = service;
     const wanted = new Set<string>();
     const local = endpoint?.isLocalOnly ?? isPublishedLocally(labels);
@@ -189,12 +189,12 @@ export class PublishedPorts implements AsyncDisposable {
    * Returns the entry for a port, creating it if needed. A port that moved to another service is
    * reopened.
    */
-  #getOrOpen(key: string, service: TrafficService, port: PortConfig): Published {
+  #getOrOpen(key: string, service: ServiceRoutingInfo, port: PortConfig): Published {
     const { id: serviceId, name, endpoint } = service;
     const known = this.#open.get(key);
     if (known?.serviceId === serviceId) return known;
     const route = {
-      balancer: new Balancer(this.#options),
+      balancer: new RoundRobinBalancer(this.#options),
       metrics: createTrafficMetrics(this.#options.metrics, name),
       proxyProtocol: undefined,
     };
@@ -247,7 +247,7 @@ export class PublishedPorts implements AsyncDisposable {
     let firstError: unknown;
     for (const host of only === undefined ? this.#options.hosts : [only]) {
       try {
-        return await (Protocol === "udp" ? UdpPort : TcpPort).open(
+        return await (Protocol === "udp" ? UdpPortProxy : TcpPortProxy).open(
           { host, port: PublishedPort },
           { ...this.#options, route },
         );

@@ -2,7 +2,7 @@ import type { HostPort } from "../../../lib/platform/index.ts";
 import type { ConnectionEndpoints } from "./proxy-header.ts";
 
 /** Byte counters of a relay. */
-export interface RelayCounts {
+export interface RelayByteCounter {
   /** Bytes from the client to the task. */
   received(bytes: number): void;
   sent(bytes: number): void;
@@ -12,7 +12,7 @@ export interface RelayCounts {
  * A client connection and, after `join`, its connection to a task. Data flows in both directions
  * with backpressure, and half-close is supported. If either connection fails, the other is reset.
  */
-export interface Relay {
+export interface ProxiedConnection {
   /** Addresses of the client's connection. */
   readonly ends: ConnectionEndpoints;
   /** Whether the client has disconnected. */
@@ -26,7 +26,7 @@ export interface Relay {
    */
   join(
     task: HostPort,
-    options: { readonly first: Buffer | undefined; readonly counts: RelayCounts },
+    options: { readonly first: Buffer | undefined; readonly counts: RelayByteCounter },
   ): Promise<boolean>;
   /** Aborts both connections. */
   reset(): void;
@@ -38,7 +38,7 @@ export interface RelayListener extends Disposable {
 }
 
 export interface RelayListenerOptions {
-  readonly onClient: (relay: Relay) => void;
+  readonly onClient: (relay: ProxiedConnection) => void;
   /** Called after the client and task connections have closed. */
-  readonly onClosed: (relay: Relay) => void;
+  readonly onClosed: (relay: ProxiedConnection) => void;
 }

@@ -1,21 +1,21 @@
-import { MAX_RELAYS } from "./limits.ts";
-import type { Relay } from "./relay.ts";
+import { MAX_PROXIED_CONNECTIONS } from "./limits.ts";
+import type { ProxiedConnection } from "./relay.ts";
 
 /** Tracks the connections that this agent is proxying, and their tasks. */
-export class Relays {
+export class ProxiedConnectionTracker {
   /** Task ID of each relay, or `undefined` if no task is assigned yet. */
-  readonly #tasks = new Map<Relay, string | undefined>();
-  readonly #byTask = new Map<string, Set<Relay>>();
+  readonly #tasks = new Map<ProxiedConnection, string | undefined>();
+  readonly #byTask = new Map<string, Set<ProxiedConnection>>();
 
   /** Registers a relay. Returns `false` if the connection limit is reached. */
-  add(relay: Relay): boolean {
-    if (this.#tasks.size >= MAX_RELAYS) return false;
+  add(relay: ProxiedConnection): boolean {
+    if (this.#tasks.size >= MAX_PROXIED_CONNECTIONS) return false;
     this.#tasks.set(relay, undefined);
     return true;
   }
 
   /** Assigns a relay to the task that it is about to connect to. */
-  assign(relay: Relay, taskId: string): void {
+  assign(relay: ProxiedConnection, taskId: string): void {
     if (!this.#tasks.has(relay)) return;
     this.#unassign(relay);
     this.#tasks.set(relay, taskId);
@@ -24,7 +24,7 @@ export class Relays {
     else relays.add(relay);
   }
 
-  remove(relay: Relay): void {
+  remove(relay: ProxiedConnection): void {
     this.#unassign(relay);
     this.#tasks.delete(relay);
   }
@@ -42,7 +42,7 @@ export class Relays {
     for (const relay of [...this.#tasks.keys()]) relay.reset();
   }
 
-  #unassign(relay: Relay): void {
+  #unassign(relay: ProxiedConnection): void {
     const taskId = this.#tasks.get(relay);
     const relays = taskId === undefined ? undefined : this.#byTask.get(taskId);
     if (taskId === undefined || relays === undefined) return;

@@ -1,14 +1,14 @@
 import { crc32 } from "node:zlib";
-import type { Clock, Files, Logger } from "../../../lib/platform/index.ts";
+import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { TrafficRoute, TrafficService } from "../../../model/index.ts";
+import type { IngressRoute, ServiceRoutingInfo } from "../../../model/index.ts";
 import { ROUTING_TABLE_SAVE_DELAY_MS } from "./limits.ts";
 
 export interface RoutingTableStoreOptions {
   readonly clock: Clock;
-  readonly files: Files;
+  readonly files: FileSystem;
   readonly logger: Logger;
   /** Path of the file, or empty to disable saving. */
   readonly file: string;
@@ -17,9 +17,9 @@ export interface RoutingTableStoreOptions {
 /** The routing state that a node last received. */
 export interface RoutingSnapshot {
   readonly nodeId: string;
-  readonly services: readonly TrafficService[];
+  readonly services: readonly ServiceRoutingInfo[];
   /** Certificates are not saved, because their keys must not reach the disk. */
-  readonly routes?: readonly TrafficRoute[];
+  readonly routes?: readonly IngressRoute[];
 }
 
 const VERSION = 1;
@@ -35,7 +35,7 @@ interface FileHeader extends Omit<RoutingSnapshot, "services"> {
 export class RoutingTableStore {
   readonly #options: RoutingTableStoreOptions;
   /** Cache of encoded services, since most do not change between saves. */
-  readonly #lines = new WeakMap<TrafficService, Buffer>();
+  readonly #lines = new WeakMap<ServiceRoutingInfo, Buffer>();
   #next: (() => RoutingSnapshot) | undefined;
   #timer: Disposable | undefined;
   #writing: Promise<void> = Promise.resolve();
@@ -101,7 +101,7 @@ export class RoutingTableStore {
     return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), body]);
   }
 
-  #encodeService(service: TrafficService): Buffer {
+  #encodeService(service: ServiceRoutingInfo): Buffer {
     const line = this.#lines.get(service) ?? Buffer.from(`${JSON.stringify(service)}\n`);
     this.#lines.set(service, line);
     return line;
@@ -118,6 +118,6 @@ function decode(bytes: Buffer): RoutingSnapshot {
   return {
     nodeId: header.nodeId ?? "",
     ...(header.routes && { routes: header.routes }),
-    services: services.map((line): TrafficService => JSON.parse(line)),
+    services: services.map((line): ServiceRoutingInfo => JSON.parse(line)),
   };
 }

@@ -3,10 +3,10 @@ import { containsAddress, parseSubnet } from "../../../lib/util/subnet.ts";
 import {
   ENDPOINT_DOMAIN,
   type NetworkRow,
-  type TrafficService,
-  type TrafficTask,
+  type ServiceRoutingInfo,
+  type TaskRoutingInfo,
 } from "../../../model/index.ts";
-import type { VirtualAddresses } from "./interfaces.ts";
+import type { VirtualIpBalancer } from "./interfaces.ts";
 import { diffTasks } from "./task-changes.ts";
 
 /** Name prefix that resolves to a service's task addresses instead of its virtual IP. */
@@ -23,9 +23,9 @@ const POD_SEARCH_SUFFIX = `.${ENDPOINT_DOMAIN}`;
  * IP. If there is no virtual IP or this node cannot load-balance, the name resolves to all task
  * addresses. Standalone containers resolve by their own names.
  */
-export class ServiceNames {
-  readonly #virtualAddresses: Pick<VirtualAddresses, "work"> | undefined;
-  readonly #services = new Map<string, TrafficService>();
+export class ServiceNameResolver {
+  readonly #virtualAddresses: Pick<VirtualIpBalancer, "work"> | undefined;
+  readonly #services = new Map<string, ServiceRoutingInfo>();
   /**
    * Maps each DNS name to the IDs of the services that use it, with a reference count for each
    * service.
@@ -46,12 +46,12 @@ export class ServiceNames {
   /** One address with its prefix length per network, used to identify the subnet. */
   readonly #subnets = new Map<string, string>();
 
-  constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
+  constructor(virtualAddresses?: Pick<VirtualIpBalancer, "work">) {
     this.#virtualAddresses = virtualAddresses;
   }
 
   /** Updates a service, or removes it if `service` is `undefined`. */
-  update(id: string, service: TrafficService | undefined): void {
+  update(id: string, service: ServiceRoutingInfo | undefined): void {
     const before = this.#services.get(id);
     // A service without networks cannot be resolved by any container.
     const after = service !== undefined && isOnNetworks(service) ? service : undefined;
@@ -71,7 +71,7 @@ export class ServiceNames {
    * Sets this node's tasks. Tasks that are not running yet are included, because a container may
    * make DNS queries before it is healthy.
    */
-  set clients(tasks: readonly Pick<TrafficTask, "networks">[]) {
+  set clients(tasks: readonly Pick<TaskRoutingInfo, "networks">[]) {
     this.#clients = new Map(
       tasks.flatMap(({ networks }) => {
         const ids = networks.map(({ networkId }) => networkId);
@@ -169,8 +169,8 @@ export class ServiceNames {
 }
 
 function listNames(
-  service: TrafficService | undefined,
-  tasks: readonly TrafficTask[],
+  service: ServiceRoutingInfo | undefined,
+  tasks: readonly TaskRoutingInfo[],
 ): readonly string[] {
   const names = tasks.flatMap((task) => [
     task.name,
@@ -182,11 +182,11 @@ function listNames(
     .map((one) => one.toLowerCase());
 }
 
-function isOnNetworks({ virtualIps, tasks }: TrafficService): boolean {
+function isOnNetworks({ virtualIps, tasks }: ServiceRoutingInfo): boolean {
   return virtualIps.length > 0 || tasks.some(({ networks }) => networks.length > 0);
 }
 
-function listNetworkIds({ virtualIps, tasks }: TrafficService): readonly string[] {
+function listNetworkIds({ virtualIps, tasks }: ServiceRoutingInfo): readonly string[] {
   return [...virtualIps, ...tasks.flatMap(({ networks }) => networks)].map(
     ({ networkId }) => networkId,
   );
@@ -205,7 +205,7 @@ interface NameQuery {
  * the name refers to individual tasks.
  */
 function matchVirtualIps(
-  { virtualIps, tasks }: TrafficService,
+  { virtualIps, tasks }: ServiceRoutingInfo,
   query: NameQuery,
 ): readonly string[] {
   const matches = (networkId: string): boolean =>
@@ -223,7 +223,7 @@ function matchVirtualIps(
  * own network.
  */
 function matchTaskAddresses(
-  { name, hostname, networks }: TrafficTask,
+  { name, hostname, networks }: TaskRoutingInfo,
   query: NameQuery,
 ): readonly string[] {
   const matches =
@@ -236,7 +236,7 @@ function matchTaskAddresses(
     .flatMap(({ addresses }) => addresses.map(stripPrefixLength));
 }
 
-function hasAlias({ aliases }: TrafficTask["networks"][number], name: string): boolean {
+function hasAlias({ aliases }: TaskRoutingInfo["networks"][number], name: string): boolean {
   return aliases.some((alias) => alias.toLowerCase() === name);
 }
 

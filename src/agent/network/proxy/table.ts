@@ -1,45 +1,45 @@
 import type {
   PortConfig,
-  TrafficChanges,
-  TrafficService,
-  TrafficTask,
+  RoutingTableUpdate,
+  ServiceRoutingInfo,
+  TaskRoutingInfo,
 } from "../../../model/index.ts";
-import type { Backend } from "./balancer.ts";
-import { EndpointNames } from "./endpoint-names.ts";
-import type { VirtualAddresses } from "./interfaces.ts";
-import { ServiceNames } from "./service-names.ts";
+import type { ProxyBackend } from "./balancer.ts";
+import { EndpointDnsResolver } from "./endpoint-names.ts";
+import type { VirtualIpBalancer } from "./interfaces.ts";
+import { ServiceNameResolver } from "./service-names.ts";
 import { diffTasks } from "./task-changes.ts";
 
 /** The task locations of all services, as reported by the leader. */
 export class RoutingTable {
-  readonly names: ServiceNames;
-  readonly endpointNames: EndpointNames;
-  readonly #services = new Map<string, TrafficService>();
+  readonly names: ServiceNameResolver;
+  readonly endpointNames: EndpointDnsResolver;
+  readonly #services = new Map<string, ServiceRoutingInfo>();
   /**
    * Reference counts of the tasks that receive new connections, by task ID. A task can appear in
    * several routing table entries.
    */
   readonly #tasks = new Map<string, number>();
 
-  constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
-    this.names = new ServiceNames(virtualAddresses);
-    this.endpointNames = new EndpointNames(virtualAddresses);
+  constructor(virtualAddresses?: Pick<VirtualIpBalancer, "work">) {
+    this.names = new ServiceNameResolver(virtualAddresses);
+    this.endpointNames = new EndpointDnsResolver(virtualAddresses);
   }
 
   has(taskId: string): boolean {
     return this.#tasks.has(taskId);
   }
 
-  get(id: string): TrafficService | undefined {
+  get(id: string): ServiceRoutingInfo | undefined {
     return this.#services.get(id);
   }
 
-  get services(): readonly TrafficService[] {
+  get services(): readonly ServiceRoutingInfo[] {
     return [...this.#services.values()];
   }
 
   /** Expands incremental changes so that each changed service lists all its tasks. */
-  expandChanges({ changed = [], ...rest }: TrafficChanges): TrafficChanges {
+  expandChanges({ changed = [], ...rest }: RoutingTableUpdate): RoutingTableUpdate {
     const services = changed.flatMap(({ id, tasks, gone }) => {
       const known = this.#services.get(id);
       if (known === undefined) return [];
@@ -52,7 +52,7 @@ export class RoutingTable {
   }
 
   /** Applies changes in time proportional to their size. */
-  apply({ whole, services, removed }: Omit<TrafficChanges, "seen">): void {
+  apply({ whole, services, removed }: Omit<RoutingTableUpdate, "seen">): void {
     if (whole) this.clear();
     for (const id of removed) this.#replace(id, undefined);
     for (const service of services) this.#replace(service.id, service);
@@ -65,7 +65,7 @@ export class RoutingTable {
     this.endpointNames.clear();
   }
 
-  #replace(id: string, service: TrafficService | undefined): void {
+  #replace(id: string, service: ServiceRoutingInfo | undefined): void {
     const before = this.#services.get(id);
     const { removed, added } = diffTasks(before, service);
     for (const task of removed) this.#count(task.id, -1);
@@ -85,10 +85,10 @@ export class RoutingTable {
 
 /** Returns the backends of a published port, as seen from the node `nodeId`. */
 export function getBackends(
-  { tasks, endpoint }: TrafficService,
+  { tasks, endpoint }: ServiceRoutingInfo,
   published: PortConfig,
   nodeId: string,
-): readonly Backend[] {
+): readonly ProxyBackend[] {
   return tasks.flatMap((task) => {
     const port =
       findMappedPort(task, published) ??
@@ -100,7 +100,7 @@ export function getBackends(
 }
 
 function findMappedPort(
-  { ports }: TrafficTask,
+  { ports }: TaskRoutingInfo,
   { TargetPort, Protocol = "tcp" }: PortConfig,
 ): number | undefined {
   return ports.find(
@@ -113,7 +113,7 @@ function findMappedPort(
  * Returns `undefined` unless the task has exactly one port for the protocol.
  */
 function findDefaultPort(
-  { ports }: TrafficTask,
+  { ports }: TaskRoutingInfo,
   { Protocol = "tcp" }: PortConfig,
 ): number | undefined {
   const [only, ...others] = ports.filter((port) => (port.Protocol ?? "tcp") === Protocol);

@@ -1,4 +1,4 @@
-import type { TrafficService, TrafficTask } from "../../../model/index.ts";
+import type { ServiceRoutingInfo, TaskRoutingInfo } from "../../../model/index.ts";
 
 /**
  * Compares two versions of a service, and returns the tasks that were removed and added. Unchanged
@@ -6,12 +6,12 @@ import type { TrafficService, TrafficTask } from "../../../model/index.ts";
  * change.
  */
 export function diffTasks(
-  before: TrafficService | undefined,
-  after: TrafficService | undefined,
-): { readonly removed: readonly TrafficTask[]; readonly added: readonly TrafficTask[] } {
+  before: ServiceRoutingInfo | undefined,
+  after: ServiceRoutingInfo | undefined,
+): { readonly removed: readonly TaskRoutingInfo[]; readonly added: readonly TaskRoutingInfo[] } {
   const tasks = after?.tasks ?? [];
-  const removed: TrafficTask[] = [];
-  const added: TrafficTask[] = [];
+  const removed: TaskRoutingInfo[] = [];
+  const added: TaskRoutingInfo[] = [];
   let at = 0;
   for (const old of before?.tasks ?? []) {
     const next = tasks[at];

@@ -1,14 +1,14 @@
-import type { Clock, Logger, Processes } from "../../../lib/platform/index.ts";
+import type { Clock, Logger, ProcessRunner } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { NodeAddresses, PortConfig, TaskRow } from "../../../model/index.ts";
 import {
-  canonicalCidr,
+  canonicalizeCidr,
+  EMPTY_IPTABLES_RULE_SET,
   Firewall,
+  type IptablesRuleSet,
   type IptablesTables,
-  ignoreFailure,
-  NO_RULES,
+  ignoreCommandFailure,
   Reconciler,
-  type RuleSet,
 } from "../host/index.ts";
 import { IP_FAMILIES, type IpFamily } from "./kernel-rules.ts";
 
@@ -24,10 +24,10 @@ const HOOK = {
   rule: `-m addrtype --dst-type LOCAL -m conntrack --ctstate NEW -j ${PORTS_CHAIN}`,
 };
 
-export interface TaskPortGuardOptions {
+export interface TaskPortFirewallOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly processes: Processes;
+  readonly processes: ProcessRunner;
   /** CIDR blocks that may connect in addition to the cluster's nodes. */
   readonly allowedCidrs: readonly string[];
   /** Leaves the rules in place when the agent stops, because its tasks keep running. */
@@ -43,8 +43,8 @@ type LocalTask = Pick<TaskRow, "ports"> & {
  * to them. Otherwise a client could bypass the firewall rules for a published port, or forge a
  * PROXY protocol header.
  */
-export class TaskPortGuard implements AsyncDisposable {
-  readonly #options: TaskPortGuardOptions;
+export class TaskPortFirewall implements AsyncDisposable {
+  readonly #options: TaskPortFirewallOptions;
   readonly #reconciler: Reconciler;
   /**
    * The backend ports to protect. Rules from a previous run are left unchanged until both the ports
@@ -57,7 +57,7 @@ export class TaskPortGuard implements AsyncDisposable {
   #nodes: Required<NodeAddresses> | "unsupported" | undefined;
   #rules: "unknown" | "absent" | "present" = "unknown";
 
-  constructor(options: TaskPortGuardOptions) {
+  constructor(options: TaskPortFirewallOptions) {
     this.#options = options;
     const { clock, logger } = options;
     this.#reconciler = new Reconciler({
@@ -98,7 +98,7 @@ export class TaskPortGuard implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#reconciler[Symbol.asyncDispose]();
     if (this.#rules === "present" && !(this.#options.keepRules && this.hasPorts))
-      await this.#remove().catch(ignoreFailure);
+      await this.#remove().catch(ignoreCommandFailure);
   }
 
   async #reconcile(): Promise<boolean> {
@@ -107,7 +107,7 @@ export class TaskPortGuard implements AsyncDisposable {
     if (ports === undefined) return false;
     if (ports.length === 0 || nodes === "unsupported") {
       // Ignore failures: an agent without access to the firewall cannot have left rules there.
-      if (this.#rules === "unknown") await this.#remove().catch(ignoreFailure);
+      if (this.#rules === "unknown") await this.#remove().catch(ignoreCommandFailure);
       if (this.#rules === "present") await this.#remove();
       this.#rules = "absent";
       return false;
@@ -131,7 +131,7 @@ export class TaskPortGuard implements AsyncDisposable {
   }
 
   async #remove(): Promise<void> {
-    for (const family of IP_FAMILIES) await this.#firewall(family).apply(NO_RULES);
+    for (const family of IP_FAMILIES) await this.#firewall(family).apply(EMPTY_IPTABLES_RULE_SET);
   }
 
   #firewall({ program }: IpFamily): Firewall {
@@ -165,7 +165,7 @@ interface GuardContext {
 function guardRules(
   ports: readonly PortConfig[],
   { sources, version, actual }: GuardContext,
-): RuleSet {
+): IptablesRuleSet {
   const portRules = ports.map(
     ({ Protocol = "tcp", PublishedPort }) =>
       `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${SOURCES_CHAIN}`,
@@ -176,7 +176,7 @@ function guardRules(
     (rule) => / -o (br-[0-9a-f]{12}) /.exec(rule)?.[1] ?? [],
   );
   const cidrs = sources
-    .flatMap((source) => canonicalCidr(source) ?? [])
+    .flatMap((source) => canonicalizeCidr(source) ?? [])
     .filter((cidr) => cidr.includes(":") === (version === 6));
   const sourceRules = [
     ...["lo", "docker+", ...bridges].map((device) => `-i ${device} -j RETURN`),

@@ -1,41 +1,46 @@
-import { type Clock, type HostPort, type Logger, pause } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type HostPort,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { ByteCounts } from "./byte-counts.ts";
+import { BatchedByteCounter } from "./byte-counts.ts";
 import { BACKEND_RETRY_DELAY_MS, BACKEND_WAIT_TIMEOUT_MS } from "./limits.ts";
 import { TcpRelayListener } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
-import type { Relay, RelayListener } from "./relay.ts";
-import type { Relays } from "./relays.ts";
-import type { Route } from "./route.ts";
+import type { ProxiedConnection, RelayListener } from "./relay.ts";
+import type { ProxiedConnectionTracker } from "./relays.ts";
+import type { PublishedPortRoute } from "./route.ts";
 
-export interface TcpPortOptions {
+export interface TcpPortProxyOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly route: Route;
-  readonly relays: Relays;
+  readonly route: PublishedPortRoute;
+  readonly relays: ProxiedConnectionTracker;
 }
 
 /** A published TCP port on this node. Accepts connections and proxies each one to a task. */
-export class TcpPort implements AsyncDisposable {
-  readonly #options: TcpPortOptions;
-  readonly #counts: ByteCounts;
+export class TcpPortProxy implements AsyncDisposable {
+  readonly #options: TcpPortProxyOptions;
+  readonly #counts: BatchedByteCounter;
   #port: RelayListener | undefined;
   #closed = false;
 
-  private constructor(options: TcpPortOptions) {
+  private constructor(options: TcpPortProxyOptions) {
     this.#options = options;
-    this.#counts = new ByteCounts(options.clock, options.route.metrics);
+    this.#counts = new BatchedByteCounter(options.clock, options.route.metrics);
   }
 
   /** Rejects with `unavailable` if the port is in use. */
-  static async open(at: HostPort, options: TcpPortOptions): Promise<TcpPort> {
-    const opened = new TcpPort(options);
+  static async open(at: HostPort, options: TcpPortProxyOptions): Promise<TcpPortProxy> {
+    const opened = new TcpPortProxy(options);
     const { clock, relays } = options;
     const handlers = {
       clock,
-      onClient: (relay: Relay) => opened.#accept(relay),
-      onClosed: (relay: Relay) => relays.remove(relay),
+      onClient: (relay: ProxiedConnection) => opened.#accept(relay),
+      onClosed: (relay: ProxiedConnection) => relays.remove(relay),
     };
     opened.#port = await TcpRelayListener.open(at, handlers);
     return opened;
@@ -47,7 +52,7 @@ export class TcpPort implements AsyncDisposable {
     this.#port?.[Symbol.dispose]();
   }
 
-  #accept(relay: Relay): void {
+  #accept(relay: ProxiedConnection): void {
     const { relays, logger } = this.#options;
     if (!relays.add(relay)) {
       logger.warn("Too many connections to published ports: refusing one", {
@@ -66,7 +71,7 @@ export class TcpPort implements AsyncDisposable {
    * Finds a task that accepts the connection. No client data has been read yet, so retrying is
    * safe.
    */
-  async #serve(relay: Relay): Promise<void> {
+  async #serve(relay: ProxiedConnection): Promise<void> {
     const { clock, logger, relays, route } = this.#options;
     const startedAt = clock.now();
     const tried = new Set<string>();
@@ -79,7 +84,7 @@ export class TcpPort implements AsyncDisposable {
           break;
         }
         tried.clear();
-        await pause(clock, BACKEND_RETRY_DELAY_MS);
+        await sleepUnlessAborted(clock, BACKEND_RETRY_DELAY_MS);
         continue;
       }
       relays.assign(relay, backend.taskId);

@@ -1,52 +1,52 @@
 import {
   type Clock,
-  type Files,
+  type FileSystem,
   type Logger,
   type Metrics,
   type Network,
-  type Processes,
-  pause,
-  type Random,
+  type ProcessRunner,
+  type RandomSource,
+  sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { TaskRow, TrafficChanges } from "../../../model/index.ts";
-import type { EndpointNames } from "./endpoint-names.ts";
+import type { RoutingTableUpdate, TaskRow } from "../../../model/index.ts";
+import type { EndpointDnsResolver } from "./endpoint-names.ts";
 import { IngressController } from "./ingress-controller.ts";
 import type {
-  HostLinks,
+  HostOverlayConnector,
   IngressOptions,
   IngressPorts,
   IngressProxy,
-  TrafficClient,
-  VirtualAddresses,
+  RoutingTableClient,
+  VirtualIpBalancer,
 } from "./interfaces.ts";
 import {
+  BIND_ERROR_POLL_TIMEOUT_MS,
+  DRAIN_POLL_TIMEOUT_MS,
   RETRY_MAX_MS,
   RETRY_MIN_MS,
-  ROUTING_QUERY_DRAINING_WAIT_MS,
-  ROUTING_QUERY_PORT_ERROR_WAIT_MS,
+  ROUTING_INITIAL_SYNC_TIMEOUT_MS,
   ROUTING_QUERY_WAIT_MS,
   ROUTING_THROTTLE_FACTOR,
   ROUTING_THROTTLE_MAX_MS,
-  SAVED_TABLE_FALLBACK_MS,
 } from "./limits.ts";
-import { ForwardingPathSelector, type TrafficPath } from "./path-selector.ts";
-import { PublishedPorts } from "./published-ports.ts";
-import { Relays } from "./relays.ts";
+import { ForwardingPathSelector, type PortForwardingMode } from "./path-selector.ts";
+import { PublishedPortManager } from "./published-ports.ts";
+import { ProxiedConnectionTracker } from "./relays.ts";
 import { type RoutingSnapshot, RoutingTableStore } from "./saved-table.ts";
-import type { ServiceNames } from "./service-names.ts";
+import type { ServiceNameResolver } from "./service-names.ts";
 import { RoutingTable } from "./table.ts";
-import { TaskPortGuard } from "./task-port-guard.ts";
+import { TaskPortFirewall } from "./task-port-guard.ts";
 
 export interface TrafficRouterOptions {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly network: Network;
   readonly metrics: Metrics;
   readonly logger: Logger;
-  readonly files: Files;
+  readonly files: FileSystem;
   /** File that persists the routing table across restarts, or empty to disable saving. */
   readonly file: string;
   /** Candidate listen addresses for published ports. The first one that can be bound is used. */
@@ -56,12 +56,12 @@ export interface TrafficRouterOptions {
    * itself.
    */
   readonly firewall:
-    | { readonly path: TrafficPath; readonly allowedCidrs: readonly string[] }
+    | { readonly path: PortForwardingMode; readonly allowedCidrs: readonly string[] }
     | undefined;
-  readonly processes: Processes;
+  readonly processes: ProcessRunner;
   /** Virtual IPs for this node's containers, or `undefined` if they are not available. */
-  readonly virtualAddresses?: VirtualAddresses | undefined;
-  readonly hostLinks?: HostLinks | undefined;
+  readonly virtualAddresses?: VirtualIpBalancer | undefined;
+  readonly hostLinks?: HostOverlayConnector | undefined;
   /** If absent, this node serves no HTTP routes. */
   readonly ingress?: {
     readonly ports: IngressPorts;
@@ -74,13 +74,13 @@ export interface TrafficRouterOptions {
 export class TrafficRouter implements AsyncDisposable {
   readonly #options: TrafficRouterOptions;
   readonly #table: RoutingTable;
-  readonly #relays = new Relays();
-  readonly #ports: PublishedPorts;
+  readonly #relays = new ProxiedConnectionTracker();
+  readonly #ports: PublishedPortManager;
   readonly #ingress: IngressController;
   readonly #saved: RoutingTableStore;
   readonly #fallbackTimer: Disposable;
   readonly #pathSelector: ForwardingPathSelector | undefined;
-  readonly #guard: TaskPortGuard | undefined;
+  readonly #guard: TaskPortFirewall | undefined;
   /**
    * Whether this node has run a task behind a published port. Only such nodes request the list of
    * node addresses, which can be large.
@@ -103,7 +103,7 @@ export class TrafficRouter implements AsyncDisposable {
     this.#options = options;
     this.#table = new RoutingTable(options.virtualAddresses);
     const onOpen = (): void => runInBackground(this.#updateKernelRoutes(), this.#logError);
-    this.#ports = new PublishedPorts({ ...options, relays: this.#relays, onOpen });
+    this.#ports = new PublishedPortManager({ ...options, relays: this.#relays, onOpen });
     const { ports = { http: 0, https: 0 }, load } = options.ingress ?? {};
     const findService = (id: string) => this.#table.get(id);
     this.#ingress = new IngressController({ ...options, ports, findService }, load);
@@ -117,8 +117,8 @@ export class TrafficRouter implements AsyncDisposable {
       keepRules: options.file !== "",
     };
     this.#pathSelector = firewall && new ForwardingPathSelector(firewall);
-    this.#guard = firewall && new TaskPortGuard(firewall);
-    this.#fallbackTimer = options.clock.after(SAVED_TABLE_FALLBACK_MS, () =>
+    this.#guard = firewall && new TaskPortFirewall(firewall);
+    this.#fallbackTimer = options.clock.after(ROUTING_INITIAL_SYNC_TIMEOUT_MS, () =>
       runInBackground(this.#restoreSavedTable(saved), this.#logError),
     );
   }
@@ -138,11 +138,11 @@ export class TrafficRouter implements AsyncDisposable {
   }
 
   /** Resolves service names for this node's containers. */
-  get names(): ServiceNames {
+  get names(): ServiceNameResolver {
     return this.#table.names;
   }
 
-  get endpointNames(): EndpointNames {
+  get endpointNames(): EndpointDnsResolver {
     return this.#table.endpointNames;
   }
 
@@ -150,7 +150,7 @@ export class TrafficRouter implements AsyncDisposable {
    * Watches a cluster for routing changes until the result is disposed. The routing table stays in
    * effect until a later watch replaces it.
    */
-  follow(port: TrafficClient): Disposable {
+  follow(port: RoutingTableClient): Disposable {
     const end = new AbortController();
     runInBackground(this.#follow(port, end.signal), this.#logError);
     return { [Symbol.dispose]: () => end.abort() };
@@ -184,7 +184,7 @@ export class TrafficRouter implements AsyncDisposable {
     await this.#saved.flush();
   }
 
-  async #follow(port: TrafficClient, signal: AbortSignal): Promise<void> {
+  async #follow(port: RoutingTableClient, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#options;
     let seen = "";
     let generation = this.#generation;
@@ -198,9 +198,9 @@ export class TrafficRouter implements AsyncDisposable {
         const { closed, opening } = this.#ports;
         const pauseMs =
           busy.length > 0 || opening
-            ? ROUTING_QUERY_DRAINING_WAIT_MS
+            ? DRAIN_POLL_TIMEOUT_MS
             : Object.keys(closed).length > 0
-              ? ROUTING_QUERY_PORT_ERROR_WAIT_MS
+              ? BIND_ERROR_POLL_TIMEOUT_MS
               : ROUTING_QUERY_WAIT_MS;
         const nodesDigest =
           this.#hasHadBackends || this.#guard?.hasPorts === true ? this.#guard?.digest : undefined;
@@ -249,13 +249,13 @@ export class TrafficRouter implements AsyncDisposable {
         logger.debug("Failed to fetch the routing table; retrying", {
           error: getErrorMessage(error),
         });
-        await pause(clock, waitMs, signal);
+        await sleepUnlessAborted(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
     }
   }
 
-  #apply(changes: Omit<TrafficChanges, "seen">, nodeId: string): void {
+  #apply(changes: Omit<RoutingTableUpdate, "seen">, nodeId: string): void {
     const { hostLinks } = this.#options;
     this.#table.apply(changes);
     this.#ingress.setConfig(changes);
@@ -271,7 +271,8 @@ export class TrafficRouter implements AsyncDisposable {
   }
 
   async #throttle(ms: number, signal: AbortSignal): Promise<void> {
-    if (ms >= 1) await pause(this.#options.clock, Math.min(ms, ROUTING_THROTTLE_MAX_MS), signal);
+    if (ms >= 1)
+      await sleepUnlessAborted(this.#options.clock, Math.min(ms, ROUTING_THROTTLE_MAX_MS), signal);
   }
 
   /** Falls back to the saved routing table if no server has responded yet. */
@@ -319,11 +320,11 @@ export class TrafficRouter implements AsyncDisposable {
   }
 }
 
-function isEmpty({ whole, services, removed, ingress }: TrafficChanges): boolean {
+function isEmpty({ whole, services, removed, ingress }: RoutingTableUpdate): boolean {
   return !whole && services.length + removed.length === 0 && ingress === undefined;
 }
 
-function hasBackendOn(nodeId: string, { services }: TrafficChanges): boolean {
+function hasBackendOn(nodeId: string, { services }: RoutingTableUpdate): boolean {
   return services.some(
     ({ ports, tasks }) => ports.length > 0 && tasks.some((task) => task.nodeId === nodeId),
   );

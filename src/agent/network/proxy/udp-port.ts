@@ -7,13 +7,13 @@ import type {
 } from "../../../lib/platform/index.ts";
 import { formatAddress } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
-import type { Backend } from "./balancer.ts";
-import { MAX_PENDING_DATAGRAMS, MAX_UDP_CLIENTS, UDP_IDLE_MS } from "./limits.ts";
-import type { Route } from "./route.ts";
+import type { ProxyBackend } from "./balancer.ts";
+import { MAX_PENDING_DATAGRAMS, MAX_UDP_CLIENTS, UDP_IDLE_TIMEOUT_MS } from "./limits.ts";
+import type { PublishedPortRoute } from "./route.ts";
 
 /** A UDP session. All datagrams of a client go to the same task while the session is active. */
 interface Client {
-  readonly backend: Backend;
+  readonly backend: ProxyBackend;
   /** The upstream socket dedicated to this client, or `undefined` until it is open. */
   socket: DatagramSocket | undefined;
   /** Datagrams received before the upstream socket opened. */
@@ -21,34 +21,34 @@ interface Client {
   usedAt: number;
 }
 
-export interface UdpPortOptions {
+export interface UdpPortProxyOptions {
   readonly clock: Clock;
   readonly network: Network;
-  readonly route: Route;
+  readonly route: PublishedPortRoute;
 }
 
 /** A published UDP port on this node. */
-export class UdpPort implements AsyncDisposable {
-  readonly #options: UdpPortOptions;
+export class UdpPortProxy implements AsyncDisposable {
+  readonly #options: UdpPortProxyOptions;
   readonly #clients = new Map<string, Client>();
   #socket: DatagramSocket | undefined;
   #sweep: Disposable | undefined;
 
-  private constructor(options: UdpPortOptions) {
+  private constructor(options: UdpPortProxyOptions) {
     this.#options = options;
     this.#scheduleSweep();
   }
 
   /** Rejects with `unavailable` if the port is in use. */
-  static async open({ host, port }: HostPort, options: UdpPortOptions): Promise<UdpPort> {
-    const opened = new UdpPort(options);
+  static async open({ host, port }: HostPort, options: UdpPortProxyOptions): Promise<UdpPortProxy> {
+    const opened = new UdpPortProxy(options);
     const handlers = {
       onMessage: (bytes: Buffer, from: DatagramPeer) => opened.#handleDatagram(bytes, from),
       onSendFailed: () => undefined,
     };
     try {
       opened.#socket = await options.network.bindDatagrams(formatAddress(host, port), handlers, {
-        answers: true,
+        repliesOnly: true,
         maxBytes: 65_535,
       });
       return opened;
@@ -127,9 +127,9 @@ export class UdpPort implements AsyncDisposable {
 
   #scheduleSweep(): void {
     const { clock } = this.#options;
-    this.#sweep = clock.after(UDP_IDLE_MS / 2, () => {
+    this.#sweep = clock.after(UDP_IDLE_TIMEOUT_MS / 2, () => {
       for (const [key, { usedAt }] of [...this.#clients])
-        if (clock.now() - usedAt > UDP_IDLE_MS) this.#removeClient(key);
+        if (clock.now() - usedAt > UDP_IDLE_TIMEOUT_MS) this.#removeClient(key);
       this.#scheduleSweep();
     });
   }

@@ -1,20 +1,20 @@
-import { type Engine, followEvents } from "../../../lib/docker-client/index.ts";
-import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
+import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import type { SharedNetworks } from "../interfaces.ts";
+import type { OverlayNetworkProvider } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
 import { ATTACH_DEBOUNCE_MS, ATTACHABLE_NETWORK_RETRY_MS } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 
 export interface ContainerNameReporterOptions {
-  readonly engine: Engine;
+  readonly engine: DockerClient;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly sharedNetworks: Pick<SharedNetworks, "nameAttached">;
+  readonly sharedNetworks: Pick<OverlayNetworkProvider, "nameAttached">;
 }
 
 /** A standalone container attached to a cluster network. */
@@ -54,7 +54,7 @@ export class ContainerNameReporter {
     };
     scope.spawn("container names", (signal) => this.#follow(signal));
     scope.spawn("network events", (signal) =>
-      followEvents(engine, {
+      followDockerEvents(engine, {
         clock,
         signal,
         filters: { type: ["network", "container"], event: ["connect", "start", "rename"] },
@@ -80,7 +80,7 @@ export class ContainerNameReporter {
         await new Promise<void>((resolve) => (this.#wake = resolve));
         continue;
       }
-      await pause(clock, ATTACH_DEBOUNCE_MS, signal);
+      await sleepUnlessAborted(clock, ATTACH_DEBOUNCE_MS, signal);
       this.#changed = false;
       try {
         await this.#report();
@@ -91,7 +91,7 @@ export class ContainerNameReporter {
         });
         this.#reported = new Set();
         this.#changed = true;
-        await pause(clock, ATTACHABLE_NETWORK_RETRY_MS, signal);
+        await sleepUnlessAborted(clock, ATTACHABLE_NETWORK_RETRY_MS, signal);
       }
     }
   }

@@ -6,9 +6,9 @@ import {
   type TaskRow,
 } from "../../../model/index.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { LABEL_CONTAINER, taskLabels } from "../labels.ts";
+import { buildTaskLabels, LABEL_CONTAINER } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
-import type { HostMounts } from "./mounts.ts";
+import type { HostConfigMounts } from "./mounts.ts";
 import { getSandboxName } from "./names.ts";
 import type { ContainerNetworkConfig } from "./networks.ts";
 import { buildSecurityOptions } from "./restrictions.ts";
@@ -28,7 +28,7 @@ export function buildContainerConfig(
     attachments,
   }: {
     readonly spec: ContainerSpec;
-    readonly mounts: HostMounts;
+    readonly mounts: HostConfigMounts;
     readonly attachments: ContainerNetworkConfig | undefined;
   },
 ): JsonObject {
@@ -37,7 +37,11 @@ export function buildContainerConfig(
     attachments === undefined ? joinSandbox(task) : buildNamespaceConfig(task, spec, attachments);
   return {
     Image: spec.Image ?? "",
-    Labels: { ...spec.Labels, ...taskLabels(task), ...(run && { [LABEL_CONTAINER]: run.name }) },
+    Labels: {
+      ...spec.Labels,
+      ...buildTaskLabels(task),
+      ...(run && { [LABEL_CONTAINER]: run.name }),
+    },
     Env: [...(spec.Env ?? []), ...buildGenericResourceEnv(task)],
     ...(command.length > 0 && { Entrypoint: command }),
     ...(command.length + args.length > 0 && { Cmd: args }),
@@ -89,7 +93,7 @@ export function buildTaskSandboxConfig(
   return {
     ...base,
     ...namespaces,
-    Labels: { ...getObjectField(base, "Labels"), ...taskLabels(task) },
+    Labels: { ...getObjectField(base, "Labels"), ...buildTaskLabels(task) },
     HostConfig: {
       ...getObjectField(base, "HostConfig"),
       ...namespaces?.HostConfig,

@@ -1,6 +1,6 @@
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
-import { unlessAborted } from "../../../lib/util/abort.ts";
+import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type {
@@ -19,10 +19,10 @@ import {
   getContainerSpec,
 } from "../expand-spec.ts";
 import type {
-  ActionLimits,
-  RunAssignment,
-  RunLogOptions,
-  SharedNetworks,
+  ActionTimeoutOptions,
+  ContainerAssignment,
+  ContainerAttemptLogOptions,
+  OverlayNetworkProvider,
   TaskAssignment,
   TaskDriver,
   TaskExit,
@@ -32,31 +32,31 @@ import { CONTAINER_STOP_TIMEOUT_MARGIN_MS, KILLED_EXIT_CODE, STOP_GRACE_MS } fro
 import { ContainerNameReporter } from "./attached-names.ts";
 import { buildContainerConfig } from "./container.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
-import { isStatus, withTaskError } from "./errors.ts";
-import { ContainerCommands } from "./exec.ts";
-import type { FormerNodeCleaner } from "./former-nodes.ts";
+import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
+import { ContainerCommandRunner } from "./exec.ts";
+import type { OrphanedContainerCleaner } from "./former-nodes.ts";
 import { ImagePuller } from "./images.ts";
 import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
-import { ContainerMounts, type MountsOptions } from "./mounts.ts";
-import { getDockerName } from "./names.ts";
-import { type ContainerNetworkConfig, EngineNetworks } from "./networks.ts";
+import { ContainerMountBuilder, type ContainerMountBuilderOptions } from "./mounts.ts";
+import { getDockerContainerName } from "./names.ts";
+import { type ContainerNetworkConfig, DockerNetworkManager } from "./networks.ts";
 import { createContainer, removeContainer } from "./operations.ts";
-import { removePayloadWriter, writePayloadsViaDocker } from "./payload-writer.ts";
+import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./payload-writer.ts";
 import { findRegistryAuth } from "./registry-auth.ts";
-import { checkRestrictions, needsImageUser, resolveUser } from "./restrictions.ts";
+import { checkSecurityOptionsSupported, needsImageUser, resolveUser } from "./restrictions.ts";
 import { canUseSandbox, SandboxPool } from "./sandboxes.ts";
-import { TaskSandboxes } from "./task-sandbox.ts";
-import { EngineVolumes } from "./volumes.ts";
-import { ContainerWatch } from "./watch.ts";
+import { DockerSandboxDriver } from "./task-sandbox.ts";
+import { DockerVolumeManager } from "./volumes.ts";
+import { ContainerWatcher } from "./watch.ts";
 
-export interface EngineDriverOptions extends MountsOptions {
+export interface DockerTaskDriverOptions extends ContainerMountBuilderOptions {
   readonly monitor: EngineMonitor;
-  readonly formerNodes: FormerNodeCleaner;
+  readonly formerNodes: OrphanedContainerCleaner;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
-  readonly sharedNetworks: SharedNetworks | undefined;
+  readonly sharedNetworks: OverlayNetworkProvider | undefined;
   readonly spareSandboxes: number;
   node(): Promise<NodeDescription>;
 }
@@ -65,35 +65,35 @@ export interface EngineDriverOptions extends MountsOptions {
  * Runs tasks as Docker containers. Container names are derived from tasks, so every step is
  * idempotent.
  */
-export class EngineDriver implements TaskDriver {
-  readonly sandboxes: TaskSandboxes;
-  readonly #options: EngineDriverOptions;
-  readonly #engine: Engine;
-  readonly #watch: ContainerWatch;
+export class DockerTaskDriver implements TaskDriver {
+  readonly sandboxes: DockerSandboxDriver;
+  readonly #options: DockerTaskDriverOptions;
+  readonly #engine: DockerClient;
+  readonly #watch: ContainerWatcher;
   readonly #pool: SandboxPool;
   readonly #images: ImagePuller;
-  readonly #networks: EngineNetworks;
-  readonly #volumes: EngineVolumes;
-  readonly #mounts: ContainerMounts;
-  readonly #commands: ContainerCommands;
+  readonly #networks: DockerNetworkManager;
+  readonly #volumes: DockerVolumeManager;
+  readonly #mounts: ContainerMountBuilder;
+  readonly #commands: ContainerCommandRunner;
   /** Names of the containers that were just created and therefore cannot have been started. */
   readonly #fresh = new Set<string>();
 
-  constructor(scope: Scope, options: EngineDriverOptions) {
+  constructor(scope: Scope, options: DockerTaskDriverOptions) {
     const { engine, sharedNetworks } = options;
     this.#options = options;
     this.#engine = engine;
-    this.#watch = new ContainerWatch(scope, {
+    this.#watch = new ContainerWatcher(scope, {
       ...options,
       taskIn: (sandbox) => this.#pool.findTask(sandbox),
     });
     this.#pool = new SandboxPool(scope, { ...options, watch: this.#watch });
     this.#images = new ImagePuller(options);
-    this.#networks = new EngineNetworks(scope, options);
-    this.#volumes = new EngineVolumes(engine, this.#watch, options.nodeId);
-    this.#mounts = new ContainerMounts(options);
-    this.#commands = new ContainerCommands(engine);
-    this.sandboxes = new TaskSandboxes({
+    this.#networks = new DockerNetworkManager(scope, options);
+    this.#volumes = new DockerVolumeManager(engine, this.#watch, options.nodeId);
+    this.#mounts = new ContainerMountBuilder(options);
+    this.#commands = new ContainerCommandRunner(engine);
+    this.sandboxes = new DockerSandboxDriver({
       ...options,
       pool: this.#pool,
       networks: this.#networks,
@@ -110,7 +110,7 @@ export class EngineDriver implements TaskDriver {
     const info =
       this.#options.monitor.info?.info ??
       (await this.#engine.object({ method: "GET", path: "/info" }));
-    checkRestrictions(spec, info);
+    checkSecurityOptionsSupported(spec, info);
   }
 
   async prepare(work: TaskAssignment, signal: AbortSignal): Promise<void> {
@@ -119,13 +119,13 @@ export class EngineDriver implements TaskDriver {
     await this.validate(task);
     // Containers that this agent created under a previous node ID may still hold this task's ports,
     // addresses and volumes.
-    await unlessAborted(this.#options.formerNodes.removeContainers(), signal);
+    await raceWithAbortSignal(this.#options.formerNodes.removeContainers(), signal);
     const pull = { ...spec, image: spec.Image ?? "", auth: findRegistryAuth(work, spec) };
     const pullError = await this.#images.pullFor(task, pull, signal);
     try {
       await this.#create(work, await this.#withUser(spec), signal);
     } catch (error) {
-      if (pullError === undefined || !isStatus(error, 404)) throw error;
+      if (pullError === undefined || !isDockerErrorWithStatus(error, 404)) throw error;
       throw new TaskError(`${getErrorMessage(error)}; it cannot be pulled: ${pullError.message}`, {
         cause: pullError,
         reason: "image-pull-failed",
@@ -135,14 +135,14 @@ export class EngineDriver implements TaskDriver {
 
   async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined> {
     using changes = this.#watch.subscribe(work.task.id);
-    const name = getDockerName(work);
+    const name = getDockerContainerName(work);
     let state = this.#fresh.delete(name) ? undefined : await this.#inspect(work, signal);
     if (state === undefined || !state.started) {
       const expansion = expandTemplates(work, await this.#options.node());
       await this.#writePayloads(work, expansion);
       const call = { method: "POST", path: `/containers/${name}/start`, signal };
       const start = () => this.#pool.pauseDuring(this.#engine.request(call));
-      await withTaskError(() => this.#mounts.start(work, expansion.spec, start), {
+      await wrapDockerErrors(() => this.#mounts.start(work, expansion.spec, start), {
         prefix: START_FAILED,
       });
       state = await this.#inspect(work, signal);
@@ -178,54 +178,54 @@ export class EngineDriver implements TaskDriver {
       if (state.health === "unhealthy") {
         error = "dockerexec: unhealthy container";
         isUnhealthy = true;
-        await this.#stopContainer(getDockerName(work), getContainerSpec(work));
+        await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
       } else if (
         state.sandbox !== undefined &&
         (await this.#pool.inspect(state.sandbox))?.running !== true
       ) {
         error = "the sandbox that held its network has ended";
-        await this.#stopContainer(getDockerName(work), getContainerSpec(work));
+        await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
       } else await changes.next(signal);
     }
   }
 
   async stop(work: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {
     try {
-      await this.#stopContainer(getDockerName(work), getContainerSpec(work));
+      await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
       const state = await this.#inspect(work, undefined);
       await this.#release(work);
       return state.started ? state.info : undefined;
     } catch (error) {
-      if (isStatus(error, 404)) return undefined;
+      if (isDockerErrorWithStatus(error, 404)) return undefined;
       throw error;
     }
   }
 
   exec(
-    work: RunAssignment,
+    work: ContainerAssignment,
     command: readonly string[],
-    limits: ActionLimits,
+    limits: ActionTimeoutOptions,
   ): Promise<string | undefined> {
-    return this.#commands.run(getDockerName(work), command, limits);
+    return this.#commands.run(getDockerContainerName(work), command, limits);
   }
 
   logs(
     task: TaskRow,
-    options: RunLogOptions,
+    options: ContainerAttemptLogOptions,
     signal: AbortSignal,
   ): AsyncIterable<readonly LogLine[]> {
     return streamContainerLogs({
       engine: this.#engine,
-      container: getDockerName({ task, run: options.run }),
+      container: getDockerContainerName({ task, run: options.run }),
       hasTerminal: findContainerSpec(task, options.run?.name).TTY === true,
       logOptions: options,
       signal,
     });
   }
 
-  async removeRun(work: RunAssignment): Promise<void> {
-    this.#fresh.delete(getDockerName(work));
-    await removeContainer(this.#engine, getDockerName(work));
+  async removeRun(work: ContainerAssignment): Promise<void> {
+    this.#fresh.delete(getDockerContainerName(work));
+    await removeContainer(this.#engine, getDockerContainerName(work));
   }
 
   async remove(taskId: string): Promise<void> {
@@ -239,7 +239,7 @@ export class EngineDriver implements TaskDriver {
       if (sandbox !== undefined) this.#pool.adopt(taskId, sandbox);
       await removeContainer(this.#engine, id);
       if (this.#options.files.fixedOwner !== undefined)
-        await removePayloadWriter(this.#engine, name);
+        await removeFileWriterContainer(this.#engine, name);
     }
     await this.#volumes.removeScratch(taskId);
     this.#pool.release(taskId);
@@ -295,7 +295,7 @@ export class EngineDriver implements TaskDriver {
     const attachments = work.run === undefined ? await this.#attach(work, spec) : undefined;
     await this.sandboxes.holdVolumes(work, spec, signal);
     const mounts = await this.#mounts.prepare(work, spec);
-    const name = getDockerName(work);
+    const name = getDockerContainerName(work);
     const isNew = await createContainer(this.#engine, {
       name,
       body: buildContainerConfig(work, { spec, mounts, attachments }),
@@ -327,7 +327,7 @@ export class EngineDriver implements TaskDriver {
   async #withUser(spec: ContainerSpec): Promise<ContainerSpec> {
     const path = `/images/${encodeURIComponent(spec.Image ?? "")}/json`;
     const image = needsImageUser(spec)
-      ? await withTaskError(() => this.#engine.object({ method: "GET", path }))
+      ? await wrapDockerErrors(() => this.#engine.object({ method: "GET", path }))
       : undefined;
     const user = resolveUser(spec, String(getObjectField(image ?? {}, "Config")["User"] ?? ""));
     return user === "" ? spec : { ...spec, User: user };
@@ -338,7 +338,7 @@ export class EngineDriver implements TaskDriver {
    * released here, because the other resources belong to the sandbox.
    */
   async #release(work: TaskAssignment): Promise<void> {
-    if (work.run !== undefined) return this.#commands.forget(getDockerName(work));
+    if (work.run !== undefined) return this.#commands.forget(getDockerContainerName(work));
     this.#pool.release(work.task.id);
     await this.#options.files.remove(work.task.id);
   }
@@ -356,7 +356,7 @@ export class EngineDriver implements TaskDriver {
   }
 
   async #inspect(work: TaskAssignment, signal: AbortSignal | undefined): Promise<ContainerState> {
-    const path = `/containers/${getDockerName(work)}/json`;
+    const path = `/containers/${getDockerContainerName(work)}/json`;
     const state = parseContainerState(await this.#engine.object({ method: "GET", path, signal }));
     if (state.sandbox !== undefined && work.run === undefined)
       this.#pool.adopt(work.task.id, state.sandbox);
@@ -367,9 +367,9 @@ export class EngineDriver implements TaskDriver {
     try {
       const payloads = await this.#options.files.write(work, expansion, ({ file }) => file);
       const directory = await this.#options.files.getDirectory(work.task.id);
-      const container = getDockerName(work);
+      const container = getDockerContainerName(work);
       if (payloads.length > 0)
-        await writePayloadsViaDocker(this.#engine, { container, directory, payloads });
+        await writeTaskFilesViaDocker(this.#engine, { container, directory, payloads });
     } catch (error) {
       if (isTransient(error)) throw error;
       throw new TaskError(START_FAILED + getErrorMessage(error), { cause: error });
@@ -388,7 +388,7 @@ function inspectRemoved(
   { status }: TaskRow,
   exitCode: number | undefined,
 ): Pick<ContainerState, "running" | "health" | "error" | "sandbox" | "info"> {
-  if (!isStatus(error, 404)) throw error;
+  if (!isDockerErrorWithStatus(error, 404)) throw error;
   const info = {
     containerId: status.containerId,
     pid: 0,

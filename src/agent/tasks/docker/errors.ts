@@ -5,7 +5,7 @@ import { TaskError } from "../errors.ts";
  * Converts a Docker API error to a `TaskError` with the engine's message. Returns `undefined` for
  * the statuses in `ignoredStatuses`.
  */
-export async function withTaskError<T>(
+export async function wrapDockerErrors<T>(
   run: () => Promise<T>,
   {
     ignoredStatuses = [],
@@ -21,7 +21,7 @@ export async function withTaskError<T>(
   }
 }
 
-export function isStatus(error: unknown, status: number): boolean {
+export function isDockerErrorWithStatus(error: unknown, status: number): boolean {
   const cause = error instanceof TaskError ? error.cause : error;
   return cause instanceof DockerApiError && cause.status === status;
 }

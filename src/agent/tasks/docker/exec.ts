@@ -1,20 +1,20 @@
-import { type Engine, stripFrameHeaders } from "../../../lib/docker-client/index.ts";
+import { type DockerClient, stripFrameHeaders } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { TaskError } from "../errors.ts";
-import type { ActionLimits } from "../interfaces.ts";
-import { HEALTH_OUTPUT_BYTES } from "../limits.ts";
-import { withTaskError } from "./errors.ts";
+import type { ActionTimeoutOptions } from "../interfaces.ts";
+import { HEALTH_CHECK_OUTPUT_MAX_BYTES } from "../limits.ts";
+import { wrapDockerErrors } from "./errors.ts";
 
 /** Runs the commands of probes and hooks in containers. */
-export class ContainerCommands {
-  readonly #engine: Engine;
+export class ContainerCommandRunner {
+  readonly #engine: DockerClient;
   /**
    * Execs that timed out, by container and command. The engine cannot kill an exec, so a command is
    * not started again until its previous exec has finished.
    */
   readonly #timedOut = new Map<string, string>();
 
-  constructor(engine: Engine) {
+  constructor(engine: DockerClient) {
     this.#engine = engine;
   }
 
@@ -22,10 +22,10 @@ export class ContainerCommands {
   async run(
     container: string,
     command: readonly string[],
-    limits: ActionLimits,
+    limits: ActionTimeoutOptions,
   ): Promise<string | undefined> {
     try {
-      return await withTaskError(() => this.#run(container, command, limits));
+      return await wrapDockerErrors(() => this.#run(container, command, limits));
     } catch (error) {
       if (error instanceof TaskError) return error.message;
       throw error;
@@ -41,7 +41,7 @@ export class ContainerCommands {
   async #run(
     container: string,
     command: readonly string[],
-    { timeoutMs, signal }: ActionLimits,
+    { timeoutMs, signal }: ActionTimeoutOptions,
   ): Promise<string | undefined> {
     const engine = this.#engine;
     const key = `${container} ${JSON.stringify(command)}`;
@@ -68,12 +68,12 @@ export class ContainerCommands {
     }
     const { ExitCode } = await engine.object({ method: "GET", path: `/exec/${id}/json`, signal });
     if (ExitCode === 0) return undefined;
-    const output = stripFrameHeaders(response.body).subarray(-HEALTH_OUTPUT_BYTES);
+    const output = stripFrameHeaders(response.body).subarray(-HEALTH_CHECK_OUTPUT_MAX_BYTES);
     return output.toString("utf8").trim() || `exit code ${ExitCode}`;
   }
 
   async #isRunning(id: string): Promise<boolean> {
     const inspect = () => this.#engine.object({ method: "GET", path: `/exec/${id}/json` });
-    return (await withTaskError(inspect, { ignoredStatuses: [404] }))?.["Running"] === true;
+    return (await wrapDockerErrors(inspect, { ignoredStatuses: [404] }))?.["Running"] === true;
   }
 }

@@ -1,5 +1,5 @@
-import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
-import type { Files, Logger, PrivateFiles } from "../../../lib/platform/index.ts";
+import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import type { FileSystem, Logger, PrivateFileWriter } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
@@ -9,13 +9,16 @@ import { LABEL_NODE_ID } from "../labels.ts";
 import { getObjectField, isSandbox } from "./container-state.ts";
 import { findTaskId } from "./ownership.ts";
 
-export interface FormerNodeCleanerOptions {
-  readonly engine: Engine;
+export interface OrphanedContainerCleanerOptions {
+  readonly engine: DockerClient;
   readonly logger: Logger;
   readonly nodeId: string;
   /** The absolute path of the agent's task directory, which identifies the agent on this host. */
   readonly owner: string;
-  readonly platform: { readonly files: Pick<Files, "read">; readonly privateFiles: PrivateFiles };
+  readonly platform: {
+    readonly files: Pick<FileSystem, "read">;
+    readonly privateFiles: PrivateFileWriter;
+  };
 }
 
 /**
@@ -27,11 +30,11 @@ export interface FormerNodeCleanerOptions {
  * records its node IDs on the tmpfs that holds task secrets. A reboot erases these records, which
  * is harmless because it also stops the containers.
  */
-export class FormerNodeCleaner {
-  readonly #options: FormerNodeCleanerOptions;
+export class OrphanedContainerCleaner {
+  readonly #options: OrphanedContainerCleanerOptions;
   #removal: Promise<void> | undefined;
 
-  constructor(options: FormerNodeCleanerOptions) {
+  constructor(options: OrphanedContainerCleanerOptions) {
     this.#options = options;
   }
 

@@ -1,6 +1,6 @@
-import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
-import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
-import { unlessAborted } from "../../../lib/util/abort.ts";
+import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
@@ -12,12 +12,12 @@ import { getObjectField } from "./container-state.ts";
 import { getRegistryHost } from "./registry-auth.ts";
 
 export interface ImagePullerOptions {
-  readonly engine: Engine;
+  readonly engine: DockerClient;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-export interface PullRequest extends Pick<ContainerSpec, "PullPolicy" | "Platform"> {
+export interface ImagePullRequest extends Pick<ContainerSpec, "PullPolicy" | "Platform"> {
   readonly image: string;
   /** The value of `X-Registry-Auth`, or empty. */
   readonly auth: string;
@@ -57,7 +57,7 @@ export class ImagePuller {
    */
   async pullFor(
     task: TaskRow,
-    request: PullRequest,
+    request: ImagePullRequest,
     signal: AbortSignal,
   ): Promise<Error | undefined> {
     const { image, PullPolicy: policy, Platform: platform } = request;
@@ -76,7 +76,7 @@ export class ImagePuller {
       });
     const canFallBack = isLocal && policy === undefined;
     const pull = this.#startPull(task, request);
-    const error = await unlessAborted(
+    const error = await raceWithAbortSignal(
       canFallBack ? this.#resultOrTimeout(pull, getRegistryHost(image)) : pull.result,
       signal,
     );
@@ -107,13 +107,13 @@ export class ImagePuller {
     if (this.#unresponsiveUntil.has(registry)) return timedOut;
     const ended = new AbortController();
     void pull.result.then(() => ended.abort());
-    await pause(clock, REGISTRY_TIMEOUT_MS, ended.signal);
+    await sleepUnlessAborted(clock, REGISTRY_TIMEOUT_MS, ended.signal);
     if (ended.signal.aborted || pull.hasStarted) return pull.result;
     this.#unresponsiveUntil.set(registry, clock.now() + REGISTRY_BACKOFF_MS);
     return timedOut;
   }
 
-  #startPull({ serviceId, specIndex }: TaskRow, request: PullRequest): Pull {
+  #startPull({ serviceId, specIndex }: TaskRow, request: ImagePullRequest): Pull {
     const { image, Platform = "" } = request;
     // A newer service version must not reuse a pull that is in progress, because its image may have
     // been pushed after that pull began.
@@ -141,7 +141,7 @@ export class ImagePuller {
 
   /** Rejects with the registry's error. */
   async #pull(
-    { image, auth, Platform: platform }: PullRequest,
+    { image, auth, Platform: platform }: ImagePullRequest,
     onResponse: (status: number) => void,
   ): Promise<void> {
     const { name, tag } = splitImageReference(image);

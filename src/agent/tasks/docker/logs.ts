@@ -1,8 +1,8 @@
 import {
   DockerApiError,
-  type Engine,
-  type Frame,
-  FrameReader,
+  type DockerClient,
+  DockerFrameReader,
+  type DockerStreamFrame,
 } from "../../../lib/docker-client/index.ts";
 import { parseJsonTime } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
@@ -11,7 +11,7 @@ const SPACE = 32;
 const LINE_END = 10;
 
 export interface ContainerLogsOptions {
-  readonly engine: Engine;
+  readonly engine: DockerClient;
   /** Container name or ID. */
   readonly container: string;
   /** With a TTY, stdout and stderr are merged and the stream is not framed. */
@@ -53,7 +53,7 @@ export async function* streamContainerLogs({
       throw error;
     });
   if (stream === undefined) return;
-  const reader = hasTerminal ? new TerminalReader() : new FrameReader();
+  const reader = hasTerminal ? new TerminalReader() : new DockerFrameReader();
   try {
     for await (const chunk of stream as AsyncIterable<Buffer>) {
       const lines = reader.take(chunk).map(parseLogLine);
@@ -65,7 +65,7 @@ export async function* streamContainerLogs({
 }
 
 /** Parses a log frame. The engine prefixes each line with a timestamp and a space. */
-function parseLogLine({ stream, payload }: Frame): LogLine {
+function parseLogLine({ stream, payload }: DockerStreamFrame): LogLine {
   const spaceAt = payload.indexOf(SPACE);
   const end = payload.at(-1) === LINE_END ? payload.length - 1 : payload.length;
   return {
@@ -86,9 +86,9 @@ const MAX_TIMESTAMP_BYTES = 64;
 class TerminalReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  take(chunk: Buffer): readonly Frame[] {
+  take(chunk: Buffer): readonly DockerStreamFrame[] {
     const all = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    const frames: Frame[] = [];
+    const frames: DockerStreamFrame[] = [];
     let begin = 0;
     for (let end = all.indexOf(LINE_END); end >= 0; end = all.indexOf(LINE_END, begin)) {
       frames.push({ stream: 1, payload: all.subarray(begin, end + 1) });

@@ -1,10 +1,10 @@
-import { DockerApiError, Engine } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, DockerClient } from "../../../lib/docker-client/index.ts";
 import {
   type Clock,
+  getDelayUntilNextPeriodMs,
   isSocketMissing,
   type Logger,
-  msUntilNextPeriod,
-  pause,
+  sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
@@ -12,11 +12,11 @@ import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
-  DESCRIPTION_INTERVAL_MS,
   ENGINE_OUTAGE_THRESHOLD_MS,
   ENGINE_PROBE_INTERVAL_MS,
   ENGINE_PROBE_TIMEOUT_MS,
   ENGINE_STARTUP_WAIT_MS,
+  NODE_DESCRIPTION_REFRESH_MS,
 } from "../limits.ts";
 
 export interface EngineMonitorOptions {
@@ -24,7 +24,7 @@ export interface EngineMonitorOptions {
    * The Docker client that the container driver uses. It is suspended while the engine is
    * unavailable.
    */
-  readonly engine: Engine;
+  readonly engine: DockerClient;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -50,7 +50,7 @@ export class EngineMonitor {
   /** Resolves after the first probe, or after `ENGINE_STARTUP_WAIT_MS` if that probe hangs. */
   readonly probed: Promise<void>;
   readonly #options: EngineMonitorOptions;
-  readonly #client: Engine;
+  readonly #client: DockerClient;
   readonly #listeners: (() => void)[] = [];
   #info: EngineInfo | undefined;
   #infoExpiresAt = 0;
@@ -61,7 +61,7 @@ export class EngineMonitor {
   constructor(scope: Scope, options: EngineMonitorOptions) {
     const { engine, clock } = options;
     this.#options = options;
-    this.#client = scope.use(new Engine(engine.address, clock));
+    this.#client = scope.use(new DockerClient(engine.address, clock));
     const firstProbe = new AbortController();
     // Pending requests to a hung engine must not delay the agent's shutdown.
     const stop = (): void => {
@@ -70,7 +70,7 @@ export class EngineMonitor {
       this.#lostTimer?.[Symbol.dispose]();
     };
     scope.signal.addEventListener("abort", stop, { once: true });
-    this.probed = pause(clock, ENGINE_STARTUP_WAIT_MS, firstProbe.signal).then(() => {
+    this.probed = sleepUnlessAborted(clock, ENGINE_STARTUP_WAIT_MS, firstProbe.signal).then(() => {
       if (!firstProbe.signal.aborted)
         this.#setOutage({
           reason: `The Docker Engine at ${this.#location} has not responded yet`,
@@ -81,7 +81,11 @@ export class EngineMonitor {
       do {
         await this.#probe(signal);
         firstProbe.abort();
-        await pause(clock, msUntilNextPeriod(clock.now(), ENGINE_PROBE_INTERVAL_MS), signal);
+        await sleepUnlessAborted(
+          clock,
+          getDelayUntilNextPeriodMs(clock.now(), ENGINE_PROBE_INTERVAL_MS),
+          signal,
+        );
       } while (!signal.aborted);
     });
   }
@@ -141,7 +145,7 @@ export class EngineMonitor {
         }),
     ]);
     this.#info = { info, plugins: plugins.filter(isJsonObject), isPodman: this.#client.isPodman };
-    this.#infoExpiresAt = this.#options.clock.now() + DESCRIPTION_INTERVAL_MS;
+    this.#infoExpiresAt = this.#options.clock.now() + NODE_DESCRIPTION_REFRESH_MS;
   }
 
   #recordFailure(reason: string, elapsedMs: number): void {

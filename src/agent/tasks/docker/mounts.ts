@@ -1,15 +1,19 @@
-import type { Engine } from "../../../lib/docker-client/index.ts";
-import { CURRENT_VERSION_LINK, type Files } from "../../../lib/platform/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { CURRENT_VERSION_LINK, type FileSystem } from "../../../lib/platform/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { ContainerSpec, Mount, TaskVolume } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import { getFileVolumePath, normalizeSubpath } from "../file-volumes.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { listPayloads, type TaskFiles, type TaskPayload } from "../payloads.ts";
+import {
+  listSecretAndConfigFiles,
+  type SecretOrConfigFile,
+  type TaskFileStore,
+} from "../payloads.ts";
 import { getObjectField } from "./container-state.ts";
 import { getSandboxName } from "./names.ts";
-import { type BoundSubpath, type PausedList, SubpathGuard } from "./subpath-guard.ts";
-import { VolumeAccess } from "./volume-access.ts";
+import { type PausedContainersFile, type SubpathBindMount, SubpathGuard } from "./subpath-guard.ts";
+import { VolumeFileAccessor } from "./volume-access.ts";
 import { getVolumeSettings } from "./volumes.ts";
 
 /** The Engine API versions that introduced mount options. Older engines ignore them. */
@@ -18,25 +22,25 @@ const SINCE = {
   subpath: "1.45",
 } as const;
 
-export interface MountsOptions {
-  readonly engine: Engine;
-  readonly files: TaskFiles;
-  readonly hostFiles: Pick<Files, "size">;
-  readonly pausedList: PausedList;
+export interface ContainerMountBuilderOptions {
+  readonly engine: DockerClient;
+  readonly files: TaskFileStore;
+  readonly hostFiles: Pick<FileSystem, "size">;
+  readonly pausedList: PausedContainersFile;
 }
 
 /** The mount-related fields of `HostConfig`. */
-export interface HostMounts {
+export interface HostConfigMounts {
   readonly Mounts: readonly JsonObject[];
   readonly Binds?: readonly string[];
 }
 
 /** Translates a container's mounts, secrets and configs to mounts that the engine supports. */
-export class ContainerMounts {
+export class ContainerMountBuilder {
   readonly guard: SubpathGuard;
-  readonly #options: MountsOptions;
+  readonly #options: ContainerMountBuilderOptions;
 
-  constructor(options: MountsOptions) {
+  constructor(options: ContainerMountBuilderOptions) {
     this.#options = options;
     this.guard = new SubpathGuard(options.engine, options.pausedList);
   }
@@ -56,7 +60,7 @@ export class ContainerMounts {
    * Creates any mount sources that must exist before the container is created, and returns the
    * mounts for `HostConfig`. Templates in `spec` must already be expanded.
    */
-  async prepare(work: TaskAssignment, spec: ContainerSpec): Promise<HostMounts> {
+  async prepare(work: TaskAssignment, spec: ContainerSpec): Promise<HostConfigMounts> {
     const { engine } = this.#options;
     const mounts: Mount[] = [];
     const binds: string[] = [];
@@ -66,7 +70,7 @@ export class ContainerMounts {
       else mounts.push(await this.#translate(work, mount));
     }
     const all = [...mounts, ...(await this.#preparePayloads(work, spec))];
-    return { Mounts: all.map(toJson), ...(binds.length > 0 && { Binds: binds }) };
+    return { Mounts: all.map(mountToJson), ...(binds.length > 0 && { Binds: binds }) };
   }
 
   /**
@@ -83,7 +87,7 @@ export class ContainerMounts {
     if (volumes.length === 0 || (await engine.supports(SINCE.subpath))) return void (await start());
     const emulated = volumes.filter((mount) => getSubpath(mount) !== "");
     const subpaths = await Promise.all(emulated.map((mount) => this.#locate(mount)));
-    const access = new VolumeAccess(engine, getSandboxName(work.task));
+    const access = new VolumeFileAccessor(engine, getSandboxName(work.task));
     await this.guard.run(subpaths, async () => {
       for (const mount of emulated)
         await access.checkSubpath(mount.Source ?? "", getSubpath(mount), false);
@@ -100,7 +104,7 @@ export class ContainerMounts {
     if (subpath === "") return volumeMount;
     const isNative = await engine.supports(SINCE.subpath);
     if (mount.Type === "task" || !isNative) {
-      const access = new VolumeAccess(engine, getSandboxName(work.task));
+      const access = new VolumeFileAccessor(engine, getSandboxName(work.task));
       await access.checkSubpath(volumeMount.Source ?? "", subpath, mount.Type === "task");
     }
     if (isNative) return volumeMount;
@@ -114,7 +118,7 @@ export class ContainerMounts {
     return bind(hostPath, mount.Target, mount.ReadOnly === true);
   }
 
-  async #locate(mount: Mount): Promise<BoundSubpath & { readonly isAlwaysMounted: boolean }> {
+  async #locate(mount: Mount): Promise<SubpathBindMount & { readonly isAlwaysMounted: boolean }> {
     const { Source: name = "" } = mount;
     const path = `/volumes/${encodeURIComponent(name)}`;
     const volume = await this.#options.engine.object({ method: "GET", path });
@@ -146,7 +150,7 @@ export class ContainerMounts {
    */
   async #preparePayloads({ task }: TaskAssignment, spec: ContainerSpec): Promise<readonly Mount[]> {
     const { files } = this.#options;
-    const payloads = listPayloads(spec);
+    const payloads = listSecretAndConfigFiles(spec);
     if (payloads.length > 0) await files.createDirectory(task.id, { uid: -1, gid: -1 });
     for (const { file } of payloads) await files.touch(task.id, file);
     const directory = await files.getDirectory(task.id);
@@ -156,7 +160,7 @@ export class ContainerMounts {
   }
 }
 
-export function toJson(mount: Mount): JsonObject {
+export function mountToJson(mount: Mount): JsonObject {
   return JSON.parse(JSON.stringify(mount)) as JsonObject;
 }
 
@@ -207,7 +211,7 @@ function formatBind({ Source = "", Target = "", ReadOnly, BindOptions }: Mount):
  * Resolves a secret's or config's mount path. As in Docker, relative secret paths are under
  * `/run/secrets` and relative config paths under `/`.
  */
-function resolveTargetPath({ kind, target }: TaskPayload): string {
+function resolveTargetPath({ kind, target }: SecretOrConfigFile): string {
   if (target.startsWith("/")) return target;
   return kind === "secret" ? `/run/secrets/${target}` : `/${target}`;
 }

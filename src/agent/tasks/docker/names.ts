@@ -1,15 +1,15 @@
-import { type TaskRow, taskName, type VolumeRow } from "../../../model/index.ts";
-import type { RunId } from "../interfaces.ts";
+import { buildTaskName, type TaskRow, type VolumeRow } from "../../../model/index.ts";
+import type { ContainerAttemptId } from "../interfaces.ts";
 
 /** Returns a container's name. It ends with the task ID, which `findTaskId` relies on. */
-export function getDockerName({
+export function getDockerContainerName({
   task,
   run,
 }: {
   readonly task: TaskRow;
-  readonly run?: RunId | undefined;
+  readonly run?: ContainerAttemptId | undefined;
 }): string {
-  return run === undefined ? taskName(task) : insertName(task, `${run.name}.${run.number}`);
+  return run === undefined ? buildTaskName(task) : insertName(task, `${run.name}.${run.number}`);
 }
 
 export function getSandboxName(task: TaskRow): string {
@@ -25,5 +25,5 @@ export function getPersistentVolumeName({ id, spec }: VolumeRow): string {
 }
 
 function insertName(task: TaskRow, name: string): string {
-  return `${taskName(task).slice(0, -task.id.length)}${name}.${task.id}`;
+  return `${buildTaskName(task).slice(0, -task.id.length)}${name}.${task.id}`;
 }

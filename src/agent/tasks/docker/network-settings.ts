@@ -1,9 +1,9 @@
-import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
-import type { SharedNetworks } from "../interfaces.ts";
+import type { OverlayNetworkProvider } from "../interfaces.ts";
 
 /** Subtracted from the MTU option, so that containers get the same MTU as on an overlay. */
 const VXLAN_OVERHEAD_BYTES = 50;
@@ -14,8 +14,8 @@ const VXLAN_OVERHEAD_BYTES = 50;
  */
 export async function buildNetworkDriverSettings(
   network: NetworkRow,
-  engine: Engine,
-  shared: SharedNetworks | undefined,
+  engine: DockerClient,
+  shared: OverlayNetworkProvider | undefined,
 ): Promise<JsonObject> {
   if (network.spec.Driver !== "overlay") return localDriverSettings(network, engine);
   if (shared === undefined) return bridgeSettings(network);
@@ -46,7 +46,10 @@ function bridgeSettings(network: NetworkRow): JsonObject {
 }
 
 /** Returns the settings of a node-local network, such as a macvlan network. */
-async function localDriverSettings({ spec }: NetworkRow, engine: Engine): Promise<JsonObject> {
+async function localDriverSettings(
+  { spec }: NetworkRow,
+  engine: DockerClient,
+): Promise<JsonObject> {
   const own = { Driver: spec.Driver || "bridge", Options: spec.Options };
   const { ConfigFrom = "" } = spec;
   if (ConfigFrom === "") return own;

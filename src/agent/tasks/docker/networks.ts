@@ -1,12 +1,12 @@
-import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
-import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
+import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { NetworkRow } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
-import type { SharedNetworks, TaskAssignment } from "../interfaces.ts";
+import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
 import {
   ATTACHABLE_NETWORK_CHECK_INTERVAL_MS,
@@ -22,9 +22,9 @@ import { buildNetworkDriverSettings } from "./network-settings.ts";
 const LABEL_RESOLVERS = "io.kvorum.network.resolvers";
 const PREDEFINED = "com.docker.swarm.predefined";
 
-export interface NetworksOptions {
-  readonly engine: Engine;
-  readonly sharedNetworks: SharedNetworks | undefined;
+export interface DockerNetworkManagerOptions {
+  readonly engine: DockerClient;
+  readonly sharedNetworks: OverlayNetworkProvider | undefined;
   readonly logger: Logger;
   readonly clock: Clock;
 }
@@ -53,9 +53,9 @@ interface LocalNetwork {
  * Manages the cluster's networks on this node's engine. An overlay network uses the overlay driver
  * or, if that is unavailable, a local bridge with the cluster's subnet and addresses.
  */
-export class EngineNetworks {
-  readonly #engine: Engine;
-  readonly #sharedNetworks: SharedNetworks | undefined;
+export class DockerNetworkManager {
+  readonly #engine: DockerClient;
+  readonly #sharedNetworks: OverlayNetworkProvider | undefined;
   readonly #logger: Logger;
   /** Docker network names, by cluster network ID. */
   readonly #localNames = new Map<string, string>();
@@ -75,7 +75,10 @@ export class EngineNetworks {
   #attachableRows: readonly NetworkRow[] | undefined;
   #wake: () => void = () => undefined;
 
-  constructor(scope: Scope, { engine, sharedNetworks, logger, clock }: NetworksOptions) {
+  constructor(
+    scope: Scope,
+    { engine, sharedNetworks, logger, clock }: DockerNetworkManagerOptions,
+  ) {
     this.#engine = engine;
     this.#sharedNetworks = sharedNetworks;
     this.#logger = logger;
@@ -91,7 +94,7 @@ export class EngineNetworks {
   }
 
   /** Podman has no network plugins, so it uses local bridges like a node without overlays. */
-  get #shared(): SharedNetworks | undefined {
+  get #shared(): OverlayNetworkProvider | undefined {
     return this.#engine.isPodman ? undefined : this.#sharedNetworks;
   }
 
@@ -207,7 +210,7 @@ export class EngineNetworks {
    * task uses them. Retries, since the engine may start after the agent.
    */
   async #syncAttachable(
-    { logger, clock }: Pick<NetworksOptions, "logger" | "clock">,
+    { logger, clock }: Pick<DockerNetworkManagerOptions, "logger" | "clock">,
     signal: AbortSignal,
   ): Promise<void> {
     signal.addEventListener("abort", () => this.#wake(), { once: true });
@@ -238,7 +241,7 @@ export class EngineNetworks {
         logger.debug("Failed to create an attachable network; retrying", {
           error: getErrorMessage(error),
         });
-        await pause(clock, ATTACHABLE_NETWORK_RETRY_MS, signal);
+        await sleepUnlessAborted(clock, ATTACHABLE_NETWORK_RETRY_MS, signal);
       }
     }
   }

@@ -1,9 +1,9 @@
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import { withTaskError } from "./errors.ts";
+import { wrapDockerErrors } from "./errors.ts";
 import type { ContainerNetworkConfig } from "./networks.ts";
 
-export interface ContainerCreation {
+export interface ContainerCreateRequest {
   readonly name: string;
   readonly body: JsonObject;
   readonly platform?: string | undefined;
@@ -16,11 +16,11 @@ export interface ContainerCreation {
  * attempt already created the container.
  */
 export async function createContainer(
-  engine: Engine,
-  { name, body, platform, endpoints, signal }: ContainerCreation,
+  engine: DockerClient,
+  { name, body, platform, endpoints, signal }: ContainerCreateRequest,
 ): Promise<boolean> {
   const path = `/containers/create?${new URLSearchParams({ name, ...(platform && { platform }) })}`;
-  const created = await withTaskError(
+  const created = await wrapDockerErrors(
     () => engine.request({ method: "POST", path, body, signal }),
     { ignoredStatuses: [409] },
   );
@@ -32,13 +32,13 @@ export async function createContainer(
       signal,
     };
     // Status 403 means that the container is already connected to the network.
-    await withTaskError(() => engine.request(connect), { ignoredStatuses: [403] });
+    await wrapDockerErrors(() => engine.request(connect), { ignoredStatuses: [403] });
   }
   return created !== undefined;
 }
 
 /** Removes a container with its anonymous volumes, unless it is already gone or being removed. */
-export async function removeContainer(engine: Engine, container: string): Promise<void> {
+export async function removeContainer(engine: DockerClient, container: string): Promise<void> {
   const call = { method: "DELETE", path: `/containers/${container}?force=1&v=1` };
-  await withTaskError(() => engine.request(call), { ignoredStatuses: [404, 409] });
+  await wrapDockerErrors(() => engine.request(call), { ignoredStatuses: [404, 409] });
 }

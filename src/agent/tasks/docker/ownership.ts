@@ -1,4 +1,4 @@
-import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
 import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
 import { LABEL_TASK_ID } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
@@ -9,7 +9,7 @@ import { getObjectField } from "./container-state.ts";
  * was made with `docker commit`.
  */
 export async function findTaskId(
-  engine: Engine,
+  engine: DockerClient,
   container: JsonObject,
 ): Promise<string | undefined> {
   const taskId = getObjectField(container, "Labels")[LABEL_TASK_ID];

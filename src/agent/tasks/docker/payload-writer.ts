@@ -1,7 +1,7 @@
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
-import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
-import type { UnownedPayload } from "../payloads.ts";
+import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import type { FileNeedingChown } from "../payloads.ts";
 
 const MOUNT_POINT = "/.kvorum-files";
 
@@ -10,7 +10,7 @@ interface PayloadWrite {
   readonly container: string;
   /** The task's private directory on the host. */
   readonly directory: string;
-  readonly payloads: readonly UnownedPayload[];
+  readonly payloads: readonly FileNeedingChown[];
 }
 
 /**
@@ -18,8 +18,8 @@ interface PayloadWrite {
  * non-root agent cannot do. The engine extracts an archive into the task's directory through a
  * temporary container that is never started. The task's own mounts stay read-only.
  */
-export async function writePayloadsViaDocker(
-  engine: Engine,
+export async function writeTaskFilesViaDocker(
+  engine: DockerClient,
   { container, directory, payloads }: PayloadWrite,
 ): Promise<void> {
   const name = writerName(container);
@@ -37,7 +37,7 @@ export async function writePayloadsViaDocker(
   for (const { file, mode, uid, gid, bytes } of payloads)
     archive.entry({ name: file, mode, uid, gid }, bytes);
   archive.finalize();
-  await removePayloadWriter(engine, container);
+  await removeFileWriterContainer(engine, container);
   await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
   try {
     const headers = { "Content-Type": "application/x-tar" };
@@ -48,12 +48,15 @@ export async function writePayloadsViaDocker(
       body: await buffer(archive),
     });
   } finally {
-    await removePayloadWriter(engine, container);
+    await removeFileWriterContainer(engine, container);
   }
 }
 
-/** Removes the temporary container that `writePayloadsViaDocker` creates, if it exists. */
-export async function removePayloadWriter(engine: Engine, container: string): Promise<void> {
+/** Removes the temporary container that `writeTaskFilesViaDocker` creates, if it exists. */
+export async function removeFileWriterContainer(
+  engine: DockerClient,
+  container: string,
+): Promise<void> {
   try {
     await engine.request({
       method: "DELETE",

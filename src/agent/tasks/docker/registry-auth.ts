@@ -3,7 +3,7 @@ import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { ContainerSpec } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { findEntries } from "../task-data.ts";
+import { findSecretOrConfigEntries } from "../task-data.ts";
 
 const DOCKER_HUB = "docker.io";
 
@@ -25,7 +25,9 @@ export function findRegistryAuth(work: TaskAssignment, spec: ContainerSpec): str
   const host = getRegistryHost(image);
   const location = normalizeLocation(image.startsWith(`${host}/`) ? image : `${host}/${image}`);
   const [best] = PullSecrets.flatMap((secret) =>
-    Object.values(findEntries(work, secret) ?? {}).flatMap((file) => parseAuths(file, secret.Name)),
+    Object.values(findSecretOrConfigEntries(work, secret) ?? {}).flatMap((file) =>
+      parseAuths(file, secret.Name),
+    ),
   )
     .filter(([prefix]) => isWithin(location, prefix))
     .sort(([one], [other]) => other.length - one.length);

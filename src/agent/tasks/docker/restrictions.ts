@@ -6,7 +6,7 @@ import { TaskError } from "../errors.ts";
  * Throws `TaskError` if a task has a restriction that the engine would ignore. `info` is the
  * response to `GET /info`.
  */
-export function checkRestrictions(task: TaskSpec, info: JsonObject): void {
+export function checkSecurityOptionsSupported(task: TaskSpec, info: JsonObject): void {
   const options = isJsonArray(info["SecurityOptions"]) ? info["SecurityOptions"].map(String) : [];
   const findOption = (name: string): string | undefined =>
     options.find((option) => option.split(",").includes(`name=${name}`));

@@ -1,5 +1,5 @@
-import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
-import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
+import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
@@ -7,21 +7,21 @@ import type { Scope } from "../../../lib/util/scope.ts";
 import type { ContainerSpec, TaskRow } from "../../../model/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX } from "../labels.ts";
-import { SANDBOX_IDLE_MS, SANDBOX_RETRY_MS } from "../limits.ts";
+import { SANDBOX_POOL_RESIZE_DELAY_MS, SANDBOX_RETRY_MS } from "../limits.ts";
 import {
   type ContainerState,
   getSandboxId,
   isSandbox,
   parseContainerState,
 } from "./container-state.ts";
-import type { ContainerWatch } from "./watch.ts";
+import type { ContainerWatcher } from "./watch.ts";
 
-export interface SandboxOptions {
-  readonly engine: Engine;
+export interface SandboxPoolOptions {
+  readonly engine: DockerClient;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
-  readonly watch: ContainerWatch;
+  readonly watch: ContainerWatcher;
   /**
    * Number of idle sandboxes (pause containers that hold a network namespace) to create in advance.
    */
@@ -56,7 +56,7 @@ export function canUseSandbox(
  * pool is derived from the engine's state, so agent and engine restarts need no special handling.
  */
 export class SandboxPool {
-  readonly #options: SandboxOptions;
+  readonly #options: SandboxPoolOptions;
   readonly #stop = new AbortController();
   readonly #maintenance: Promise<void>;
   #spare: string[] = [];
@@ -69,7 +69,7 @@ export class SandboxPool {
   #starting = 0;
   #imageCheck: Promise<void> | undefined;
 
-  constructor(scope: Scope, options: SandboxOptions) {
+  constructor(scope: Scope, options: SandboxPoolOptions) {
     this.#options = options;
     scope.signal.addEventListener("abort", () => this.#stop.abort(), { once: true });
     this.#maintenance = this.#maintain(this.#stop.signal);
@@ -147,7 +147,7 @@ export class SandboxPool {
   }
 
   #changed(): void {
-    this.#busyUntil = this.#options.clock.now() + SANDBOX_IDLE_MS;
+    this.#busyUntil = this.#options.clock.now() + SANDBOX_POOL_RESIZE_DELAY_MS;
     this.#options.watch.notify(LABEL_SANDBOX);
   }
 
@@ -158,7 +158,7 @@ export class SandboxPool {
     while (!signal.aborted) {
       try {
         if (this.#starting > 0 || this.#busyUntil > clock.now())
-          await pause(clock, SANDBOX_IDLE_MS / 2, signal);
+          await sleepUnlessAborted(clock, SANDBOX_POOL_RESIZE_DELAY_MS / 2, signal);
         else if (!(await this.#step(signal))) await changes.next(signal);
       } catch (error) {
         crashOnBug(error);
@@ -167,7 +167,11 @@ export class SandboxPool {
           logger.warn("Cannot keep sandboxes ready; tasks start without them", {
             error: getErrorMessage(error),
           });
-        await pause(clock, isTransient(error) ? SANDBOX_IDLE_MS : SANDBOX_RETRY_MS, signal);
+        await sleepUnlessAborted(
+          clock,
+          isTransient(error) ? SANDBOX_POOL_RESIZE_DELAY_MS : SANDBOX_RETRY_MS,
+          signal,
+        );
       }
     }
   }
@@ -256,7 +260,11 @@ export class SandboxPool {
       if (!(error instanceof DockerApiError && (error.status === 404 || error.status === 409)))
         throw error;
       if (error.status === 409)
-        await pause(this.#options.clock, SANDBOX_IDLE_MS, this.#stop.signal);
+        await sleepUnlessAborted(
+          this.#options.clock,
+          SANDBOX_POOL_RESIZE_DELAY_MS,
+          this.#stop.signal,
+        );
     }
     this.#used.delete(id);
   }

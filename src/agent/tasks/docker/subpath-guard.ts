@@ -1,18 +1,18 @@
-import type { Engine } from "../../../lib/docker-client/index.ts";
-import type { Files } from "../../../lib/platform/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import type { FileSystem } from "../../../lib/platform/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { LABEL_SANDBOX } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
-import { withTaskError } from "./errors.ts";
+import { wrapDockerErrors } from "./errors.ts";
 
 /** A subpath that is bind-mounted from a volume's directory on the host. */
-export interface BoundSubpath {
+export interface SubpathBindMount {
   readonly volume: string;
   readonly hostPath: string;
 }
 
-export interface PausedList {
-  readonly files: Pick<Files, "read" | "replace" | "remove">;
+export interface PausedContainersFile {
+  readonly files: Pick<FileSystem, "read" | "replace" | "remove">;
   /** A file with the IDs of the paused containers, so that a crash does not leave them paused. */
   readonly path: string;
 }
@@ -23,8 +23,8 @@ export interface PausedList {
  * replace a directory with a symbolic link, which the engine would follow on the host.
  */
 export class SubpathGuard {
-  readonly #engine: Engine;
-  readonly #list: PausedList;
+  readonly #engine: DockerClient;
+  readonly #list: PausedContainersFile;
   readonly #unguardedStarts = new Set<Promise<unknown>>();
   #guardedStart: Promise<unknown> = Promise.resolve();
   /**
@@ -33,7 +33,7 @@ export class SubpathGuard {
    */
   #mayHavePaused = true;
 
-  constructor(engine: Engine, list: PausedList) {
+  constructor(engine: DockerClient, list: PausedContainersFile) {
     this.#engine = engine;
     this.#list = list;
   }
@@ -42,7 +42,7 @@ export class SubpathGuard {
    * Calls `start` to start a container. If the container mounts subpaths, the call runs
    * exclusively, and all containers that could modify those subpaths are paused until it finishes.
    */
-  async run(subpaths: readonly BoundSubpath[], start: () => Promise<unknown>): Promise<void> {
+  async run(subpaths: readonly SubpathBindMount[], start: () => Promise<unknown>): Promise<void> {
     if (subpaths.length > 0) return this.#runExclusively(() => this.#whilePaused(subpaths, start));
     const started = Promise.allSettled([this.#guardedStart]).then(start);
     this.#unguardedStarts.add(started);
@@ -64,7 +64,7 @@ export class SubpathGuard {
   }
 
   async #whilePaused(
-    subpaths: readonly BoundSubpath[],
+    subpaths: readonly SubpathBindMount[],
     start: () => Promise<unknown>,
   ): Promise<void> {
     await this.#resume();
@@ -81,7 +81,7 @@ export class SubpathGuard {
         const pause = () =>
           this.#engine.request({ method: "POST", path: `/containers/${id}/pause` });
         // The container has exited meanwhile.
-        await withTaskError(pause, { ignoredStatuses: [404, 409] });
+        await wrapDockerErrors(pause, { ignoredStatuses: [404, 409] });
       }
       await start();
     } finally {
@@ -100,7 +100,7 @@ export class SubpathGuard {
 }
 
 /** Reports whether a listed container can write to a directory above one of the subpaths. */
-function canModify(container: JsonObject, subpaths: readonly BoundSubpath[]): boolean {
+function canModify(container: JsonObject, subpaths: readonly SubpathBindMount[]): boolean {
   const { Mounts } = container;
   if (!isJsonArray(Mounts) || LABEL_SANDBOX in getObjectField(container, "Labels")) return false;
   return Mounts.filter(isJsonObject).some(({ RW, Name, Source }) =>

@@ -1,4 +1,4 @@
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import {
   type ContainerSpec,
   listContainers,
@@ -8,24 +8,24 @@ import {
 import { TaskError } from "../errors.ts";
 import { expandTemplates } from "../expand-spec.ts";
 import type { SandboxDriver, TaskAssignment, TaskSandbox } from "../interfaces.ts";
-import type { TaskFiles } from "../payloads.ts";
+import type { TaskFileStore } from "../payloads.ts";
 import { buildTaskSandboxConfig } from "./container.ts";
-import { withTaskError } from "./errors.ts";
-import { type ContainerMounts, toJson } from "./mounts.ts";
+import { wrapDockerErrors } from "./errors.ts";
+import { type ContainerMountBuilder, mountToJson } from "./mounts.ts";
 import { getSandboxName } from "./names.ts";
-import type { ContainerNetworkConfig, EngineNetworks } from "./networks.ts";
+import type { ContainerNetworkConfig, DockerNetworkManager } from "./networks.ts";
 import { createContainer, removeContainer } from "./operations.ts";
 import type { SandboxPool } from "./sandboxes.ts";
-import { VOLUMES_DIRECTORY, VolumeAccess } from "./volume-access.ts";
-import type { EngineVolumes } from "./volumes.ts";
+import { VOLUMES_DIRECTORY, VolumeFileAccessor } from "./volume-access.ts";
+import type { DockerVolumeManager } from "./volumes.ts";
 
-export interface TaskSandboxOptions {
-  readonly engine: Engine;
+export interface DockerSandboxDriverOptions {
+  readonly engine: DockerClient;
   readonly pool: SandboxPool;
-  readonly networks: EngineNetworks;
-  readonly volumes: EngineVolumes;
-  readonly mounts: ContainerMounts;
-  readonly files: TaskFiles;
+  readonly networks: DockerNetworkManager;
+  readonly volumes: DockerVolumeManager;
+  readonly mounts: ContainerMountBuilder;
+  readonly files: TaskFileStore;
   node(): Promise<NodeDescription>;
   /**
    * Removes the containers that this agent ran under an earlier node ID, to free their ports,
@@ -40,10 +40,10 @@ const NO_NETWORK: ContainerNetworkConfig = { mode: "none", endpoints: [], nameSe
  * Creates dedicated sandboxes for tasks. A dedicated sandbox runs the same idle process as a pooled
  * sandbox, but has the task's labels, networks, ports and volumes.
  */
-export class TaskSandboxes implements SandboxDriver {
-  readonly #options: TaskSandboxOptions;
+export class DockerSandboxDriver implements SandboxDriver {
+  readonly #options: DockerSandboxDriverOptions;
 
-  constructor(options: TaskSandboxOptions) {
+  constructor(options: DockerSandboxDriverOptions) {
     this.#options = options;
   }
 
@@ -65,10 +65,10 @@ export class TaskSandboxes implements SandboxDriver {
     const taskVolumes = await volumes.create(work);
     await this.#create(work, { taskVolumes, attachments: await networks.attach(work), signal });
     const start = { method: "POST", path: `/containers/${name}/start`, signal };
-    await withTaskError(() => pool.pauseDuring(engine.request(start)), {
+    await wrapDockerErrors(() => pool.pauseDuring(engine.request(start)), {
       prefix: "starting the sandbox failed: ",
     });
-    const access = new VolumeAccess(engine, name);
+    const access = new VolumeFileAccessor(engine, name);
     for (const volume of taskVolumes)
       await access.setPermissions(volume, work.task.spec.VolumeGroup);
     const sandbox = await this.find(work);
@@ -111,7 +111,7 @@ export class TaskSandboxes implements SandboxDriver {
     const body = buildTaskSandboxConfig(task, {
       base: await pool.prepareConfig(),
       spec: attachments === NO_NETWORK ? undefined : expandTemplates(work, node).spec,
-      mounts: [...new Map(held.map((mount) => [mount.Source, toJson(mount)])).values()],
+      mounts: [...new Map(held.map((mount) => [mount.Source, mountToJson(mount)])).values()],
       attachments,
     });
     const { endpoints } = attachments;

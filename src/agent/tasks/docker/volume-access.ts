@@ -1,6 +1,6 @@
 import { buffer } from "node:stream/consumers";
 import { extract, pack } from "tar-stream";
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { TaskError } from "../errors.ts";
@@ -28,11 +28,11 @@ interface Attributes {
  * Inspects and changes volumes through the engine's archive API and a sandbox that mounts them.
  * This needs no privileges on the host, and the engine confines all paths to the sandbox.
  */
-export class VolumeAccess {
-  readonly #engine: Engine;
+export class VolumeFileAccessor {
+  readonly #engine: DockerClient;
   readonly #sandbox: string;
 
-  constructor(engine: Engine, sandbox: string) {
+  constructor(engine: DockerClient, sandbox: string) {
     this.#engine = engine;
     this.#sandbox = sandbox;
   }

@@ -1,4 +1,4 @@
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { TaskVolume, VolumeRow } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
@@ -6,10 +6,10 @@ import { listMountedVolumes } from "../file-volumes.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { LABEL_NODE_ID, LABEL_TASK_ID } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
-import { withTaskError } from "./errors.ts";
+import { wrapDockerErrors } from "./errors.ts";
 import { getPersistentVolumeName, getScratchVolumeName } from "./names.ts";
 import { removeContainer } from "./operations.ts";
-import type { ContainerWatch } from "./watch.ts";
+import type { ContainerWatcher } from "./watch.ts";
 
 /** The body of `POST /volumes/create`. */
 type VolumeSettings = JsonObject & { readonly Name: string };
@@ -47,12 +47,12 @@ export function getVolumeSettings(
 }
 
 /** Manages the Docker volumes that back the scratch and persistent volumes of tasks. */
-export class EngineVolumes {
-  readonly #engine: Engine;
-  readonly #watch: ContainerWatch;
+export class DockerVolumeManager {
+  readonly #engine: DockerClient;
+  readonly #watch: ContainerWatcher;
   readonly #nodeId: string;
 
-  constructor(engine: Engine, watch: ContainerWatch, nodeId: string) {
+  constructor(engine: DockerClient, watch: ContainerWatcher, nodeId: string) {
     this.#engine = engine;
     this.#watch = watch;
     this.#nodeId = nodeId;
@@ -64,7 +64,7 @@ export class EngineVolumes {
       .filter(({ Files }) => Files === undefined)
       .map((volume) => getVolumeSettings(work, volume));
     for (const body of settings)
-      await withTaskError(() =>
+      await wrapDockerErrors(() =>
         this.#engine.request({ method: "POST", path: "/volumes/create", body }),
       );
     return settings.map(({ Name }) => Name);
@@ -97,14 +97,16 @@ export class EngineVolumes {
 
   async #remove(name: string): Promise<void> {
     const call = { method: "DELETE", path: `/volumes/${encodeURIComponent(name)}` };
-    await withTaskError(() => this.#engine.request(call), { ignoredStatuses: [404] });
+    await wrapDockerErrors(() => this.#engine.request(call), { ignoredStatuses: [404] });
   }
 
   async #listScratch(label: string): Promise<readonly JsonObject[]> {
     const filters = JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#nodeId}`, label] });
     const call = { method: "GET", path: `/volumes?filters=${encodeURIComponent(filters)}` };
     // A Docker socket proxy may forbid the volumes API. Treat a 403 response as an empty list.
-    const listed = await withTaskError(() => this.#engine.object(call), { ignoredStatuses: [403] });
+    const listed = await wrapDockerErrors(() => this.#engine.object(call), {
+      ignoredStatuses: [403],
+    });
     const volumes = listed?.["Volumes"];
     return isJsonArray(volumes) ? volumes.filter(isJsonObject) : [];
   }

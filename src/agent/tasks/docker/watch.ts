@@ -1,4 +1,4 @@
-import { type Engine, followEvents } from "../../../lib/docker-client/index.ts";
+import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
@@ -6,8 +6,8 @@ import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 import { getSandboxId } from "./container-state.ts";
 import { findTaskId } from "./ownership.ts";
 
-export interface WatchOptions {
-  readonly engine: Engine;
+export interface ContainerWatcherOptions {
+  readonly engine: DockerClient;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -24,15 +24,15 @@ export interface TaskContainer {
 }
 
 /** Lists this node's task containers and notifies subscribers of their events. */
-export class ContainerWatch {
-  readonly #options: WatchOptions;
+export class ContainerWatcher {
+  readonly #options: ContainerWatcherOptions;
   readonly #subscribers = new Map<string, Set<ContainerSubscription>>();
 
-  constructor(scope: Scope, options: WatchOptions) {
+  constructor(scope: Scope, options: ContainerWatcherOptions) {
     this.#options = options;
     const { engine, clock, logger, nodeId } = options;
     scope.spawn("engine events", (signal) =>
-      followEvents(engine, {
+      followDockerEvents(engine, {
         clock,
         signal,
         filters: {

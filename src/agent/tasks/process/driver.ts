@@ -1,56 +1,65 @@
 import type {
-  Cgroups,
+  CgroupManager,
   Clock,
-  DetachedProcesses,
-  Files,
-  GrowingFiles,
-  HeldProcess,
+  DetachedProcessRunner,
+  FileSystem,
+  LogFileAccessor,
   Logger,
   Network,
-  Processes,
-  Random,
+  ProcessRunner,
+  RandomSource,
   SupervisedTask,
+  SuspendedProcess,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   type ContainerSpec,
   getUnsupportedProcessOptions,
-  isSupervised,
   type LogLine,
   type MissingCapabilities,
+  needsContainerSupervisor,
   type TaskRow,
 } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import { getContainerSpec } from "../expand-spec.ts";
 import type {
-  ActionLimits,
-  RunAssignment,
-  RunLogOptions,
+  ActionTimeoutOptions,
+  ContainerAssignment,
+  ContainerAttemptLogOptions,
   TaskAssignment,
   TaskDriver,
   TaskExit,
   TaskRuntimeInfo,
 } from "../interfaces.ts";
-import { HEALTH_OUTPUT_BYTES, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
-import { buildExecContext, type ExecContextOptions, withOptionalData } from "./exec-context.ts";
+import { HEALTH_CHECK_OUTPUT_MAX_BYTES, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
+import {
+  buildExecContext,
+  type ExecContextOptions,
+  markEnvSourcesOptional,
+} from "./exec-context.ts";
 import { getHealthCheckCommand, ProcessHealthChecker } from "./health.ts";
-import { ProcessOutput } from "./output.ts";
-import { ProcessPorts } from "./ports.ts";
-import { getProcessId, getTaskIdOf, type ProcessRecord, TaskDirectory } from "./record.ts";
-import { listPorts, ProcessSandboxes } from "./sandboxes.ts";
-import { applyLimits, writePayloads } from "./setup.ts";
+import { ProcessLogManager } from "./output.ts";
+import { ProcessPortAllocator } from "./ports.ts";
+import {
+  getProcessId,
+  getTaskIdFromProcessId,
+  type ProcessRecord,
+  TaskDirectory,
+} from "./record.ts";
+import { listMainProcessPorts, ProcessSandboxDriver } from "./sandboxes.ts";
+import { applyCgroupLimits, writeSecretsAndConfigs } from "./setup.ts";
 
 export interface ProcessDriverOptions extends ExecContextOptions {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly logger: Logger;
-  readonly files: Files;
+  readonly files: FileSystem;
   readonly network: Network;
-  readonly detached: DetachedProcesses;
-  readonly processes: Processes;
-  readonly limitedGroups: Cgroups;
-  readonly growingFiles: GrowingFiles;
+  readonly detached: DetachedProcessRunner;
+  readonly processes: ProcessRunner;
+  readonly limitedGroups: CgroupManager;
+  readonly growingFiles: LogFileAccessor;
   /** Parent of the per-task directories. */
   readonly directory: string;
 }
@@ -64,22 +73,23 @@ const START_FAILED = "starting process failed: ";
  * task.
  */
 export class ProcessDriver implements TaskDriver {
-  readonly sandboxes: ProcessSandboxes;
+  readonly sandboxes: ProcessSandboxDriver;
   readonly #options: ProcessDriverOptions;
-  readonly #ports: ProcessPorts;
+  readonly #ports: ProcessPortAllocator;
   /** Keyed by `getProcessId`. */
-  readonly #outputs = new Map<string, ProcessOutput>();
+  readonly #outputs = new Map<string, ProcessLogManager>();
 
   constructor(options: ProcessDriverOptions) {
     this.#options = options;
-    this.#ports = new ProcessPorts(options);
-    this.sandboxes = new ProcessSandboxes(options.files, options.directory, this.#ports);
+    this.#ports = new ProcessPortAllocator(options);
+    this.sandboxes = new ProcessSandboxDriver(options.files, options.directory, this.#ports);
   }
 
   async validate({ id, spec }: TaskRow): Promise<void> {
     const options = getUnsupportedProcessOptions(spec).join(", ");
     if (options === "") return;
-    if (isSupervised(spec)) throw new TaskError(`a process does not support ${options}`);
+    if (needsContainerSupervisor(spec))
+      throw new TaskError(`a process does not support ${options}`);
     // Log a warning instead of failing. The API rejects these options, but services created by an
     // earlier version may have them and must keep running.
     this.#options.logger.warn("Ignoring options that do not apply to a process", {
@@ -122,7 +132,7 @@ export class ProcessDriver implements TaskDriver {
   async ended(work: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
     const id = getProcessId(work);
     const record = await this.#taskDirectory(id).read();
-    if (record === undefined) throw new TaskError("The folder of the task was removed");
+    if (record === undefined) throw new TaskError("The directory of the task was removed");
     const failure = await this.#whileAlive(id, { record, signal }, (over) => {
       const unhealthy = this.#health(work)?.waitUntilUnhealthy(over);
       return unhealthy ?? this.#options.detached.ended(record, over).then(() => undefined);
@@ -153,13 +163,24 @@ export class ProcessDriver implements TaskDriver {
   async exec(
     work: TaskAssignment,
     command: readonly string[],
-    { timeoutMs, signal }: ActionLimits,
+    { timeoutMs, signal }: ActionTimeoutOptions,
   ): Promise<string | undefined> {
     try {
       const { ports = [] } = (await this.#taskDirectory(getProcessId(work)).read()) ?? {};
-      const { context } = await buildExecContext(withOptionalData(work), ports, this.#options);
+      const { context } = await buildExecContext(
+        markEnvSourcesOptional(work),
+        ports,
+        this.#options,
+      );
       const { env, ...place } = context;
-      const request = { command, env, place, timeoutMs, keepBytes: HEALTH_OUTPUT_BYTES, signal };
+      const request = {
+        command,
+        env,
+        place,
+        timeoutMs,
+        keepBytes: HEALTH_CHECK_OUTPUT_MAX_BYTES,
+        signal,
+      };
       const { exitCode, timedOut, output } = await this.#options.processes.run(request);
       if (exitCode === 0) return undefined;
       if (timedOut) return `no answer within ${timeoutMs / 1000} s`;
@@ -171,7 +192,7 @@ export class ProcessDriver implements TaskDriver {
 
   logs(
     task: TaskRow,
-    request: RunLogOptions,
+    request: ContainerAttemptLogOptions,
     signal: AbortSignal,
   ): AsyncIterable<readonly LogLine[]> {
     const id = getProcessId({ task, run: request.run });
@@ -182,20 +203,20 @@ export class ProcessDriver implements TaskDriver {
     return this.#output(id).lines(request, { isOver, signal });
   }
 
-  removeRun(work: RunAssignment): Promise<void> {
+  removeRun(work: ContainerAssignment): Promise<void> {
     return this.#removeProcess(getProcessId(work));
   }
 
   async remove(taskId: string): Promise<void> {
     for (const id of await this.#options.files.list(this.#options.directory))
-      if (id !== taskId && getTaskIdOf(id) === taskId) await this.#removeProcess(id);
+      if (id !== taskId && getTaskIdFromProcessId(id) === taskId) await this.#removeProcess(id);
     await this.sandboxes.release(taskId);
     await this.#removeProcess(taskId);
   }
 
   async listTaskIds(): Promise<readonly string[]> {
     const processIds = await this.#options.files.list(this.#options.directory);
-    return [...new Set(processIds.map(getTaskIdOf))];
+    return [...new Set(processIds.map(getTaskIdFromProcessId))];
   }
 
   async keepNetworks(): Promise<void> {
@@ -228,16 +249,16 @@ export class ProcessDriver implements TaskDriver {
     const { detached, taskFiles } = this.#options;
     const id = getProcessId(work);
     const directory = this.#taskDirectory(id);
-    let held: HeldProcess | undefined;
+    let held: SuspendedProcess | undefined;
     let ports: ProcessRecord["ports"] = [];
     try {
       if (work.run === undefined)
-        ports = await this.#ports.take(listPorts(work.task), getContainerSpec(work));
+        ports = await this.#ports.take(listMainProcessPorts(work.task), getContainerSpec(work));
       const { context, expansion } = await buildExecContext(work, ports, this.#options);
-      await writePayloads(work, expansion, { taskFiles, user: context.user });
+      await writeSecretsAndConfigs(work, expansion, { taskFiles, user: context.user });
       const command = [...(expansion.spec.Command ?? []), ...(expansion.spec.Args ?? [])];
       held = await detached.start({ ...context, command, directory: directory.path });
-      await applyLimits(work, held.mainPid, this.#options);
+      await applyCgroupLimits(work, held.mainPid, this.#options);
       const record = {
         pid: held.pid,
         identity: held.identity,
@@ -388,11 +409,11 @@ export class ProcessDriver implements TaskDriver {
     return { ...same, pid: 0, exitCode: exitCode ?? KILLED_EXIT_CODE };
   }
 
-  #output(taskId: string): ProcessOutput {
+  #output(taskId: string): ProcessLogManager {
     const { clock, growingFiles: files } = this.#options;
     const output =
       this.#outputs.get(taskId) ??
-      new ProcessOutput({ clock, files, directory: this.#taskDirectory(taskId).path });
+      new ProcessLogManager({ clock, files, directory: this.#taskDirectory(taskId).path });
     this.#outputs.set(taskId, output);
     return output;
   }

@@ -1,5 +1,5 @@
-import type { Account } from "../../../lib/platform/index.ts";
-import { type PortConfig, type TaskRow, taskName } from "../../../model/index.ts";
+import type { UserAccount } from "../../../lib/platform/index.ts";
+import { buildTaskName, type PortConfig, type TaskRow } from "../../../model/index.ts";
 import { buildGenericResourceEnv } from "../docker/container.ts";
 import type { ExpandedSpec } from "../expand-spec.ts";
 
@@ -20,14 +20,14 @@ const INHERITED_VARIABLES = [
   "TMPDIR",
 ];
 
-export interface EnvironmentOptions {
+export interface ProcessEnvironmentOptions {
   /** The agent's environment. */
   readonly own: Readonly<Record<string, string | undefined>>;
   readonly ports: readonly PortConfig[];
   /** The port that becomes `PORT`. */
   readonly mainPort: PortConfig | undefined;
   /** The account to run as, or `undefined` for the agent's user. */
-  readonly user: Account | undefined;
+  readonly user: UserAccount | undefined;
   /** The directory of the task's secrets and configs, if it has any. */
   readonly files: string | undefined;
 }
@@ -39,7 +39,7 @@ export function buildDefaultEnvironment({
   mainPort,
   user,
   files,
-}: EnvironmentOptions): Readonly<Record<string, string>> {
+}: ProcessEnvironmentOptions): Readonly<Record<string, string>> {
   const env: Record<string, string> = {};
   for (const name of INHERITED_VARIABLES) {
     const value = own[name];
@@ -65,7 +65,7 @@ export function buildProcessEnvironment(
 ): Readonly<Record<string, string>> {
   // `__proto__` is a valid name.
   const env: Record<string, string> = Object.assign(Object.create(null), defaults);
-  env["HOSTNAME"] = spec.Hostname || taskName(task);
+  env["HOSTNAME"] = spec.Hostname || buildTaskName(task);
   for (const line of [...(spec.Env ?? []), ...buildGenericResourceEnv(task)]) {
     const at = line.indexOf("=");
     if (at < 0) delete env[line];

@@ -1,8 +1,8 @@
 import type {
-  Account,
-  Accounts,
   ProcessContext,
   ProcessRestrictions,
+  UserAccount,
+  UserDatabase,
 } from "../../../lib/platform/index.ts";
 import {
   type ContainerSpec,
@@ -13,14 +13,14 @@ import {
 import { TaskError } from "../errors.ts";
 import { type ExpandedSpec, expandTaskSpec, getContainerSpec } from "../expand-spec.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { listPayloads, type TaskFiles } from "../payloads.ts";
+import { listSecretAndConfigFiles, type TaskFileStore } from "../payloads.ts";
 import { buildDefaultEnvironment, buildProcessEnvironment } from "./environment.ts";
 import { getProcessId } from "./record.ts";
-import { findOwnPort } from "./sandboxes.ts";
+import { findFirstDeclaredPort } from "./sandboxes.ts";
 
 export interface ExecContextOptions {
-  readonly accounts: Accounts;
-  readonly taskFiles: TaskFiles;
+  readonly accounts: UserDatabase;
+  readonly taskFiles: TaskFileStore;
   /** The default working directory. */
   readonly workingDirectory: string;
   /** The agent's own environment. */
@@ -48,7 +48,7 @@ export async function buildExecContext(
   const { VolumeGroup } = task.spec;
   const groups = [...(spec.Groups ?? []), ...(VolumeGroup === undefined ? [] : [`${VolumeGroup}`])];
   const agentUid = taskFiles.fixedOwner?.uid ?? 0;
-  const findUser = (name: string): Promise<Account> => accounts.find(name, groups);
+  const findUser = (name: string): Promise<UserAccount> => accounts.find(name, groups);
   const named = spec.User ? await findUser(spec.User.replace(/^:/, `${agentUid}:`)) : undefined;
   const user = named ?? (groups.length === 0 ? undefined : await findUser(String(agentUid)));
   if (spec.RunAsNonRoot === true && (user?.uid ?? agentUid) === 0)
@@ -57,9 +57,10 @@ export async function buildExecContext(
   const defaults = buildDefaultEnvironment({
     own,
     ports: run?.sandbox.ports ?? ownPorts,
-    mainPort: run === undefined ? ownPorts[0] : findOwnPort({ ...work, run }),
+    mainPort: run === undefined ? ownPorts[0] : findFirstDeclaredPort({ ...work, run }),
     user: named,
-    files: listPayloads(spec).length === 0 ? undefined : await taskFiles.getDirectory(id),
+    files:
+      listSecretAndConfigFiles(spec).length === 0 ? undefined : await taskFiles.getDirectory(id),
   });
   const expansion = expandTaskSpec(work, await node(), defaults);
   const context = {
@@ -75,7 +76,7 @@ export async function buildExecContext(
  * Marks all secret and config references in the environment as optional, so that probes keep
  * working after a secret or config is deleted.
  */
-export function withOptionalData(work: TaskAssignment): TaskAssignment {
+export function markEnvSourcesOptional(work: TaskAssignment): TaskAssignment {
   if (work.run === undefined) return work;
   const EnvSources = (work.run.spec.EnvSources ?? []).map((source) =>
     source.Data === undefined ? source : { ...source, Data: { ...source.Data, Optional: true } },

@@ -1,4 +1,4 @@
-import { type Clock, pause } from "../../../lib/platform/index.ts";
+import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import type { Healthcheck } from "../../../model/index.ts";
 import {
   HEALTH_INTERVAL_MS,
@@ -16,7 +16,7 @@ export function getHealthCheckCommand({
   return kind === "CMD-SHELL" ? ["/bin/sh", "-c", rest.join(" ")] : rest;
 }
 
-export interface HealthOptions {
+export interface ProcessHealthCheckerOptions {
   readonly clock: Clock;
   readonly check: Healthcheck;
   /** Runs the check once. Returns the failure reason, or `undefined` if healthy. */
@@ -25,12 +25,12 @@ export interface HealthOptions {
 
 /** Runs a process's health check periodically. */
 export class ProcessHealthChecker {
-  readonly #options: HealthOptions;
+  readonly #options: ProcessHealthCheckerOptions;
   readonly #intervalMs: number;
   readonly #timeoutMs: number;
   readonly #retries: number;
 
-  constructor(options: HealthOptions) {
+  constructor(options: ProcessHealthCheckerOptions) {
     const { Interval: interval, Timeout: timeout, Retries: retries } = options.check;
     this.#options = options;
     this.#intervalMs = interval ? interval / 1e6 : HEALTH_INTERVAL_MS;
@@ -50,7 +50,7 @@ export class ProcessHealthChecker {
       const failure = await this.#options.probe(this.#timeoutMs, signal);
       if (failure === undefined || signal.aborted) return undefined;
       if (clock.now() >= end) return failure;
-      await pause(clock, Math.min(this.#intervalMs, HEALTH_START_INTERVAL_MS), signal);
+      await sleepUnlessAborted(clock, Math.min(this.#intervalMs, HEALTH_START_INTERVAL_MS), signal);
     }
   }
 
@@ -60,7 +60,7 @@ export class ProcessHealthChecker {
    */
   async waitUntilUnhealthy(signal: AbortSignal): Promise<string | undefined> {
     for (let failures = 0; !signal.aborted; ) {
-      await pause(this.#options.clock, this.#intervalMs, signal);
+      await sleepUnlessAborted(this.#options.clock, this.#intervalMs, signal);
       const failure = signal.aborted
         ? undefined
         : await this.#options.probe(this.#timeoutMs, signal);

@@ -1,11 +1,15 @@
-import { type Clock, type GrowingFiles, pause } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type LogFileAccessor,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
 import {
-  OUTPUT_FALLBACK_POLL_MS,
-  OUTPUT_POLL_MS,
-  OUTPUT_TIMESTAMP_INTERVAL_MS,
+  LOG_POLL_INTERVAL_MS,
+  LOG_TIMESTAMP_INTERVAL_MS,
+  LOG_WATCH_RESYNC_INTERVAL_MS,
 } from "../limits.ts";
-import { StreamFile } from "./stream-file.ts";
+import { RotatingStreamLog } from "./stream-file.ts";
 
 const LINE_END = 10;
 /** Log file names in a task's directory, by stream. */
@@ -13,9 +17,9 @@ const FILES = { stdout: "output", stderr: "errors" } as const;
 type Stream = keyof typeof FILES;
 const STREAMS: readonly Stream[] = ["stdout", "stderr"];
 
-export interface OutputOptions {
+export interface ProcessLogManagerOptions {
   readonly clock: Clock;
-  readonly files: GrowingFiles;
+  readonly files: LogFileAccessor;
   /** The task's directory. */
   readonly directory: string;
 }
@@ -25,14 +29,14 @@ export interface OutputOptions {
  * logging does not depend on the agent. All readers and the rotation loop must share one instance
  * of this class.
  */
-export class ProcessOutput {
-  readonly #options: OutputOptions;
-  readonly #files: Readonly<Record<Stream, StreamFile>>;
+export class ProcessLogManager {
+  readonly #options: ProcessLogManagerOptions;
+  readonly #files: Readonly<Record<Stream, RotatingStreamLog>>;
 
-  constructor(options: OutputOptions) {
+  constructor(options: ProcessLogManagerOptions) {
     this.#options = options;
-    const openStreamFile = (stream: Stream): StreamFile =>
-      new StreamFile(options, `${options.directory}/${FILES[stream]}`);
+    const openStreamFile = (stream: Stream): RotatingStreamLog =>
+      new RotatingStreamLog(options, `${options.directory}/${FILES[stream]}`);
     this.#files = { stdout: openStreamFile("stdout"), stderr: openStreamFile("stderr") };
   }
 
@@ -43,7 +47,7 @@ export class ProcessOutput {
     for (let isOver = false; ; ) {
       for (const stream of STREAMS) await this.#files[stream].recordTimestamp();
       if (isOver) return;
-      await pause(clock, OUTPUT_TIMESTAMP_INTERVAL_MS, signal);
+      await sleepUnlessAborted(clock, LOG_TIMESTAMP_INTERVAL_MS, signal);
       await changes.next(signal);
       isOver = signal.aborted; // Run once more to capture the final output.
     }
@@ -100,7 +104,7 @@ class OutputWatcher implements Disposable {
   #hasChanged = false;
   #wake: () => void = () => undefined;
 
-  constructor({ clock, files, directory }: OutputOptions) {
+  constructor({ clock, files, directory }: ProcessLogManagerOptions) {
     this.#clock = clock;
     this.#watching = files.watch(directory, () => {
       this.#hasChanged = true;
@@ -119,9 +123,9 @@ class OutputWatcher implements Disposable {
       this.#wake = () => waiting.abort();
       signal.addEventListener("abort", this.#wake, { once: true });
       if (signal.aborted) waiting.abort();
-      await pause(
+      await sleepUnlessAborted(
         this.#clock,
-        this.#watching === undefined ? OUTPUT_POLL_MS : OUTPUT_FALLBACK_POLL_MS,
+        this.#watching === undefined ? LOG_POLL_INTERVAL_MS : LOG_WATCH_RESYNC_INTERVAL_MS,
         waiting.signal,
       );
       signal.removeEventListener("abort", this.#wake);
@@ -133,12 +137,12 @@ class OutputWatcher implements Disposable {
 /** Reads one stream incrementally. */
 class StreamReader {
   readonly #clock: Clock;
-  readonly #file: StreamFile;
+  readonly #file: RotatingStreamLog;
   readonly #stream: Stream;
   /** Offset of the next line, or `undefined` before the first read. */
   #next: number | undefined;
 
-  constructor(clock: Clock, file: StreamFile, stream: Stream) {
+  constructor(clock: Clock, file: RotatingStreamLog, stream: Stream) {
     this.#clock = clock;
     this.#file = file;
     this.#stream = stream;

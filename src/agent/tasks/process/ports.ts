@@ -1,16 +1,16 @@
-import { type Network, parseAddress, type Random } from "../../../lib/platform/index.ts";
+import { type Network, parseAddress, type RandomSource } from "../../../lib/platform/index.ts";
 import type { ContainerSpec, PortConfig } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
-import { PROCESS_PORT_FIRST, PROCESS_PORT_LAST } from "../limits.ts";
+import { PROCESS_PORT_RANGE_END, PROCESS_PORT_RANGE_START } from "../limits.ts";
 
 /** Allocates unique host ports to process tasks. */
-export class ProcessPorts {
+export class ProcessPortAllocator {
   readonly #network: Network;
-  readonly #random: Random;
+  readonly #random: RandomSource;
   /** Allocated ports, tracked because their processes may not be listening yet. */
   readonly #allocated = new Set<number>();
 
-  constructor({ network, random }: { readonly network: Network; readonly random: Random }) {
+  constructor({ network, random }: { readonly network: Network; readonly random: RandomSource }) {
     this.#network = network;
     this.#random = random;
   }
@@ -62,16 +62,17 @@ export class ProcessPorts {
   }
 
   async #allocateFree(): Promise<number> {
-    for (let tries = 0; tries <= PROCESS_PORT_LAST - PROCESS_PORT_FIRST; tries++) {
+    for (let tries = 0; tries <= PROCESS_PORT_RANGE_END - PROCESS_PORT_RANGE_START; tries++) {
       const port =
-        PROCESS_PORT_FIRST + this.#random.int(PROCESS_PORT_LAST - PROCESS_PORT_FIRST + 1);
+        PROCESS_PORT_RANGE_START +
+        this.#random.int(PROCESS_PORT_RANGE_END - PROCESS_PORT_RANGE_START + 1);
       if (this.#allocated.has(port)) continue;
       this.#allocated.add(port);
       if (await this.#isFree(port)) return port;
       this.#allocated.delete(port);
     }
     throw new TaskError(
-      `no port between ${PROCESS_PORT_FIRST} and ${PROCESS_PORT_LAST} is free on this node`,
+      `no port between ${PROCESS_PORT_RANGE_START} and ${PROCESS_PORT_RANGE_END} is free on this node`,
     );
   }
 

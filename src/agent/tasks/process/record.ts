@@ -1,8 +1,8 @@
-import type { DetachedProcess, Files } from "../../../lib/platform/index.ts";
+import type { DetachedProcess, FileSystem } from "../../../lib/platform/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { PortConfig, TaskRow } from "../../../model/index.ts";
-import type { RunId } from "../interfaces.ts";
+import type { ContainerAttemptId } from "../interfaces.ts";
 
 /** The persisted state of a process, which the agent needs after a restart. */
 export interface ProcessRecord extends DetachedProcess {
@@ -17,21 +17,21 @@ export function getProcessId({
   run,
 }: {
   readonly task: TaskRow;
-  readonly run?: RunId | undefined;
+  readonly run?: ContainerAttemptId | undefined;
 }): string {
   return run === undefined ? task.id : `${task.id}.${encodeURIComponent(run.name)}.${run.number}`;
 }
 
-export function getTaskIdOf(processId: string): string {
+export function getTaskIdFromProcessId(processId: string): string {
   return processId.split(".", 1)[0] ?? "";
 }
 
 /** The directory that holds all of a task's local state except its secrets and configs. */
 export class TaskDirectory {
   readonly path: string;
-  readonly #files: Files;
+  readonly #files: FileSystem;
 
-  constructor(files: Files, parent: string, taskId: string) {
+  constructor(files: FileSystem, parent: string, taskId: string) {
     this.#files = files;
     this.path = `${parent}/${taskId}`;
   }

@@ -1,4 +1,4 @@
-import type { Files } from "../../../lib/platform/index.ts";
+import type { FileSystem } from "../../../lib/platform/index.ts";
 import { isJsonArray } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import {
@@ -7,20 +7,25 @@ import {
   type PortConfig,
   type TaskRow,
 } from "../../../model/index.ts";
-import type { RunAssignment, SandboxDriver, TaskAssignment, TaskSandbox } from "../interfaces.ts";
-import type { ProcessPorts } from "./ports.ts";
+import type {
+  ContainerAssignment,
+  SandboxDriver,
+  TaskAssignment,
+  TaskSandbox,
+} from "../interfaces.ts";
+import type { ProcessPortAllocator } from "./ports.ts";
 import { TaskDirectory } from "./record.ts";
 
 /**
  * Manages sandboxes for process tasks. Processes share the node's network, so a sandbox is only a
  * set of host ports. The ports stay the same when a process restarts in place.
  */
-export class ProcessSandboxes implements SandboxDriver {
-  readonly #files: Files;
+export class ProcessSandboxDriver implements SandboxDriver {
+  readonly #files: FileSystem;
   readonly #parent: string;
-  readonly #ports: ProcessPorts;
+  readonly #ports: ProcessPortAllocator;
 
-  constructor(files: Files, parent: string, ports: ProcessPorts) {
+  constructor(files: FileSystem, parent: string, ports: ProcessPortAllocator) {
     this.#files = files;
     this.#parent = parent;
     this.#ports = ports;
@@ -55,7 +60,7 @@ export class ProcessSandboxes implements SandboxDriver {
   /** Allocates the task's published ports, then the other ports that its containers declare. */
   async #allocate(task: TaskRow): Promise<readonly PortConfig[]> {
     const { ContainerSpec: main = {} } = task.spec;
-    const taken = [...(await this.#ports.take(listPorts(task), main))];
+    const taken = [...(await this.#ports.take(listMainProcessPorts(task), main))];
     for (const spec of listContainers(task.spec)) {
       const declared = listFurtherPorts(spec, taken);
       if (declared.length > 0) taken.push(...(await this.#ports.take(declared, spec)));
@@ -75,7 +80,7 @@ export class ProcessSandboxes implements SandboxDriver {
 }
 
 /** Returns the port that becomes a process's `PORT`: the first one that it declares. */
-export function findOwnPort({ task, run }: RunAssignment): PortConfig | undefined {
+export function findFirstDeclaredPort({ task, run }: ContainerAssignment): PortConfig | undefined {
   const { ports } = run.sandbox;
   const [declared] = run.spec.Ports ?? [];
   if (declared !== undefined) return ports.find(({ TargetPort }) => TargetPort === declared.Port);
@@ -83,7 +88,7 @@ export function findOwnPort({ task, run }: RunAssignment): PortConfig | undefine
 }
 
 /** Returns the ports of a task's main process: the published ones, then those that it declares. */
-export function listPorts({ ports, spec }: TaskRow): readonly PortConfig[] {
+export function listMainProcessPorts({ ports, spec }: TaskRow): readonly PortConfig[] {
   return [...ports, ...listFurtherPorts(spec.ContainerSpec ?? {}, ports)];
 }
 

@@ -1,18 +1,25 @@
-import type { Account, Cgroups, Logger } from "../../../lib/platform/index.ts";
+import type { CgroupManager, Logger, UserAccount } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { TaskError } from "../errors.ts";
 import { type ExpandedSpec, getContainerSpec } from "../expand-spec.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { listPayloads, type TaskFiles, type TaskPayload } from "../payloads.ts";
+import {
+  listSecretAndConfigFiles,
+  type SecretOrConfigFile,
+  type TaskFileStore,
+} from "../payloads.ts";
 import { getProcessId } from "./record.ts";
 
 /** Writes a process's secrets and configs to a directory that belongs to its user. */
-export async function writePayloads(
+export async function writeSecretsAndConfigs(
   work: TaskAssignment,
   expansion: ExpandedSpec,
-  { taskFiles, user }: { readonly taskFiles: TaskFiles; readonly user: Account | undefined },
+  {
+    taskFiles,
+    user,
+  }: { readonly taskFiles: TaskFileStore; readonly user: UserAccount | undefined },
 ): Promise<void> {
-  if (listPayloads(expansion.spec).length === 0) return;
+  if (listSecretAndConfigFiles(expansion.spec).length === 0) return;
   const id = getProcessId(work);
   await taskFiles.createDirectory(id, { uid: -1, gid: -1 });
   const unowned = await taskFiles.write(work, expansion, getPayloadPath, id);
@@ -31,10 +38,10 @@ export async function writePayloads(
 }
 
 /** Moves a process into its cgroup. Throws if it has resource limits that cannot be applied. */
-export async function applyLimits(
+export async function applyCgroupLimits(
   work: TaskAssignment,
   pid: number,
-  { limitedGroups, logger }: { readonly limitedGroups: Cgroups; readonly logger: Logger },
+  { limitedGroups, logger }: { readonly limitedGroups: CgroupManager; readonly logger: Logger },
 ): Promise<void> {
   const { Limits = work.task.spec.Resources?.Limits, CpuShares } = getContainerSpec(work);
   const { NanoCPUs: cpus, MemoryBytes: memory, Pids: maxPids = 0 } = Limits ?? {};
@@ -66,7 +73,7 @@ export async function applyLimits(
  * Returns a payload's relative path. Secrets and configs have separate directories, which a target
  * cannot escape.
  */
-function getPayloadPath({ kind, target }: TaskPayload): string {
+function getPayloadPath({ kind, target }: SecretOrConfigFile): string {
   const parts = target.split("/").filter((part) => part !== "" && part !== "." && part !== "..");
   return `${kind}s/${parts.join("/")}`;
 }

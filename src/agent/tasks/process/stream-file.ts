@@ -1,18 +1,18 @@
-import type { Clock, GrowingFiles } from "../../../lib/platform/index.ts";
+import type { Clock, LogFileAccessor } from "../../../lib/platform/index.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
-import { OUTPUT_MAX_BYTES, OUTPUT_MAX_TIMESTAMPS } from "../limits.ts";
+import { MAX_TIMESTAMPS_PER_LOG_FILE, PROCESS_LOG_MAX_BYTES } from "../limits.ts";
 
 /** Records that the bytes from offset `from` were written at time `at`. */
-export interface TimestampMark {
+export interface LogTimestampIndexEntry {
   readonly from: number;
   readonly at: number;
 }
 
-export interface StreamContent {
+export interface LogFileChunk {
   /** Offset of the first byte. */
   readonly from: number;
   readonly bytes: Buffer;
-  readonly notes: readonly TimestampMark[];
+  readonly notes: readonly LogTimestampIndexEntry[];
 }
 
 /**
@@ -20,9 +20,9 @@ export interface StreamContent {
  * Offset 0 is the start of the file that was current when this object was created, so offsets stay
  * valid across rotations.
  */
-export class StreamFile {
+export class RotatingStreamLog {
   readonly #clock: Clock;
-  readonly #files: GrowingFiles;
+  readonly #files: LogFileAccessor;
   readonly #path: string;
   /** Serializes reads and rotation. Each reader queues at most one read. */
   readonly #queue = new SerialQueue(Number.POSITIVE_INFINITY);
@@ -35,7 +35,7 @@ export class StreamFile {
   #indexed: { readonly size: number; readonly notes: number } | undefined;
 
   constructor(
-    { clock, files }: { readonly clock: Clock; readonly files: GrowingFiles },
+    { clock, files }: { readonly clock: Clock; readonly files: LogFileAccessor },
     path: string,
   ) {
     this.#clock = clock;
@@ -50,12 +50,12 @@ export class StreamFile {
       const { size: before, notes } = this.#indexed;
       const size = await this.#files.size(this.#path);
       // Output written while the file was unmonitored may already exceed the limit.
-      if (size === before && size <= OUTPUT_MAX_BYTES) return;
+      if (size === before && size <= PROCESS_LOG_MAX_BYTES) return;
       // A program can truncate its log, for example with `> /dev/stdout` in a shell.
       const from = size < before ? 0 : before;
       await this.#files.append(timestampsPath(this.#path), `${from} ${this.#clock.wall()}\n`);
       this.#indexed =
-        size <= OUTPUT_MAX_BYTES && notes < OUTPUT_MAX_TIMESTAMPS
+        size <= PROCESS_LOG_MAX_BYTES && notes < MAX_TIMESTAMPS_PER_LOG_FILE
           ? { size, notes: notes + 1 }
           : await this.#rotate(size);
     });
@@ -65,7 +65,7 @@ export class StreamFile {
    * Reads the retained output from an offset, or all of it by default. If that offset was rotated
    * out, starts at the first retained line.
    */
-  read(position = Number.NEGATIVE_INFINITY): Promise<StreamContent> {
+  read(position = Number.NEGATIVE_INFINITY): Promise<LogFileChunk> {
     return this.#queue.run(async () => {
       const older = rotatedPath(this.#path);
       const current = await this.#readPart(this.#path, this.#begin, position);
@@ -96,7 +96,7 @@ export class StreamFile {
     const { from, to } = await this.#files.moveBeginning(
       this.#path,
       rotatedPath(this.#path),
-      OUTPUT_MAX_BYTES,
+      PROCESS_LOG_MAX_BYTES,
     );
     const rest = sliceTimestamps(notes, to, Number.POSITIVE_INFINITY);
     await this.#files.replace(
@@ -109,7 +109,7 @@ export class StreamFile {
   }
 
   /** Reads from `position` in a file that starts at offset `begin`. */
-  async #readPart(path: string, begin: number, position: number): Promise<StreamContent> {
+  async #readPart(path: string, begin: number, position: number): Promise<LogFileChunk> {
     const from = Math.max(0, position - begin);
     // The program truncated the file.
     const start = from > (await this.#files.size(path)) ? 0 : from;
@@ -121,7 +121,7 @@ export class StreamFile {
     return { from: begin + start, bytes, notes };
   }
 
-  async #readTimestamps(path: string): Promise<readonly TimestampMark[]> {
+  async #readTimestamps(path: string): Promise<readonly LogTimestampIndexEntry[]> {
     const lines = (await this.#files.read(timestampsPath(path), 0))
       .toString("latin1")
       .split("\n")
@@ -134,16 +134,16 @@ export class StreamFile {
 
 /** Returns the timestamps for a byte range, relative to its start. */
 function sliceTimestamps(
-  notes: readonly TimestampMark[],
+  notes: readonly LogTimestampIndexEntry[],
   begin: number,
   end: number,
-): readonly TimestampMark[] {
+): readonly LogTimestampIndexEntry[] {
   return notes
     .filter(({ from }, at) => from < end && (notes[at + 1]?.from ?? end) > begin)
     .map(({ from, at }) => ({ from: Math.max(0, from - begin), at }));
 }
 
-function formatTimestamps(notes: readonly TimestampMark[]): string {
+function formatTimestamps(notes: readonly LogTimestampIndexEntry[]): string {
   return notes.map(({ from, at }) => `${from} ${at}\n`).join("");
 }
 

@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { finished } from "node:stream/promises";
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { dialInNamespace, getSystemErrorCode } from "../../../lib/platform/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import {
-  type ContainerTarget,
+  type ContainerStreamTarget,
   forwardOutput,
   type StreamSession,
   type StreamTarget,
@@ -15,7 +15,7 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const SHARED_NETWORK_PREFIX = "container:";
 
 /** Connects to a task's TCP port. Each direction can be closed separately. */
-export async function connectToPort(
+export async function connectToTaskPort(
   target: StreamTarget,
   port: number,
   signal: AbortSignal,
@@ -47,7 +47,7 @@ export async function connectToPort(
  * address.
  */
 async function dialContainer(
-  { engine, dockerName }: ContainerTarget,
+  { engine, dockerName }: ContainerStreamTarget,
   port: number,
   signal: AbortSignal,
 ): Promise<Socket> {
@@ -78,7 +78,7 @@ async function dialLoopback(
 
 /** Inspects the container, or the sandbox whose network it shares. */
 async function inspectNetworkOwner(
-  engine: Engine,
+  engine: DockerClient,
   name: string,
   signal: AbortSignal,
 ): Promise<JsonObject> {

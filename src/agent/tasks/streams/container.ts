@@ -1,16 +1,20 @@
 import { addAbortSignal, type Duplex } from "node:stream";
-import { type DockerRequest, type Engine, FrameReader } from "../../../lib/docker-client/index.ts";
-import { type Clock, pause } from "../../../lib/platform/index.ts";
+import {
+  type DockerClient,
+  DockerFrameReader,
+  type DockerRequest,
+} from "../../../lib/docker-client/index.ts";
+import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
 import type { ContainerSpec, ExecAction, StreamFrame } from "../../../model/index.ts";
-import { type ContainerTarget, forwardOutput, type StreamSession } from "./session.ts";
+import { type ContainerStreamTarget, forwardOutput, type StreamSession } from "./session.ts";
 
 /** The engine may close the output before it has recorded the exit code. */
 const EXIT_POLL_MS = 50;
 
 /** Runs a command in a container. The engine cannot kill it, so an abort only closes its input. */
 export async function execInContainer(
-  { engine, dockerName }: ContainerTarget,
+  { engine, dockerName }: ContainerStreamTarget,
   { command, stdin, tty, env = [], user = "", directory = "" }: ExecAction,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<StreamSession> {
@@ -43,7 +47,7 @@ export async function execInContainer(
           signal,
         });
         if (Running !== true && typeof ExitCode === "number") return ExitCode;
-        await pause(clock, EXIT_POLL_MS, signal);
+        await sleepUnlessAborted(clock, EXIT_POLL_MS, signal);
       }
     },
   };
@@ -51,7 +55,7 @@ export async function execInContainer(
 
 /** Attaches to a container's main process. The exit code is 0 if the container keeps running. */
 export async function attachToContainer(
-  { engine, dockerName, spec }: ContainerTarget & { readonly spec: ContainerSpec },
+  { engine, dockerName, spec }: ContainerStreamTarget & { readonly spec: ContainerSpec },
   stdin: boolean,
   signal: AbortSignal,
 ): Promise<StreamSession> {
@@ -75,7 +79,7 @@ export async function attachToContainer(
 }
 
 async function hijack(
-  engine: Engine,
+  engine: DockerClient,
   request: Pick<DockerRequest, "path" | "body">,
   signal: AbortSignal,
 ): Promise<Duplex> {
@@ -85,7 +89,7 @@ async function hijack(
   return addAbortSignal(signal, connection).on("error", () => undefined);
 }
 
-function createResizer(engine: Engine, path: string): NonNullable<StreamSession["resize"]> {
+function createResizer(engine: DockerClient, path: string): NonNullable<StreamSession["resize"]> {
   return async (columns, rows) => {
     // The status is ignored, because the process may have exited.
     await engine.call({ method: "POST", path: `${path}/resize?w=${columns}&h=${rows}` });
@@ -95,7 +99,7 @@ function createResizer(engine: Engine, path: string): NonNullable<StreamSession[
 /** The engine multiplexes standard output and standard error unless there is a terminal. */
 function createDecoder(tty: boolean): (data: Buffer) => readonly StreamFrame[] {
   if (tty) return (data) => [{ kind: "data", data }];
-  const reader = new FrameReader();
+  const reader = new DockerFrameReader();
   return (chunk) =>
     reader
       .take(chunk)

@@ -1,5 +1,5 @@
 import type { Writable } from "node:stream";
-import { type Clock, goNanoTime, startProcess } from "../../../lib/platform/index.ts";
+import { type Clock, formatFixedWidthNanoTime, startProcess } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
@@ -11,11 +11,11 @@ import type {
   TaskLogOptions,
   TaskStream,
 } from "../../../model/index.ts";
-import { connectToPort } from "./connect.ts";
+import { connectToTaskPort } from "./connect.ts";
 import { attachToContainer, execInContainer } from "./container.ts";
 import {
   forwardOutput,
-  type ProcessTarget,
+  type ProcessStreamTarget,
   type StreamSession,
   type StreamTarget,
 } from "./session.ts";
@@ -24,7 +24,7 @@ const NEWLINE = Buffer.from("\n");
 const NEW_OUTPUT = { stdout: true, stderr: true, tail: 0, sinceMs: 0, untilMs: 0, follow: true };
 
 /** Provides the container and the logs of the task that a stream request targets. */
-export interface StreamSource {
+export interface TaskStreamSource {
   readonly clock: Clock;
   /** Throws if the requested container is not running. */
   findTarget(): StreamTarget;
@@ -32,10 +32,10 @@ export interface StreamSource {
 }
 
 /** Performs a request's action until it ends or the client disconnects. */
-export async function serveStream(
+export async function serveTaskStream(
   request: StreamRequest,
   stream: TaskStream,
-  source: StreamSource,
+  source: TaskStreamSource,
 ): Promise<void> {
   try {
     const session = await startSession(request, source, stream.signal);
@@ -51,7 +51,7 @@ export async function serveStream(
 
 async function startSession(
   { action, container }: StreamRequest,
-  source: StreamSource,
+  source: TaskStreamSource,
   signal: AbortSignal,
 ): Promise<StreamSession> {
   const readLogs = (options: TaskLogOptions, timestamps: boolean): StreamSession =>
@@ -74,7 +74,7 @@ async function startSession(
         : readLogs(NEW_OUTPUT, false);
     }
     case "connect":
-      return connectToPort(source.findTarget(), action.port, signal);
+      return connectToTaskPort(source.findTarget(), action.port, signal);
   }
 }
 
@@ -93,7 +93,7 @@ function write(input: Writable, data: Uint8Array): Promise<void> {
 
 /** Runs a command with the environment, user and restrictions of a process task. */
 async function execBesideProcess(
-  target: ProcessTarget,
+  target: ProcessStreamTarget,
   { command, stdin, tty, env: variables = [], user, directory }: ExecAction,
   signal: AbortSignal,
 ): Promise<StreamSession> {
@@ -121,7 +121,7 @@ async function execBesideProcess(
 
 function sendLogs(batches: AsyncIterable<readonly LogLine[]>, timestamps: boolean): StreamSession {
   const toFrame = ({ stream, at, text }: LogLine): StreamFrame => {
-    const prefix = timestamps ? `${goNanoTime(at)} ` : "";
+    const prefix = timestamps ? `${formatFixedWidthNanoTime(at)} ` : "";
     const data = Buffer.concat([Buffer.from(prefix), text, NEWLINE]);
     return { kind: stream === "stdout" ? "data" : "stderr", data };
   };

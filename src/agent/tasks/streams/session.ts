@@ -1,15 +1,15 @@
 import type { Readable, Writable } from "node:stream";
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { ContainerSpec, PortConfig, StreamFrame } from "../../../model/index.ts";
 import type { ExecContext } from "../process/exec-context.ts";
 
-export interface ContainerTarget {
+export interface ContainerStreamTarget {
   readonly kind: "container";
-  readonly engine: Engine;
+  readonly engine: DockerClient;
   readonly dockerName: string;
 }
 
-export interface ProcessTarget {
+export interface ProcessStreamTarget {
   readonly kind: "process";
   /** Returns the task's execution context, optionally for another user. */
   getContext(user: string | undefined): Promise<ExecContext>;
@@ -17,7 +17,7 @@ export interface ProcessTarget {
 }
 
 /** A running container or process of a local task. */
-export type StreamTarget = (ContainerTarget | ProcessTarget) & {
+export type StreamTarget = (ContainerStreamTarget | ProcessStreamTarget) & {
   readonly spec: ContainerSpec;
 };
 
@@ -30,15 +30,15 @@ export interface StreamSession {
   readonly input?: Writable | undefined;
   resize?(columns: number, rows: number): Promise<void>;
   /** Sends all output and returns the exit code. */
-  run(send: SendFrames): Promise<number>;
+  run(send: StreamFrameSender): Promise<number>;
 }
 
-export type SendFrames = (frames: readonly StreamFrame[]) => Promise<void>;
+export type StreamFrameSender = (frames: readonly StreamFrame[]) => Promise<void>;
 
 /** Sends everything that `source` produces, with backpressure. Leaves a duplex stream writable. */
 export async function forwardOutput(
   source: Readable,
-  send: SendFrames,
+  send: StreamFrameSender,
   toFrames: (data: Buffer) => readonly StreamFrame[],
 ): Promise<void> {
   const chunks: AsyncIterable<Buffer> = source.iterator({ destroyOnReturn: false });

@@ -1,19 +1,19 @@
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type ContainerSpec, getContainerName, type TaskRow } from "../../../model/index.ts";
-import { selectRun } from "../container-runs.ts";
+import { selectContainerAttempt } from "../container-runs.ts";
 import type { SandboxDriver, TaskAssignment } from "../interfaces.ts";
 import {
   buildExecContext,
   type ExecContextOptions,
-  withOptionalData,
+  markEnvSourcesOptional,
 } from "../process/exec-context.ts";
 import { getTaskFields, type NodeIdentity } from "../task-data.ts";
 import type { StreamTarget } from "./session.ts";
 
-export interface TargetOptions {
+export interface StreamTargetOptions {
   readonly node: NodeIdentity;
-  readonly engine: Engine | undefined;
+  readonly engine: DockerClient | undefined;
   readonly processes: (ExecContextOptions & { readonly sandboxes: SandboxDriver }) | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface TargetContainer extends Pick<TaskAssignment, "task" | "assigned
 /** Describes how to reach a container. Throws `bad-request` unless it is running. */
 export function createStreamTarget(
   container: TargetContainer,
-  { node, engine, processes }: TargetOptions,
+  { node, engine, processes }: StreamTargetOptions,
 ): StreamTarget {
   const { task, spec, dockerName } = container;
   const notRunning = new BadRequestError(
@@ -47,7 +47,8 @@ export function createStreamTarget(
         { node, sandboxes: processes.sandboxes },
       );
       if (work === undefined) throw notRunning;
-      return (await buildExecContext(withOptionalData(work), task.status.ports, processes)).context;
+      return (await buildExecContext(markEnvSourcesOptional(work), task.status.ports, processes))
+        .context;
     },
   };
 }
@@ -67,7 +68,7 @@ async function buildProcessWork(
   { task, assigned, spec }: TargetContainer,
   { node, sandboxes }: { readonly node: NodeIdentity; readonly sandboxes: SandboxDriver },
 ): Promise<TaskAssignment | undefined> {
-  const run = selectRun(task, task.status, { container: spec.Name });
+  const run = selectContainerAttempt(task, task.status, { container: spec.Name });
   if (run === undefined)
     return { task: { ...task, spec: { ...task.spec, ContainerSpec: spec } }, assigned };
   const sandbox = await sandboxes.find({ task, assigned });

@@ -3,21 +3,21 @@ import {
   dialInNamespace,
   formatAddress,
   type GrpcClient,
-  type NamespaceTarget,
-  pause,
-  type WebClient,
+  type NamespacedDialTarget,
+  type OutboundHttpClient,
+  sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { ContainerAction, PortReference } from "../../../model/index.ts";
 import { checkGrpcHealth } from "../../discovery/index.ts";
 import { TaskError } from "../errors.ts";
-import type { ActionLimits, RunAssignment, TaskDriver } from "../interfaces.ts";
-import { HEALTH_OUTPUT_BYTES } from "../limits.ts";
+import type { ActionTimeoutOptions, ContainerAssignment, TaskDriver } from "../interfaces.ts";
+import { HEALTH_CHECK_OUTPUT_MAX_BYTES } from "../limits.ts";
 
-export interface ActionDependencies {
+export interface ContainerActionDeps {
   readonly clock: Clock;
-  readonly web: WebClient;
+  readonly web: OutboundHttpClient;
   readonly grpc: GrpcClient;
   readonly driver: Pick<TaskDriver, "exec">;
 }
@@ -26,16 +26,16 @@ export interface ActionDependencies {
  * Performs the action of a probe or hook. Returns the failure reason, or `undefined` on success.
  * Rejects if the engine is unavailable, because an engine outage is not a failure of the container.
  */
-export async function performAction(
+export async function runContainerAction(
   action: ContainerAction,
-  work: RunAssignment,
-  options: ActionDependencies & ActionLimits,
+  work: ContainerAssignment,
+  options: ContainerActionDeps & ActionTimeoutOptions,
 ): Promise<string | undefined> {
   const { clock, driver, timeoutMs, signal } = options;
   if (action.Exec !== undefined)
     return driver.exec(work, action.Exec.Command, { timeoutMs, signal });
   if (action.Sleep !== undefined) {
-    await pause(clock, Math.min(action.Sleep / 1e6, timeoutMs), signal);
+    await sleepUnlessAborted(clock, Math.min(action.Sleep / 1e6, timeoutMs), signal);
     return undefined;
   }
   try {
@@ -48,8 +48,8 @@ export async function performAction(
 
 async function performNetworkAction(
   { Http, Tcp, Grpc }: ContainerAction,
-  work: RunAssignment,
-  { web, grpc, timeoutMs, signal }: ActionDependencies & ActionLimits,
+  work: ContainerAssignment,
+  { web, grpc, timeoutMs, signal }: ContainerActionDeps & ActionTimeoutOptions,
 ): Promise<string | undefined> {
   const port = (Http ?? Tcp ?? Grpc)?.Port;
   if (port === undefined) return "no action is specified";
@@ -60,7 +60,7 @@ async function performNetworkAction(
   const request = { skipVerify: true, timeoutMs, signal };
   if (Http !== undefined) {
     const path = Http.Path.startsWith("/") ? Http.Path : `/${Http.Path}`;
-    const { status } = await web.ask({
+    const { status } = await web.request({
       ...request,
       method: "GET",
       url: `${Http.Tls === true ? "https" : "http"}://${address}${path}`,
@@ -69,7 +69,7 @@ async function performNetworkAction(
       // Do not follow redirects, because a task could use them to make the agent send requests to
       // any address.
       followRedirects: false,
-      keepBytes: HEALTH_OUTPUT_BYTES,
+      keepBytes: HEALTH_CHECK_OUTPUT_MAX_BYTES,
     });
     return status >= 200 && status < 400 ? undefined : `HTTP status ${status}`;
   }
@@ -100,9 +100,9 @@ function buildHeaders(
 
 /** Returns where the agent reaches a container's port. Throws `TaskError` for an unknown name. */
 function resolvePort(
-  { run: { spec, sandbox } }: RunAssignment,
+  { run: { spec, sandbox } }: ContainerAssignment,
   port: PortReference,
-): NamespaceTarget {
+): NamespacedDialTarget {
   const number =
     typeof port === "number" ? port : spec.Ports?.find(({ Name }) => Name === port)?.Port;
   if (number === undefined) throw new TaskError(`the container has no port named ${port}`);

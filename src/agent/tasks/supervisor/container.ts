@@ -1,4 +1,4 @@
-import { pause } from "../../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
@@ -9,7 +9,7 @@ import {
   type TaskSpec,
 } from "../../../model/index.ts";
 import { isTransient } from "../errors.ts";
-import type { ContainerRun, RunAssignment, TaskDriver, TaskExit } from "../interfaces.ts";
+import type { ContainerAssignment, ContainerAttempt, TaskDriver, TaskExit } from "../interfaces.ts";
 import {
   MIN_STOP_GRACE_MS,
   RESTART_BACKOFF_MAX_MS,
@@ -18,8 +18,8 @@ import {
   START_FAILED_EXIT_CODE,
   STOP_GRACE_MS,
 } from "../limits.ts";
-import type { ActionDependencies } from "./actions.ts";
-import { linkAbort } from "./link-abort.ts";
+import type { ContainerActionDeps } from "./actions.ts";
+import { createChildAbortController } from "./link-abort.ts";
 import { monitorContainer, runHooks } from "./probes.ts";
 import type { ContainerRecord } from "./record.ts";
 
@@ -30,11 +30,11 @@ import type { ContainerRecord } from "./record.ts";
 export type ContainerRole = "init" | "background" | "regular";
 
 /** The operations and settings that the task supervisor provides to each container supervisor. */
-export interface ContainerHost extends ActionDependencies {
+export interface ContainerSupervisorDeps extends ContainerActionDeps {
   readonly driver: TaskDriver;
   readonly restart: TaskSpec["ContainerRestart"];
   /** Returns the task's latest assignment for one run of a container. */
-  getWork(run: Pick<ContainerRun, "name" | "number" | "spec">): RunAssignment;
+  getWork(run: Pick<ContainerAttempt, "name" | "number" | "spec">): ContainerAssignment;
   /** Creates a run's container in the current sandbox, retrying if the task allows it. */
   create(container: ContainerSupervisor, signal: AbortSignal): Promise<void>;
   onChange(): void;
@@ -48,11 +48,11 @@ export class ContainerSupervisor {
   readonly spec: ContainerSpec;
   /** The process ID of the current run, if this agent started it. */
   pid = 0;
-  readonly #host: ContainerHost;
+  readonly #host: ContainerSupervisorDeps;
   #status: ContainerStatus;
   #shortRuns = 0;
 
-  constructor(spec: ContainerSpec, role: ContainerRole, host: ContainerHost) {
+  constructor(spec: ContainerSpec, role: ContainerRole, host: ContainerSupervisorDeps) {
     this.spec = spec;
     this.role = role;
     this.#host = host;
@@ -78,7 +78,7 @@ export class ContainerSupervisor {
    * The assignment for the container's current run, or for its next run if the container is waiting
    * to start.
    */
-  get work(): RunAssignment {
+  get work(): ContainerAssignment {
     const { state, restarts, lastExit } = this.#status;
     return this.#getWork(state === "waiting" && lastExit !== undefined ? restarts + 1 : restarts);
   }
@@ -122,7 +122,7 @@ export class ContainerSupervisor {
 
   async #start(signal: AbortSignal): Promise<void> {
     const { driver, clock, restart } = this.#host;
-    await pause(clock, this.#getBackoffLeftMs(), signal);
+    await sleepUnlessAborted(clock, this.#getBackoffLeftMs(), signal);
     signal.throwIfAborted();
     await this.#host.create(this, signal);
     const { number } = this.work.run;
@@ -157,7 +157,7 @@ export class ContainerSupervisor {
   /** Waits for the current run to exit, and stops it if a probe or hook fails. */
   async #waitForExit(signal: AbortSignal): Promise<TaskExit> {
     const { driver, clock } = this.#host;
-    using watching = linkAbort(signal);
+    using watching = createChildAbortController(signal);
     const ended = driver.ended(this.work, watching.signal);
     const failed = this.#monitor(watching.signal).then<string | TaskExit>(
       (reason) => reason ?? ended,
@@ -231,7 +231,7 @@ export class ContainerSupervisor {
       reason: willRestart ? waitReason : undefined,
       message: undefined,
       started: false,
-      ready: this.role === "init" && !isFailure(lastExit),
+      ready: this.role === "init" && !isFailedContainerExit(lastExit),
       lastExit,
     });
   }
@@ -247,7 +247,7 @@ export class ContainerSupervisor {
     return Math.max(0, Math.min(delayMs, lastExit.finishedAt + delayMs - this.#host.clock.wall()));
   }
 
-  #getWork(number: number): RunAssignment {
+  #getWork(number: number): ContainerAssignment {
     return this.#host.getWork({ name: this.#status.name, number, spec: this.spec });
   }
 
@@ -275,7 +275,7 @@ const NEVER_ABORTED = new AbortController().signal;
  * Reports whether a container's exit is a failure. If Kvorum had to stop the container, the exit is
  * a failure regardless of the exit code.
  */
-export function isFailure({ code, message }: ContainerExit): boolean {
+export function isFailedContainerExit({ code, message }: ContainerExit): boolean {
   return code !== 0 || message !== undefined;
 }
 
@@ -287,5 +287,5 @@ function shouldRestart(
   if (restart === undefined) return false;
   if (role === "background") return true;
   if (restart === "never") return false;
-  return isFailure(exit) || (restart === "always" && role === "regular");
+  return isFailedContainerExit(exit) || (restart === "always" && role === "regular");
 }

@@ -1,5 +1,5 @@
 /** Returns a controller that also aborts with `parent`, and when it is disposed. */
-export function linkAbort(parent: AbortSignal): AbortController & Disposable {
+export function createChildAbortController(parent: AbortSignal): AbortController & Disposable {
   const controller = new AbortController();
   const abort = (): void => {
     parent.removeEventListener("abort", abort);

@@ -1,13 +1,13 @@
-import { pause } from "../../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import type { ContainerAction, Probe } from "../../../model/index.ts";
 import { CheckThresholds } from "../../discovery/index.ts";
-import type { ActionLimits, RunAssignment } from "../interfaces.ts";
-import { FIRST_READINESS_INTERVAL_MS, POST_START_TIMEOUT_MS } from "../limits.ts";
-import { type ActionDependencies, performAction } from "./actions.ts";
+import type { ActionTimeoutOptions, ContainerAssignment } from "../interfaces.ts";
+import { INITIAL_READINESS_INTERVAL_MS, POST_START_TIMEOUT_MS } from "../limits.ts";
+import { type ContainerActionDeps, runContainerAction } from "./actions.ts";
 
-export interface ProbeOptions extends ActionDependencies {
-  readonly work: RunAssignment;
+export interface ProbeOptions extends ContainerActionDeps {
+  readonly work: ContainerAssignment;
   /** When the container started, in Unix milliseconds. */
   readonly startedAt: number;
   /** Whether the post-start hooks and the startup probe have already succeeded. */
@@ -39,7 +39,7 @@ export async function monitorContainer(
     options.onStarted();
   }
   const trackReadiness = async (probe: Probe): Promise<void> => {
-    for await (const failure of runProbe(probe, options, signal, FIRST_READINESS_INTERVAL_MS))
+    for await (const failure of runProbe(probe, options, signal, INITIAL_READINESS_INTERVAL_MS))
       options.onReadiness(failure);
   };
   if (Readiness !== undefined) trackReadiness(Readiness).catch(crashOnBug);
@@ -55,15 +55,15 @@ export async function monitorContainer(
  */
 export async function runHooks(
   hooks: readonly ContainerAction[] | undefined,
-  work: RunAssignment,
-  options: ActionDependencies & ActionLimits,
+  work: ContainerAssignment,
+  options: ContainerActionDeps & ActionTimeoutOptions,
 ): Promise<string | undefined> {
   const { clock } = options;
   const deadline = clock.now() + options.timeoutMs;
   for (const hook of hooks ?? []) {
     const timeoutMs = deadline - clock.now();
     if (timeoutMs <= 0) return "timed out";
-    const failure = await performAction(hook, work, { ...options, timeoutMs });
+    const failure = await runContainerAction(hook, work, { ...options, timeoutMs });
     if (failure !== undefined) return failure;
   }
   return undefined;
@@ -87,10 +87,14 @@ async function* runProbe(
   const limits = { timeoutMs: probe.Timeout / 1e6, signal };
   const delayMs = probe.InitialDelay / 1e6;
   let intervalMs = Math.min(probe.Interval / 1e6, firstIntervalMs);
-  await pause(clock, Math.max(0, Math.min(delayMs, startedAt + delayMs - clock.wall())), signal);
+  await sleepUnlessAborted(
+    clock,
+    Math.max(0, Math.min(delayMs, startedAt + delayMs - clock.wall())),
+    signal,
+  );
   while (!signal.aborted) {
     try {
-      const failure = await performAction(probe, work, { ...options, ...limits });
+      const failure = await runContainerAction(probe, work, { ...options, ...limits });
       if (signal.aborted) return;
       if (failure === undefined) intervalMs = probe.Interval / 1e6;
       if (thresholds.shouldReport({ status: failure === undefined ? "passing" : "critical" }))
@@ -98,6 +102,6 @@ async function* runProbe(
     } catch (error) {
       crashOnBug(error); // The engine is unavailable, so this attempt does not count.
     }
-    await pause(clock, intervalMs, signal);
+    await sleepUnlessAborted(clock, intervalMs, signal);
   }
 }

@@ -1,4 +1,4 @@
-import type { Files } from "../../../lib/platform/index.ts";
+import type { FileSystem } from "../../../lib/platform/index.ts";
 import { isJsonArray, isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { ContainerStatus } from "../../../model/index.ts";
@@ -32,11 +32,11 @@ export interface TaskRecord {
 const SUFFIX = ".json";
 
 /** Stores one record file per supervised task. */
-export class TaskRecords {
-  readonly #files: Files;
+export class TaskRecordStore {
+  readonly #files: FileSystem;
   readonly #directory: string;
 
-  constructor(files: Files, directory: string) {
+  constructor(files: FileSystem, directory: string) {
     this.#files = files;
     this.#directory = directory;
   }

@@ -1,10 +1,10 @@
 import { setMaxListeners } from "node:events";
-import { type Logger, pause } from "../../../lib/platform/index.ts";
+import { type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { listContainers } from "../../../model/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
-import type { FileVolumes } from "../file-volumes.ts";
+import type { FileVolumeWriter } from "../file-volumes.ts";
 import type {
   TaskAssignment,
   TaskDriver,
@@ -15,22 +15,26 @@ import type {
   TaskSandbox,
 } from "../interfaces.ts";
 import {
-  CREATE_RETRY_MAX_MS,
-  CREATE_RETRY_MIN_MS,
+  CONTAINER_CREATE_RETRY_MAX_MS,
+  CONTAINER_CREATE_RETRY_MIN_MS,
   KILLED_EXIT_CODE,
   RESTART_BACKOFF_MAX_MS,
 } from "../limits.ts";
 import { getTaskFields, type NodeIdentity } from "../task-data.ts";
-import type { ActionDependencies } from "./actions.ts";
-import { type ContainerHost, ContainerSupervisor, isFailure } from "./container.ts";
-import { linkAbort } from "./link-abort.ts";
-import type { TaskOutcome, TaskRecord, TaskRecords } from "./record.ts";
+import type { ContainerActionDeps } from "./actions.ts";
+import {
+  ContainerSupervisor,
+  type ContainerSupervisorDeps,
+  isFailedContainerExit,
+} from "./container.ts";
+import { createChildAbortController } from "./link-abort.ts";
+import type { TaskOutcome, TaskRecord, TaskRecordStore } from "./record.ts";
 
-export interface SupervisorOptions extends ActionDependencies {
+export interface TaskSupervisorOptions extends ContainerActionDeps {
   readonly logger: Logger;
   readonly driver: TaskDriver;
-  readonly records: TaskRecords;
-  readonly fileVolumes: FileVolumes;
+  readonly records: TaskRecordStore;
+  readonly fileVolumes: FileVolumeWriter;
   readonly node: NodeIdentity;
 }
 
@@ -44,7 +48,7 @@ class SandboxLostError extends KvorumError {}
  * restart, the supervision loop resumes from the task's persisted record.
  */
 export class TaskSupervisor implements TaskLifecycle {
-  readonly #options: SupervisorOptions;
+  readonly #options: TaskSupervisorOptions;
   readonly #containers: readonly ContainerSupervisor[];
   readonly #regular: readonly ContainerSupervisor[];
   /** Callbacks for the next change of a container or of the assignment. */
@@ -57,11 +61,11 @@ export class TaskSupervisor implements TaskLifecycle {
   #loop: { readonly signal: AbortSignal; readonly exit: Promise<TaskExit> } | undefined;
   #onProgress: (progress: TaskProgress) => void = () => undefined;
 
-  constructor(work: TaskAssignment, options: SupervisorOptions) {
+  constructor(work: TaskAssignment, options: TaskSupervisorOptions) {
     this.#options = options;
     this.#work = work;
     const { spec } = work.task;
-    const host: ContainerHost = {
+    const host: ContainerSupervisorDeps = {
       ...options,
       restart: spec.ContainerRestart,
       getWork: (run) => ({
@@ -103,7 +107,7 @@ export class TaskSupervisor implements TaskLifecycle {
     const hasStarted = (): boolean =>
       this.#sandbox !== NO_SANDBOX &&
       this.#regular.every(({ status }) => status.startedAt !== undefined);
-    using waiting = linkAbort(signal);
+    using waiting = createChildAbortController(signal);
     const exit = await Promise.race([
       this.#supervise(signal),
       this.#waitUntil(hasStarted, waiting.signal),
@@ -153,7 +157,7 @@ export class TaskSupervisor implements TaskLifecycle {
         crashOnBug(error);
         signal.throwIfAborted();
         this.#logFailure(error, "Resuming the supervision of a task");
-        await pause(this.#options.clock, CREATE_RETRY_MIN_MS, signal);
+        await sleepUnlessAborted(this.#options.clock, CONTAINER_CREATE_RETRY_MIN_MS, signal);
       }
     }
   }
@@ -211,7 +215,7 @@ export class TaskSupervisor implements TaskLifecycle {
   }
 
   async #runContainers(signal: AbortSignal): Promise<void> {
-    const group = linkAbort(signal);
+    const group = createChildAbortController(signal);
     setMaxListeners(0, group.signal);
     const runs: Promise<void>[] = [];
     const background: Promise<void>[] = [];
@@ -273,7 +277,7 @@ export class TaskSupervisor implements TaskLifecycle {
   ): Promise<T> {
     for (const container of blocked)
       if (container.status.reason === undefined) container.setWaiting("creating");
-    for (let delayMs = CREATE_RETRY_MIN_MS; ; delayMs *= 2) {
+    for (let delayMs = CONTAINER_CREATE_RETRY_MIN_MS; ; delayMs *= 2) {
       const attempted = this.#work;
       try {
         return await operation();
@@ -287,10 +291,11 @@ export class TaskSupervisor implements TaskLifecycle {
         const isRetried = attempted.task.spec.ContainerRestart !== undefined || isWaitingForData;
         if (!isRetried && !isTransient(error)) throw new TaskError(message, { cause: error });
         for (const container of blocked) container.setWaiting(reason, message);
-        const maxMs = reason === "image-pull-failed" ? RESTART_BACKOFF_MAX_MS : CREATE_RETRY_MAX_MS;
-        using waiting = linkAbort(signal);
+        const maxMs =
+          reason === "image-pull-failed" ? RESTART_BACKOFF_MAX_MS : CONTAINER_CREATE_RETRY_MAX_MS;
+        using waiting = createChildAbortController(signal);
         await Promise.race([
-          pause(this.#options.clock, Math.min(delayMs, maxMs), waiting.signal),
+          sleepUnlessAborted(this.#options.clock, Math.min(delayMs, maxMs), waiting.signal),
           this.#waitUntil(() => isWaitingForData && this.#work !== attempted, waiting.signal),
         ]);
         signal.throwIfAborted();
@@ -323,8 +328,9 @@ export class TaskSupervisor implements TaskLifecycle {
   #findCause(): ContainerSupervisor | undefined {
     const exited = this.#containers.filter(({ status }) => status.state === "exited");
     return (
-      exited.find(({ status }) => status.lastExit !== undefined && isFailure(status.lastExit)) ??
-      exited.find(({ role }) => role !== "init")
+      exited.find(
+        ({ status }) => status.lastExit !== undefined && isFailedContainerExit(status.lastExit),
+      ) ?? exited.find(({ role }) => role !== "init")
     );
   }
 

@@ -1,6 +1,6 @@
-import { assert, unreachable } from "../../../lib/util/assert.ts";
+import { assert, assertNever } from "../../../lib/util/assert.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { RETRY_BASE_MS, RETRY_MAX_MS, UNBLOCKED_PAUSE_MS } from "./limits.ts";
+import { RETRY_BASE_MS, RETRY_MAX_MS, UNCHANGED_INDEX_RETRY_DELAY_MS } from "./limits.ts";
 import { applyOutputSchema } from "./schema.ts";
 import type { WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";
 
@@ -21,7 +21,7 @@ export interface WatchOptions {
  * The state machine of one watch. It repeats a blocking query and runs the handler when the result
  * changes. Handler runs never overlap; changes during a run are delivered in the next one.
  */
-export class WatchCore {
+export class WatchStateMachine {
   readonly #plan: WatchPlan;
   readonly #digest: (text: string) => string;
   #seen: WatchCheckpoint | undefined;
@@ -52,7 +52,7 @@ export class WatchCore {
       case "handled":
         return this.#handled();
       default:
-        return unreachable(event);
+        return assertNever(event);
     }
   }
 
@@ -60,7 +60,8 @@ export class WatchCore {
     this.#failures = 0;
     const before = this.#index;
     // The query timed out or the agent does not block. Pause to avoid a busy loop.
-    if (index === before) return [{ kind: "wait", ms: UNBLOCKED_PAUSE_MS, failed: false }];
+    if (index === before)
+      return [{ kind: "wait", ms: UNCHANGED_INDEX_RETRY_DELAY_MS, failed: false }];
     // Reset if the index went backward, which indicates a snapshot restore. Event indexes are
     // unordered.
     this.#index =

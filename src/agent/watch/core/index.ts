@@ -1,4 +1,4 @@
-export { WatchCore, type WatchOptions } from "./core.ts";
+export { type WatchOptions, WatchStateMachine } from "./core.ts";
 export { WatchConfigError, WatchParameters } from "./parameters.ts";
 export {
   type CommonWatchParams,

@@ -8,4 +8,4 @@ export const RETRY_MAX_MS = 180_000;
  * Pause after a response with an unchanged index, to avoid a busy loop against an agent that does
  * not block.
  */
-export const UNBLOCKED_PAUSE_MS = 1_000;
+export const UNCHANGED_INDEX_RETRY_DELAY_MS = 1_000;

@@ -1,4 +1,4 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 
 /**
@@ -59,7 +59,7 @@ export function applyOutputSchema(
       );
     }
     default:
-      return unreachable(schema);
+      return assertNever(schema);
   }
 }
 

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { StatusError } from "../errors.ts";
 import type { Indexed, KvReadOptions } from "../kv.ts";
-import { pause } from "../pause.ts";
+import { sleepUnlessAborted } from "../pause.ts";
 
 /** A distributed lock with a limited number of holders: a mutex or a semaphore. */
 export interface DistributedLock {
@@ -29,7 +29,7 @@ export class LockConflictError extends KvorumError {
 }
 
 /** Maximum wait time of one blocking query. */
-export const LOCK_QUERY_WAIT = "15s";
+export const LOCK_QUERY_WAIT_TIME = "15s";
 /** Retry interval while a lock-delay is in effect. Matches Consul's client. */
 export const LOCK_RETRY_MS = 5_000;
 const MONITOR_RETRY_MS = 1_000;
@@ -57,7 +57,7 @@ export async function watchWhile<T>(
       const result = await query({
         signal,
         consistent: true,
-        wait: LOCK_QUERY_WAIT,
+        wait: LOCK_QUERY_WAIT_TIME,
         ...(index === undefined ? {} : { index }),
       });
       if (!holds(result.value)) return;
@@ -69,7 +69,7 @@ export async function watchWhile<T>(
       if (!isTransient || retriesLeft <= 0) return;
       retriesLeft -= 1;
       index = undefined;
-      await pause(MONITOR_RETRY_MS, signal);
+      await sleepUnlessAborted(MONITOR_RETRY_MS, signal);
     }
   }
 }

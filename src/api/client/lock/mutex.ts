@@ -1,8 +1,8 @@
 import type { KvClient, KvPair } from "../kv.ts";
-import { pause } from "../pause.ts";
+import { sleepUnlessAborted } from "../pause.ts";
 import {
   type DistributedLock,
-  LOCK_QUERY_WAIT,
+  LOCK_QUERY_WAIT_TIME,
   LOCK_RETRY_MS,
   LockConflictError,
   watchWhile,
@@ -45,7 +45,7 @@ export class Mutex implements DistributedLock {
     while (!signal.aborted) {
       const { value: pair, index: newest } = await this.#kv.get(this.#key, {
         signal,
-        wait: LOCK_QUERY_WAIT,
+        wait: LOCK_QUERY_WAIT_TIME,
         ...(index === undefined ? {} : { index }),
       });
       if (pair !== undefined && pair.flags !== LOCK_FLAGS)
@@ -62,7 +62,7 @@ export class Mutex implements DistributedLock {
       index = undefined;
       // The key may be in a lock-delay period. The end of that period does not wake blocking
       // queries, so poll instead.
-      if (!(await this.#heldByOther(signal))) await pause(LOCK_RETRY_MS, signal);
+      if (!(await this.#heldByOther(signal))) await sleepUnlessAborted(LOCK_RETRY_MS, signal);
     }
     return false;
   }

@@ -1,6 +1,6 @@
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Client } from "../client.ts";
-import { pause } from "../pause.ts";
+import { sleepUnlessAborted } from "../pause.ts";
 import { createSession, destroySession, renewSession, type SessionRequest } from "../sessions.ts";
 
 /** TTL of lock sessions. Matches Consul. */
@@ -43,7 +43,7 @@ export class RenewingSession implements AsyncDisposable {
   async #renew(lost: AbortController): Promise<void> {
     let waitMs = RENEW_EVERY_MS;
     for (;;) {
-      await pause(waitMs, this.#stop.signal);
+      await sleepUnlessAborted(waitMs, this.#stop.signal);
       if (this.#stop.signal.aborted) return;
       try {
         if (!(await renewSession(this.#client, this.id))) {

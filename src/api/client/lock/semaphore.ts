@@ -1,10 +1,10 @@
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
-import { JsonSyntaxError, parseWholeJson } from "../../../lib/util/json-parse.ts";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { KvClient, KvPair } from "../kv.ts";
-import { pause } from "../pause.ts";
+import { sleepUnlessAborted } from "../pause.ts";
 import {
   type DistributedLock,
-  LOCK_QUERY_WAIT,
+  LOCK_QUERY_WAIT_TIME,
   LOCK_RETRY_MS,
   LockConflictError,
   watchWhile,
@@ -53,14 +53,14 @@ export class Semaphore implements DistributedLock {
     while (
       !(await this.#kv.put(contender, "", { acquire: this.#session.id, flags: SEMAPHORE_FLAGS }))
     ) {
-      await pause(LOCK_RETRY_MS, signal);
+      await sleepUnlessAborted(LOCK_RETRY_MS, signal);
       if (signal.aborted) return false;
     }
     let index: string | undefined;
     while (!signal.aborted) {
       const { value: pairs, index: newest } = await this.#kv.list(`${this.#prefix}/`, {
         signal,
-        wait: LOCK_QUERY_WAIT,
+        wait: LOCK_QUERY_WAIT_TIME,
         ...(index === undefined ? {} : { index }),
       });
       const state = this.#read(pairs);
@@ -140,7 +140,7 @@ export class Semaphore implements DistributedLock {
 
 function decodeState(text: string): Omit<SemaphoreState, "modifyIndex"> {
   try {
-    const value = parseWholeJson(text);
+    const value = parseSingleJsonValue(text);
     const holders = isJsonObject(value) ? value["Holders"] : undefined;
     const limit = isJsonObject(value) ? Number(value["Limit"]) : Number.NaN;
     if (!Number.isInteger(limit))

@@ -1,24 +1,27 @@
-import type { Diagnostics, Location } from "../diagnostics.ts";
-import { getEntry, locate } from "../schema/origins.ts";
-import type { Dialect } from "../schema/readers.ts";
+import type { DiagnosticCollector, SourceLocation } from "../diagnostics.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
+import type { ComposeDialect } from "../schema/readers.ts";
 import type { ComposeService } from "../schema/service.ts";
 
-export type Services = Readonly<Record<string, ComposeService>>;
+export type ComposeServiceMap = Readonly<Record<string, ComposeService>>;
 
-export interface Dependency {
+export interface ComposeServiceDependency {
   /** The key of the other service. */
   readonly key: string;
   readonly condition: "service_started" | "service_healthy" | "service_completed_successfully";
   readonly isRequired: boolean;
-  readonly at: Location;
+  readonly at: SourceLocation;
 }
 
 /**
  * Lists the services that a service waits for, including those that `links` and `volumes_from`
  * imply. Like docker stack, a stack ignores the list form of `depends_on`.
  */
-export function listDependencies(service: ComposeService, dialect: Dialect): Dependency[] {
-  const all = new Map<string, Dependency>();
+export function listDependencies(
+  service: ComposeService,
+  dialect: ComposeDialect,
+): ComposeServiceDependency[] {
+  const all = new Map<string, ComposeServiceDependency>();
   for (const field of ["links", "volumes_from"] as const)
     for (const [key = ""] of (service[field] ?? []).map((item) => item.split(":")))
       if (key !== "container")
@@ -26,7 +29,7 @@ export function listDependencies(service: ComposeService, dialect: Dialect): Dep
           key,
           condition: "service_started",
           isRequired: true,
-          at: locate(service, field),
+          at: getKeyLocation(service, field),
         });
   const declared = service.depends_on ?? {};
   for (const [key, { condition, required = true }] of Object.entries(declared))
@@ -35,7 +38,7 @@ export function listDependencies(service: ComposeService, dialect: Dialect): Dep
         key,
         condition: condition ?? "service_started",
         isRequired: required,
-        at: locate(declared, key),
+        at: getKeyLocation(declared, key),
       });
   return [...all.values()];
 }
@@ -45,18 +48,18 @@ export function listDependencies(service: ComposeService, dialect: Dialect): Dep
  * comes after its dependencies. Reports dependency cycles as errors.
  */
 export function sortByDependencies(
-  services: Services,
+  services: ComposeServiceMap,
   keys: readonly string[],
-  dialect: Dialect,
-  diagnostics: Diagnostics,
+  dialect: ComposeDialect,
+  diagnostics: DiagnosticCollector,
 ): string[] {
   const sorted = new Set<string>();
   // Use an explicit stack instead of recursion, because a long dependency chain could overflow the
   // call stack.
-  const path: { readonly key: string; readonly pending: Dependency[] }[] = [];
+  const path: { readonly key: string; readonly pending: ComposeServiceDependency[] }[] = [];
   const visiting = new Set<string>();
   const enter = (key: string): void => {
-    const service = getEntry(services, key);
+    const service = getOwnProperty(services, key);
     if (service === undefined || sorted.has(key)) return;
     path.push({ key, pending: listDependencies(service, dialect).reverse() });
     visiting.add(key);

@@ -1,9 +1,14 @@
 import { posix } from "node:path";
-import { createComposeError, Diagnostics } from "../diagnostics.ts";
+import { createComposeError, DiagnosticCollector } from "../diagnostics.ts";
 import { interpolate } from "../syntax/interpolate.ts";
 import { parseYaml } from "../syntax/yaml.ts";
-import { createScope, readDotEnv, readVariables } from "./environment.ts";
-import { NO_LOCATION, type ProjectFiles, STDIN_PATH, type Variables } from "./files.ts";
+import { createVariableScope, readDotEnv, readEnvFiles } from "./environment.ts";
+import {
+  type EnvVariableMap,
+  type ProjectFileReader,
+  STDIN_PATH,
+  UNKNOWN_SOURCE_LOCATION,
+} from "./files.ts";
 
 /** File names in order of preference. */
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
@@ -27,14 +32,14 @@ export interface ProjectSource {
   /** Absolute paths of the Compose files. */
   readonly paths: readonly string[];
   readonly directory: string;
-  readonly variables: Variables;
+  readonly variables: EnvVariableMap;
 }
 
 /** Finds a project's files, variables and name as docker compose does. */
 export async function discoverProject(
-  files: ProjectFiles,
+  files: ProjectFileReader,
   options: ProjectOptions,
-  diagnostics: Diagnostics,
+  diagnostics: DiagnosticCollector,
 ): Promise<ProjectSource> {
   const { env, workingDirectory } = files.host;
   const envFiles = (
@@ -42,21 +47,26 @@ export async function discoverProject(
   ).map((path) => files.resolve(path));
   const usesDotEnv =
     envFiles.length === 0 && !/^(1|true)$/i.test(env["COMPOSE_DISABLE_ENV_FILE"] ?? "");
-  const addDotEnv = async (known: Variables, directory: string): Promise<Variables> =>
+  const addDotEnv = async (known: EnvVariableMap, directory: string): Promise<EnvVariableMap> =>
     usesDotEnv
       ? {
-          ...(await readDotEnv(files, directory, NO_LOCATION, createScope(known, diagnostics))),
+          ...(await readDotEnv(
+            files,
+            directory,
+            UNKNOWN_SOURCE_LOCATION,
+            createVariableScope(known, diagnostics),
+          )),
           ...known,
         }
       : known;
   const explicit = options.directory === undefined ? undefined : files.resolve(options.directory);
-  const fromFiles = await readVariables(
+  const fromFiles = await readEnvFiles(
     files,
     envFiles,
-    NO_LOCATION,
-    createScope(env, diagnostics),
+    UNKNOWN_SOURCE_LOCATION,
+    createVariableScope(env, diagnostics),
   );
-  let variables: Variables = { ...fromFiles, ...env };
+  let variables: EnvVariableMap = { ...fromFiles, ...env };
   let names = options.files ?? [];
   if (names.length === 0) {
     // The `.env` file in the current directory can specify which Compose files to load.
@@ -78,12 +88,12 @@ export async function discoverProject(
   return { name, paths, directory, variables: { ...variables, COMPOSE_PROJECT_NAME: name } };
 }
 
-export function resolveComposePaths(files: ProjectFiles, names: readonly string[]): string[] {
+export function resolveComposePaths(files: ProjectFileReader, names: readonly string[]): string[] {
   return names.map((name) => (name === STDIN_PATH ? name : files.resolve(name)));
 }
 
 /** Returns the directory of the first file, against which relative paths are resolved. */
-export function getProjectDirectory(files: ProjectFiles, paths: readonly string[]): string {
+export function getProjectDirectory(files: ProjectFileReader, paths: readonly string[]): string {
   const first = paths.find((path) => path !== STDIN_PATH);
   return first === undefined ? files.host.workingDirectory : posix.dirname(first);
 }
@@ -97,9 +107,9 @@ export function splitList(text: string | undefined, separator: string): string[]
 
 /** Searches a directory and its ancestors for a Compose file and its override file. */
 async function findDefaultFiles(
-  files: ProjectFiles,
+  files: ProjectFileReader,
   start: string,
-  diagnostics: Diagnostics,
+  diagnostics: DiagnosticCollector,
 ): Promise<readonly string[]> {
   const findFirst = async (directory: string, names: readonly string[]): Promise<string[]> => {
     const found: string[] = [];
@@ -107,7 +117,7 @@ async function findDefaultFiles(
       if (await files.exists(path)) found.push(path);
     for (const path of found.slice(1))
       diagnostics.warn(
-        { ...NO_LOCATION, file: files.getDisplayName(path) },
+        { ...UNKNOWN_SOURCE_LOCATION, file: files.getDisplayName(path) },
         `not read, because ${posix.basename(found[0] ?? "")} takes precedence`,
       );
     return found.slice(0, 1);
@@ -117,7 +127,7 @@ async function findDefaultFiles(
     if (main.length > 0) return [...main, ...(await findFirst(directory, OVERRIDE_NAMES))];
     if (directory === "/")
       throw createComposeError(
-        NO_LOCATION,
+        UNKNOWN_SOURCE_LOCATION,
         `no ${FILE_NAMES[0]} found in ${start} or its parents; name a file with -f`,
       );
   }
@@ -128,16 +138,16 @@ async function findDefaultFiles(
  * loaded, because other values can refer to it.
  */
 async function readDeclaredName(
-  files: ProjectFiles,
+  files: ProjectFileReader,
   paths: readonly string[],
-  variables: Variables,
+  variables: EnvVariableMap,
 ): Promise<string> {
   // Discard the diagnostics, because the same problems are reported when the project is loaded.
-  const scope = createScope(variables, new Diagnostics());
+  const scope = createVariableScope(variables, new DiagnosticCollector());
   let name = "";
   for (const path of paths) {
-    const text = await files.readText(path, NO_LOCATION);
-    for (const tree of parseYaml(files.getDisplayName(path), text, new Diagnostics())) {
+    const text = await files.readText(path, UNKNOWN_SOURCE_LOCATION);
+    for (const tree of parseYaml(files.getDisplayName(path), text, new DiagnosticCollector())) {
       const value = tree.kind === "map" ? tree.entries.get("name") : undefined;
       if (value?.kind === "text") name = interpolate(value.text, value.at, scope);
     }
@@ -156,7 +166,7 @@ function normalizeName(name: string): string {
 export function checkProjectName(name: string, where = "with -p"): string {
   if (name !== "" && name === normalizeName(name)) return name;
   throw createComposeError(
-    NO_LOCATION,
+    UNKNOWN_SOURCE_LOCATION,
     `invalid project name ${JSON.stringify(name)}: set one ${where} that has only lowercase letters, digits, hyphens and underscores, and starts with a letter or digit`,
   );
 }

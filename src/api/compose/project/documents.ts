@@ -1,6 +1,10 @@
 import { posix } from "node:path";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { createComposeError, type Diagnostics, type Location } from "../diagnostics.ts";
+import {
+  createComposeError,
+  type DiagnosticCollector,
+  type SourceLocation,
+} from "../diagnostics.ts";
 import { MAX_COMPOSE_FILES, MAX_EXTENDS_DEPTH } from "../limits.ts";
 import {
   type ComposeDocument,
@@ -8,13 +12,18 @@ import {
   composeFileSchema,
   RESOURCE_SECTIONS,
 } from "../schema/file.ts";
-import { getEntry, getOrigins, locate, withOrigins } from "../schema/origins.ts";
-import { type Dialect, suggest } from "../schema/readers.ts";
+import {
+  attachSourceInfo,
+  getKeyLocation,
+  getOwnProperty,
+  getSourceInfo,
+} from "../schema/origins.ts";
+import { type ComposeDialect, formatSpellingSuggestion } from "../schema/readers.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { interpolateTree, type VariableScope } from "../syntax/interpolate.ts";
+import { interpolateYamlDocument, type VariableScope } from "../syntax/interpolate.ts";
 import { parseYaml } from "../syntax/yaml.ts";
-import { inlineServiceFiles, readDotEnv, readVariables } from "./environment.ts";
-import type { ProjectFiles } from "./files.ts";
+import { inlineEnvAndLabelFiles, readDotEnv, readEnvFiles } from "./environment.ts";
+import type { ProjectFileReader } from "./files.ts";
 import { mergeMappings } from "./merge.ts";
 
 /** The context for loading the main project or an included project. */
@@ -27,20 +36,20 @@ interface Unit {
 }
 
 /** Reads Compose files, resolves their `include` and `extends`, and merges them. */
-export class DocumentLoader {
+export class ComposeDocumentLoader {
   /**
    * Variable scopes of included services and secrets, keyed by `SECTION.KEY`. Each included project
    * has its own `.env` file.
    */
   readonly includedScopes = new Map<string, VariableScope>();
-  readonly #files: ProjectFiles;
-  readonly #dialect: Dialect;
-  readonly #diagnostics: Diagnostics;
+  readonly #files: ProjectFileReader;
+  readonly #dialect: ComposeDialect;
+  readonly #diagnostics: DiagnosticCollector;
   /** Files that `extends` refers to, by scope and path. */
   readonly #baseDocuments = new Map<VariableScope, Map<string, ComposeDocument>>();
   #fileCount = 0;
 
-  constructor(files: ProjectFiles, dialect: Dialect, diagnostics: Diagnostics) {
+  constructor(files: ProjectFileReader, dialect: ComposeDialect, diagnostics: DiagnosticCollector) {
     this.#files = files;
     this.#dialect = dialect;
     this.#diagnostics = diagnostics;
@@ -50,7 +59,7 @@ export class DocumentLoader {
    * Merges files, with later ones overriding earlier ones. Records invalid values, and rejects with
    * `ComposeError` if a file cannot be parsed at all.
    */
-  async load(paths: readonly string[], at: Location, unit: Unit): Promise<ComposeDocument> {
+  async load(paths: readonly string[], at: SourceLocation, unit: Unit): Promise<ComposeDocument> {
     let merged: ComposeDocument = {};
     for (const path of paths) {
       if (unit.ancestors.includes(path))
@@ -73,7 +82,7 @@ export class DocumentLoader {
   /**
    * Returns the YAML documents in a file. A file can contain several documents, separated by `---`.
    */
-  async #readFile(path: string, at: Location, unit: Unit): Promise<ComposeDocument[]> {
+  async #readFile(path: string, at: SourceLocation, unit: Unit): Promise<ComposeDocument[]> {
     if (++this.#fileCount > MAX_COMPOSE_FILES)
       throw createComposeError(at, `a project can have at most ${MAX_COMPOSE_FILES} files`);
     const file = this.#files.getDisplayName(path);
@@ -94,13 +103,13 @@ export class DocumentLoader {
       );
     for (const tree of trees) {
       context.budget.spendOn(tree, tree.at);
-      const interpolated = interpolateTree(tree, unit.scope);
+      const interpolated = interpolateYamlDocument(tree, unit.scope);
       context.budget.spendOn(interpolated, tree.at);
       const document = composeFileSchema(interpolated, context);
       // docker stack reads env files before it merges Compose files, whereas docker compose reads
       // them after merging.
       const inline = (_key: string, service: ComposeService): Promise<ComposeService> =>
-        inlineServiceFiles(service, this.#files, unit.scope, "stack");
+        inlineEnvAndLabelFiles(service, this.#files, unit.scope, "stack");
       documents.push(this.#dialect === "stack" ? await mapServices(document, inline) : document);
     }
     return documents;
@@ -109,15 +118,15 @@ export class DocumentLoader {
   async #loadIncludes(includes: readonly ComposeInclude[], parent: Unit): Promise<ComposeDocument> {
     let all: ComposeDocument = {};
     for (const include of includes) {
-      const at = locate(include);
+      const at = getKeyLocation(include);
       const directory = include.project_directory ?? posix.dirname(include.path[0] ?? "");
       const variables =
         include.env_file === undefined
           ? await readDotEnv(this.#files, directory, at, parent.scope)
-          : await readVariables(this.#files, include.env_file, at, parent.scope);
+          : await readEnvFiles(this.#files, include.env_file, at, parent.scope);
       const scope: VariableScope = {
         ...parent.scope,
-        lookup: (name, use) => parent.scope.lookup(name, use) ?? getEntry(variables, name),
+        lookup: (name, use) => parent.scope.lookup(name, use) ?? getOwnProperty(variables, name),
       };
       const unit = { ...parent, directory, scope };
       const { name: _name, ...document } = await this.load(include.path, at, unit);
@@ -137,10 +146,10 @@ export class DocumentLoader {
       for (const [key, definition] of Object.entries(document[section] ?? {})) {
         const id = `${section}.${key}`;
         if (!this.includedScopes.has(id)) this.includedScopes.set(id, scope);
-        const other = getEntry<object>(others[section], key);
+        const other = getOwnProperty<object>(others[section], key);
         if (other === undefined || deepEqual(other, definition)) continue;
-        const { file, line } = locate(other);
-        this.#diagnostics.error(locate(definition), `is also defined at ${file}:${line}`);
+        const { file, line } = getKeyLocation(other);
+        this.#diagnostics.error(getKeyLocation(definition), `is also defined at ${file}:${line}`);
       }
   }
 
@@ -151,10 +160,10 @@ export class DocumentLoader {
     unit: Unit,
     chain: readonly ComposeService[],
   ): Promise<ComposeService> {
-    const service = getEntry(document.services, key) ?? {};
+    const service = getOwnProperty(document.services, key) ?? {};
     const { extends: base, ...own } = service;
     if (base === undefined) return service;
-    const at = locate(service, "extends");
+    const at = getKeyLocation(service, "extends");
     if (chain.includes(service) || chain.length > MAX_EXTENDS_DEPTH)
       throw createComposeError(at, `${key} extends itself, or too long a chain of services`);
     const source =
@@ -163,15 +172,15 @@ export class DocumentLoader {
     if (!names.includes(base.service))
       throw createComposeError(
         at,
-        `the service ${JSON.stringify(base.service)} is not defined${suggest(base.service, names)}`,
+        `the service ${JSON.stringify(base.service)} is not defined${formatSpellingSuggestion(base.service, names)}`,
       );
     const inherited = await this.#extend(source, base.service, unit, [...chain, service]);
     this.#files.budget.spendOn(inherited, at);
     const merged = this.#merge(inherited, own);
-    return withOrigins(merged, { ...getOrigins(merged), at: locate(service) });
+    return attachSourceInfo(merged, { ...getSourceInfo(merged), at: getKeyLocation(service) });
   }
 
-  async #readBaseFile(path: string, at: Location, unit: Unit): Promise<ComposeDocument> {
+  async #readBaseFile(path: string, at: SourceLocation, unit: Unit): Promise<ComposeDocument> {
     const cache = this.#baseDocuments.get(unit.scope) ?? new Map<string, ComposeDocument>();
     this.#baseDocuments.set(unit.scope, cache);
     let document = cache.get(path);
@@ -192,6 +201,6 @@ export async function mapServices(
   const entries: [string, ComposeService][] = [];
   for (const [key, service] of Object.entries(document.services))
     entries.push([key, await transform(key, service)]);
-  const services = withOrigins(Object.fromEntries(entries), getOrigins(document.services));
+  const services = attachSourceInfo(Object.fromEntries(entries), getSourceInfo(document.services));
   return { ...document, services };
 }

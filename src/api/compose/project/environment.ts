@@ -1,22 +1,31 @@
-import { ComposeError, Diagnostics, type Location } from "../diagnostics.ts";
-import { getEntry, getOrigins, type KeyOrigin, locate, withOrigins } from "../schema/origins.ts";
-import type { Dialect } from "../schema/readers.ts";
+import { ComposeError, DiagnosticCollector, type SourceLocation } from "../diagnostics.ts";
+import {
+  attachSourceInfo,
+  getKeyLocation,
+  getOwnProperty,
+  getSourceInfo,
+  type KeySourceInfo,
+} from "../schema/origins.ts";
+import type { ComposeDialect } from "../schema/readers.ts";
 import type { ComposeService } from "../schema/service.ts";
 import { type EnvEntries, parseEnvFile, parseRawEnvFile } from "../syntax/env-file.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
-import type { ProjectFiles, Variables } from "./files.ts";
+import type { EnvVariableMap, ProjectFileReader } from "./files.ts";
 
-export function createScope(variables: Variables, diagnostics: Diagnostics): VariableScope {
-  return { lookup: (name) => getEntry(variables, name), diagnostics };
+export function createVariableScope(
+  variables: EnvVariableMap,
+  diagnostics: DiagnosticCollector,
+): VariableScope {
+  return { lookup: (name) => getOwnProperty(variables, name), diagnostics };
 }
 
 /** Reads env files such as `.env`. Later files override earlier ones. */
-export async function readVariables(
-  files: ProjectFiles,
+export async function readEnvFiles(
+  files: ProjectFileReader,
   paths: readonly string[],
-  at: Location,
+  at: SourceLocation,
   scope: VariableScope,
-): Promise<Variables> {
+): Promise<EnvVariableMap> {
   const variables = new Map<string, string>();
   const lookup: VariableScope["lookup"] = (name, use) =>
     scope.lookup(name, use) ?? variables.get(name);
@@ -30,40 +39,40 @@ export async function readVariables(
 
 /** Reads a directory's `.env`, if it has one. */
 export async function readDotEnv(
-  files: ProjectFiles,
+  files: ProjectFileReader,
   directory: string,
-  at: Location,
+  at: SourceLocation,
   scope: VariableScope,
-): Promise<Variables> {
+): Promise<EnvVariableMap> {
   const path = files.resolve(".env", directory);
-  return readVariables(files, (await files.exists(path, at)) ? [path] : [], at, scope);
+  return readEnvFiles(files, (await files.exists(path, at)) ? [path] : [], at, scope);
 }
 
 /**
  * Replaces a service's `env_file` and `label_file` with their contents, because the nodes cannot
  * read the client's files. A variable that is listed without a value is looked up in `scope`.
  */
-export async function inlineServiceFiles(
+export async function inlineEnvAndLabelFiles(
   service: ComposeService,
-  files: ProjectFiles,
+  files: ProjectFileReader,
   scope: VariableScope,
-  dialect: Dialect,
+  dialect: ComposeDialect,
 ): Promise<ComposeService> {
   const { env_file: envFiles = [], label_file: labelFiles = [], ...rest } = service;
   const { environment = {}, labels = {} } = service;
   const own = Object.entries(environment).map(
     ([name, value]) =>
-      [name, value ?? scope.lookup(name, locate(environment, name)) ?? null] as const,
+      [name, value ?? scope.lookup(name, getKeyLocation(environment, name)) ?? null] as const,
   );
-  const resolved = withOrigins(Object.fromEntries(own), getOrigins(environment));
-  const variables = new Map<string, { readonly value: string; readonly at: Location }>();
+  const resolved = attachSourceInfo(Object.fromEntries(own), getSourceInfo(environment));
+  const variables = new Map<string, { readonly value: string; readonly at: SourceLocation }>();
   const fileScope: VariableScope = {
     ...scope,
     lookup: (name, at) =>
-      scope.lookup(name, at) ?? getEntry(resolved, name) ?? variables.get(name)?.value,
+      scope.lookup(name, at) ?? getOwnProperty(resolved, name) ?? variables.get(name)?.value,
   };
   for (const entry of envFiles) {
-    const at = locate(entry);
+    const at = getKeyLocation(entry);
     if (entry.required === false && !(await files.exists(entry.path, at))) continue;
     const text = await files.readText(entry.path, at);
     const name = files.getDisplayName(entry.path);
@@ -76,7 +85,7 @@ export async function inlineServiceFiles(
   }
   let allLabels = labels;
   for (const path of labelFiles.toReversed()) {
-    const text = await files.readText(path, locate(service, "label_file"));
+    const text = await files.readText(path, getKeyLocation(service, "label_file"));
     allLabels = addEntries(allLabels, parseEnvFile(files.getDisplayName(path), text, scope));
   }
   return {
@@ -93,10 +102,10 @@ function addEntries<T extends string | null>(
   mapping: Readonly<Record<string, T>>,
   entries: EnvEntries,
 ): Readonly<Record<string, T | string>> {
-  const { at, keys } = getOrigins(mapping);
-  const added = [...entries].filter(([name]) => (getEntry(mapping, name) ?? null) === null);
-  const addedKeys = added.map(([name, entry]): [string, KeyOrigin] => [name, { at: entry.at }]);
-  return withOrigins(
+  const { at, keys } = getSourceInfo(mapping);
+  const added = [...entries].filter(([name]) => (getOwnProperty(mapping, name) ?? null) === null);
+  const addedKeys = added.map(([name, entry]): [string, KeySourceInfo] => [name, { at: entry.at }]);
+  return attachSourceInfo(
     { ...mapping, ...Object.fromEntries(added.map(([name, { value }]) => [name, value])) },
     { at, keys: new Map([...keys, ...addedKeys]) },
   );
@@ -119,7 +128,7 @@ function parseStackEnvFile(file: string, text: string, scope: VariableScope): En
       );
     return parseEnvFile(file, text, scope);
   }
-  const ignoredDiagnostics = new Diagnostics();
+  const ignoredDiagnostics = new DiagnosticCollector();
   const composeEntries = ignoredDiagnostics.attempt(() =>
     parseEnvFile(file, text, { ...scope, diagnostics: ignoredDiagnostics }),
   );

@@ -2,24 +2,28 @@ import { posix } from "node:path";
 import { FileError } from "../../../lib/util/file-error.ts";
 import { decodeText } from "../../../lib/util/text-file.ts";
 import { ExpansionBudget } from "../budget.ts";
-import { createComposeError, type Location } from "../diagnostics.ts";
-import { MAX_TEXT_FILE_BYTES, MAX_UPLOAD_TEXT_BYTES, UPLOAD_BUDGET_VALUES } from "../limits.ts";
+import { createComposeError, type SourceLocation } from "../diagnostics.ts";
+import {
+  MAX_TEXT_FILE_BYTES,
+  MAX_UPLOAD_EXPANDED_VALUES,
+  MAX_UPLOAD_TEXT_BYTES,
+} from "../limits.ts";
 
-export type Variables = Readonly<Record<string, string | undefined>>;
+export type EnvVariableMap = Readonly<Record<string, string | undefined>>;
 
 /** The path that stands for standard input. */
 export const STDIN_PATH = "-";
 /** Placeholder location for errors that do not come from a file, such as an invalid flag. */
-export const NO_LOCATION: Location = { file: "", line: 0, path: "" };
+export const UNKNOWN_SOURCE_LOCATION: SourceLocation = { file: "", line: 0, path: "" };
 
 /** Parsing a file deducts one value from the `ExpansionBudget` for every this many bytes. */
 const PARSED_BYTES_PER_VALUE = 2;
 
 /** The interface through which the loader accesses the file system and the environment. */
-export interface ComposeHost {
+export interface ComposeLoaderHost {
   /** The absolute directory against which relative file names are resolved. */
   readonly workingDirectory: string;
-  readonly env: Variables;
+  readonly env: EnvVariableMap;
   /**
    * True if the files were uploaded to an agent. An uploaded project has no directory on disk, and
    * stricter size limits apply to it.
@@ -33,14 +37,14 @@ export interface ComposeHost {
 }
 
 /**
- * Returns a `ComposeHost` that reads files from memory, for example a Compose file that a user has
+ * Returns a `ComposeLoaderHost` that reads files from memory, for example a Compose file that a user has
  * pasted.
  */
-export function createMemoryHost(
+export function createInMemoryLoaderHost(
   workingDirectory: string,
   files: Readonly<Record<string, string | Uint8Array>>,
-  env: Variables = {},
-): ComposeHost {
+  env: EnvVariableMap = {},
+): ComposeLoaderHost {
   const contents = new Map(
     Object.entries(files).map(([name, text]) => [posix.resolve(workingDirectory, name), text]),
   );
@@ -55,15 +59,15 @@ export function createMemoryHost(
 }
 
 /** Reads each file of a project once. Methods reject with a `ComposeError` at location `at`. */
-export class ProjectFiles {
-  readonly host: ComposeHost;
+export class ProjectFileReader {
+  readonly host: ComposeLoaderHost;
   readonly budget: ExpansionBudget;
   readonly #cache = new Map<string, Promise<Uint8Array | undefined>>();
 
-  constructor(host: ComposeHost) {
+  constructor(host: ComposeLoaderHost) {
     this.host = host;
     this.budget = new ExpansionBudget(
-      host.isUpload ? UPLOAD_BUDGET_VALUES : Number.POSITIVE_INFINITY,
+      host.isUpload ? MAX_UPLOAD_EXPANDED_VALUES : Number.POSITIVE_INFINITY,
     );
   }
 
@@ -81,7 +85,7 @@ export class ProjectFiles {
     return relative.startsWith("../") || relative === "" ? path : relative;
   }
 
-  async findBytes(path: string, at: Location): Promise<Uint8Array | undefined> {
+  async findBytes(path: string, at: SourceLocation): Promise<Uint8Array | undefined> {
     const read = this.#cache.get(path) ?? this.host.readFile(path);
     this.#cache.set(path, read);
     try {
@@ -91,7 +95,7 @@ export class ProjectFiles {
     }
   }
 
-  async readBytes(path: string, at: Location): Promise<Uint8Array> {
+  async readBytes(path: string, at: SourceLocation): Promise<Uint8Array> {
     const bytes = await this.findBytes(path, at);
     this.budget.spendOn(bytes, at);
     if (bytes !== undefined) return bytes;
@@ -104,7 +108,7 @@ export class ProjectFiles {
     );
   }
 
-  async readText(path: string, at: Location): Promise<string> {
+  async readText(path: string, at: SourceLocation): Promise<string> {
     const bytes = await this.readBytes(path, at);
     const name = this.getDisplayName(path);
     const limit = this.host.isUpload ? MAX_UPLOAD_TEXT_BYTES : MAX_TEXT_FILE_BYTES;
@@ -117,11 +121,11 @@ export class ProjectFiles {
     }
   }
 
-  async exists(path: string, at: Location = NO_LOCATION): Promise<boolean> {
+  async exists(path: string, at: SourceLocation = UNKNOWN_SOURCE_LOCATION): Promise<boolean> {
     return (await this.findBytes(path, at)) !== undefined;
   }
 }
 
-function toComposeError(error: unknown, at: Location): unknown {
+function toComposeError(error: unknown, at: SourceLocation): unknown {
   return error instanceof FileError ? createComposeError(at, error.message) : error;
 }

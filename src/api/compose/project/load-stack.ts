@@ -1,12 +1,17 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { ComposeError, type Diagnostic, Diagnostics } from "../diagnostics.ts";
-import { getEntry, locate } from "../schema/origins.ts";
+import { ComposeError, type Diagnostic, DiagnosticCollector } from "../diagnostics.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
 import { getProjectDirectory, type ProjectSource, resolveComposePaths } from "./discover.ts";
-import { createScope, readDotEnv } from "./environment.ts";
-import { type ComposeHost, NO_LOCATION, ProjectFiles, type Variables } from "./files.ts";
-import { loadProject, type Project } from "./load.ts";
+import { createVariableScope, readDotEnv } from "./environment.ts";
+import {
+  type ComposeLoaderHost,
+  type EnvVariableMap,
+  ProjectFileReader,
+  UNKNOWN_SOURCE_LOCATION,
+} from "./files.ts";
+import { type ComposeProject, loadProject } from "./load.ts";
 
 /**
  * Keys that docker compose and docker stack can interpret differently, even without variables or
@@ -20,19 +25,21 @@ const COMPARED_KEYS = ["environment", "ports"] as const;
  * Rejects with `ComposeError`.
  */
 export async function loadStackProject(
-  host: ComposeHost,
+  host: ComposeLoaderHost,
   name: string,
   fileNames: readonly string[],
   { isLenient = false } = {},
-): Promise<Project> {
-  const files = new ProjectFiles(host);
+): Promise<ComposeProject> {
+  const files = new ProjectFileReader(host);
   const paths = resolveComposePaths(files, fileNames);
   const directory = getProjectDirectory(files, paths);
   const source: ProjectSource = { name, paths, directory, variables: host.env };
-  const quietScope = createScope(host.env, new Diagnostics());
-  const dotEnv = await readDotEnv(files, directory, NO_LOCATION, quietScope).catch(ignoreInvalid);
+  const quietScope = createVariableScope(host.env, new DiagnosticCollector());
+  const dotEnv = await readDotEnv(files, directory, UNKNOWN_SOURCE_LOCATION, quietScope).catch(
+    ignoreInvalid,
+  );
   const composeVariables = { ...dotEnv, ...(name === "" ? {} : { COMPOSE_PROJECT_NAME: name }) };
-  const load = (usesComposeVariables: boolean): Promise<Project> => {
+  const load = (usesComposeVariables: boolean): Promise<ComposeProject> => {
     const scope = createStackScope(host.env, composeVariables, usesComposeVariables);
     return loadProject({ files, source, scope, dialect: "stack", isLenient });
   };
@@ -42,7 +49,10 @@ export async function loadStackProject(
     if (retried === undefined) throw error;
     return retried;
   });
-  const scope = createScope({ ...composeVariables, ...host.env }, new Diagnostics());
+  const scope = createVariableScope(
+    { ...composeVariables, ...host.env },
+    new DiagnosticCollector(),
+  );
   const compose = await loadProject({ files, source, scope, dialect: "compose" }).catch(
     ignoreInvalid,
   );
@@ -56,14 +66,14 @@ function ignoreInvalid(error: unknown): undefined {
 
 /** Returns a scope that warns about each use of a variable that only docker compose defines. */
 function createStackScope(
-  env: Variables,
-  composeVariables: Variables,
+  env: EnvVariableMap,
+  composeVariables: EnvVariableMap,
   usesComposeVariables: boolean,
 ): VariableScope {
-  const diagnostics = new Diagnostics();
+  const diagnostics = new DiagnosticCollector();
   const lookup: VariableScope["lookup"] = (name, at) => {
-    const own = getEntry(env, name);
-    const other = getEntry(composeVariables, name);
+    const own = getOwnProperty(env, name);
+    const other = getOwnProperty(composeVariables, name);
     if (own !== undefined || other === undefined) return own;
     const origin = name === "COMPOSE_PROJECT_NAME" ? "the project name" : ".env";
     diagnostics.warn(
@@ -81,27 +91,33 @@ function createStackScope(
  * Returns the stack's warnings, plus a warning for each setting that docker compose would interpret
  * differently. Differences that already have a warning are skipped.
  */
-function addDifferences(stack: Project, compose: Project | undefined): readonly Diagnostic[] {
-  const diagnostics = new Diagnostics();
+function addDifferences(
+  stack: ComposeProject,
+  compose: ComposeProject | undefined,
+): readonly Diagnostic[] {
+  const diagnostics = new DiagnosticCollector();
   for (const warning of stack.warnings) diagnostics.add(warning);
   for (const [key, service] of Object.entries(stack.document.services ?? {})) {
-    const other = getEntry(compose?.document.services, key);
+    const other = getOwnProperty(compose?.document.services, key);
     if (other !== undefined) compareService(service, other, stack.warnings, diagnostics);
     for (const field of ["environment", "hostname", "volumes"] as const)
       if (JSON.stringify(service[field] ?? "").includes("{{"))
         diagnostics.warn(
-          locate(service, field),
+          getKeyLocation(service, field),
           "{{…}} is a template; docker compose would take it literally",
         );
     for (const field of ["command", "entrypoint"] as const)
       if (service[field]?.length === 0)
         diagnostics.warn(
-          locate(service, field),
+          getKeyLocation(service, field),
           `ignored because it is empty; docker compose would clear the image's ${field}`,
         );
   }
   if (stack.document.name !== undefined && stack.document.name !== stack.name)
-    diagnostics.warn(locate(stack.document, "name"), "ignored: the command line names the stack");
+    diagnostics.warn(
+      getKeyLocation(stack.document, "name"),
+      "ignored: the command line names the stack",
+    );
   return diagnostics.list();
 }
 
@@ -109,13 +125,14 @@ function compareService(
   service: ComposeService,
   other: ComposeService,
   known: readonly Diagnostic[],
-  diagnostics: Diagnostics,
+  diagnostics: DiagnosticCollector,
 ): void {
   for (const field of COMPARED_KEYS) {
     if (deepEqual(service[field], other[field])) continue;
-    const at = locate(service, service[field] === undefined ? "env_file" : field);
+    const at = getKeyLocation(service, service[field] === undefined ? "env_file" : field);
     const isExplained = known.some(
-      ({ path }) => path.startsWith(field) || path.startsWith(`${locate(service).path}.${field}`),
+      ({ path }) =>
+        path.startsWith(field) || path.startsWith(`${getKeyLocation(service).path}.${field}`),
     );
     if (!isExplained)
       diagnostics.warn(at, `docker compose would combine the ${field} of this service differently`);

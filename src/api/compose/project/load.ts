@@ -1,10 +1,15 @@
-import { type Diagnostic, Diagnostics } from "../diagnostics.ts";
+import { type Diagnostic, DiagnosticCollector } from "../diagnostics.ts";
 import type { ComposeDocument } from "../schema/file.ts";
-import { getEntry, getOrigins, locate, withOrigins } from "../schema/origins.ts";
-import { type Dialect, suggest } from "../schema/readers.ts";
+import {
+  attachSourceInfo,
+  getKeyLocation,
+  getOwnProperty,
+  getSourceInfo,
+} from "../schema/origins.ts";
+import { type ComposeDialect, formatSpellingSuggestion } from "../schema/readers.ts";
 import type { ComposeService } from "../schema/service.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
-import type { Services } from "./dependencies.ts";
+import type { ComposeServiceMap } from "./dependencies.ts";
 import {
   checkProjectName,
   discoverProject,
@@ -12,20 +17,20 @@ import {
   type ProjectSource,
   splitList,
 } from "./discover.ts";
-import { DocumentLoader, mapServices } from "./documents.ts";
-import { createScope, inlineServiceFiles } from "./environment.ts";
-import { type ComposeHost, NO_LOCATION, ProjectFiles } from "./files.ts";
-import { removeReplacedItems } from "./merge.ts";
+import { ComposeDocumentLoader, mapServices } from "./documents.ts";
+import { createVariableScope, inlineEnvAndLabelFiles } from "./environment.ts";
+import { type ComposeLoaderHost, ProjectFileReader, UNKNOWN_SOURCE_LOCATION } from "./files.ts";
+import { dedupeMergedList } from "./merge.ts";
 import { reportInvalidImage, validateDocument } from "./validate.ts";
 
 /** A valid, merged and interpolated set of Compose files. */
-export interface Project extends ProjectSource {
-  readonly dialect: Dialect;
+export interface ComposeProject extends ProjectSource {
+  readonly dialect: ComposeDialect;
   /** The merged document. It contains only the services that the active profiles enable. */
   readonly document: ComposeDocument;
-  readonly allServices: Services;
+  readonly allServices: ComposeServiceMap;
   readonly warnings: readonly Diagnostic[];
-  readonly files: ProjectFiles;
+  readonly files: ProjectFileReader;
   /**
    * Returns the variable scope of a definition such as `secrets.token`. A definition from an
    * included file can have additional variables.
@@ -41,28 +46,32 @@ export interface ServiceSelection {
 
 /** Loads a project as docker compose does. Rejects with a `ComposeError` that lists all errors. */
 export async function loadComposeProject(
-  host: ComposeHost,
+  host: ComposeLoaderHost,
   options: ProjectOptions & ServiceSelection = {},
-): Promise<Project> {
-  const files = new ProjectFiles(host);
-  const diagnostics = new Diagnostics();
+): Promise<ComposeProject> {
+  const files = new ProjectFileReader(host);
+  const diagnostics = new DiagnosticCollector();
   const source = await discoverProject(files, options, diagnostics);
-  const scope = createScope(source.variables, diagnostics);
+  const scope = createVariableScope(source.variables, diagnostics);
   return loadProject({ files, source, scope, dialect: "compose", selection: options });
 }
 
 /** Returns a project's name without validating its services. */
-export async function findProjectName(host: ComposeHost, options: ProjectOptions): Promise<string> {
+export async function findProjectName(
+  host: ComposeLoaderHost,
+  options: ProjectOptions,
+): Promise<string> {
   const name = options.name || host.env["COMPOSE_PROJECT_NAME"];
   if (name) return checkProjectName(name);
-  return (await discoverProject(new ProjectFiles(host), options, new Diagnostics())).name;
+  return (await discoverProject(new ProjectFileReader(host), options, new DiagnosticCollector()))
+    .name;
 }
 
 interface LoadRequest {
-  readonly files: ProjectFiles;
+  readonly files: ProjectFileReader;
   readonly source: ProjectSource;
   readonly scope: VariableScope;
-  readonly dialect: Dialect;
+  readonly dialect: ComposeDialect;
   readonly selection?: ServiceSelection;
   /**
    * Reports undefined references and unsupported keys as warnings instead of errors, so that an
@@ -71,17 +80,19 @@ interface LoadRequest {
   readonly isLenient?: boolean;
 }
 
-export async function loadProject(request: LoadRequest): Promise<Project> {
+export async function loadProject(request: LoadRequest): Promise<ComposeProject> {
   const { files, source, scope, dialect, selection = {} } = request;
   const { diagnostics } = scope;
-  const loader = new DocumentLoader(files, dialect, diagnostics);
+  const loader = new ComposeDocumentLoader(files, dialect, diagnostics);
   const unit = { directory: source.directory, scope, ancestors: [] };
   const merged =
-    (await loader.load(source.paths, NO_LOCATION, unit).catch((e) => diagnostics.record(e))) ?? {};
+    (await loader
+      .load(source.paths, UNKNOWN_SOURCE_LOCATION, unit)
+      .catch((e) => diagnostics.record(e))) ?? {};
   const allServices = merged.services ?? {};
   const profiles = selection.profiles?.length
     ? selection.profiles
-    : splitList(scope.lookup("COMPOSE_PROFILES", NO_LOCATION), ",");
+    : splitList(scope.lookup("COMPOSE_PROFILES", UNKNOWN_SOURCE_LOCATION), ",");
   const services = selectEnabledServices(allServices, { ...selection, profiles }, diagnostics);
   for (const service of Object.values(services)) reportInvalidImage(service, diagnostics);
   // Stop here if there are errors, because the remaining checks would report misleading follow-up
@@ -92,16 +103,16 @@ export async function loadProject(request: LoadRequest): Promise<Project> {
     loader.includedScopes.get(definition) ?? scope;
   const document = await mapServices({ ...merged, services }, async (key, service) => {
     if (dialect === "stack") return service;
-    const inlined = await inlineServiceFiles(
+    const inlined = await inlineEnvAndLabelFiles(
       service,
       files,
       getScope(`services.${key}`),
       dialect,
     ).catch((error) => diagnostics.record(error));
-    files.budget.spendOn(inlined, locate(service));
+    files.budget.spendOn(inlined, getKeyLocation(service));
     return removeDuplicates(inlined ?? service);
   });
-  const findings = new Diagnostics();
+  const findings = new DiagnosticCollector();
   validateDocument({ document, allServices, dialect, diagnostics: findings });
   for (const finding of findings.list())
     diagnostics.add(request.isLenient ? { ...finding, severity: "warning" } : finding);
@@ -118,22 +129,25 @@ export async function loadProject(request: LoadRequest): Promise<Project> {
 }
 
 function selectEnabledServices(
-  all: Services,
+  all: ComposeServiceMap,
   { profiles = [], services = [] }: ServiceSelection,
-  diagnostics: Diagnostics,
-): Services {
+  diagnostics: DiagnosticCollector,
+): ComposeServiceMap {
   for (const key of services)
-    if (getEntry(all, key) === undefined && !diagnostics.hasErrors)
-      diagnostics.error(NO_LOCATION, `no such service: ${key}${suggest(key, Object.keys(all))}`);
+    if (getOwnProperty(all, key) === undefined && !diagnostics.hasErrors)
+      diagnostics.error(
+        UNKNOWN_SOURCE_LOCATION,
+        `no such service: ${key}${formatSpellingSuggestion(key, Object.keys(all))}`,
+      );
   const active = new Set([
     ...profiles,
-    ...services.flatMap((key) => getEntry(all, key)?.profiles ?? []),
+    ...services.flatMap((key) => getOwnProperty(all, key)?.profiles ?? []),
   ]);
   const enabled = Object.entries(all).filter(
     ([, { profiles: own = [] }]) =>
       own.length === 0 || active.has("*") || own.some((profile) => active.has(profile)),
   );
-  return withOrigins(Object.fromEntries(enabled), getOrigins(all));
+  return attachSourceInfo(Object.fromEntries(enabled), getSourceInfo(all));
 }
 
 /**
@@ -143,7 +157,7 @@ function selectEnabledServices(
 function removeDuplicates(service: ComposeService): ComposeService {
   const lists = (["ports", "volumes", "secrets", "configs", "tmpfs"] as const).flatMap((key) => {
     const items = service[key];
-    return items === undefined ? [] : [[key, removeReplacedItems<unknown>(key, items, "compose")]];
+    return items === undefined ? [] : [[key, dedupeMergedList<unknown>(key, items, "compose")]];
   });
   return { ...service, ...Object.fromEntries(lists) };
 }

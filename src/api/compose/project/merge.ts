@@ -1,31 +1,36 @@
 import { posix } from "node:path";
 import type { ComposeMount } from "../schema/mounts.ts";
-import { getEntry, getOrigins, isMapping, withOrigins } from "../schema/origins.ts";
+import { attachSourceInfo, getOwnProperty, getSourceInfo, isMapping } from "../schema/origins.ts";
 import type { ComposePort } from "../schema/ports.ts";
-import type { Dialect } from "../schema/readers.ts";
+import type { ComposeDialect } from "../schema/readers.ts";
 import type { ComposeFileReference } from "../schema/service.ts";
 import type { ComposeDevice } from "../schema/service-values.ts";
 
 /** Identifies the items of a list. A later item replaces an earlier one with the same identity. */
-const ITEM_IDENTITIES: Readonly<Record<string, (item: never, dialect: Dialect) => string>> = {
-  volumes: ({ target }: ComposeMount) => target,
-  devices: ({ target }: ComposeDevice) => target,
-  secrets: ({ source, target = source }: ComposeFileReference) =>
-    posix.resolve("/run/secrets", target),
-  configs: ({ source, target = source }: ComposeFileReference) => posix.resolve("/", target),
-  tmpfs: (mount: string) => mount.split(":")[0] ?? "",
-  ports: ({ host_ip = "0.0.0.0", published, target, protocol }: ComposePort, dialect) =>
-    dialect === "stack" && published !== undefined
-      ? `${host_ip} ${published}/${protocol}`
-      : `${host_ip} ${published}:${target}/${protocol}`,
-};
+const ITEM_IDENTITIES: Readonly<Record<string, (item: never, dialect: ComposeDialect) => string>> =
+  {
+    volumes: ({ target }: ComposeMount) => target,
+    devices: ({ target }: ComposeDevice) => target,
+    secrets: ({ source, target = source }: ComposeFileReference) =>
+      posix.resolve("/run/secrets", target),
+    configs: ({ source, target = source }: ComposeFileReference) => posix.resolve("/", target),
+    tmpfs: (mount: string) => mount.split(":")[0] ?? "",
+    ports: ({ host_ip = "0.0.0.0", published, target, protocol }: ComposePort, dialect) =>
+      dialect === "stack" && published !== undefined
+        ? `${host_ip} ${published}/${protocol}`
+        : `${host_ip} ${published}:${target}/${protocol}`,
+  };
 
 /** Lists that are replaced entirely instead of merged. */
 const REPLACED_LISTS = new Set(["command", "entrypoint", "test"]);
 
 /** Deduplicates the list under `key`, keeping the last of the items that have the same identity. */
-export function removeReplacedItems<T>(key: string, items: readonly T[], dialect: Dialect): T[] {
-  const identify = getEntry(ITEM_IDENTITIES, key) ?? ((item) => JSON.stringify(item));
+export function dedupeMergedList<T>(
+  key: string,
+  items: readonly T[],
+  dialect: ComposeDialect,
+): T[] {
+  const identify = getOwnProperty(ITEM_IDENTITIES, key) ?? ((item) => JSON.stringify(item));
   // An undecoded file can contain items in the short syntax. Such items are compared by their
   // entire value.
   const getIdentity = (item: T): string =>
@@ -37,24 +42,29 @@ export function removeReplacedItems<T>(key: string, items: readonly T[], dialect
  * Merges a mapping from a later file into an earlier one. Mappings are merged by key, lists are
  * combined, and other values are replaced. `!reset` removes a key, and `!override` replaces it.
  */
-export function mergeMappings<T extends object>(base: T, override: T, dialect: Dialect): T {
-  const baseOrigins = getOrigins(base);
-  const { at, keys } = getOrigins(override);
+export function mergeMappings<T extends object>(base: T, override: T, dialect: ComposeDialect): T {
+  const baseOrigins = getSourceInfo(base);
+  const { at, keys } = getSourceInfo(override);
   const entries = new Map<string, unknown>(Object.entries(base));
   for (const [key, { tag }] of keys) if (tag !== undefined) entries.delete(key);
   for (const [key, value] of Object.entries(override))
     entries.set(key, mergeValues(key, entries.get(key), value, dialect));
-  return withOrigins(Object.fromEntries(entries) as T, {
+  return attachSourceInfo(Object.fromEntries(entries) as T, {
     at: baseOrigins.at.line === 0 ? at : baseOrigins.at,
     keys: new Map([...baseOrigins.keys, ...keys]),
   });
 }
 
-function mergeValues(key: string, base: unknown, override: unknown, dialect: Dialect): unknown {
+function mergeValues(
+  key: string,
+  base: unknown,
+  override: unknown,
+  dialect: ComposeDialect,
+): unknown {
   if (Array.isArray(base) && Array.isArray(override))
     return REPLACED_LISTS.has(key)
       ? override
-      : removeReplacedItems(key, [...base, ...override], dialect);
+      : dedupeMergedList(key, [...base, ...override], dialect);
   if (!isMapping(base) || !isMapping(override)) return override;
   // Do not merge the options of different log drivers, because each driver has its own options.
   const drivers = new Set([base["driver"], override["driver"], undefined]);

@@ -1,17 +1,17 @@
 import { isImageReference } from "../../../lib/util/image-reference.ts";
-import type { Diagnostics, Location } from "../diagnostics.ts";
+import type { DiagnosticCollector, SourceLocation } from "../diagnostics.ts";
 import type { ComposeDocument, ResourceSection } from "../schema/file.ts";
-import { getEntry, getOrigins, isMapping, locate } from "../schema/origins.ts";
-import { type Dialect, suggest } from "../schema/readers.ts";
+import { getKeyLocation, getOwnProperty, getSourceInfo, isMapping } from "../schema/origins.ts";
+import { type ComposeDialect, formatSpellingSuggestion } from "../schema/readers.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { listDependencies, type Services, sortByDependencies } from "./dependencies.ts";
+import { type ComposeServiceMap, listDependencies, sortByDependencies } from "./dependencies.ts";
 
 interface Validation {
   /** The project, with only the services that its profiles enable. */
   readonly document: ComposeDocument;
-  readonly allServices: Services;
-  readonly dialect: Dialect;
-  readonly diagnostics: Diagnostics;
+  readonly allServices: ComposeServiceMap;
+  readonly dialect: ComposeDialect;
+  readonly diagnostics: DiagnosticCollector;
 }
 
 /** Reports the problems that become visible only after the files have been merged. */
@@ -21,7 +21,10 @@ export function validateDocument(validation: Validation): void {
   reportUnsupportedKeys(document, diagnostics);
   for (const [key, service] of Object.entries(services)) {
     if (!/^[\w.-]+$/.test(key))
-      diagnostics.error(locate(service), "a service name can have letters, digits, -, _ and .");
+      diagnostics.error(
+        getKeyLocation(service),
+        "a service name can have letters, digits, -, _ and .",
+      );
     checkImage(service, validation);
     checkDependencies(service, validation);
     for (const reference of listResourceReferences(service)) checkReference(reference, validation);
@@ -29,10 +32,10 @@ export function validateDocument(validation: Validation): void {
   sortByDependencies(services, Object.keys(services), dialect, diagnostics);
 }
 
-function reportUnsupportedKeys(value: unknown, diagnostics: Diagnostics): void {
+function reportUnsupportedKeys(value: unknown, diagnostics: DiagnosticCollector): void {
   if (typeof value !== "object" || value === null) return;
   for (const child of Object.values(value)) reportUnsupportedKeys(child, diagnostics);
-  for (const { at, unsupported } of getOrigins(value).keys.values()) {
+  for (const { at, unsupported } of getSourceInfo(value).keys.values()) {
     if (unsupported === undefined) continue;
     const { action, reason, value: content } = unsupported;
     if (action === "refuse" && !isNeutral(content))
@@ -47,13 +50,16 @@ function isNeutral(value: unknown): boolean {
   return value === false || value === "";
 }
 
-export function reportInvalidImage(service: ComposeService, diagnostics: Diagnostics): void {
+export function reportInvalidImage(
+  service: ComposeService,
+  diagnostics: DiagnosticCollector,
+): void {
   const { image = "" } = service;
   if (image === "" || isImageReference(image)) return;
   const lowercase = image.replace(/^[^:]*/, (name) => name.toLowerCase());
   const advice = isImageReference(lowercase) ? `; did you mean ${JSON.stringify(lowercase)}?` : "";
   diagnostics.error(
-    locate(service, "image"),
+    getKeyLocation(service, "image"),
     `invalid image name ${JSON.stringify(image)}${advice}`,
   );
 }
@@ -61,7 +67,7 @@ export function reportInvalidImage(service: ComposeService, diagnostics: Diagnos
 function checkImage(service: ComposeService, { dialect, diagnostics }: Validation): void {
   if (service.image || service.build !== undefined) return;
   diagnostics.error(
-    locate(service, "image"),
+    getKeyLocation(service, "image"),
     dialect === "stack"
       ? "image is required, because a stack runs only prebuilt images; kvorum compose up can build one"
       : "image or build is required",
@@ -72,19 +78,19 @@ function checkDependencies(service: ComposeService, validation: Validation): voi
   const { document, allServices, dialect, diagnostics } = validation;
   const dependencies = listDependencies(service, dialect);
   for (const { key, isRequired, at } of dependencies) {
-    if (!isRequired || getEntry(document.services, key) !== undefined) continue;
-    const profiles = getEntry(allServices, key)?.profiles;
+    if (!isRequired || getOwnProperty(document.services, key) !== undefined) continue;
+    const profiles = getOwnProperty(allServices, key)?.profiles;
     diagnostics.error(
       at,
       profiles === undefined
-        ? `the service ${JSON.stringify(key)} is not defined${suggest(key, Object.keys(allServices))}`
+        ? `the service ${JSON.stringify(key)} is not defined${formatSpellingSuggestion(key, Object.keys(allServices))}`
         : `the service ${key} is disabled; enable the profile ${profiles.join(" or ")}`,
     );
   }
   const honored = new Set(dependencies.map(({ key }) => key));
   if (Object.keys(service.depends_on ?? {}).some((key) => !honored.has(key)))
     diagnostics.warn(
-      locate(service, "depends_on"),
+      getKeyLocation(service, "depends_on"),
       "ignored: docker stack does not apply it, unlike docker compose; add a condition to wait",
     );
 }
@@ -92,7 +98,7 @@ function checkDependencies(service: ComposeService, validation: Validation): voi
 export interface ResourceReference {
   readonly section: ResourceSection;
   readonly key: string;
-  readonly at: Location;
+  readonly at: SourceLocation;
 }
 
 /** Lists the networks, volumes, secrets and configs that a service names. */
@@ -103,11 +109,11 @@ export function listResourceReferences(service: ComposeService): ResourceReferen
     (item: { readonly source?: string }): ResourceReference => ({
       section,
       key: item.source ?? "",
-      at: locate(item),
+      at: getKeyLocation(item),
     });
   return [
     ...Object.keys(networks).map(
-      (key): ResourceReference => ({ section: "networks", key, at: locate(networks, key) }),
+      (key): ResourceReference => ({ section: "networks", key, at: getKeyLocation(networks, key) }),
     ),
     ...volumes
       .filter(({ type, source }) => type === "volume" && source)
@@ -122,6 +128,6 @@ function checkReference({ section, key, at }: ResourceReference, validation: Val
   if (defined.includes(key) || (section === "networks" && key === "default")) return;
   validation.diagnostics.error(
     at,
-    `${JSON.stringify(key)} is not among the ${section} at the top of the file${suggest(key, defined)}`,
+    `${JSON.stringify(key)} is not among the ${section} at the top of the file${formatSpellingSuggestion(key, defined)}`,
   );
 }

@@ -1,22 +1,22 @@
 import {
-  ignored,
+  declareIgnoredKey,
+  declareRejectedKey,
   listOf,
-  type ReaderResult,
-  refused,
   structOf,
-  withRequired,
+  withRequiredKey,
   withShorthand,
+  type YamlDecoderResult,
 } from "./readers.ts";
 import {
-  booleanValue,
-  byteSizeValue,
-  keyValuePairs,
-  labelsValue,
-  parseWith,
-  stringList,
-  stringValue,
+  booleanDecoder,
+  byteSizeDecoder,
+  createScalarDecoder,
+  keyValuePairsDecoder,
+  labelsDecoder,
+  stringDecoder,
+  stringListDecoder,
 } from "./scalars.ts";
-import { extraHostsValue, ulimitsValue } from "./service-values.ts";
+import { extraHostsDecoder, ulimitsDecoder } from "./service-values.ts";
 
 const NOT_PASSED = "build the image with docker build to use it";
 
@@ -24,50 +24,50 @@ const NOT_PASSED = "build the image with docker build to use it";
  * Reads a build context, which is a local directory or a URL. A directory is made absolute, and a
  * URL is left for the builder to fetch.
  */
-const contextValue = parseWith((text, { resolvePath }) =>
+const contextValue = createScalarDecoder((text, { resolvePath }) =>
   /^([a-z-]+:\/\/|git@|github\.com\/)/.test(text) ? text : resolvePath(text),
 );
 
-const secret = withRequired(
+const secret = withRequiredKey(
   "source",
   structOf({
-    source: stringValue,
-    target: stringValue,
-    uid: ignored("set it with RUN --mount in the Dockerfile"),
-    gid: ignored("set it with RUN --mount in the Dockerfile"),
-    mode: refused("set it with RUN --mount in the Dockerfile"),
+    source: stringDecoder,
+    target: stringDecoder,
+    uid: declareIgnoredKey("set it with RUN --mount in the Dockerfile"),
+    gid: declareIgnoredKey("set it with RUN --mount in the Dockerfile"),
+    mode: declareRejectedKey("set it with RUN --mount in the Dockerfile"),
   }),
 );
 
 /** Schema of a service's `build` section. */
-export const buildSchema = withShorthand(
+export const composeBuildSchema = withShorthand(
   "context",
   structOf({
     context: contextValue,
-    dockerfile: stringValue,
-    dockerfile_inline: stringValue,
-    args: keyValuePairs,
-    labels: labelsValue,
-    target: stringValue,
-    tags: stringList,
-    network: stringValue,
-    pull: booleanValue,
-    no_cache: booleanValue,
-    cache_from: stringList,
-    cache_to: stringList,
-    platforms: stringList,
-    shm_size: byteSizeValue,
-    extra_hosts: extraHostsValue,
-    ulimits: ulimitsValue,
-    isolation: stringValue,
-    ssh: keyValuePairs,
+    dockerfile: stringDecoder,
+    dockerfile_inline: stringDecoder,
+    args: keyValuePairsDecoder,
+    labels: labelsDecoder,
+    target: stringDecoder,
+    tags: stringListDecoder,
+    network: stringDecoder,
+    pull: booleanDecoder,
+    no_cache: booleanDecoder,
+    cache_from: stringListDecoder,
+    cache_to: stringListDecoder,
+    platforms: stringListDecoder,
+    shm_size: byteSizeDecoder,
+    extra_hosts: extraHostsDecoder,
+    ulimits: ulimitsDecoder,
+    isolation: stringDecoder,
+    ssh: keyValuePairsDecoder,
     secrets: listOf(withShorthand("source", secret)),
-    additional_contexts: refused(NOT_PASSED),
-    no_cache_filter: ignored(NOT_PASSED),
-    entitlements: ignored(NOT_PASSED),
-    privileged: ignored(NOT_PASSED),
-    provenance: ignored(NOT_PASSED),
-    sbom: ignored(NOT_PASSED),
+    additional_contexts: declareRejectedKey(NOT_PASSED),
+    no_cache_filter: declareIgnoredKey(NOT_PASSED),
+    entitlements: declareIgnoredKey(NOT_PASSED),
+    privileged: declareIgnoredKey(NOT_PASSED),
+    provenance: declareIgnoredKey(NOT_PASSED),
+    sbom: declareIgnoredKey(NOT_PASSED),
   }),
 );
-export type ComposeBuild = ReaderResult<typeof buildSchema>;
+export type ComposeBuild = YamlDecoderResult<typeof composeBuildSchema>;

@@ -1,57 +1,58 @@
-import { ignored, listOf, type ReaderResult, structOf } from "./readers.ts";
+import { declareIgnoredKey, listOf, structOf, type YamlDecoderResult } from "./readers.ts";
 import {
-  byteSizeValue,
-  countValue,
-  decimalValue,
-  durationValue,
-  integerValue,
-  labelsValue,
+  byteSizeDecoder,
+  decimalDecoder,
+  durationDecoder,
+  integerDecoder,
+  labelsDecoder,
+  nonNegativeIntegerDecoder,
   oneOf,
-  stringList,
-  stringValue,
+  stringDecoder,
+  stringListDecoder,
 } from "./scalars.ts";
 
-export const GPU_ADVICE = "reserve GPUs with deploy.resources.reservations.generic_resources";
+export const GPU_RESERVATION_HINT =
+  "reserve GPUs with deploy.resources.reservations.generic_resources";
 
 const updateConfig = structOf({
-  parallelism: countValue,
-  delay: durationValue,
+  parallelism: nonNegativeIntegerDecoder,
+  delay: durationDecoder,
   failure_action: oneOf("pause", "continue", "rollback"),
-  monitor: durationValue,
-  max_failure_ratio: decimalValue,
+  monitor: durationDecoder,
+  max_failure_ratio: decimalDecoder,
   order: oneOf("stop-first", "start-first"),
 });
-export type ComposeUpdateConfig = ReaderResult<typeof updateConfig>;
+export type ComposeUpdateConfig = YamlDecoderResult<typeof updateConfig>;
 
 const genericResource = structOf({
-  discrete_resource_spec: structOf({ kind: stringValue, value: countValue }),
+  discrete_resource_spec: structOf({ kind: stringDecoder, value: nonNegativeIntegerDecoder }),
 });
 
 /** Schema of a service's `deploy` section. */
 export const deploySchema = structOf({
   mode: oneOf("replicated", "global", "replicated-job", "global-job"),
-  replicas: countValue,
-  labels: labelsValue,
+  replicas: nonNegativeIntegerDecoder,
+  labels: labelsDecoder,
   endpoint_mode: oneOf("vip", "dnsrr"),
   placement: structOf({
-    constraints: stringList,
-    preferences: listOf(structOf({ spread: stringValue })),
-    max_replicas_per_node: countValue,
+    constraints: stringListDecoder,
+    preferences: listOf(structOf({ spread: stringDecoder })),
+    max_replicas_per_node: nonNegativeIntegerDecoder,
   }),
   resources: structOf({
-    limits: structOf({ cpus: decimalValue, memory: byteSizeValue, pids: integerValue }),
+    limits: structOf({ cpus: decimalDecoder, memory: byteSizeDecoder, pids: integerDecoder }),
     reservations: structOf({
-      cpus: decimalValue,
-      memory: byteSizeValue,
+      cpus: decimalDecoder,
+      memory: byteSizeDecoder,
       generic_resources: listOf(genericResource),
-      devices: ignored(GPU_ADVICE),
+      devices: declareIgnoredKey(GPU_RESERVATION_HINT),
     }),
   }),
   restart_policy: structOf({
     condition: oneOf("none", "on-failure", "any", "no", "always", "unless-stopped"),
-    delay: durationValue,
-    max_attempts: countValue,
-    window: durationValue,
+    delay: durationDecoder,
+    max_attempts: nonNegativeIntegerDecoder,
+    window: durationDecoder,
   }),
   update_config: updateConfig,
   rollback_config: updateConfig,

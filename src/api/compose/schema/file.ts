@@ -1,71 +1,71 @@
 import { findClosestWord } from "../../../lib/util/closest-word.ts";
 import {
-  ignored,
+  declareIgnoredKey,
   listOf,
   mappingOf,
   oneOrMany,
-  type Reader,
-  type ReaderResult,
-  shortOrLong,
+  shortOrLongSyntax,
   structOf,
-  withRequired,
+  withRequiredKey,
   withShorthand,
+  type YamlDecoder,
+  type YamlDecoderResult,
 } from "./readers.ts";
-import { booleanValue, labelsValue, pathValue, stringValue } from "./scalars.ts";
+import { booleanDecoder, hostPathDecoder, labelsDecoder, stringDecoder } from "./scalars.ts";
 import { SERVICE_FIELDS, serviceSchema } from "./service.ts";
 
 const RESOURCE_FIELDS = {
-  name: stringValue,
+  name: stringDecoder,
   /** `external` is either a boolean or, in the legacy syntax, a mapping with a `name`. */
-  external: shortOrLong<{ readonly name?: string } | boolean>(
-    booleanValue,
-    structOf({ name: stringValue }),
+  external: shortOrLongSyntax<{ readonly name?: string } | boolean>(
+    booleanDecoder,
+    structOf({ name: stringDecoder }),
   ),
-  labels: labelsValue,
-  driver: stringValue,
-  driver_opts: labelsValue,
+  labels: labelsDecoder,
+  driver: stringDecoder,
+  driver_opts: labelsDecoder,
 } as const;
 
 const volume = structOf(RESOURCE_FIELDS);
 
 const subnet = structOf({
-  subnet: stringValue,
-  gateway: stringValue,
-  ip_range: stringValue,
-  aux_addresses: ignored("keep addresses free with ip_range"),
+  subnet: stringDecoder,
+  gateway: stringDecoder,
+  ip_range: stringDecoder,
+  aux_addresses: declareIgnoredKey("keep addresses free with ip_range"),
 });
 
 const network = structOf({
   ...RESOURCE_FIELDS,
-  attachable: booleanValue,
-  internal: booleanValue,
-  enable_ipv4: booleanValue,
-  enable_ipv6: booleanValue,
-  ipam: structOf({ driver: stringValue, config: listOf(subnet), options: labelsValue }),
+  attachable: booleanDecoder,
+  internal: booleanDecoder,
+  enable_ipv4: booleanDecoder,
+  enable_ipv6: booleanDecoder,
+  ipam: structOf({ driver: stringDecoder, config: listOf(subnet), options: labelsDecoder }),
 });
 
 const fileSource = structOf({
   ...RESOURCE_FIELDS,
-  file: pathValue,
-  environment: stringValue,
-  content: stringValue,
-  template_driver: stringValue,
+  file: hostPathDecoder,
+  environment: stringDecoder,
+  content: stringDecoder,
+  template_driver: stringDecoder,
 });
 
 const include = withShorthand(
   "path",
-  withRequired(
+  withRequiredKey(
     "path",
     structOf({
-      path: oneOrMany(pathValue),
-      env_file: oneOrMany(pathValue),
-      project_directory: pathValue,
+      path: oneOrMany(hostPathDecoder),
+      env_file: oneOrMany(hostPathDecoder),
+      project_directory: hostPathDecoder,
     }),
   ),
 );
 
-const version: Reader<string> = (value, context) => {
-  const text = stringValue(value, context);
+const version: YamlDecoder<string> = (value, context) => {
+  const text = stringDecoder(value, context);
   const warn = (message: string): void => context.diagnostics.warn(value.at, message);
   if (!/^[23](\.\d+)?$/.test(text))
     warn(`${JSON.stringify(text)} is not a Compose file version; remove the line`);
@@ -85,24 +85,24 @@ function hintAtTopLevel(key: string): string {
 export const composeFileSchema = structOf(
   {
     version,
-    name: stringValue,
+    name: stringDecoder,
     include: listOf(include),
     services: mappingOf(serviceSchema),
     networks: mappingOf(network),
     volumes: mappingOf(volume),
     secrets: mappingOf(fileSource),
     configs: mappingOf(fileSource),
-    models: ignored("Docker Model Runner is not available in a cluster"),
+    models: declareIgnoredKey("Docker Model Runner is not available in a cluster"),
   },
   hintAtTopLevel,
 );
 
-export type ComposeDocument = ReaderResult<typeof composeFileSchema>;
-export type ComposeInclude = ReaderResult<typeof include>;
+export type ComposeDocument = YamlDecoderResult<typeof composeFileSchema>;
+export type ComposeInclude = YamlDecoderResult<typeof include>;
 /** The keys that networks, volumes, secrets and configs have in common. */
-export type ComposeResource = ReaderResult<typeof volume>;
-export type ComposeNetwork = ReaderResult<typeof network>;
-export type ComposeFileSource = ReaderResult<typeof fileSource>;
+export type ComposeResource = YamlDecoderResult<typeof volume>;
+export type ComposeNetwork = YamlDecoderResult<typeof network>;
+export type ComposeFileSource = YamlDecoderResult<typeof fileSource>;
 
 export const RESOURCE_SECTIONS = ["networks", "volumes", "secrets", "configs"] as const;
 export type ResourceSection = (typeof RESOURCE_SECTIONS)[number];

@@ -1,24 +1,24 @@
 import { posix } from "node:path";
 import { createComposeError } from "../diagnostics.ts";
 import type { YamlValue } from "../syntax/yaml.ts";
-import { locate } from "./origins.ts";
+import { getKeyLocation } from "./origins.ts";
 import {
-  ignored,
-  type ReadContext,
-  type Reader,
-  type ReaderResult,
-  refused,
+  declareIgnoredKey,
+  declareRejectedKey,
+  formatSpellingSuggestion,
   structOf,
-  suggest,
-  withRequired,
+  withRequiredKey,
+  type YamlDecodeContext,
+  type YamlDecoder,
+  type YamlDecoderResult,
 } from "./readers.ts";
 import {
-  booleanValue,
-  byteSizeValue,
-  fileModeValue,
-  labelsValue,
+  booleanDecoder,
+  byteSizeDecoder,
+  fileModeDecoder,
+  labelsDecoder,
   oneOf,
-  stringValue,
+  stringDecoder,
 } from "./scalars.ts";
 
 const PROPAGATIONS = ["private", "rprivate", "shared", "rshared", "slave", "rslave"];
@@ -28,26 +28,26 @@ const PROPAGATIONS = ["private", "rprivate", "shared", "rshared", "slave", "rsla
  */
 const NEUTRAL_OPTIONS = ["", "rw", "consistent", "cached", "delegated", "default"];
 
-const longMount = withRequired(
+const longMount = withRequiredKey(
   "target",
   structOf({
     type: oneOf("volume", "bind", "tmpfs", "image", "cluster", "npipe"),
-    source: stringValue,
-    target: stringValue,
-    read_only: booleanValue,
-    consistency: stringValue,
+    source: stringDecoder,
+    target: stringDecoder,
+    read_only: booleanDecoder,
+    consistency: stringDecoder,
     bind: structOf({
       propagation: oneOf(...PROPAGATIONS),
-      create_host_path: booleanValue,
+      create_host_path: booleanDecoder,
       recursive: oneOf("enabled", "disabled", "writable", "readonly"),
-      selinux: ignored("SELinux labels of mounts are not changed; use chcon on the node"),
+      selinux: declareIgnoredKey("SELinux labels of mounts are not changed; use chcon on the node"),
     }),
-    volume: structOf({ nocopy: booleanValue, subpath: stringValue, labels: labelsValue }),
-    tmpfs: structOf({ size: byteSizeValue, mode: fileModeValue }),
-    image: refused("images cannot be mounted"),
+    volume: structOf({ nocopy: booleanDecoder, subpath: stringDecoder, labels: labelsDecoder }),
+    tmpfs: structOf({ size: byteSizeDecoder, mode: fileModeDecoder }),
+    image: declareRejectedKey("images cannot be mounted"),
   }),
 );
-export type ComposeMount = ReaderResult<typeof longMount>;
+export type ComposeMount = YamlDecoderResult<typeof longMount>;
 
 type TextValue = Extract<YamlValue, { readonly kind: "text" }>;
 interface Fields {
@@ -55,7 +55,10 @@ interface Fields {
 }
 
 /** Converts `[SOURCE:]TARGET[:OPTIONS]` to the fields of the long syntax. */
-function parseShortSyntax({ text, at }: TextValue, { dialect, diagnostics }: ReadContext): Fields {
+function parseShortSyntax(
+  { text, at }: TextValue,
+  { dialect, diagnostics }: YamlDecodeContext,
+): Fields {
   const [source = "", target, options = "", ...more] = text.split(":");
   if (source === "" || target === "" || more.length > 0)
     throw createComposeError(at, `must be SOURCE:TARGET[:ro], not ${JSON.stringify(text)}`);
@@ -71,7 +74,7 @@ function parseShortSyntax({ text, at }: TextValue, { dialect, diagnostics }: Rea
     else if (/^(read[-_]?only|r[o0]|r)$/i.test(option.trim()))
       throw createComposeError(at, `unknown option ${JSON.stringify(option)}; did you mean "ro"?`);
     else if (!NEUTRAL_OPTIONS.includes(option)) {
-      const advice = suggest(option, ["nocopy", ...PROPAGATIONS]);
+      const advice = formatSpellingSuggestion(option, ["nocopy", ...PROPAGATIONS]);
       diagnostics.warn(at, `ignoring the unknown option ${JSON.stringify(option)}${advice}`);
     }
   }
@@ -87,13 +90,13 @@ function toYamlValue(fields: string | Fields, origin: TextValue): YamlValue {
 }
 
 /** Reads an item of a service's `volumes`, and makes the source of a bind mount absolute. */
-export const mountValue: Reader<ComposeMount> = (value, context) => {
+export const mountDecoder: YamlDecoder<ComposeMount> = (value, context) => {
   const long = value.kind === "text" ? toYamlValue(parseShortSyntax(value, context), value) : value;
   const mount = longMount(long, context);
   const { type = "volume", source = "" } = mount;
   if (!mount.target.startsWith("/"))
     throw createComposeError(
-      locate(mount, "target"),
+      getKeyLocation(mount, "target"),
       `the target ${JSON.stringify(mount.target)} must be an absolute path`,
     );
   const target = context.dialect === "stack" ? mount.target : posix.resolve("/", mount.target);

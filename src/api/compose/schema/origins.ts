@@ -1,7 +1,7 @@
 // The symbol under which a decoded mapping stores the source locations of its keys. The property
 // survives spreading and merging, and is invisible to `Object.entries`, `deepEqual` and
 // serialization.
-import type { Location } from "../diagnostics.ts";
+import type { SourceLocation } from "../diagnostics.ts";
 import type { MergeTag } from "../syntax/yaml.ts";
 
 const ORIGINS = Symbol("origins");
@@ -13,39 +13,39 @@ export interface UnsupportedValue {
   readonly value: unknown;
 }
 
-export interface KeyOrigin {
-  readonly at: Location;
+export interface KeySourceInfo {
+  readonly at: SourceLocation;
   readonly tag?: MergeTag;
   /** Set if Kvorum does not support the key. The key is then omitted from the decoded mapping. */
   readonly unsupported?: UnsupportedValue;
 }
 
-export interface Origins {
-  readonly at: Location;
-  readonly keys: ReadonlyMap<string, KeyOrigin>;
+export interface MappingSourceInfo {
+  readonly at: SourceLocation;
+  readonly keys: ReadonlyMap<string, KeySourceInfo>;
 }
 
-const UNKNOWN: Origins = { at: { file: "", line: 0, path: "" }, keys: new Map() };
+const UNKNOWN: MappingSourceInfo = { at: { file: "", line: 0, path: "" }, keys: new Map() };
 
-export function withOrigins<T extends object>(value: T, origins: Origins): T {
+export function attachSourceInfo<T extends object>(value: T, origins: MappingSourceInfo): T {
   return { ...value, [ORIGINS]: origins };
 }
 
-export function getOrigins(value: object): Origins {
-  return (value as { readonly [ORIGINS]?: Origins })[ORIGINS] ?? UNKNOWN;
+export function getSourceInfo(value: object): MappingSourceInfo {
+  return (value as { readonly [ORIGINS]?: MappingSourceInfo })[ORIGINS] ?? UNKNOWN;
 }
 
 /**
  * Returns the source location of a key in a decoded mapping. Falls back to the location of the
  * mapping itself.
  */
-export function locate<T extends object>(owner: T, key?: keyof T & string): Location {
-  const { at, keys } = getOrigins(owner);
+export function getKeyLocation<T extends object>(owner: T, key?: keyof T & string): SourceLocation {
+  const { at, keys } = getSourceInfo(owner);
   return (key === undefined ? undefined : keys.get(key)?.at) ?? at;
 }
 
 /** Returns a mapping's own entry, so that a name such as `constructor` is not found by accident. */
-export function getEntry<T>(
+export function getOwnProperty<T>(
   mapping: Readonly<Record<string, T>> | undefined,
   key: string,
 ): T | undefined {

@@ -1,17 +1,17 @@
 import { parseIpBytes } from "../../../lib/util/ip.ts";
-import { createComposeError, type Location } from "../diagnostics.ts";
+import { createComposeError, type SourceLocation } from "../diagnostics.ts";
 import { MAX_SERVICE_PORTS } from "../limits.ts";
 import type { YamlValue } from "../syntax/yaml.ts";
-import { getOrigins, withOrigins } from "./origins.ts";
+import { attachSourceInfo, getSourceInfo } from "./origins.ts";
 import {
-  ignored,
+  declareIgnoredKey,
   listOf,
-  type ReadContext,
-  type Reader,
   structOf,
-  withRequired,
+  withRequiredKey,
+  type YamlDecodeContext,
+  type YamlDecoder,
 } from "./readers.ts";
-import { oneOf, parseWith, stringValue } from "./scalars.ts";
+import { createScalarDecoder, oneOf, stringDecoder } from "./scalars.ts";
 
 export interface ComposePort {
   readonly target: number;
@@ -26,7 +26,7 @@ export interface ComposePort {
 /** The first and last port of a range. */
 type PortRange = readonly [number, number];
 
-const portRange = parseWith((text): PortRange | undefined => {
+const portRange = createScalarDecoder((text): PortRange | undefined => {
   if (text === "") return undefined;
   const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
   if (first === undefined || Number(last) > 65_535 || Number(last) < Number(first))
@@ -34,14 +34,14 @@ const portRange = parseWith((text): PortRange | undefined => {
   return [Number(first), Number(last)];
 });
 
-const hostAddress = parseWith((text) => {
+const hostAddress = createScalarDecoder((text) => {
   const address = text.replace(/^\[(.*)\]$/, "$1");
   if (address === "") return undefined;
   if (parseIpBytes(address) !== undefined) return address;
   throw new Error(`${JSON.stringify(text)} is not an IP address; write [ADDRESS:]PUBLISHED:TARGET`);
 });
 
-const portRanges = withRequired(
+const portRanges = withRequiredKey(
   "target",
   structOf({
     target: portRange,
@@ -49,8 +49,10 @@ const portRanges = withRequired(
     host_ip: hostAddress,
     protocol: oneOf("tcp", "udp", "sctp"),
     mode: oneOf("ingress", "host"),
-    name: stringValue,
-    app_protocol: ignored("ports are forwarded without regard to the application protocol"),
+    name: stringDecoder,
+    app_protocol: declareIgnoredKey(
+      "ports are forwarded without regard to the application protocol",
+    ),
   }),
 );
 
@@ -72,8 +74,8 @@ function toLongSyntax(value: YamlValue): YamlValue {
 function pairPorts(
   [target, lastTarget]: PortRange,
   published: PortRange | undefined,
-  at: Location,
-  { dialect, diagnostics }: ReadContext,
+  at: SourceLocation,
+  { dialect, diagnostics }: YamlDecodeContext,
 ): readonly Pick<ComposePort, "target" | "published">[] {
   const offsets = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
   const targetCount = lastTarget - target + 1;
@@ -93,9 +95,9 @@ function pairPorts(
 }
 
 /** Reads a list of ports, and expands ranges. */
-export const portList: Reader<readonly ComposePort[]> = (list, context) => {
+export const portListDecoder: YamlDecoder<readonly ComposePort[]> = (list, context) => {
   let total = 0;
-  const readItem: Reader<readonly ComposePort[]> = (value) => {
+  const readItem: YamlDecoder<readonly ComposePort[]> = (value) => {
     if (total > MAX_SERVICE_PORTS) return [];
     const ranges = portRanges(toLongSyntax(value), context);
     const { target, published, host_ip, name, protocol = "tcp", mode = "ingress" } = ranges;
@@ -108,7 +110,7 @@ export const portList: Reader<readonly ComposePort[]> = (list, context) => {
       ...(host_ip === undefined ? {} : { host_ip }),
       ...(name === undefined ? {} : { name }),
     };
-    return pairs.map((pair) => withOrigins({ ...pair, ...common }, getOrigins(ranges)));
+    return pairs.map((pair) => attachSourceInfo({ ...pair, ...common }, getSourceInfo(ranges)));
   };
   const ports = listOf(readItem)(list, context).flat();
   if (total > MAX_SERVICE_PORTS)

@@ -1,40 +1,45 @@
 import { findClosestWord } from "../../../lib/util/closest-word.ts";
 import type { ExpansionBudget } from "../budget.ts";
-import { ComposeError, createComposeError, type Diagnostics } from "../diagnostics.ts";
+import { ComposeError, createComposeError, type DiagnosticCollector } from "../diagnostics.ts";
 import { toPlainValue, type YamlValue } from "../syntax/yaml.ts";
-import { getOrigins, type KeyOrigin, type UnsupportedValue, withOrigins } from "./origins.ts";
+import {
+  attachSourceInfo,
+  getSourceInfo,
+  type KeySourceInfo,
+  type UnsupportedValue,
+} from "./origins.ts";
 
 /**
  * Selects whether a file is interpreted as docker compose or as docker stack would interpret it.
  */
-export type Dialect = "compose" | "stack";
+export type ComposeDialect = "compose" | "stack";
 
-export interface ReadContext {
-  readonly dialect: Dialect;
-  readonly diagnostics: Diagnostics;
+export interface YamlDecodeContext {
+  readonly dialect: ComposeDialect;
+  readonly diagnostics: DiagnosticCollector;
   /** Converts a path in the file to an absolute path. */
   readonly resolvePath: (path: string) => string;
-  /** See `ComposeHost.isUpload`. */
+  /** See `ComposeLoaderHost.isUpload`. */
   readonly isUpload: boolean;
   readonly budget: ExpansionBudget;
 }
 
 /** Decodes a value. Throws `ComposeError`, or records errors in the context and continues. */
-export type Reader<T> = (value: YamlValue, context: ReadContext) => T;
-export type ReaderResult<R> = R extends Reader<infer T> ? T : never;
+export type YamlDecoder<T> = (value: YamlValue, context: YamlDecodeContext) => T;
+export type YamlDecoderResult<R> = R extends YamlDecoder<infer T> ? T : never;
 
 /** A key that is ignored or rejected in Compose projects, in stacks, or in both. */
 interface LimitedField<T> {
   /** Decodes the key's value. Used only if `limitation` returns `undefined`. */
-  readonly read: Reader<T> | undefined;
-  readonly limitation: (dialect: Dialect) => Omit<UnsupportedValue, "value"> | undefined;
+  readonly read: YamlDecoder<T> | undefined;
+  readonly limitation: (dialect: ComposeDialect) => Omit<UnsupportedValue, "value"> | undefined;
 }
-type Field = Reader<unknown> | LimitedField<unknown>;
-type FieldResult<F> = F extends LimitedField<infer T> ? T : ReaderResult<F>;
+type Field = YamlDecoder<unknown> | LimitedField<unknown>;
+type FieldResult<F> = F extends LimitedField<infer T> ? T : YamlDecoderResult<F>;
 type Struct<S> = { readonly [K in keyof S]?: FieldResult<S[K]> };
 
 /** Declares a key that Kvorum ignores with a warning. */
-export function ignored(reason: string): LimitedField<never> {
+export function declareIgnoredKey(reason: string): LimitedField<never> {
   return { read: undefined, limitation: () => ({ action: "ignore", reason }) };
 }
 
@@ -42,7 +47,7 @@ export function ignored(reason: string): LimitedField<never> {
  * Declares a key that Kvorum rejects, because ignoring the key would make the service unsafe or
  * useless.
  */
-export function refused(reason: string): LimitedField<never> {
+export function declareRejectedKey(reason: string): LimitedField<never> {
   return { read: undefined, limitation: () => ({ action: "refuse", reason }) };
 }
 
@@ -50,7 +55,7 @@ export function refused(reason: string): LimitedField<never> {
  * Declares a key that only docker compose applies. `field` decodes the key in a Compose project,
  * and a stack ignores the key with a warning.
  */
-export function composeOnly<T>(field: Reader<T> | LimitedField<T>): LimitedField<T> {
+export function declareComposeOnlyKey<T>(field: YamlDecoder<T> | LimitedField<T>): LimitedField<T> {
   const { read, limitation } = toLimitedField(field);
   const reason = "docker stack does not apply it, unlike docker compose";
   return {
@@ -60,27 +65,27 @@ export function composeOnly<T>(field: Reader<T> | LimitedField<T>): LimitedField
   };
 }
 
-function toLimitedField<T>(field: Reader<T> | LimitedField<T>): LimitedField<T> {
+function toLimitedField<T>(field: YamlDecoder<T> | LimitedField<T>): LimitedField<T> {
   return typeof field === "function" ? { read: field, limitation: () => undefined } : field;
 }
 
 /** Returns `; did you mean "WORD"?`, or an empty string if no word is close to the input. */
-export function suggest(input: string, words: readonly string[]): string {
+export function formatSpellingSuggestion(input: string, words: readonly string[]): string {
   const word = findClosestWord(input, words);
   return word === undefined ? "" : `; did you mean ${JSON.stringify(word)}?`;
 }
 
-export function describeKind({ kind }: YamlValue): string {
+export function describeYamlKind({ kind }: YamlValue): string {
   return { map: "a mapping", list: "a list", text: "a string", empty: "empty" }[kind];
 }
 
-export function listOf<T>(read: Reader<T>): Reader<readonly T[]> {
+export function listOf<T>(read: YamlDecoder<T>): YamlDecoder<readonly T[]> {
   return (value, context) => {
     if (value.kind === "empty") return [];
     if (value.kind !== "list")
       throw createComposeError(
         value.at,
-        `must be a list, not ${describeKind(value)}${suggestList(value)}`,
+        `must be a list, not ${describeYamlKind(value)}${suggestList(value)}`,
       );
     return value.items
       .filter((item) => item.tag !== "reset")
@@ -100,12 +105,12 @@ function suggestList(value: YamlValue): string {
 }
 
 /** Returns a reader that accepts a list or a single item. */
-export function oneOrMany<T>(read: Reader<T>): Reader<readonly T[]> {
-  return shortOrLong((value, context) => [read(value, context)], listOf(read));
+export function oneOrMany<T>(read: YamlDecoder<T>): YamlDecoder<readonly T[]> {
+  return shortOrLongSyntax((value, context) => [read(value, context)], listOf(read));
 }
 
 /** Returns a reader that uses the short syntax for strings and the long syntax otherwise. */
-export function shortOrLong<T>(short: Reader<T>, long: Reader<T>): Reader<T> {
+export function shortOrLongSyntax<T>(short: YamlDecoder<T>, long: YamlDecoder<T>): YamlDecoder<T> {
   return (value, context) => (value.kind === "text" ? short : long)(value, context);
 }
 
@@ -113,8 +118,8 @@ export function shortOrLong<T>(short: Reader<T>, long: Reader<T>): Reader<T> {
  * Returns a reader for a struct that can also be written as a single value. That value is assigned
  * to the field `key`.
  */
-export function withShorthand<T>(key: string, read: Reader<T>): Reader<T> {
-  return shortOrLong(
+export function withShorthand<T>(key: string, read: YamlDecoder<T>): YamlDecoder<T> {
+  return shortOrLongSyntax(
     (value, context) =>
       read({ at: value.at, kind: "map", entries: new Map([[key, value]]) }, context),
     read,
@@ -122,15 +127,15 @@ export function withShorthand<T>(key: string, read: Reader<T>): Reader<T> {
 }
 
 /** Returns a reader for a struct that must have the specified key. */
-export function withRequired<K extends string, T extends { readonly [P in K]?: unknown }>(
+export function withRequiredKey<K extends string, T extends { readonly [P in K]?: unknown }>(
   key: K,
-  read: Reader<T>,
-): Reader<T & { readonly [P in K]-?: NonNullable<T[P]> }> {
+  read: YamlDecoder<T>,
+): YamlDecoder<T & { readonly [P in K]-?: NonNullable<T[P]> }> {
   return (value, context) => {
     const struct = read(value, context);
     if (struct[key] !== undefined) return struct as T & { [P in K]-?: NonNullable<T[P]> };
     // If the key is present but invalid, `read` has already reported that.
-    if (getOrigins(struct).keys.has(key)) throw new ComposeError([]);
+    if (getSourceInfo(struct).keys.has(key)) throw new ComposeError([]);
     throw createComposeError(value.at, `the key ${key} is required`);
   };
 }
@@ -140,15 +145,15 @@ function getEntries(value: YamlValue): ReadonlyMap<string, YamlValue> {
   if (value.kind === "map") return value.entries;
   const [, key, text] = (value.kind === "text" && /^([\w-]+):(\S+)$/.exec(value.text)) || [];
   const advice = key === undefined ? "" : `; did you mean "${key}: ${text}"?`;
-  throw createComposeError(value.at, `must be a mapping, not ${describeKind(value)}${advice}`);
+  throw createComposeError(value.at, `must be a mapping, not ${describeYamlKind(value)}${advice}`);
 }
 
-function getKeyOrigin({ at, tag }: YamlValue): KeyOrigin {
+function getKeyOrigin({ at, tag }: YamlValue): KeySourceInfo {
   return tag === undefined ? { at } : { at, tag };
 }
 
 /** Returns a reader for a mapping with arbitrary keys. */
-export function mappingOf<T>(read: Reader<T>): Reader<Readonly<Record<string, T>>> {
+export function mappingOf<T>(read: YamlDecoder<T>): YamlDecoder<Readonly<Record<string, T>>> {
   return (value, context) => {
     const entries = [...getEntries(value)];
     const decoded = entries.flatMap(([key, entry]): [string, T][] => {
@@ -157,7 +162,7 @@ export function mappingOf<T>(read: Reader<T>): Reader<Readonly<Record<string, T>
       return item === undefined ? [] : [[key, item]];
     });
     const keys = new Map(entries.map(([key, entry]) => [key, getKeyOrigin(entry)]));
-    return withOrigins(Object.fromEntries(decoded), { at: value.at, keys });
+    return attachSourceInfo(Object.fromEntries(decoded), { at: value.at, keys });
   };
 }
 
@@ -166,12 +171,12 @@ export function mappingOf<T>(read: Reader<T>): Reader<Readonly<Record<string, T>
  * key and an optional value.
  */
 export function mappingOrList<T>(
-  read: Reader<T>,
+  read: YamlDecoder<T>,
   split: (item: string) => readonly (string | undefined)[] = (item) => [item],
-): Reader<Readonly<Record<string, T>>> {
-  const readEntry: Reader<readonly [string, YamlValue]> = (item) => {
+): YamlDecoder<Readonly<Record<string, T>>> {
+  const readEntry: YamlDecoder<readonly [string, YamlValue]> = (item) => {
     if (item.kind !== "text")
-      throw createComposeError(item.at, `must be a string, not ${describeKind(item)}`);
+      throw createComposeError(item.at, `must be a string, not ${describeYamlKind(item)}`);
     const [key = "", text] = split(item.text);
     if (key === "") throw createComposeError(item.at, "the name is empty");
     return [key, text === undefined ? { at: item.at, kind: "empty" } : { ...item, text }];
@@ -192,17 +197,17 @@ export function mappingOrList<T>(
 export function structOf<S extends Readonly<Record<string, Field>>>(
   fields: S,
   hint: (key: string) => string = () => "",
-): Reader<Struct<S>> {
+): YamlDecoder<Struct<S>> {
   const names = Object.keys(fields);
   return (value, context) => {
     const decoded: Record<string, unknown> = {};
-    const keys = new Map<string, KeyOrigin>();
+    const keys = new Map<string, KeySourceInfo>();
     for (const [key, entry] of getEntries(value)) {
       if (key.startsWith("x-")) continue;
       // The value of a misspelled key is checked too, so that one run reports both mistakes.
       const name = Object.hasOwn(fields, key) ? key : findClosestWord(key, names);
       if (name !== key) {
-        const advice = name === undefined ? hint(key) : suggest(key, names);
+        const advice = name === undefined ? hint(key) : formatSpellingSuggestion(key, names);
         context.diagnostics.error(entry.at, `unknown key ${JSON.stringify(key)}${advice}`);
       }
       const field = name === undefined ? undefined : fields[name];
@@ -219,6 +224,6 @@ export function structOf<S extends Readonly<Record<string, Field>>>(
         if (item !== undefined) decoded[name] = item;
       }
     }
-    return withOrigins(decoded, { at: value.at, keys }) as Struct<S>;
+    return attachSourceInfo(decoded, { at: value.at, keys }) as Struct<S>;
   };
 }

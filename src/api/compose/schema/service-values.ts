@@ -1,25 +1,25 @@
 // Readers for the service keys that have a syntax of their own.
 import { createComposeError } from "../diagnostics.ts";
 import {
+  formatSpellingSuggestion,
   listOf,
   mappingOf,
   oneOrMany,
-  type Reader,
   structOf,
-  suggest,
-  withRequired,
+  withRequiredKey,
+  type YamlDecoder,
 } from "./readers.ts";
-import { integerValue, parseWith, stringValue } from "./scalars.ts";
+import { createScalarDecoder, integerDecoder, stringDecoder } from "./scalars.ts";
 
 /** Reads host entries as `HOST=ADDRESS`. A host can have several addresses. */
-export const extraHostsValue: Reader<readonly string[]> = (value, context) => {
+export const extraHostsDecoder: YamlDecoder<readonly string[]> = (value, context) => {
   const format = (host: string, address: string): string =>
     `${host}=${address.replace(/^\[(.*)\]$/, "$1")}`;
   if (value.kind === "map")
-    return Object.entries(mappingOf(oneOrMany(stringValue))(value, context)).flatMap(
+    return Object.entries(mappingOf(oneOrMany(stringDecoder))(value, context)).flatMap(
       ([host, addresses]) => addresses.map((address) => format(host, address)),
     );
-  const item = parseWith((text) => {
+  const item = createScalarDecoder((text) => {
     const [host = "", address = ""] = text.split(text.includes("=") ? /=(.*)/s : /:(.*)/s);
     if (host === "" || address === "")
       throw new Error(`must be HOST=ADDRESS, not ${JSON.stringify(text)}`);
@@ -28,25 +28,32 @@ export const extraHostsValue: Reader<readonly string[]> = (value, context) => {
   return listOf(item)(value, context);
 };
 
-const softAndHard = withRequired("soft", structOf({ soft: integerValue, hard: integerValue }));
+const softAndHard = withRequiredKey(
+  "soft",
+  structOf({ soft: integerDecoder, hard: integerDecoder }),
+);
 
-export const ulimitsValue = mappingOf((value, context) => {
+export const ulimitsDecoder = mappingOf((value, context) => {
   const { soft, hard = soft } =
-    value.kind === "text" ? { soft: integerValue(value, context) } : softAndHard(value, context);
+    value.kind === "text" ? { soft: integerDecoder(value, context) } : softAndHard(value, context);
   return { soft, hard };
 });
 
-export const restartValue = parseWith((text) => {
+export const restartPolicyDecoder = createScalarDecoder((text) => {
   const words = ["no", "always", "unless-stopped", "on-failure"];
   if (text === "false" || text === "none") return "no";
   if (text === "" || words.includes(text) || /^on-failure:\d+$/.test(text)) return text;
-  throw new Error(`${JSON.stringify(text)} is none of ${words.join(", ")}${suggest(text, words)}`);
+  throw new Error(
+    `${JSON.stringify(text)} is none of ${words.join(", ")}${formatSpellingSuggestion(text, words)}`,
+  );
 });
 
-export const pullPolicyValue = parseWith((text) => {
+export const pullPolicyDecoder = createScalarDecoder((text) => {
   const words = ["always", "never", "missing", "if_not_present", "build", "daily", "weekly"];
   if (words.includes(text) || /^(refresh|every_(\d+[wdhms])+)$/.test(text)) return text;
-  throw new Error(`${JSON.stringify(text)} is none of ${words.join(", ")}${suggest(text, words)}`);
+  throw new Error(
+    `${JSON.stringify(text)} is none of ${words.join(", ")}${formatSpellingSuggestion(text, words)}`,
+  );
 });
 
 export interface ComposeDevice {
@@ -55,13 +62,13 @@ export interface ComposeDevice {
   readonly permissions: string;
 }
 
-const longDevice = withRequired(
+const longDevice = withRequiredKey(
   "source",
-  structOf({ source: stringValue, target: stringValue, permissions: stringValue }),
+  structOf({ source: stringDecoder, target: stringDecoder, permissions: stringDecoder }),
 );
 
 /** Reads `SOURCE[:TARGET][:PERMISSIONS]` or the long syntax. */
-export const deviceValue: Reader<ComposeDevice> = (value, context) => {
+export const deviceDecoder: YamlDecoder<ComposeDevice> = (value, context) => {
   if (value.kind !== "text") {
     const { source, target = source, permissions = "rwm" } = longDevice(value, context);
     return { source, target, permissions };

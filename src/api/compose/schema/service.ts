@@ -1,104 +1,111 @@
-import { buildSchema } from "./build.ts";
-import { deploySchema, GPU_ADVICE } from "./deploy.ts";
-import { mountValue } from "./mounts.ts";
-import { portList } from "./ports.ts";
+import { composeBuildSchema } from "./build.ts";
+import { deploySchema, GPU_RESERVATION_HINT } from "./deploy.ts";
+import { mountDecoder } from "./mounts.ts";
+import { portListDecoder } from "./ports.ts";
 import {
-  composeOnly,
-  ignored,
+  declareComposeOnlyKey,
+  declareIgnoredKey,
+  declareRejectedKey,
   listOf,
   mappingOrList,
   oneOrMany,
-  type ReaderResult,
-  refused,
-  shortOrLong,
+  shortOrLongSyntax,
   structOf,
-  withRequired,
+  withRequiredKey,
   withShorthand,
+  type YamlDecoderResult,
 } from "./readers.ts";
 import {
-  booleanValue,
-  byteSizeValue,
-  commandValue,
-  countValue,
-  decimalValue,
-  durationValue,
-  fileModeValue,
-  integerValue,
-  keyValuePairs,
-  labelsValue,
+  booleanDecoder,
+  byteSizeDecoder,
+  commandDecoder,
+  createScalarDecoder,
+  decimalDecoder,
+  durationDecoder,
+  fileModeDecoder,
+  hostPathDecoder,
+  integerDecoder,
+  keyValuePairsDecoder,
+  labelsDecoder,
+  nonNegativeIntegerDecoder,
   oneOf,
-  parseWith,
-  pathValue,
-  stringList,
-  stringValue,
+  stringDecoder,
+  stringListDecoder,
 } from "./scalars.ts";
 import {
-  deviceValue,
-  extraHostsValue,
-  pullPolicyValue,
-  restartValue,
-  ulimitsValue,
+  deviceDecoder,
+  extraHostsDecoder,
+  pullPolicyDecoder,
+  restartPolicyDecoder,
+  ulimitsDecoder,
 } from "./service-values.ts";
 
-const ASSIGNED_ADDRESS = ignored("the cluster assigns addresses; connect by service name instead");
-const CPU_LIMIT = refused("limit CPU time with cpus");
-const HOOK_OPTION = refused("hooks run with the user, directory and environment of the container");
+const ASSIGNED_ADDRESS = declareIgnoredKey(
+  "the cluster assigns addresses; connect by service name instead",
+);
+const CPU_LIMIT = declareRejectedKey("limit CPU time with cpus");
+const HOOK_OPTION = declareRejectedKey(
+  "hooks run with the user, directory and environment of the container",
+);
 
 const fileReference = withShorthand(
   "source",
-  withRequired(
+  withRequiredKey(
     "source",
     structOf({
-      source: stringValue,
-      target: stringValue,
-      uid: stringValue,
-      gid: stringValue,
-      mode: fileModeValue,
+      source: stringDecoder,
+      target: stringDecoder,
+      uid: stringDecoder,
+      gid: stringDecoder,
+      mode: fileModeDecoder,
     }),
   ),
 );
-export type ComposeFileReference = ReaderResult<typeof fileReference>;
+export type ComposeFileReference = YamlDecoderResult<typeof fileReference>;
 
 const envFile = withShorthand(
   "path",
-  withRequired("path", structOf({ path: pathValue, required: booleanValue, format: oneOf("raw") })),
+  withRequiredKey(
+    "path",
+    structOf({ path: hostPathDecoder, required: booleanDecoder, format: oneOf("raw") }),
+  ),
 );
 
 const networkAttachment = structOf({
-  aliases: stringList,
-  driver_opts: labelsValue,
+  aliases: stringListDecoder,
+  driver_opts: labelsDecoder,
   ipv4_address: ASSIGNED_ADDRESS,
   ipv6_address: ASSIGNED_ADDRESS,
   link_local_ips: ASSIGNED_ADDRESS,
   mac_address: ASSIGNED_ADDRESS,
-  interface_name: ignored("the engine names the interfaces"),
-  priority: ignored("networks are attached in the order of their names"),
-  gw_priority: ignored("the engine chooses the default gateway"),
+  interface_name: declareIgnoredKey("the engine names the interfaces"),
+  priority: declareIgnoredKey("networks are attached in the order of their names"),
+  gw_priority: declareIgnoredKey("the engine chooses the default gateway"),
 });
 
 const dependency = structOf({
   condition: oneOf("service_started", "service_healthy", "service_completed_successfully"),
-  required: booleanValue,
-  restart: ignored("a service is not restarted when its dependency is updated"),
+  required: booleanDecoder,
+  restart: declareIgnoredKey("a service is not restarted when its dependency is updated"),
 });
 
 const healthcheck = structOf({
-  test: shortOrLong(
-    parseWith((text) => ["CMD-SHELL", text]),
-    stringList,
+  test: shortOrLongSyntax(
+    createScalarDecoder((text) => ["CMD-SHELL", text]),
+    stringListDecoder,
   ),
-  interval: durationValue,
-  timeout: durationValue,
-  start_period: durationValue,
-  start_interval: durationValue,
-  retries: countValue,
-  disable: booleanValue,
+  interval: durationDecoder,
+  timeout: durationDecoder,
+  start_period: durationDecoder,
+  start_interval: durationDecoder,
+  retries: nonNegativeIntegerDecoder,
+  disable: booleanDecoder,
 });
 
-const hook = withRequired(
+const hook = withRequiredKey(
   "command",
   structOf({
-    command: commandValue,
+    command: commandDecoder,
     user: HOOK_OPTION,
     privileged: HOOK_OPTION,
     working_dir: HOOK_OPTION,
@@ -107,129 +114,129 @@ const hook = withRequired(
 );
 
 const initContainer = structOf({
-  command: commandValue,
-  image: stringValue,
-  user: stringValue,
-  privileged: booleanValue,
-  working_dir: stringValue,
-  environment: labelsValue,
-  per_replica: booleanValue,
+  command: commandDecoder,
+  image: stringDecoder,
+  user: stringDecoder,
+  privileged: booleanDecoder,
+  working_dir: stringDecoder,
+  environment: labelsDecoder,
+  per_replica: booleanDecoder,
 });
 
 /** Every service key of the Compose Specification and of docker stack's schema 3.13. */
 export const SERVICE_FIELDS = {
   // Image settings.
-  image: stringValue,
-  build: composeOnly(buildSchema),
-  platform: stringValue,
-  pull_policy: pullPolicyValue,
-  pull_refresh_after: ignored("tags are resolved on every deployment"),
+  image: stringDecoder,
+  build: declareComposeOnlyKey(composeBuildSchema),
+  platform: stringDecoder,
+  pull_policy: pullPolicyDecoder,
+  pull_refresh_after: declareIgnoredKey("tags are resolved on every deployment"),
 
   // Process settings.
-  command: commandValue,
-  entrypoint: commandValue,
-  environment: keyValuePairs,
+  command: commandDecoder,
+  entrypoint: commandDecoder,
+  environment: keyValuePairsDecoder,
   env_file: oneOrMany(envFile),
-  working_dir: stringValue,
-  user: stringValue,
-  group_add: stringList,
-  init: booleanValue,
-  stdin_open: booleanValue,
-  tty: booleanValue,
-  labels: labelsValue,
-  label_file: oneOrMany(pathValue),
-  annotations: ignored("use labels"),
-  logging: structOf({ driver: stringValue, options: labelsValue }),
-  attach: booleanValue,
+  working_dir: stringDecoder,
+  user: stringDecoder,
+  group_add: stringListDecoder,
+  init: booleanDecoder,
+  stdin_open: booleanDecoder,
+  tty: booleanDecoder,
+  labels: labelsDecoder,
+  label_file: oneOrMany(hostPathDecoder),
+  annotations: declareIgnoredKey("use labels"),
+  logging: structOf({ driver: stringDecoder, options: labelsDecoder }),
+  attach: booleanDecoder,
 
   // Lifecycle settings.
   extends: withShorthand(
     "service",
-    withRequired("service", structOf({ service: stringValue, file: pathValue })),
+    withRequiredKey("service", structOf({ service: stringDecoder, file: hostPathDecoder })),
   ),
-  profiles: stringList,
+  profiles: stringListDecoder,
   deploy: deploySchema,
-  scale: countValue,
-  restart: restartValue,
+  scale: nonNegativeIntegerDecoder,
+  restart: restartPolicyDecoder,
   depends_on: mappingOrList(dependency),
   healthcheck,
-  stop_signal: stringValue,
-  stop_grace_period: durationValue,
+  stop_signal: stringDecoder,
+  stop_grace_period: durationDecoder,
   pre_start: listOf(initContainer),
   post_start: listOf(hook),
   pre_stop: listOf(hook),
-  develop: ignored("files are not watched"),
-  models: ignored("Docker Model Runner is not available in a cluster"),
-  provider: refused("provider plugins are not available in a cluster"),
+  develop: declareIgnoredKey("files are not watched"),
+  models: declareIgnoredKey("Docker Model Runner is not available in a cluster"),
+  provider: declareRejectedKey("provider plugins are not available in a cluster"),
 
   // Networking.
   networks: mappingOrList(networkAttachment),
-  network_mode: stringValue,
-  ports: portList,
-  hostname: stringValue,
-  container_name: composeOnly(stringValue),
-  links: composeOnly(stringList),
-  extra_hosts: extraHostsValue,
-  dns: oneOrMany(stringValue),
-  dns_search: oneOrMany(stringValue),
-  dns_opt: stringList,
-  domainname: ignored("include the domain in hostname"),
-  expose: ignored("all ports are reachable from the service's networks"),
-  external_links: ignored("attach both services to an external network"),
+  network_mode: stringDecoder,
+  ports: portListDecoder,
+  hostname: stringDecoder,
+  container_name: declareComposeOnlyKey(stringDecoder),
+  links: declareComposeOnlyKey(stringListDecoder),
+  extra_hosts: extraHostsDecoder,
+  dns: oneOrMany(stringDecoder),
+  dns_search: oneOrMany(stringDecoder),
+  dns_opt: stringListDecoder,
+  domainname: declareIgnoredKey("include the domain in hostname"),
+  expose: declareIgnoredKey("all ports are reachable from the service's networks"),
+  external_links: declareIgnoredKey("attach both services to an external network"),
   mac_address: ASSIGNED_ADDRESS,
 
   // Storage.
-  volumes: listOf(mountValue),
-  volumes_from: stringList,
-  tmpfs: oneOrMany(stringValue),
+  volumes: listOf(mountDecoder),
+  volumes_from: stringListDecoder,
+  tmpfs: oneOrMany(stringDecoder),
   secrets: listOf(fileReference),
   configs: listOf(fileReference),
-  read_only: booleanValue,
-  use_api_socket: booleanValue,
-  volume_driver: refused("set the driver under the top-level key volumes"),
-  storage_opt: refused("the size of a container's file system cannot be limited"),
+  read_only: booleanDecoder,
+  use_api_socket: booleanDecoder,
+  volume_driver: declareRejectedKey("set the driver under the top-level key volumes"),
+  storage_opt: declareRejectedKey("the size of a container's file system cannot be limited"),
 
   // Resources.
-  cpus: decimalValue,
-  cpu_quota: integerValue,
-  cpu_period: countValue,
-  cpu_shares: countValue,
-  cpuset: stringValue,
+  cpus: decimalDecoder,
+  cpu_quota: integerDecoder,
+  cpu_period: nonNegativeIntegerDecoder,
+  cpu_shares: nonNegativeIntegerDecoder,
+  cpuset: stringDecoder,
   cpu_count: CPU_LIMIT,
   cpu_percent: CPU_LIMIT,
   cpu_rt_period: CPU_LIMIT,
   cpu_rt_runtime: CPU_LIMIT,
-  mem_limit: byteSizeValue,
-  mem_reservation: byteSizeValue,
-  memswap_limit: byteSizeValue,
-  mem_swappiness: integerValue,
-  pids_limit: integerValue,
-  shm_size: composeOnly(byteSizeValue),
-  ulimits: ulimitsValue,
-  oom_score_adj: integerValue,
-  oom_kill_disable: ignored("lower oom_score_adj instead"),
-  blkio_config: refused("disk I/O cannot be limited"),
-  cgroup_parent: composeOnly(refused("set limits under deploy.resources")),
-  gpus: ignored(GPU_ADVICE),
+  mem_limit: byteSizeDecoder,
+  mem_reservation: byteSizeDecoder,
+  memswap_limit: byteSizeDecoder,
+  mem_swappiness: integerDecoder,
+  pids_limit: integerDecoder,
+  shm_size: declareComposeOnlyKey(byteSizeDecoder),
+  ulimits: ulimitsDecoder,
+  oom_score_adj: integerDecoder,
+  oom_kill_disable: declareIgnoredKey("lower oom_score_adj instead"),
+  blkio_config: declareRejectedKey("disk I/O cannot be limited"),
+  cgroup_parent: declareComposeOnlyKey(declareRejectedKey("set limits under deploy.resources")),
+  gpus: declareIgnoredKey(GPU_RESERVATION_HINT),
 
   // Isolation.
-  cap_add: stringList,
-  cap_drop: stringList,
-  sysctls: labelsValue,
-  security_opt: stringList,
-  isolation: stringValue,
-  runtime: stringValue,
-  privileged: composeOnly(booleanValue),
-  devices: composeOnly(listOf(deviceValue)),
-  pid: composeOnly(stringValue),
-  ipc: composeOnly(stringValue),
+  cap_add: stringListDecoder,
+  cap_drop: stringListDecoder,
+  sysctls: labelsDecoder,
+  security_opt: stringListDecoder,
+  isolation: stringDecoder,
+  runtime: stringDecoder,
+  privileged: declareComposeOnlyKey(booleanDecoder),
+  devices: declareComposeOnlyKey(listOf(deviceDecoder)),
+  pid: declareComposeOnlyKey(stringDecoder),
+  ipc: declareComposeOnlyKey(stringDecoder),
   cgroup: oneOf("host", "private"),
-  cgroupns_mode: ignored("the engine chooses the cgroup namespace"),
-  userns_mode: composeOnly(stringValue),
-  uts: ignored("each task has its own host name; set hostname"),
-  device_cgroup_rules: ignored("list the devices under devices"),
-  credential_spec: ignored("it applies only to Windows"),
+  cgroupns_mode: declareIgnoredKey("the engine chooses the cgroup namespace"),
+  userns_mode: declareComposeOnlyKey(stringDecoder),
+  uts: declareIgnoredKey("each task has its own host name; set hostname"),
+  device_cgroup_rules: declareIgnoredKey("list the devices under devices"),
+  credential_spec: declareIgnoredKey("it applies only to Windows"),
 } as const;
 
 export const serviceSchema = structOf(SERVICE_FIELDS);
-export type ComposeService = ReaderResult<typeof serviceSchema>;
+export type ComposeService = YamlDecoderResult<typeof serviceSchema>;

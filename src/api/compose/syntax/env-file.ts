@@ -1,9 +1,9 @@
-import { createComposeError, type Location } from "../diagnostics.ts";
+import { createComposeError, type SourceLocation } from "../diagnostics.ts";
 import { interpolate, type VariableScope } from "./interpolate.ts";
 
 export interface EnvEntry {
   readonly value: string;
-  readonly at: Location;
+  readonly at: SourceLocation;
 }
 export type EnvEntries = ReadonlyMap<string, EnvEntry>;
 
@@ -58,7 +58,7 @@ export function parseEnvFile(file: string, text: string, scope: VariableScope): 
  * Returns the contents of the quoted string that starts in `first`. The string may span several
  * lines.
  */
-function readQuoted(first: string, lines: readonly string[], at: Location): string {
+function readQuoted(first: string, lines: readonly string[], at: SourceLocation): string {
   const quote = first.charAt(0);
   const parts: string[] = [];
   for (let index = at.line - 1; index < lines.length; index++) {

@@ -1,11 +1,15 @@
-import { createComposeError, type Diagnostics, type Location } from "../diagnostics.ts";
-import { MAX_INTERPOLATED_LENGTH, MAX_VARIABLE_DEPTH } from "../limits.ts";
+import {
+  createComposeError,
+  type DiagnosticCollector,
+  type SourceLocation,
+} from "../diagnostics.ts";
+import { MAX_INTERPOLATED_LENGTH, MAX_INTERPOLATION_DEPTH } from "../limits.ts";
 import type { YamlValue } from "./yaml.ts";
 
 /** Resolves variables, and receives the warnings and errors about them. */
 export interface VariableScope {
-  readonly lookup: (name: string, at: Location) => string | undefined;
-  readonly diagnostics: Diagnostics;
+  readonly lookup: (name: string, at: SourceLocation) => string | undefined;
+  readonly diagnostics: DiagnosticCollector;
 }
 
 const NAME = /^[A-Za-z_]\w*/;
@@ -17,8 +21,13 @@ const BRACED = /^([A-Za-z_]\w*)(?:(:?[-?+])(.*))?$/s;
  * counts as unset. `$$` is a dollar sign, and so is a `$` that starts no variable. Throws
  * `ComposeError`.
  */
-export function interpolate(text: string, at: Location, scope: VariableScope, depth = 0): string {
-  if (depth > MAX_VARIABLE_DEPTH) throw createComposeError(at, "variables nest too deeply");
+export function interpolate(
+  text: string,
+  at: SourceLocation,
+  scope: VariableScope,
+  depth = 0,
+): string {
+  if (depth > MAX_INTERPOLATION_DEPTH) throw createComposeError(at, "variables nest too deeply");
   let result = "";
   let rest = text;
   for (let dollar = rest.indexOf("$"); dollar >= 0; dollar = rest.indexOf("$")) {
@@ -55,7 +64,12 @@ function findClosingBrace(text: string): number {
   return text.lastIndexOf("}");
 }
 
-function expandBraces(body: string, at: Location, scope: VariableScope, depth: number): string {
+function expandBraces(
+  body: string,
+  at: SourceLocation,
+  scope: VariableScope,
+  depth: number,
+): string {
   const [, name, operator = "", operand = ""] = BRACED.exec(body) ?? [];
   if (name === undefined)
     throw createComposeError(
@@ -91,16 +105,16 @@ function expandBraces(body: string, at: Location, scope: VariableScope, depth: n
  * Expands the variables in every scalar of a document, and records any errors. Top-level `x-`
  * extensions are omitted, because their contents are expanded wherever a YAML alias uses them.
  */
-export function interpolateTree(value: YamlValue, scope: VariableScope): YamlValue {
+export function interpolateYamlDocument(value: YamlValue, scope: VariableScope): YamlValue {
   switch (value.kind) {
     case "map": {
       const entries = [...value.entries]
         .filter(([key]) => value.at.path !== "" || !key.startsWith("x-"))
-        .map(([key, entry]) => [key, interpolateTree(entry, scope)] as const);
+        .map(([key, entry]) => [key, interpolateYamlDocument(entry, scope)] as const);
       return { ...value, entries: new Map(entries) };
     }
     case "list":
-      return { ...value, items: value.items.map((item) => interpolateTree(item, scope)) };
+      return { ...value, items: value.items.map((item) => interpolateYamlDocument(item, scope)) };
     case "text": {
       const text = scope.diagnostics.attempt(() => interpolate(value.text, value.at, scope));
       return text === undefined ? { at: value.at, kind: "empty" } : { ...value, text };

@@ -13,7 +13,11 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import { createComposeError, type Diagnostics, type Location } from "../diagnostics.ts";
+import {
+  createComposeError,
+  type DiagnosticCollector,
+  type SourceLocation,
+} from "../diagnostics.ts";
 import { MAX_COMPOSE_VALUES } from "../limits.ts";
 
 /** Changes how a value is merged with the one from an earlier file. */
@@ -23,7 +27,7 @@ export type MergeTag = "reset" | "override";
  * A value in a Compose file. Scalars stay strings, because the key determines the type of a value
  * such as `22:22` or `yes`.
  */
-export type YamlValue = { readonly at: Location; readonly tag?: MergeTag } & (
+export type YamlValue = { readonly at: SourceLocation; readonly tag?: MergeTag } & (
   | { readonly kind: "map"; readonly entries: ReadonlyMap<string, YamlValue> }
   | { readonly kind: "list"; readonly items: readonly YamlValue[] }
   | { readonly kind: "text"; readonly text: string; readonly isQuoted: boolean }
@@ -52,7 +56,11 @@ const MAX_REPAIRS = 10;
  * Parses the documents of a YAML or JSON file. Recoverable errors are added to `diagnostics`.
  * Throws `ComposeError` if an error makes the rest of the file unreadable.
  */
-export function parseYaml(file: string, text: string, diagnostics: Diagnostics): YamlValue[] {
+export function parseYaml(
+  file: string,
+  text: string,
+  diagnostics: DiagnosticCollector,
+): YamlValue[] {
   try {
     const { documents, lines } = parseWithRepairs(file, text, diagnostics);
     const reader = new TreeReader(file, lines, diagnostics);
@@ -68,7 +76,7 @@ export function parseYaml(file: string, text: string, diagnostics: Diagnostics):
 function parseWithRepairs(
   file: string,
   text: string,
-  diagnostics: Diagnostics,
+  diagnostics: DiagnosticCollector,
 ): { readonly documents: readonly Document[]; readonly lines: LineCounter } {
   const source = text.split("\n");
   for (let repairs = 0; ; repairs++) {
@@ -97,7 +105,7 @@ function parseWithRepairs(
 class TreeReader {
   readonly #file: string;
   readonly #lines: LineCounter;
-  readonly #diagnostics: Diagnostics;
+  readonly #diagnostics: DiagnosticCollector;
   readonly #aliasTargets = new Map<Alias, unknown>();
   /**
    * Number of values that may still be read. The limit is needed because aliases can expand a small
@@ -105,7 +113,7 @@ class TreeReader {
    */
   #remaining = MAX_COMPOSE_VALUES;
 
-  constructor(file: string, lines: LineCounter, diagnostics: Diagnostics) {
+  constructor(file: string, lines: LineCounter, diagnostics: DiagnosticCollector) {
     this.#file = file;
     this.#lines = lines;
     this.#diagnostics = diagnostics;
@@ -149,7 +157,7 @@ class TreeReader {
     return { ...common, kind: "text", text: isBoolean ? text.toLowerCase() : text, isQuoted };
   }
 
-  #readTag(node: unknown, at: Location): { readonly tag?: MergeTag } {
+  #readTag(node: unknown, at: SourceLocation): { readonly tag?: MergeTag } {
     const tag = isNode(node) ? node.tag : undefined;
     if (tag === "!reset") return { tag: "reset" };
     if (tag === "!override") return { tag: "override" };
@@ -158,7 +166,7 @@ class TreeReader {
     return {};
   }
 
-  #readEntries(map: YAMLMap, at: Location): Map<string, YamlValue> {
+  #readEntries(map: YAMLMap, at: SourceLocation): Map<string, YamlValue> {
     const own = new Map<string, YamlValue>();
     const merged = new Map<string, YamlValue>();
     for (const { key, value } of map.items) {
@@ -181,7 +189,7 @@ class TreeReader {
     return new Map([...merged, ...own]);
   }
 
-  #locate(node: unknown, path: string, fallbackLine: number): Location {
+  #locate(node: unknown, path: string, fallbackLine: number): SourceLocation {
     const offset = isNode(node) ? node.range?.[0] : undefined;
     const line = offset === undefined ? fallbackLine : this.#lines.linePos(offset).line;
     return { file: this.#file, line, path };

@@ -1,22 +1,26 @@
 import { withDefaultTag } from "../../../lib/util/image-reference.ts";
 import { normalizeCapabilities } from "../../../lib/util/linux-capabilities.ts";
 import type { ContainerSpec, Healthcheck } from "../../../model/index.ts";
-import type { Project } from "../project/load.ts";
-import { locate } from "../schema/origins.ts";
+import type { ComposeProject } from "../project/load.ts";
+import { getKeyLocation } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { omitEmpty, type ServiceContext, withProjectLabel } from "./context.ts";
-import { buildDataReferences, type DataNames } from "./data.ts";
+import { omitEmpty, type ServiceTranslationContext, withProjectLabel } from "./context.ts";
+import { buildSecretAndConfigRefs, type SecretAndConfigNames } from "./data.ts";
 import { buildPrivileges } from "./isolation.ts";
 import { buildMounts } from "./mounts.ts";
 
 /** Returns the image that a service runs, or that its `build` produces. */
-export function getImageName(project: Project, key: string, service: ComposeService): string {
+export function getImageName(
+  project: ComposeProject,
+  key: string,
+  service: ComposeService,
+): string {
   return service.image || `${project.name}-${key}`.toLowerCase();
 }
 
 export async function buildContainerSpec(
-  context: ServiceContext,
-  names: DataNames,
+  context: ServiceTranslationContext,
+  names: SecretAndConfigNames,
 ): Promise<ContainerSpec> {
   const { project, key, service } = context;
   const { entrypoint, healthcheck, pull_policy: pullPolicy } = service;
@@ -68,7 +72,7 @@ export async function buildContainerSpec(
         PreStop: toActions(service.pre_stop),
       }),
     }),
-    ...buildDataReferences(context, names),
+    ...buildSecretAndConfigRefs(context, names),
     // Set these fields even if they are empty, as docker stack does. Otherwise redeploying the same
     // file with the other CLI would restart the tasks.
     Privileges: await buildPrivileges(context),
@@ -108,14 +112,14 @@ function buildHealthcheck(healthcheck: NonNullable<ComposeService["healthcheck"]
 
 /** Translates `pre_start` to init containers, which inherit the settings of the main container. */
 export function buildInitContainers(
-  { service, diagnostics }: ServiceContext,
+  { service, diagnostics }: ServiceTranslationContext,
   main: ContainerSpec,
 ): ContainerSpec[] {
   const { Healthcheck: _check, Hooks: _hooks, Args: _args, Command, ...inherited } = main;
   return (service.pre_start ?? []).map((hook, index) => {
     if (hook.per_replica !== true)
       diagnostics.warn(
-        locate(hook, "per_replica"),
+        getKeyLocation(hook, "per_replica"),
         "the hook runs before every task; to run it once, make it a service that this one depends on",
       );
     return {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Labels } from "../../../model/index.ts";
-import type { Diagnostics } from "../diagnostics.ts";
-import type { Project } from "../project/load.ts";
+import type { DiagnosticCollector } from "../diagnostics.ts";
+import type { ComposeProject } from "../project/load.ts";
 import type { ComposeResource } from "../schema/file.ts";
 import type { ComposeService } from "../schema/service.ts";
 
@@ -16,12 +16,12 @@ export const STACK_SERVICE_LABEL = "com.docker.stack.service";
 const MAX_NAME_LENGTH = 63;
 
 /** The input for translating one service. */
-export interface ServiceContext {
-  readonly project: Project;
+export interface ServiceTranslationContext {
+  readonly project: ComposeProject;
   /** The service's key in the file. */
   readonly key: string;
   readonly service: ComposeService;
-  readonly diagnostics: Diagnostics;
+  readonly diagnostics: DiagnosticCollector;
 }
 
 /**
@@ -36,12 +36,12 @@ export function toObjectName(text: string, maxLength = MAX_NAME_LENGTH): string 
 }
 
 /** Returns a service's name in the cluster. */
-export function getServiceName({ name, dialect }: Project, key: string): string {
+export function getServiceName({ name, dialect }: ComposeProject, key: string): string {
   return dialect === "stack" ? `${name}_${key}` : toObjectName(`${name}_${key}`);
 }
 
 /** Reports whether a resource is managed outside the project. */
-export function isExternal({ external = false }: ComposeResource): boolean {
+export function isExternalResource({ external = false }: ComposeResource): boolean {
   return external !== false;
 }
 
@@ -49,12 +49,18 @@ export function isExternal({ external = false }: ComposeResource): boolean {
  * Returns a resource's name in the cluster. The name is prefixed with the project name, unless the
  * resource is external or has an explicit name.
  */
-export function getResourceName(project: Project, key: string, resource: ComposeResource): string {
+export function getResourceName(
+  project: ComposeProject,
+  key: string,
+  resource: ComposeResource,
+): string {
   const legacyName = typeof resource.external === "object" ? resource.external.name : undefined;
-  return resource.name || legacyName || (isExternal(resource) ? key : `${project.name}_${key}`);
+  return (
+    resource.name || legacyName || (isExternalResource(resource) ? key : `${project.name}_${key}`)
+  );
 }
 
-export function withProjectLabel({ name }: Project, labels: Labels = {}): Labels {
+export function withProjectLabel({ name }: ComposeProject, labels: Labels = {}): Labels {
   return { ...Object.fromEntries(Object.entries(labels)), [STACK_NAMESPACE_LABEL]: name };
 }
 

@@ -3,21 +3,23 @@ import { scrypt } from "node:crypto";
 import { promisify } from "node:util";
 import type { ContainerSpec, SecretSpec } from "../../../model/index.ts";
 import { createComposeError } from "../diagnostics.ts";
-import type { Project } from "../project/load.ts";
+import type { ComposeProject } from "../project/load.ts";
 import type { ComposeFileSource } from "../schema/file.ts";
-import { getEntry, locate } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import {
   getResourceName,
-  isExternal,
+  isExternalResource,
   omitEmpty,
-  type ServiceContext,
+  type ServiceTranslationContext,
   toObjectName,
   withProjectLabel,
 } from "./context.ts";
 
-export type DataSection = "secrets" | "configs";
+export type SecretOrConfigSection = "secrets" | "configs";
 /** The names of secrets and configs in the cluster, by their keys in the file. */
-export type DataNames = Readonly<Record<DataSection, ReadonlyMap<string, string>>>;
+export type SecretAndConfigNames = Readonly<
+  Record<SecretOrConfigSection, ReadonlyMap<string, string>>
+>;
 
 const VERSION_BYTES = 5;
 /**
@@ -31,17 +33,20 @@ const MAX_BASE_NAME_LENGTH = 52;
  * ends in a hash of its contents, so that changing the contents replaces the tasks that use the
  * object.
  */
-export async function buildDataSpec(
-  project: Project,
-  section: DataSection,
+export async function buildSecretOrConfigSpec(
+  project: ComposeProject,
+  section: SecretOrConfigSection,
   key: string,
 ): Promise<SecretSpec | undefined> {
-  const source = getEntry(project.document[section], key) ?? {};
-  if (isExternal(source)) return undefined;
+  const source = getOwnProperty(project.document[section], key) ?? {};
+  if (isExternalResource(source)) return undefined;
   const name = getResourceName(project, key, source);
   const { driver, driver_opts: Options, template_driver: templating } = source;
   if (driver !== undefined && section === "configs")
-    throw createComposeError(locate(source, "driver"), "not supported: only secrets have drivers");
+    throw createComposeError(
+      getKeyLocation(source, "driver"),
+      "not supported: only secrets have drivers",
+    );
   const contents = {
     ...(driver === undefined
       ? {
@@ -69,34 +74,34 @@ async function hashContents(name: string, contents: object): Promise<string> {
 }
 
 async function readData(
-  project: Project,
+  project: ComposeProject,
   definition: string,
   source: ComposeFileSource,
 ): Promise<Uint8Array> {
   const { file, content, environment } = source;
   if ([file, content, environment].filter((each) => each !== undefined).length !== 1)
     throw createComposeError(
-      locate(source),
+      getKeyLocation(source),
       "requires exactly one of file, content, environment and external",
     );
-  if (file !== undefined) return project.files.readBytes(file, locate(source, "file"));
-  const at = locate(source, "environment");
+  if (file !== undefined) return project.files.readBytes(file, getKeyLocation(source, "file"));
+  const at = getKeyLocation(source, "environment");
   const text = content ?? project.getScope(definition).lookup(environment ?? "", at);
   if (text === undefined) throw createComposeError(at, `the variable ${environment} is not set`);
   return Buffer.from(text);
 }
 
 /** Builds a container's secret and config references. The leader resolves their names to IDs. */
-export function buildDataReferences(
-  { project, service }: ServiceContext,
-  names: DataNames,
+export function buildSecretAndConfigRefs(
+  { project, service }: ServiceTranslationContext,
+  names: SecretAndConfigNames,
 ): Pick<ContainerSpec, "Secrets" | "Configs"> {
-  const list = (section: DataSection) =>
+  const list = (section: SecretOrConfigSection) =>
     (service[section] ?? [])
       .map(({ source, target = source, uid = "0", gid = "0", mode = 0o444 }) => ({
         name:
           names[section].get(source) ??
-          getResourceName(project, source, getEntry(project.document[section], source) ?? {}),
+          getResourceName(project, source, getOwnProperty(project.document[section], source) ?? {}),
         File: { Name: target, UID: uid, GID: gid, Mode: mode },
       }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));

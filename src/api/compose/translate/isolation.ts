@@ -1,20 +1,19 @@
 import type { Privileges, TaskSpec } from "../../../model/index.ts";
 import { createComposeError } from "../diagnostics.ts";
-import { getEntry, locate } from "../schema/origins.ts";
-import { omitEmpty, type ServiceContext } from "./context.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
+import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
 
 /**
- * Matches the `runtime` values that can be ignored without weakening isolation. Runtimes such as
- * crun isolate no more than the default, and Wasm images simply fail to start under the default
- * runtime.
+ * Matches the runtimes that are safe to ignore. They either add no isolation over the default
+ * runtime, or their images fail to run under the default runtime.
  */
 const ORDINARY_RUNTIME = /^(runc|crun|nvidia|io\.containerd\.(runc|wasm\w*|spin)\.v\d)$/;
 const SELINUX_FIELDS = { user: "User", role: "Role", type: "Type", level: "Level" } as const;
 
 /** Translates `security_opt`. A stack applies only the options that restrict a container. */
-export async function buildPrivileges(context: ServiceContext): Promise<Privileges> {
+export async function buildPrivileges(context: ServiceTranslationContext): Promise<Privileges> {
   const { project, service, diagnostics } = context;
-  const at = locate(service, "security_opt");
+  const at = getKeyLocation(service, "security_opt");
   let privileges: Privileges = {};
   for (const option of service.security_opt ?? []) {
     const [name = "", value = ""] = option.split(/[:=](.*)/s);
@@ -31,12 +30,12 @@ export async function buildPrivileges(context: ServiceContext): Promise<Privileg
 }
 
 async function parseSecurityOption(
-  { project, service }: ServiceContext,
+  { project, service }: ServiceTranslationContext,
   name: string,
   value: string,
   { SELinuxContext }: Privileges,
 ): Promise<Privileges> {
-  const at = locate(service, "security_opt");
+  const at = getKeyLocation(service, "security_opt");
   if (name === "no-new-privileges" && /^(|true|false)$/.test(value))
     return omitEmpty({ NoNewPrivileges: value !== "false" });
   if (name === "apparmor" && value === "unconfined") return { AppArmor: { Mode: "disabled" } };
@@ -52,7 +51,7 @@ async function parseSecurityOption(
     return { Seccomp: { Mode: "custom", Profile: Buffer.from(profile).toString("base64") } };
   }
   const [part = "", label = ""] = value.split(/:(.*)/s);
-  const field = getEntry(SELINUX_FIELDS, part);
+  const field = getOwnProperty(SELINUX_FIELDS, part);
   if (name === "label" && (part === "disable" || field !== undefined)) {
     const empty = { Disable: false, User: "", Role: "", Type: "", Level: "" };
     const change = field === undefined ? { Disable: true } : { [field]: label };
@@ -66,7 +65,7 @@ async function parseSecurityOption(
 
 /** Translates the keys that select namespaces and the runtime, and reports unsupported values. */
 export function buildNamespaceModes(
-  context: ServiceContext,
+  context: ServiceTranslationContext,
 ): Pick<TaskSpec, "PidMode" | "IpcMode" | "NetworkMode"> {
   const { service, diagnostics } = context;
   const check = (
@@ -76,7 +75,7 @@ export function buildNamespaceModes(
   ): void => {
     const value = service[key] ?? "";
     if (value === "" || applied.includes(value)) return;
-    const at = locate(service, key);
+    const at = getKeyLocation(service, key);
     if (ignorable?.test(value)) diagnostics.warn(at, "ignored: the engine's default applies");
     else
       diagnostics.error(at, `not supported: ${value}; remove the key to use the engine's default`);

@@ -2,14 +2,14 @@ import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Mount } from "../../../model/index.ts";
 import { createComposeError } from "../diagnostics.ts";
-import { removeReplacedItems } from "../project/merge.ts";
+import { dedupeMergedList } from "../project/merge.ts";
 import type { ComposeMount } from "../schema/mounts.ts";
-import { getEntry, locate } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import {
   getResourceName,
-  isExternal,
+  isExternalResource,
   omitEmpty,
-  type ServiceContext,
+  type ServiceTranslationContext,
   withProjectLabel,
 } from "./context.ts";
 
@@ -22,7 +22,7 @@ const UNSUPPORTED_TYPES = {
   npipe: "named pipes exist only on Windows; use the type bind to mount a Unix socket",
 };
 
-export function buildMounts(context: ServiceContext): Mount[] {
+export function buildMounts(context: ServiceTranslationContext): Mount[] {
   const { service } = context;
   const socket = { Type: "bind", Source: DOCKER_SOCKET, Target: DOCKER_SOCKET };
   return [
@@ -32,26 +32,26 @@ export function buildMounts(context: ServiceContext): Mount[] {
   ];
 }
 
-/** Lists a service's mounts, including those inherited through `volumes_from`. */
-function listMounts(context: ServiceContext): readonly ComposeMount[] {
+/** Lists a service's mounts, including those that it takes over with `volumes_from`. */
+function listMounts(context: ServiceTranslationContext): readonly ComposeMount[] {
   const { project, service } = context;
   const { volumes = [], volumes_from: sources = [] } = service;
   if (sources.length === 0) return volumes;
   const inherited = sources.flatMap((source) => {
     const [key = "", mode] = source.split(":");
-    const other = getEntry(project.document.services, key);
+    const other = getOwnProperty(project.document.services, key);
     const mounts = other?.volumes ?? [];
     if (mounts.length === 0 || other?.volumes_from || mounts.some((mount) => !mount.source))
       throw createComposeError(
-        locate(service, "volumes_from"),
+        getKeyLocation(service, "volumes_from"),
         "not supported: only a service's own named volumes and bind mounts can be shared",
       );
     return mounts.map((mount) => (mode === "ro" ? { ...mount, read_only: true } : mount));
   });
-  return removeReplacedItems("volumes", [...inherited, ...volumes], "compose");
+  return dedupeMergedList("volumes", [...inherited, ...volumes], "compose");
 }
 
-function buildMount(context: ServiceContext, mount: ComposeMount): Mount {
+function buildMount(context: ServiceTranslationContext, mount: ComposeMount): Mount {
   const { type = "volume", source = "", bind = {}, tmpfs = {} } = mount;
   const common = {
     Type: type,
@@ -62,7 +62,7 @@ function buildMount(context: ServiceContext, mount: ComposeMount): Mount {
     case "bind": {
       if (bind.recursive === "writable" || bind.recursive === "readonly")
         throw createComposeError(
-          locate(bind, "recursive"),
+          getKeyLocation(bind, "recursive"),
           "not supported: use enabled or disabled",
         );
       const BindOptions = omitEmpty({
@@ -81,7 +81,10 @@ function buildMount(context: ServiceContext, mount: ComposeMount): Mount {
     case "image":
     case "cluster":
     case "npipe":
-      throw createComposeError(locate(mount, "type"), `not supported: ${UNSUPPORTED_TYPES[type]}`);
+      throw createComposeError(
+        getKeyLocation(mount, "type"),
+        `not supported: ${UNSUPPORTED_TYPES[type]}`,
+      );
   }
 }
 
@@ -90,11 +93,11 @@ export function isDockerSocket(path: string | undefined): boolean {
 }
 
 function buildVolumeSource(
-  { project }: ServiceContext,
+  { project }: ServiceTranslationContext,
   { source = "", volume = {} }: ComposeMount,
 ): Pick<Mount, "Source" | "VolumeOptions"> {
   const own = { NoCopy: volume.nocopy, Subpath: volume.subpath, Labels: volume.labels };
-  const definition = getEntry(project.document.volumes, source);
+  const definition = getOwnProperty(project.document.volumes, source);
   if (definition === undefined) return omitEmpty({ VolumeOptions: omitEmpty(own) });
   const creation = {
     Labels: withProjectLabel(project, { ...volume.labels, ...definition.labels }),
@@ -102,13 +105,15 @@ function buildVolumeSource(
   };
   return omitEmpty({
     Source: getResourceName(project, source, definition),
-    VolumeOptions: isExternal(definition) ? omitEmpty(own) : omitEmpty({ ...own, ...creation }),
+    VolumeOptions: isExternalResource(definition)
+      ? omitEmpty(own)
+      : omitEmpty({ ...own, ...creation }),
   });
 }
 
 /** Builds a tmpfs mount from `PATH[:OPTION,…]`. */
-function buildTmpfsMount({ service, diagnostics }: ServiceContext, text: string): Mount {
-  const at = locate(service, "tmpfs");
+function buildTmpfsMount({ service, diagnostics }: ServiceTranslationContext, text: string): Mount {
+  const at = getKeyLocation(service, "tmpfs");
   const [target = "", list = ""] = text.split(/:(.*)/s);
   const options = new Map(
     list.split(",").map((option) => [option.split("=")[0] ?? "", option.split("=")[1] ?? ""]),

@@ -1,12 +1,12 @@
 import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/index.ts";
-import { createComposeError, type Diagnostics } from "../diagnostics.ts";
-import type { Project } from "../project/load.ts";
+import { createComposeError, type DiagnosticCollector } from "../diagnostics.ts";
+import type { ComposeProject } from "../project/load.ts";
 import type { ComposeNetwork } from "../schema/file.ts";
-import { getEntry, locate } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import {
   getResourceName,
   omitEmpty,
-  type ServiceContext,
+  type ServiceTranslationContext,
   toObjectName,
   withProjectLabel,
 } from "./context.ts";
@@ -20,15 +20,19 @@ const RESTRICTING_OPTION = /\.(enable_icc|enable_ip_masquerade)=false$|\.host_bi
  * Returns a network's name in the cluster. Cluster network names cannot contain dots, although
  * Docker Engine allows them.
  */
-export function getNetworkName(project: Project, key: string): string {
-  const definition = getEntry(project.document.networks, key) ?? {};
+export function getNetworkName(project: ComposeProject, key: string): string {
+  const definition = getOwnProperty(project.document.networks, key) ?? {};
   return toObjectName(getResourceName(project, key, definition));
 }
 
 /** Returns `none` or the predefined network that `network_mode` selects, if it applies. */
-function getNetworkMode({ project, service, diagnostics }: ServiceContext): string | undefined {
+function getNetworkMode({
+  project,
+  service,
+  diagnostics,
+}: ServiceTranslationContext): string | undefined {
   const { network_mode: mode = "" } = service;
-  const at = locate(service, "network_mode");
+  const at = getKeyLocation(service, "network_mode");
   if (mode === "" || mode === "default") return undefined;
   // A stack applies `none` too, because it restricts the task.
   if (project.dialect === "stack" && mode !== "none") {
@@ -46,13 +50,15 @@ function getNetworkMode({ project, service, diagnostics }: ServiceContext): stri
 }
 
 /** Returns the keys of a service's networks, or `default` if it specifies none. */
-export function getNetworkKeys(context: ServiceContext): readonly string[] {
+export function getNetworkKeys(context: ServiceTranslationContext): readonly string[] {
   if (getNetworkMode(context) !== undefined) return [];
   const keys = Object.keys(context.service.networks ?? {});
   return keys.length === 0 ? ["default"] : keys;
 }
 
-export function buildNetworkAttachments(context: ServiceContext): NetworkAttachmentConfig[] {
+export function buildNetworkAttachments(
+  context: ServiceTranslationContext,
+): NetworkAttachmentConfig[] {
   const { project, key, service } = context;
   const mode = getNetworkMode(context);
   if (mode !== undefined) return mode === "none" ? [] : [{ Target: mode }];
@@ -62,7 +68,8 @@ export function buildNetworkAttachments(context: ServiceContext): NetworkAttachm
   const names = [...linkAliases, ...(service.container_name ? [service.container_name] : []), key];
   const attachments = getNetworkKeys(context).map((network) => {
     const Target = getNetworkName(project, network);
-    const { aliases = [], driver_opts: DriverOpts } = getEntry(service.networks, network) ?? {};
+    const { aliases = [], driver_opts: DriverOpts } =
+      getOwnProperty(service.networks, network) ?? {};
     const Aliases = PREDEFINED_NETWORKS.includes(Target) ? [] : [...aliases, ...new Set(names)];
     return { Target, ...omitEmpty({ Aliases, DriverOpts }) };
   });
@@ -71,18 +78,21 @@ export function buildNetworkAttachments(context: ServiceContext): NetworkAttachm
 
 /** Builds a network. A bridge becomes an overlay, so that it connects tasks on different nodes. */
 export function buildNetworkSpec(
-  project: Project,
+  project: ComposeProject,
   key: string,
-  diagnostics: Diagnostics,
+  diagnostics: DiagnosticCollector,
 ): NetworkSpec {
-  const network: ComposeNetwork = getEntry(project.document.networks, key) ?? {};
+  const network: ComposeNetwork = getOwnProperty(project.document.networks, key) ?? {};
   const { driver = "overlay", driver_opts: options = {}, ipam } = network;
   if (network.enable_ipv4 === false)
-    diagnostics.error(locate(network, "enable_ipv4"), "not supported: every network has IPv4");
+    diagnostics.error(
+      getKeyLocation(network, "enable_ipv4"),
+      "not supported: every network has IPv4",
+    );
   for (const [name, value] of Object.entries(options))
     if (RESTRICTING_OPTION.test(`${name}=${value}`))
       diagnostics.error(
-        locate(options, name),
+        getKeyLocation(options, name),
         "not supported: use internal: true, separate networks, or an address in ports",
       );
   const subnets = (ipam?.config ?? []).map(({ subnet = "", gateway, ip_range: range }) => ({

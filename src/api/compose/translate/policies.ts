@@ -1,9 +1,9 @@
 import type { RestartPolicy, ServiceMode, TaskSpec, UpdateConfig } from "../../../model/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import type { ComposeUpdateConfig } from "../schema/deploy.ts";
-import { getEntry, locate } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { omitEmpty, type ServiceContext } from "./context.ts";
+import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
 
 const NANO = 1e9;
 /** The kernel's default CFS period, in microseconds. */
@@ -13,11 +13,12 @@ const DEFAULT_CPU_PERIOD_US = 100_000;
  * Reports whether a service runs to completion. This is the case if it has a job mode, or if
  * another service waits for it to complete.
  */
-function isOneShot({ project, key, service }: ServiceContext): boolean {
+function isOneShot({ project, key, service }: ServiceTranslationContext): boolean {
   return (
     service.deploy?.mode?.endsWith("-job") === true ||
     Object.values(project.allServices).some(
-      (other) => getEntry(other.depends_on, key)?.condition === "service_completed_successfully",
+      (other) =>
+        getOwnProperty(other.depends_on, key)?.condition === "service_completed_successfully",
     )
   );
 }
@@ -33,18 +34,21 @@ function chooseSetting(
 ): number | undefined {
   const value = service[key];
   if (value !== undefined && deployValue !== undefined && value !== deployValue)
-    throw createComposeError(locate(service, key), "conflicts with the value under deploy");
+    throw createComposeError(getKeyLocation(service, key), "conflicts with the value under deploy");
   return deployValue ?? value;
 }
 
-export function buildMode(context: ServiceContext, scale: number | undefined): ServiceMode {
+export function buildServiceMode(
+  context: ServiceTranslationContext,
+  scale: number | undefined,
+): ServiceMode {
   const { service } = context;
   const { deploy = {} } = service;
   const replicas = scale ?? chooseSetting(service, "scale", deploy.replicas);
   if (deploy.mode?.startsWith("global")) {
     if (replicas !== undefined)
       throw createComposeError(
-        locate(deploy, "replicas"),
+        getKeyLocation(deploy, "replicas"),
         "a global service has one task on each node",
       );
     return isOneShot(context) ? { GlobalJob: {} } : { Global: {} };
@@ -54,14 +58,16 @@ export function buildMode(context: ServiceContext, scale: number | undefined): S
     : { Replicated: omitEmpty({ Replicas: replicas }) };
 }
 
-export function buildResources({ service }: ServiceContext): NonNullable<TaskSpec["Resources"]> {
+export function buildTaskResources({
+  service,
+}: ServiceTranslationContext): NonNullable<TaskSpec["Resources"]> {
   const { limits = {}, reservations = {} } = service.deploy?.resources ?? {};
   const positive = (value: number | undefined): number | undefined =>
     value !== undefined && value > 0 ? Math.round(value) : undefined;
   const quota = (service.cpu_quota ?? 0) / (service.cpu_period || DEFAULT_CPU_PERIOD_US);
   const cpus = chooseSetting(service, "cpus", limits.cpus);
   if (cpus && quota > 0)
-    throw createComposeError(locate(service, "cpu_quota"), "cannot be combined with cpus");
+    throw createComposeError(getKeyLocation(service, "cpu_quota"), "cannot be combined with cpus");
   const memory = positive(chooseSetting(service, "mem_limit", limits.memory));
   const generic = (reservations.generic_resources ?? []).map(
     ({ discrete_resource_spec: { kind = "", value = 0 } = {} }) => ({
@@ -91,7 +97,7 @@ function getSwapBytes(service: ComposeService, memory: number | undefined): numb
   if (total < 0) return -1;
   if (memory === undefined || total < memory)
     throw createComposeError(
-      locate(service, "memswap_limit"),
+      getKeyLocation(service, "memswap_limit"),
       "requires a memory limit that is not higher",
     );
   return total - memory;
@@ -107,7 +113,7 @@ const RESTART_CONDITIONS = {
 } as const;
 
 /** Builds the restart policy from `deploy.restart_policy`, falling back to the `restart` key. */
-export function buildRestartPolicy(context: ServiceContext): RestartPolicy | undefined {
+export function buildRestartPolicy(context: ServiceTranslationContext): RestartPolicy | undefined {
   const { restart = "", deploy = {} } = context.service;
   const { restart_policy: policy } = deploy;
   if (policy !== undefined)
@@ -118,12 +124,12 @@ export function buildRestartPolicy(context: ServiceContext): RestartPolicy | und
       Window: policy.window,
     });
   const [word = "", attempts] = restart.split(":");
-  const Condition = getEntry(RESTART_CONDITIONS, word) ?? getDefaultCondition(context);
+  const Condition = getOwnProperty(RESTART_CONDITIONS, word) ?? getDefaultCondition(context);
   const MaxAttempts = attempts === undefined ? undefined : Number(attempts);
   return Condition && omitEmpty({ Condition, MaxAttempts });
 }
 
-function getDefaultCondition(context: ServiceContext): RestartPolicy["Condition"] {
+function getDefaultCondition(context: ServiceTranslationContext): RestartPolicy["Condition"] {
   if (isOneShot(context) && !context.service.deploy?.mode?.endsWith("-job")) return "none";
   // Default to `on-failure`. With docker compose's default of `none`, a task on a failed node would
   // never be replaced.

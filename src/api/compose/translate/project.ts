@@ -1,11 +1,11 @@
 import type { NetworkSpec, SecretSpec, ServiceSpec } from "../../../model/index.ts";
-import { type Diagnostic, Diagnostics, type Location } from "../diagnostics.ts";
+import { type Diagnostic, DiagnosticCollector, type SourceLocation } from "../diagnostics.ts";
 import { sortByDependencies } from "../project/dependencies.ts";
-import type { Project } from "../project/load.ts";
-import { getEntry, locate } from "../schema/origins.ts";
+import type { ComposeProject } from "../project/load.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { getResourceName, isExternal, type ServiceContext } from "./context.ts";
-import { buildDataSpec, type DataSection } from "./data.ts";
+import { getResourceName, isExternalResource, type ServiceTranslationContext } from "./context.ts";
+import { buildSecretOrConfigSpec, type SecretOrConfigSection } from "./data.ts";
 import {
   buildNetworkSpec,
   getNetworkKeys,
@@ -15,26 +15,26 @@ import {
 import { buildServiceSpec } from "./service.ts";
 
 /** An object of the workload model, and the location in the files that defines it. */
-export interface Translated<Spec> {
+export interface SpecWithLocation<Spec> {
   readonly spec: Spec;
-  readonly at: Location;
+  readonly at: SourceLocation;
 }
 
-export interface TranslatedService extends Translated<ServiceSpec> {
+export interface TranslatedService extends SpecWithLocation<ServiceSpec> {
   readonly key: string;
   readonly service: ComposeService;
 }
 
 /** A project in the workload model. It does not depend on the state of a cluster. */
-export interface Workload {
-  readonly project: Project;
+export interface TranslatedProject {
+  readonly project: ComposeProject;
   /** The services in dependency order: each service comes after its dependencies. */
   readonly services: readonly TranslatedService[];
-  readonly networks: readonly Translated<NetworkSpec>[];
-  readonly secrets: readonly Translated<SecretSpec>[];
-  readonly configs: readonly Translated<SecretSpec>[];
+  readonly networks: readonly SpecWithLocation<NetworkSpec>[];
+  readonly secrets: readonly SpecWithLocation<SecretSpec>[];
+  readonly configs: readonly SpecWithLocation<SecretSpec>[];
   /** Networks that must already exist. */
-  readonly externalNetworks: readonly { readonly name: string; readonly at: Location }[];
+  readonly externalNetworks: readonly { readonly name: string; readonly at: SourceLocation }[];
   /** Includes the project's warnings. */
   readonly warnings: readonly Diagnostic[];
 }
@@ -53,13 +53,13 @@ export interface TranslateOptions {
 
 /** Translates a project. Rejects with a `ComposeError` that lists all errors. */
 export async function translateProject(
-  project: Project,
+  project: ComposeProject,
   options: TranslateOptions = {},
-): Promise<Workload> {
-  const diagnostics = new Diagnostics();
+): Promise<TranslatedProject> {
+  const diagnostics = new DiagnosticCollector();
   for (const warning of project.warnings) diagnostics.add(warning);
   const contexts = selectServices(project, options, diagnostics);
-  const translateSection = (section: DataSection) =>
+  const translateSection = (section: SecretOrConfigSection) =>
     translateData(project, section, options.skipsData ? [] : contexts, diagnostics);
   const secrets = await translateSection("secrets");
   const configs = await translateSection("configs");
@@ -71,7 +71,7 @@ export async function translateProject(
     const { key, service } = context;
     try {
       const spec = await buildServiceSpec(context, names, options.scale?.get(key));
-      services.push({ key, service, spec, at: locate(service) });
+      services.push({ key, service, spec, at: getKeyLocation(service) });
     } catch (error) {
       diagnostics.record(error);
     }
@@ -89,15 +89,15 @@ export async function translateProject(
 }
 
 function selectServices(
-  project: Project,
+  project: ComposeProject,
   { services: named = [], skipsDependencies = false }: TranslateOptions,
-  diagnostics: Diagnostics,
-): ServiceContext[] {
+  diagnostics: DiagnosticCollector,
+): ServiceTranslationContext[] {
   const all = project.document.services ?? {};
   const roots = named.length === 0 ? Object.keys(all).sort() : named;
   return sortByDependencies(all, roots, project.dialect, diagnostics)
     .filter((key) => !skipsDependencies || roots.includes(key))
-    .map((key) => ({ project, key, service: getEntry(all, key) ?? {}, diagnostics }));
+    .map((key) => ({ project, key, service: getOwnProperty(all, key) ?? {}, diagnostics }));
 }
 
 /**
@@ -105,39 +105,39 @@ function selectServices(
  * are translated too.
  */
 async function translateData(
-  project: Project,
-  section: DataSection,
-  contexts: readonly ServiceContext[],
-  diagnostics: Diagnostics,
-): Promise<Map<string, Translated<SecretSpec>>> {
+  project: ComposeProject,
+  section: SecretOrConfigSection,
+  contexts: readonly ServiceTranslationContext[],
+  diagnostics: DiagnosticCollector,
+): Promise<Map<string, SpecWithLocation<SecretSpec>>> {
   const used = new Set(
     contexts.flatMap(({ service }) => (service[section] ?? []).map(({ source }) => source)),
   );
   const createsAll = project.dialect === "stack" && contexts.length > 0;
-  const translated = new Map<string, Translated<SecretSpec>>();
+  const translated = new Map<string, SpecWithLocation<SecretSpec>>();
   for (const [key, definition] of Object.entries(project.document[section] ?? {})) {
     if (!used.has(key) && !createsAll) continue;
-    const spec = await buildDataSpec(project, section, key).catch((error) =>
+    const spec = await buildSecretOrConfigSpec(project, section, key).catch((error) =>
       diagnostics.record(error),
     );
-    if (spec !== undefined) translated.set(key, { spec, at: locate(definition) });
+    if (spec !== undefined) translated.set(key, { spec, at: getKeyLocation(definition) });
   }
   return translated;
 }
 
 function translateNetworks(
-  project: Project,
-  contexts: readonly ServiceContext[],
-  diagnostics: Diagnostics,
-): Pick<Workload, "networks" | "externalNetworks"> {
+  project: ComposeProject,
+  contexts: readonly ServiceTranslationContext[],
+  diagnostics: DiagnosticCollector,
+): Pick<TranslatedProject, "networks" | "externalNetworks"> {
   const keys = contexts.flatMap(
     (context) => diagnostics.attempt(() => getNetworkKeys(context)) ?? [],
   );
-  const networks = new Map<string, Translated<NetworkSpec>>();
-  const externalNetworks: Workload["externalNetworks"][number][] = [];
+  const networks = new Map<string, SpecWithLocation<NetworkSpec>>();
+  const externalNetworks: TranslatedProject["externalNetworks"][number][] = [];
   for (const key of [...new Set(keys)].sort()) {
-    const definition = getEntry(project.document.networks, key);
-    const at = locate(definition ?? project.document);
+    const definition = getOwnProperty(project.document.networks, key);
+    const at = getKeyLocation(definition ?? project.document);
     const name = getNetworkName(project, key);
     if (PREDEFINED_NETWORKS.includes(name)) continue;
     if (name !== getResourceName(project, key, definition ?? {}))
@@ -145,7 +145,7 @@ function translateNetworks(
         at,
         `the network is named ${name}, because the names of cluster networks are DNS labels`,
       );
-    if (isExternal(definition ?? {})) externalNetworks.push({ name, at });
+    if (isExternalResource(definition ?? {})) externalNetworks.push({ name, at });
     else networks.set(name, { spec: buildNetworkSpec(project, key, diagnostics), at });
   }
   return { networks: [...networks.values()], externalNetworks };

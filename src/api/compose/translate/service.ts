@@ -1,20 +1,25 @@
 import type { PortConfig, ServiceDependency, ServiceSpec, TaskSpec } from "../../../model/index.ts";
 import { listDependencies } from "../project/dependencies.ts";
-import { getEntry, locate } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
 import {
   getServiceName,
   omitEmpty,
-  type ServiceContext,
+  type ServiceTranslationContext,
   STACK_IMAGE_LABEL,
   STACK_SERVICE_LABEL,
   withProjectLabel,
 } from "./context.ts";
-import type { DataNames } from "./data.ts";
+import type { SecretAndConfigNames } from "./data.ts";
 import { buildNamespaceModes } from "./isolation.ts";
 import { isDockerSocket, isLocalVolume } from "./mounts.ts";
 import { buildNetworkAttachments } from "./networks.ts";
-import { buildMode, buildResources, buildRestartPolicy, buildUpdateConfig } from "./policies.ts";
+import {
+  buildRestartPolicy,
+  buildServiceMode,
+  buildTaskResources,
+  buildUpdateConfig,
+} from "./policies.ts";
 
 const CONDITIONS = {
   service_started: "started",
@@ -24,8 +29,8 @@ const CONDITIONS = {
 
 /** Translates a service. `scale` overrides its number of replicas. Rejects with `ComposeError`. */
 export async function buildServiceSpec(
-  context: ServiceContext,
-  names: DataNames,
+  context: ServiceTranslationContext,
+  names: SecretAndConfigNames,
   scale: number | undefined,
 ): Promise<ServiceSpec> {
   const { project, key, service } = context;
@@ -33,7 +38,7 @@ export async function buildServiceSpec(
   const isCompose = project.dialect === "compose";
   const task = await buildTaskSpec(context, names);
   const ports = buildPorts(context);
-  const Mode = buildMode(context, scale);
+  const Mode = buildServiceMode(context, scale);
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
   const order = isCompose && !isJob && canOverlap(task, ports) ? "start-first" : "stop-first";
   return {
@@ -54,7 +59,10 @@ export async function buildServiceSpec(
   };
 }
 
-async function buildTaskSpec(context: ServiceContext, names: DataNames): Promise<TaskSpec> {
+async function buildTaskSpec(
+  context: ServiceTranslationContext,
+  names: SecretAndConfigNames,
+): Promise<TaskSpec> {
   const { logging, deploy: { placement = {} } = {} } = context.service;
   const container = await buildContainerSpec(context, names);
   const initContainers = buildInitContainers(context, container);
@@ -62,7 +70,7 @@ async function buildTaskSpec(context: ServiceContext, names: DataNames): Promise
     ContainerSpec: initContainers.length === 0 ? container : { ...container, Name: "main" },
     ...omitEmpty({
       InitContainers: initContainers,
-      Resources: buildResources(context),
+      Resources: buildTaskResources(context),
       RestartPolicy: buildRestartPolicy(context),
       LogDriver: logging && omitEmpty({ Name: logging.driver, Options: logging.options }),
     }),
@@ -79,9 +87,9 @@ async function buildTaskSpec(context: ServiceContext, names: DataNames): Promise
   };
 }
 
-function buildPorts({ service, diagnostics }: ServiceContext): PortConfig[] {
+function buildPorts({ service, diagnostics }: ServiceTranslationContext): PortConfig[] {
   if (service.network_mode === "none" && (service.ports ?? []).length > 0) {
-    diagnostics.warn(locate(service, "ports"), "ignored: network_mode is none");
+    diagnostics.warn(getKeyLocation(service, "ports"), "ignored: network_mode is none");
     return [];
   }
   return (service.ports ?? [])
@@ -98,9 +106,9 @@ function buildPorts({ service, diagnostics }: ServiceContext): PortConfig[] {
     }));
 }
 
-function buildDependencies({ project, service }: ServiceContext): ServiceDependency[] {
+function buildDependencies({ project, service }: ServiceTranslationContext): ServiceDependency[] {
   return listDependencies(service, project.dialect)
-    .filter(({ key }) => getEntry(project.document.services, key) !== undefined)
+    .filter(({ key }) => getOwnProperty(project.document.services, key) !== undefined)
     .map(({ key, condition, isRequired }) => ({
       Service: getServiceName(project, key),
       Condition: CONDITIONS[condition],

@@ -1,23 +1,23 @@
 import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
 import type { CatalogNodeDetails, InstanceWithChecks, ReadOptions } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
-import { readBackend, readOptions } from "../reads.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { parseReadOptions, readFromBackend } from "../reads.ts";
 import type { RouteContext } from "../route.ts";
 import {
   findWorstCheck,
   formatCheckReason,
-  type ListResult,
-  type ListRow,
   type UiListHandler,
+  type UiListResult,
+  type UiListRow,
 } from "./row.ts";
 
 /** Lists one row per service, with the status of its worst check. */
 export async function readCatalogServiceRows(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   options: ReadOptions,
-): Promise<ListResult> {
-  const { value, meta } = await readBackend(call, context, "Internal.Services", { options });
+): Promise<UiListResult> {
+  const { value, meta } = await readFromBackend(call, context, "Internal.Services", { options });
   const byName = new Map<string, InstanceWithChecks[]>();
   for (const instance of value) {
     const { service } = instance.service;
@@ -28,7 +28,7 @@ export async function readCatalogServiceRows(
   return { rows: [...byName].map(([name, instances]) => serviceRow(name, instances)), meta };
 }
 
-function serviceRow(name: string, instances: readonly InstanceWithChecks[]): ListRow {
+function serviceRow(name: string, instances: readonly InstanceWithChecks[]): UiListRow {
   const checks =
     instances.length === 1
       ? (instances[0]?.checks ?? [])
@@ -60,14 +60,14 @@ function serviceRow(name: string, instances: readonly InstanceWithChecks[]): Lis
 }
 
 export const listNodeRows: UiListHandler = async (call, context) => {
-  const options = readOptions(call, context);
-  const { value, meta } = await readBackend(call, context, "Internal.Nodes", { options });
+  const options = parseReadOptions(call, context);
+  const { value, meta } = await readFromBackend(call, context, "Internal.Nodes", { options });
   const leader = await context.backend.call("Status.Leader", { datacenter: options.datacenter });
   return { rows: value.map((node) => nodeRow(node, leader)), meta };
 };
 
 /** Builds a node's row. Its status ignores service checks. `leader` is the leader's Raft address. */
-function nodeRow({ node, services, checks }: CatalogNodeDetails, leader: string): ListRow {
+function nodeRow({ node, services, checks }: CatalogNodeDetails, leader: string): UiListRow {
   const { status, check } = findWorstCheck(checks.filter(({ serviceId }) => serviceId === ""));
   const failing = checks.filter(
     ({ serviceId, status }) => serviceId !== "" && status !== "passing",

@@ -5,7 +5,7 @@ import { listDeploymentRows, listTaskRows } from "./orchestrator.ts";
 import type { UiListHandler } from "./row.ts";
 import { listServiceRows } from "./services.ts";
 
-export type { ListResult, ListRow } from "./row.ts";
+export type { UiListResult, UiListRow } from "./row.ts";
 
 const LISTS: Readonly<Record<string, UiListHandler>> = {
   services: listServiceRows,
@@ -16,6 +16,6 @@ const LISTS: Readonly<Record<string, UiListHandler>> = {
   tasks: listTaskRows,
 };
 
-export function findUiList(name: string): UiListHandler | undefined {
+export function findUiListHandler(name: string): UiListHandler | undefined {
   return Object.hasOwn(LISTS, name) ? LISTS[name] : undefined;
 }

@@ -1,22 +1,22 @@
 import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
 import type { InstanceWithChecks } from "../../../model/index.ts";
-import { readBackend, readOptions } from "../reads.ts";
-import { findWorstCheck, formatCheckReason, type ListRow, type UiListHandler } from "./row.ts";
+import { parseReadOptions, readFromBackend } from "../reads.ts";
+import { findWorstCheck, formatCheckReason, type UiListHandler, type UiListRow } from "./row.ts";
 
 /** Lists the instances of the service named in the `under` query parameter. */
 export const listInstanceRows: UiListHandler = async (call, context) => {
-  const { value, meta } = await readBackend(call, context, "Health.ServiceNodes", {
+  const { value, meta } = await readFromBackend(call, context, "Health.ServiceNodes", {
     service: call.query.get("under"),
     connect: false,
     tags: [],
     nodeMeta: {},
     near: "",
-    options: readOptions(call, context),
+    options: parseReadOptions(call, context),
   });
   return { rows: value.map(buildInstanceRow), meta };
 };
 
-function buildInstanceRow({ node, service, checks }: InstanceWithChecks): ListRow {
+function buildInstanceRow({ node, service, checks }: InstanceWithChecks): UiListRow {
   const { status, check } = findWorstCheck(checks);
   const host = service.address || node.address;
   const address = service.port === 0 ? host : bracketIpv6Host(`${host}:${service.port}`);

@@ -1,5 +1,5 @@
 import { byteStringToUtf8, EMPTY_BYTES, utf8ToByteString } from "../../../lib/util/byte-string.ts";
-import { readBackend, readOptions } from "../reads.ts";
+import { parseReadOptions, readFromBackend } from "../reads.ts";
 import type { UiListHandler } from "./row.ts";
 
 const SEPARATOR = utf8ToByteString("/");
@@ -11,10 +11,10 @@ const SEPARATOR = utf8ToByteString("/");
 export const listKeyRows: UiListHandler = async (call, context) => {
   const under = call.query.get("under");
   const separator = call.query.get("search") === "" ? SEPARATOR : EMPTY_BYTES;
-  const { value, meta } = await readBackend(call, context, "KV.Keys", {
+  const { value, meta } = await readFromBackend(call, context, "KV.Keys", {
     prefix: utf8ToByteString(under),
     separator,
-    options: readOptions(call, context),
+    options: parseReadOptions(call, context),
   });
   const names = value.map(byteStringToUtf8).filter((key) => key !== under);
   // Directories come first. Each group keeps the store's order.

@@ -1,6 +1,11 @@
-import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../../model/index.ts";
-import { readBackend, readOptions } from "../reads.ts";
-import type { ListRow, RowStatus, UiListHandler } from "./row.ts";
+import {
+  isTaskNodeUnreachable,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../model/index.ts";
+import { parseReadOptions, readFromBackend } from "../reads.ts";
+import type { UiListHandler, UiListRow, UiRowHealthStatus } from "./row.ts";
 
 const TERMINAL_STATES: ReadonlySet<string> = new Set([
   "complete",
@@ -13,13 +18,13 @@ const TERMINAL_STATES: ReadonlySet<string> = new Set([
 
 /** Lists orchestrator services with their number of running tasks. */
 export const listDeploymentRows: UiListHandler = async (call, context) => {
-  const options = readOptions(call, context);
-  const listTaskRows = await readBackend(call, context, "Swarm.Tasks", { options });
-  const services = await readBackend(call, context, "Swarm.Services", {
+  const options = parseReadOptions(call, context);
+  const listTaskRows = await readFromBackend(call, context, "Swarm.Tasks", { options });
+  const services = await readFromBackend(call, context, "Swarm.Services", {
     options: { ...options, minIndex: 0 },
   });
   const running = new Map<string, number>();
-  const nodes = await readBackend(call, context, "Swarm.Nodes", {
+  const nodes = await readFromBackend(call, context, "Swarm.Nodes", {
     options: { ...options, minIndex: 0 },
   });
   const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
@@ -27,7 +32,7 @@ export const listDeploymentRows: UiListHandler = async (call, context) => {
     const isUp =
       task.status.state === "running" &&
       task.desiredState === "running" &&
-      !isOnLostNode(task, nodesById.get(task.nodeId));
+      !isTaskNodeUnreachable(task, nodesById.get(task.nodeId));
     if (isUp) running.set(task.serviceId, (running.get(task.serviceId) ?? 0) + 1);
   }
   return {
@@ -36,12 +41,12 @@ export const listDeploymentRows: UiListHandler = async (call, context) => {
   };
 };
 
-function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): ListRow {
+function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): UiListRow {
   const { Mode, TaskTemplate, Name, Labels } = spec;
   // Only replicated services have a desired task count. Other services are healthy if at least one
   // task is running.
   const wanted = "Replicated" in Mode ? (Mode.Replicated?.Replicas ?? 1) : undefined;
-  const status: RowStatus =
+  const status: UiRowHealthStatus =
     running >= (wanted ?? 1)
       ? wanted === 0
         ? "none"
@@ -73,9 +78,9 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): Lis
 
 /** Lists tasks with their node and failure reason. Finished tasks sort last. */
 export const listTaskRows: UiListHandler = async (call, context) => {
-  const options = readOptions(call, context);
-  const { value, meta } = await readBackend(call, context, "Swarm.Tasks", { options });
-  const nodes = await readBackend(call, context, "Swarm.Nodes", {
+  const options = parseReadOptions(call, context);
+  const { value, meta } = await readFromBackend(call, context, "Swarm.Tasks", { options });
+  const nodes = await readFromBackend(call, context, "Swarm.Nodes", {
     options: { ...options, minIndex: 0 },
   });
   const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
@@ -88,11 +93,11 @@ export const listTaskRows: UiListHandler = async (call, context) => {
   };
 };
 
-function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): ListRow {
+function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): UiListRow {
   const { id, serviceName, slot, status, desiredState, reason } = task;
   const node = nodeRow?.agentName || (nodeRow?.description?.Hostname ?? "");
   const isLost =
-    toRowStatus(status.state, desiredState) === "passing" && isOnLostNode(task, nodeRow);
+    toRowStatus(status.state, desiredState) === "passing" && isTaskNodeUnreachable(task, nodeRow);
   const name = slot === 0 ? `${serviceName}.${node || id}` : `${serviceName}.${slot}`;
   const failureReason =
     status.error ||
@@ -117,7 +122,7 @@ function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): ListRow {
   };
 }
 
-function toRowStatus(state: string, desired: string): RowStatus {
+function toRowStatus(state: string, desired: string): UiRowHealthStatus {
   if (desired === "shutdown" || desired === "remove" || state === "complete") return "none";
   if (state === "running") return "passing";
   return TERMINAL_STATES.has(state) ? "critical" : "warning";

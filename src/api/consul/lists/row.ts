@@ -1,31 +1,31 @@
 import type { JsonValue } from "../../../lib/util/json.ts";
 import type { Check, ReadMeta } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
+import type { HttpApiRequest } from "../call.ts";
 import type { RouteContext } from "../route.ts";
 
-export type RowStatus = "critical" | "warning" | "passing" | "none";
+export type UiRowHealthStatus = "critical" | "warning" | "passing" | "none";
 
 /**
  * A list row. Its search text and JSON are computed lazily, because most rows are never displayed.
  */
-export interface ListRow {
+export interface UiListRow {
   /** Sort key among rows with the same status. */
   readonly order: string;
-  readonly status: RowStatus;
+  readonly status: UiRowHealthStatus;
   readonly search: () => string;
   readonly toJson: () => JsonValue;
 }
-export interface ListResult {
-  readonly rows: readonly ListRow[];
+export interface UiListResult {
+  readonly rows: readonly UiListRow[];
   readonly meta: ReadMeta;
   /** True if the rows are already sorted and the client cannot select another sort order. */
   readonly isSorted?: boolean;
 }
-export type UiListHandler = (call: Call, context: RouteContext) => Promise<ListResult>;
+export type UiListHandler = (call: HttpApiRequest, context: RouteContext) => Promise<UiListResult>;
 
 /** Returns the worst status and the check that has it. An unknown status counts as critical. */
 export function findWorstCheck(checks: readonly Check[]): {
-  readonly status: RowStatus;
+  readonly status: UiRowHealthStatus;
   readonly check: Check | undefined;
 } {
   let warning: Check | undefined;

@@ -1,12 +1,12 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import type { Problem } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
-import { readOptions, writeOptions } from "../reads.ts";
+import type { ClusterProblem } from "../../../model/index.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { parseReadOptions, parseWriteOptions } from "../reads.ts";
 import type { RouteContext } from "../route.ts";
 import { withWorkloadAccess } from "../workload-access.ts";
 import { readCatalogServiceRows } from "./catalog.ts";
-import type { ListRow, RowStatus, UiListHandler } from "./row.ts";
+import type { UiListHandler, UiListRow, UiRowHealthStatus } from "./row.ts";
 
 /**
  * Maximum wait time of a blocking query when there are workloads. The query watches only the
@@ -20,7 +20,7 @@ interface Workload {
   readonly running: number;
   /** `null` for a job, whose tasks are expected to end. */
   readonly desired: number | null;
-  readonly problem: Problem | undefined;
+  readonly problem: ClusterProblem | undefined;
 }
 
 /** The fields that this module reads from each service in `GET /services?status=true`. */
@@ -35,7 +35,7 @@ interface EngineService {
  * because it omits services that have no running task.
  */
 export const listServiceRows: UiListHandler = async (call, context) => {
-  const options = readOptions(call, context);
+  const options = parseReadOptions(call, context);
   const workloads = await readWorkloads(call, context);
   if (workloads.length === 0) return readCatalogServiceRows(call, context, options);
   const maxWaitMs = Math.min(options.maxWaitMs, WORKLOAD_WAIT_MS);
@@ -47,7 +47,10 @@ export const listServiceRows: UiListHandler = async (call, context) => {
 };
 
 /** Returns no workloads if the caller may not read them or the servers cannot provide them. */
-async function readWorkloads(call: Call, context: RouteContext): Promise<readonly Workload[]> {
+async function readWorkloads(
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<readonly Workload[]> {
   try {
     return await withWorkloadAccess(call, context, async (isAllowed) =>
       isAllowed ? fetchWorkloads(call, context) : [],
@@ -58,9 +61,12 @@ async function readWorkloads(call: Call, context: RouteContext): Promise<readonl
   }
 }
 
-async function fetchWorkloads(call: Call, context: RouteContext): Promise<readonly Workload[]> {
+async function fetchWorkloads(
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<readonly Workload[]> {
   const { backend, agent } = context;
-  const options = writeOptions(call, context);
+  const options = parseWriteOptions(call, context);
   const overview = await backend.call("Internal.Overview", {
     service: "",
     workloads: true,
@@ -90,7 +96,7 @@ async function fetchWorkloads(call: Call, context: RouteContext): Promise<readon
 }
 
 /** Combines a workload with its catalog row, if there is such a row. */
-function addWorkload(registered: ListRow | undefined, workload: Workload): ListRow {
+function addWorkload(registered: UiListRow | undefined, workload: Workload): UiListRow {
   const { name, running, desired, problem } = workload;
   const statuses = [registered?.status, problem?.Severity, getReplicaStatus(workload)];
   const status =
@@ -114,7 +120,7 @@ function addWorkload(registered: ListRow | undefined, workload: Workload): ListR
   };
 }
 
-function getReplicaStatus({ running, desired }: Workload): RowStatus {
+function getReplicaStatus({ running, desired }: Workload): UiRowHealthStatus {
   if (desired === null || desired === 0) return "none";
   if (running === 0) return "critical";
   return running < desired ? "warning" : "passing";

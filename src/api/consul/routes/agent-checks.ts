@@ -6,16 +6,16 @@ import {
   unwrapConfigDefinition,
   writeAgentChecks,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import { rejectNamespace } from "../reads.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import { rejectNamespaceParam } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { emptyResponse, jsonResponse, textResponse } from "../route-response.ts";
-import { createLocalRoutes, withToken } from "./agent-local.ts";
+import { applyRequestToken, createLocalRegistryRoutes } from "./agent-local.ts";
 import { parseMaintenanceRequest } from "./agent-maintenance.ts";
-import { REQUEST_DECODE_FAILED } from "./catalog.ts";
+import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const ID = pathParam("id", "The check's id");
-const localRoutes = createLocalRoutes({
+const localRoutes = createLocalRegistryRoutes({
   kind: "check",
   id: ID,
   summarySuffix: "",
@@ -56,7 +56,7 @@ export const agentCheckRoutes: readonly Route[] = [
     path: "/v1/agent/check/register",
     description: "Register a node or service check with this agent",
     parameters: [],
-    body: jsonBody(
+    body: createJsonBodyRule(
       "Name, ID, ServiceID, Notes, Status, TTL, HTTP, TCP, GRPC, Args, DockerContainerID, AliasNode, AliasService, Interval, Timeout, …",
     ),
     responses: {
@@ -65,13 +65,13 @@ export const agentCheckRoutes: readonly Route[] = [
       500: "The registration is not allowed",
     },
     async handle(call, context) {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       const input = decodeBody(
         call.body,
         (body) => decodeCheckDefinition(unwrapConfigDefinition(body, "check")),
-        REQUEST_DECODE_FAILED,
+        DECODE_ERROR_PREFIX,
       );
-      await context.agent.local.registerCheck(withToken(input, call));
+      await context.agent.local.registerCheck(applyRequestToken(input, call));
       return emptyResponse(200);
     },
   },
@@ -84,15 +84,15 @@ export const agentCheckRoutes: readonly Route[] = [
     path: "/v1/agent/check/update/*id",
     description: "Set the status and output of a TTL check",
     parameters: [ID],
-    body: jsonBody("Status, Output"),
+    body: createJsonBodyRule("Status, Output"),
     responses: {
       200: "The check was updated",
       400: "The status is invalid",
       500: "The check does not exist or is not a TTL check",
     },
     async handle(call, context) {
-      rejectNamespace(call);
-      const input = decodeBody(call.body, decodeCheckUpdate, REQUEST_DECODE_FAILED);
+      rejectNamespaceParam(call);
+      const input = decodeBody(call.body, decodeCheckUpdate, DECODE_ERROR_PREFIX);
       const status = STATUSES.find((known) => known === input.status);
       if (status === undefined)
         throw new BadRequestError(`Invalid check status: '${input.status}'`);
@@ -129,7 +129,7 @@ function createTtlRoute(path: Route["path"], status: (typeof STATUSES)[number]):
       500: "The check does not exist or is not a TTL check",
     },
     async handle(call, context) {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       await context.agent.local.report(call.name, status, call.query.get("note"));
       return emptyResponse(200);
     },

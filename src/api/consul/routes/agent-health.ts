@@ -6,11 +6,11 @@ import {
   writeLocalServiceHealth,
   writeLocalServiceHealthList,
 } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
-import { badRequest } from "../errors.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { createBadRequestError } from "../errors.ts";
 import { requirePermission } from "../guarded-agent.ts";
-import type { LocalRegistry } from "../interfaces.ts";
-import { rejectNamespace } from "../reads.ts";
+import type { LocalServiceRegistry } from "../interfaces.ts";
+import { rejectNamespaceParam } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 
@@ -44,7 +44,7 @@ export const agentHealthRoutes: readonly Route[] = [
     responses: RESPONSES,
     handle(call, { agent: { local } }) {
       if (call.rest === "") throw asInternal("Missing serviceID");
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       const found = local.service(call.name);
       if (found === undefined) {
         const reason = `ServiceId ${call.name} not found`;
@@ -67,7 +67,7 @@ export const agentHealthRoutes: readonly Route[] = [
     responses: RESPONSES,
     handle(call, { agent: { local }, authorizer }) {
       if (call.rest === "") throw asInternal("Missing service Name");
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       requirePermission(authorizer, authorizer.allows("service", call.name, "read"));
       const all = listInstanceHealth(local, call.name);
       if (all.length === 0) {
@@ -90,10 +90,13 @@ export const agentHealthRoutes: readonly Route[] = [
 
 /** Creates a "Bad request" error with status 500, to match Consul. */
 function asInternal(reason: string): KvorumError {
-  return new KvorumError("internal", badRequest(reason).message);
+  return new KvorumError("internal", createBadRequestError(reason).message);
 }
 
-function listInstanceHealth(local: LocalRegistry, name: string): readonly LocalServiceHealth[] {
+function listInstanceHealth(
+  local: LocalServiceRegistry,
+  name: string,
+): readonly LocalServiceHealth[] {
   return local
     .services("")
     .filter(({ service }) => service === name)
@@ -101,7 +104,7 @@ function listInstanceHealth(local: LocalRegistry, name: string): readonly LocalS
 }
 
 /** Aggregates an instance's health from its own checks and the node's. */
-function getInstanceHealth(service: LocalService, local: LocalRegistry): LocalServiceHealth {
+function getInstanceHealth(service: LocalService, local: LocalServiceRegistry): LocalServiceHealth {
   const checks = local.checksOf(service.id);
   const maintained = checks.some(
     ({ checkId }) => checkId === NODE_MAINTENANCE_ID || checkId.startsWith("_service_maintenance:"),
@@ -124,7 +127,7 @@ function getSeverity(status: string): number {
   return ["passing", "warning", "critical", "maintenance"].indexOf(status);
 }
 
-function healthResponse(call: Call, status: string, body: string): RouteResponse {
+function healthResponse(call: HttpApiRequest, status: string, body: string): RouteResponse {
   const code = STATUS[status] ?? 503;
   return isText(call)
     ? textHealthResponse(code, status, status)
@@ -153,6 +156,6 @@ function textHealthResponse(status: number, reason: string, body: string): Route
   };
 }
 
-function isText(call: Call): boolean {
+function isText(call: HttpApiRequest): boolean {
   return call.header("accept").startsWith("text/plain") || call.query.get("format") === "text";
 }

@@ -1,5 +1,5 @@
-import type { Call } from "../call.ts";
-import { rejectNamespace } from "../reads.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { rejectNamespaceParam } from "../reads.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 import type { RouteResponse } from "../route-response.ts";
 import { emptyResponse, jsonResponse } from "../route-response.ts";
@@ -18,7 +18,13 @@ interface LocalResource {
 }
 
 /** Creates the list and deregister routes for local services or checks. */
-export function createLocalRoutes({ kind, list, remove, id, summarySuffix }: LocalResource): {
+export function createLocalRegistryRoutes({
+  kind,
+  list,
+  remove,
+  id,
+  summarySuffix,
+}: LocalResource): {
   readonly listRoute: Route;
   readonly deregisterRoute: Route;
 } {
@@ -33,7 +39,7 @@ export function createLocalRoutes({ kind, list, remove, id, summarySuffix }: Loc
       500: "The filter is invalid",
     },
     handle(call, context): RouteResponse {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       return jsonResponse(list(context, call.query.get("filter")));
     },
   };
@@ -45,7 +51,7 @@ export function createLocalRoutes({ kind, list, remove, id, summarySuffix }: Loc
     body: NO_BODY,
     responses: { 200: "The entry is no longer registered" },
     async handle(call, context): Promise<RouteResponse> {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       await remove(context, call.name);
       return emptyResponse(200);
     },
@@ -54,6 +60,9 @@ export function createLocalRoutes({ kind, list, remove, id, summarySuffix }: Loc
 }
 
 /** Uses the request's token unless the definition specifies its own. */
-export function withToken<T extends { readonly token: string }>(definition: T, call: Call): T {
+export function applyRequestToken<T extends { readonly token: string }>(
+  definition: T,
+  call: HttpApiRequest,
+): T {
   return definition.token === "" ? { ...definition, token: call.token } : definition;
 }

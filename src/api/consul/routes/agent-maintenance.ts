@@ -1,15 +1,15 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { goQuote } from "../../../lib/util/go-quote.ts";
-import type { Call } from "../call.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import type { HttpApiRequest } from "../call.ts";
 import type { MaintenanceRequest } from "../interfaces.ts";
 import { parseBool } from "../numbers.ts";
 
 /** Parses a maintenance request. Throws `BadRequestError` with Consul's messages. */
-export function parseMaintenanceRequest(call: Call): MaintenanceRequest {
+export function parseMaintenanceRequest(call: HttpApiRequest): MaintenanceRequest {
   if (!call.query.has("enable")) throw new BadRequestError("Missing value for enable");
   const raw = call.query.get("enable");
   const enable = parseBool(raw);
   if (typeof enable === "string")
-    throw new BadRequestError(`Invalid value for enable: ${goQuote(raw)}`);
+    throw new BadRequestError(`Invalid value for enable: ${quoteGoString(raw)}`);
   return { enable, reason: call.query.get("reason"), token: call.token };
 }

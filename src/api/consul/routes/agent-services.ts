@@ -5,9 +5,9 @@ import {
   writeAgentService,
   writeAgentServices,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
-import { parseWaitOptions, rejectNamespace } from "../reads.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { parseWaitOptions, rejectNamespaceParam } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   emptyResponse,
@@ -15,13 +15,13 @@ import {
   type RouteResponse,
   textResponse,
 } from "../route-response.ts";
-import { createLocalRoutes, withToken } from "./agent-local.ts";
+import { applyRequestToken, createLocalRegistryRoutes } from "./agent-local.ts";
 import { parseMaintenanceRequest } from "./agent-maintenance.ts";
-import { REQUEST_DECODE_FAILED } from "./catalog.ts";
+import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const ID = pathParam("id", "The service's id");
 
-const localRoutes = createLocalRoutes({
+const localRoutes = createLocalRegistryRoutes({
   kind: "service",
   id: ID,
   summarySuffix: ", with its checks and its sidecar",
@@ -47,7 +47,7 @@ export const agentServiceRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The service, with its hash", 404: "The service does not exist" },
     async handle(call, context) {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       const { maxWaitMs } = parseWaitOptions(call, context);
       const hash = call.query.get("hash");
       if (hash !== "" && context.agent.local.service(call.name)?.hash === hash)
@@ -71,7 +71,7 @@ export const agentServiceRoutes: readonly Route[] = [
         "Deregister the service's existing checks that are not in the request body",
       ),
     ],
-    body: jsonBody(
+    body: createJsonBodyRule(
       "Name, ID, Kind, Tags, Address, TaggedAddresses, Meta, Port, Weights, EnableTagOverride, Check, Checks, Proxy, Connect, Token",
     ),
     responses: {
@@ -80,16 +80,16 @@ export const agentServiceRoutes: readonly Route[] = [
       500: "The registration is not allowed",
     },
     async handle(call, context) {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       const definition = decodeBody(
         call.body,
         (body) => decodeServiceDefinition(unwrapConfigDefinition(body, "service")),
-        REQUEST_DECODE_FAILED,
+        DECODE_ERROR_PREFIX,
       );
       const replace = call.query.get("replace-existing-checks");
       const replaceExistingChecks =
         call.query.has("replace-existing-checks") && (replace === "" || replace === "true");
-      await context.agent.local.registerService(withToken(definition, call), {
+      await context.agent.local.registerService(applyRequestToken(definition, call), {
         replaceExistingChecks,
       });
       return emptyResponse(200);
@@ -113,7 +113,7 @@ export const agentServiceRoutes: readonly Route[] = [
     },
     async handle(call, context): Promise<RouteResponse> {
       if (call.rest === "") throw new KvorumError("bad-request", "Missing service ID");
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       await context.agent.local.serviceMaintenance(call.name, parseMaintenanceRequest(call));
       return emptyResponse(200);
     },
@@ -124,7 +124,7 @@ export const agentServiceRoutes: readonly Route[] = [
  * Waits until the service changes or is removed, the timeout elapses, or the client disconnects.
  */
 function waitForServiceChange(
-  call: Call,
+  call: HttpApiRequest,
   { agent, platform }: RouteContext,
   maxWaitMs: number,
 ): Promise<void> {

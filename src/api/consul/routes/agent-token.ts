@@ -1,13 +1,13 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { decodeAgentToken } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { requirePermission } from "../guarded-agent.ts";
 import { pathParam, type Route } from "../route.ts";
 import { emptyResponse, textResponse } from "../route-response.ts";
-import { aclRoute } from "./acl/shared.ts";
+import { createAclRoute } from "./acl/shared.ts";
 
 export const agentTokenRoutes: readonly Route[] = [
-  aclRoute({
+  createAclRoute({
     method: "PUT",
     path: "/v1/agent/token/*name",
     description: "Set one of the agent's own tokens",
@@ -17,7 +17,7 @@ export const agentTokenRoutes: readonly Route[] = [
         "default, agent, agent_recovery, replication, dns or config_file_service_registration",
       ),
     ],
-    body: jsonBody("Token"),
+    body: createJsonBodyRule("Token"),
     responses: {
       200: "The token was updated",
       400: "The request body is invalid",

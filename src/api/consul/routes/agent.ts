@@ -6,8 +6,8 @@ import {
 } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../lib/util/json.ts";
-import { type AgentMember, writeList } from "../../../model/index.ts";
-import { badRequest, combineErrors } from "../errors.ts";
+import { type AgentMember, writeJsonList } from "../../../model/index.ts";
+import { combineErrors, createBadRequestError } from "../errors.ts";
 import { requirePermission } from "../guarded-agent.ts";
 import { streamLog } from "../log-stream.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
@@ -58,7 +58,9 @@ export const agentRoutes: readonly Route[] = [
         );
       // Unlike the join endpoint, this one ignores a `wan` parameter that has no value.
       const wan = call.query.get("wan") !== "";
-      return jsonResponse(writeList(await context.agent.members({ wan, segment }), writeMember));
+      return jsonResponse(
+        writeJsonList(await context.agent.members({ wan, segment }), writeMember),
+      );
     },
   },
   {
@@ -244,7 +246,7 @@ const LEVELS: Readonly<Record<string, LogLevel>> = {
 
 function parseLogLevel(text: string): LogLevel {
   const level = text === "" ? "info" : LEVELS[text.toLowerCase()];
-  if (level === undefined) throw badRequest(`Unknown log level: ${text}`);
+  if (level === undefined) throw createBadRequestError(`Unknown log level: ${text}`);
   return level;
 }
 

@@ -5,7 +5,7 @@ import { writeJson } from "../../../lib/util/json.ts";
  * Encodes the CA certificates that sign `auto_encrypt` certificates, in the response format of
  * `connect/ca/roots`.
  */
-export function writeCaRoots(certificates: readonly string[]): string {
+export function encodeCaRoots(certificates: readonly string[]): string {
   const roots = certificates.map((pem, position) => {
     const { fingerprint, subject } = new X509Certificate(pem);
     return { ID: fingerprint.toLowerCase(), Name: subject, RootCert: pem, Active: position === 0 };

@@ -1,8 +1,8 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { FilterCache, FilterError, serviceNodeFilterType } from "../../../model/filter/index.ts";
 import type { MethodRequest, MethodResponse, ServiceWithNode } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
-import { readBackend } from "../reads.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { readFromBackend } from "../reads.ts";
 import type { RouteContext } from "../route.ts";
 
 const filters = new FilterCache();
@@ -12,12 +12,12 @@ const filters = new FilterCache();
  * The agent evaluates the filter, because older servers would ignore it.
  */
 export async function readFilteredServices(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   { nodeMeta, options }: MethodRequest<"Catalog.Services">,
 ): Promise<MethodResponse<"Catalog.Services">> {
   const matches = compileInstanceFilter(options.filter);
-  const { value, meta } = await readBackend(call, context, "Internal.Services", {
+  const { value, meta } = await readFromBackend(call, context, "Internal.Services", {
     options: { ...options, filter: "" },
   });
   const requiredMeta = Object.entries(nodeMeta);

@@ -11,30 +11,30 @@ import {
   writeServiceTags,
   writeStringList,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { parseCacheControl } from "../cache-control.ts";
 import { buildCacheHeaders, CACHE_PARAMETERS, readThroughCache } from "../cached.ts";
-import type { Call } from "../call.ts";
+import type { HttpApiRequest } from "../call.ts";
 import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
   buildConsistencyHeaders,
-  checkConsistency,
   getTargetDatacenter,
   parseNodeMetaParams,
+  parseReadOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
-  rejectNamespace,
+  readFromBackend,
+  rejectNamespaceParam,
+  validateConsistencyParams,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
 import {
   NO_BODY,
-  type Parameter,
   pathParam,
   queryParam,
   type Route,
   type RouteContext,
+  type RouteParameter,
 } from "../route.ts";
 import {
   jsonResponse,
@@ -44,10 +44,10 @@ import {
 } from "../route-response.ts";
 import {
   needsWanTranslation,
-  translateIfRemote,
-  translateInstance,
-  translateNode,
-  translateService,
+  translateAddressesIfRemote,
+  translateInstanceAddresses,
+  translateNodeAddress,
+  translateServiceAddress,
 } from "../translate-addresses.ts";
 import { requireUpgradedServers } from "../upgrade.ts";
 import { readFilteredServices } from "./catalog-filter.ts";
@@ -64,9 +64,9 @@ const FILTER = queryParam("filter", "text", "A filter expression that entries mu
 const TAG = queryParam("tag", "text", "Filter instances by tag. Can be repeated");
 
 /** Returns the error message for invalid read options instead of throwing it. */
-function getConsistencyError(call: Call, context: RouteContext): string | undefined {
+function getConsistencyError(call: HttpApiRequest, context: RouteContext): string | undefined {
   try {
-    checkConsistency(call, context);
+    validateConsistencyParams(call, context);
     return undefined;
   } catch (error) {
     if (error instanceof BadRequestError) return error.message;
@@ -75,7 +75,7 @@ function getConsistencyError(call: Call, context: RouteContext): string | undefi
 }
 
 /** Parameters of reads that return service instances. */
-export const INSTANCE_PARAMETERS: readonly Parameter[] = [
+export const SERVICE_INSTANCE_PARAMETERS: readonly RouteParameter[] = [
   SERVICE,
   TAG,
   META,
@@ -91,7 +91,7 @@ export const catalogRoutes: readonly Route[] = [
     path: "/v1/catalog/register",
     description: "Register or update a node, and optionally a service and checks",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody(
+    body: createJsonBodyRule(
       "Node, Address, ID, TaggedAddresses, NodeMeta, Service, Check, Checks, SkipNodeUpdate",
     ),
     responses: {
@@ -100,7 +100,7 @@ export const catalogRoutes: readonly Route[] = [
       500: "A field is invalid",
     },
     async handle(call, context) {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       const input = decodeCatalogBody(call, decodeRegistration);
       const datacenter = getTargetDatacenter(call, context, input.datacenter);
       const registration = {
@@ -120,13 +120,13 @@ export const catalogRoutes: readonly Route[] = [
     description:
       "Deregister a check, a service with its checks, or a node with all its services and checks",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody("Node, ServiceID, CheckID"),
+    body: createJsonBodyRule("Node, ServiceID, CheckID"),
     responses: {
       200: "true, even if nothing matched. X-Kvorum-Warning is set if a deregistered node has a live agent, which will re-register it",
       400: "The request body is invalid",
     },
     async handle(call, context) {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       const { datacenter, token, ...what } = decodeCatalogBody(call, decodeDeregistration);
       const options = {
         datacenter: getTargetDatacenter(call, context, datacenter),
@@ -185,15 +185,17 @@ export const catalogRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of nodes" },
     handle(call, context) {
-      const options = readOptions(call, context);
+      const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Catalog.Nodes", {
+        const { value, meta } = await readFromBackend(call, context, "Catalog.Nodes", {
           nodeMeta: parseNodeMetaParams(call),
           near: getNearParam(call, context),
           options,
         });
         return jsonResponse(
-          writeNodes(translateIfRemote(context, options.datacenter, value, translateNode)),
+          writeNodes(
+            translateAddressesIfRemote(context, options.datacenter, value, translateNodeAddress),
+          ),
           buildConsistencyHeaders(meta, options.consistency),
         );
       });
@@ -207,8 +209,8 @@ export const catalogRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A map of service names to tags" },
     handle(call, context) {
-      rejectNamespace(call);
-      const options = readOptions(call, context);
+      rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
         const request = { nodeMeta: parseNodeMetaParams(call), options };
         const { read, source } =
@@ -240,15 +242,15 @@ export const catalogRoutes: readonly Route[] = [
   ),
 ];
 
-export const REQUEST_DECODE_FAILED = "Request decode failed: ";
+export const DECODE_ERROR_PREFIX = "Request decode failed: ";
 
 /**
  * Decodes a catalog request body. If the body has a `Namespace` field, the error includes Consul's
  * hint that namespaces require Consul Enterprise.
  */
-function decodeCatalogBody<T>(call: Call, decode: (body: JsonValue) => T): T {
+function decodeCatalogBody<T>(call: HttpApiRequest, decode: (body: JsonValue) => T): T {
   try {
-    return decodeBody(call.body, decode, REQUEST_DECODE_FAILED);
+    return decodeBody(call.body, decode, DECODE_ERROR_PREFIX);
   } catch (error) {
     if (
       !(error instanceof KvorumError) ||
@@ -265,19 +267,19 @@ function decodeCatalogBody<T>(call: Call, decode: (body: JsonValue) => T): T {
 }
 
 /** Returns the `near` parameter, resolving `_agent` to this agent's node name. */
-export function getNearParam(call: Call, context: RouteContext): string {
+export function getNearParam(call: HttpApiRequest, context: RouteContext): string {
   const near = call.query.get("near");
   return near === "_agent" ? context.config.nodeName : near;
 }
 
 /** Returns the path parameter. Throws a 400 error with Consul's message if it is empty. */
-export function requirePathParam(call: Call, what: string): string {
+export function requirePathParam(call: HttpApiRequest, what: string): string {
   if (call.rest === "") throw new BadRequestError(`Missing ${what}`);
   return call.name;
 }
 
 /** Returns the tag filters. As in Consul, Connect queries ignore them. */
-export function getTagParams(call: Call, connect: boolean): readonly string[] {
+export function getTagParams(call: HttpApiRequest, connect: boolean): readonly string[] {
   return connect ? [] : call.query.all("tag");
 }
 
@@ -286,12 +288,12 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
     method: "GET",
     path,
     description,
-    parameters: INSTANCE_PARAMETERS,
+    parameters: SERVICE_INSTANCE_PARAMETERS,
     body: NO_BODY,
     responses: { 200: "A list of instances", 400: "A parameter is invalid" },
     handle(call, context): Promise<RouteResponse> {
-      rejectNamespace(call);
-      const options = readOptions(call, context);
+      rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       const service = requirePathParam(call, "service name");
       const request = {
         service,
@@ -308,7 +310,12 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
           "Catalog.ServiceNodes",
           request,
         );
-        const found = translateIfRemote(context, options.datacenter, read.value, translateInstance);
+        const found = translateAddressesIfRemote(
+          context,
+          options.datacenter,
+          read.value,
+          translateInstanceAddresses,
+        );
         return jsonResponse(writeServiceNodes(found), [
           ...source,
           ...buildConsistencyHeaders(read.meta, options.consistency),
@@ -331,18 +338,21 @@ function createNodeRoute(
     body: NO_BODY,
     responses: { 200: "The node, or null if it does not exist" },
     handle(call, context): Promise<RouteResponse> {
-      rejectNamespace(call);
-      const options = readOptions(call, context);
+      rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       const node = requirePathParam(call, "node name");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Catalog.NodeServices", {
+        const { value, meta } = await readFromBackend(call, context, "Catalog.NodeServices", {
           node,
           options,
         });
         const shouldTranslate =
           value !== undefined && needsWanTranslation(context, options.datacenter);
         const found = shouldTranslate
-          ? { node: translateNode(value.node), services: value.services.map(translateService) }
+          ? {
+              node: translateNodeAddress(value.node),
+              services: value.services.map(translateServiceAddress),
+            }
           : value;
         return jsonResponse(
           write(found, options.filter !== ""),

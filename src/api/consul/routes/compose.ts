@@ -2,21 +2,26 @@ import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import {
+  booleanSchema,
   dictionary,
-  flag,
   optional,
   record,
   type Schema,
   SchemaError,
-  text,
+  stringSchema,
   throwSchemaError,
 } from "../../../lib/util/schema.ts";
 import { unwrapControlResult } from "../../../model/index.ts";
 import type { ClusterClient, UploadedProject } from "../../compose/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
 import { requirePermission } from "../guarded-agent.ts";
-import { readBackend, readOptions, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
+import {
+  parseReadOptions,
+  parseWriteOptions,
+  readFromBackend,
+  WRITE_PARAMETERS,
+} from "../reads.ts";
 import type { Route, RouteContext } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 import { decodeApplyRequest } from "./workload.ts";
@@ -33,12 +38,12 @@ const base64: Schema<Uint8Array> = (value, path) =>
     : throwSchemaError("base64", path);
 
 const composeRequestSchema = record<ComposeRequest>({
-  compose: text,
-  name: optional(text),
-  variables: optional(text),
+  compose: stringSchema,
+  name: optional(stringSchema),
+  variables: optional(stringSchema),
   files: optional(dictionary(base64)),
-  removeOrphans: optional(flag),
-  plan: optional(text),
+  removeOrphans: optional(booleanSchema),
+  plan: optional(stringSchema),
 });
 
 const FIELDS =
@@ -52,7 +57,7 @@ export const composeRoutes: readonly Route[] = [
     path: "/v1/workload/compose/plan",
     description: "Validate a Compose file and list the changes that deploying it would make",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody(FIELDS),
+    body: createJsonBodyRule(FIELDS),
     responses: {
       200: "The `project`, the ID of the `plan`, its `objects`, and warnings in `diagnostics`",
       400: INVALID,
@@ -64,7 +69,7 @@ export const composeRoutes: readonly Route[] = [
     path: "/v1/workload/compose/deploy",
     description: "Deploy a Compose file in one transaction",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody(`${FIELDS}. \`plan\` is the ID of a plan that must still be current`),
+    body: createJsonBodyRule(`${FIELDS}. \`plan\` is the ID of a plan that must still be current`),
     responses: {
       200: "The action taken for each object, in the format of a plan",
       400: INVALID,
@@ -75,7 +80,7 @@ export const composeRoutes: readonly Route[] = [
 ];
 
 async function handleComposeRequest(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   action: "plan" | "deploy",
 ): Promise<RouteResponse> {
@@ -89,8 +94,12 @@ async function handleComposeRequest(
   const compose = await import("../../compose/index.ts");
   const cluster = createClusterClient(call, context);
   try {
-    const workload = await compose.translateUpload(request);
-    const plan = await compose.planUpload(cluster, workload, request.removeOrphans === true);
+    const workload = await compose.translateUploadedProject(request);
+    const plan = await compose.planComposeDeployment(
+      cluster,
+      workload,
+      request.removeOrphans === true,
+    );
     const summary = { project: workload.project.name, plan: plan.id, diagnostics: plan.warnings };
     if (action === "plan") return respond({ ...summary, objects: plan.objects });
     if ((request.plan ?? plan.id) !== plan.id)
@@ -111,15 +120,18 @@ function decodeComposeRequest(body: JsonValue): ComposeRequest {
   }
 }
 
-function createClusterClient(call: Call, context: RouteContext): ClusterClient {
-  const options = readOptions(call, context);
+function createClusterClient(call: HttpApiRequest, context: RouteContext): ClusterClient {
+  const options = parseReadOptions(call, context);
   return {
     readNamespace: async (namespace) =>
-      (await readBackend(call, context, "Workload.List", { namespace, options })).value,
+      (await readFromBackend(call, context, "Workload.List", { namespace, options })).value,
     countNodes: async () =>
-      (await readBackend(call, context, "Swarm.Nodes", { options })).value.length,
+      (await readFromBackend(call, context, "Swarm.Nodes", { options })).value.length,
     async apply(apply) {
-      const request = { apply: decodeApplyRequest(apply), options: writeOptions(call, context) };
+      const request = {
+        apply: decodeApplyRequest(apply),
+        options: parseWriteOptions(call, context),
+      };
       return unwrapControlResult(await context.backend.call("Workload.Apply", request)).objects;
     },
   };

@@ -1,25 +1,25 @@
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
-import { goQuote } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { writeJson } from "../../../lib/util/json.ts";
 import {
   CONFIG_ENTRY_KINDS,
   decodeConfigEntry,
   writeConfigEntry,
-  writeList,
+  writeJsonList,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
 import { parseUint } from "../numbers.ts";
 import {
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
-  rejectNamespace,
+  readFromBackend,
+  rejectNamespaceParam,
   WRITE_PARAMETERS,
-  writeOptions,
 } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { jsonResponse, metaHeaders, textResponse } from "../route-response.ts";
+import { buildQueryMetaHeaders, jsonResponse, textResponse } from "../route-response.ts";
 import { requireUpgradedServers } from "../upgrade.ts";
 
 const NO_EFFECT = "Config entries have no effect, because Kvorum has no service mesh";
@@ -32,7 +32,7 @@ export const configEntryRoutes: readonly Route[] = [
     path: "/v1/config",
     description: "Store a config entry, which has no effect",
     parameters: [CAS, ...WRITE_PARAMETERS],
-    body: jsonBody("Kind, Name and the fields of the kind"),
+    body: createJsonBodyRule("Kind, Name and the fields of the kind"),
     responses: {
       200: "true, or false if `cas` did not match",
       400: "The entry is invalid or would restrict access",
@@ -47,7 +47,7 @@ export const configEntryRoutes: readonly Route[] = [
       const applied = await context.backend.call("ConfigEntry.Apply", {
         entry: { kind, name, fields: writeJson(fields) },
         cas: parseCas(call),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return jsonResponse(String(applied), ["X-Kvorum-Warning", NO_EFFECT]);
     },
@@ -60,23 +60,23 @@ export const configEntryRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The entry or list", 404: "The entry does not exist" },
     async handle(call, context) {
-      rejectNamespace(call);
-      const options = readOptions(call, context);
+      rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       const { kind, name } = parsePath(call);
       if (kind !== "" && !CONFIG_ENTRY_KINDS.has(kind))
         throw new KvorumError("internal", `invalid config entry kind: ${kind}`);
-      const { value, meta } = await readBackend(call, context, "ConfigEntry.Read", {
+      const { value, meta } = await readFromBackend(call, context, "ConfigEntry.Read", {
         kind,
         name,
         options,
       });
-      const headers = metaHeaders(meta);
-      if (name === undefined) return jsonResponse(writeList(value, writeConfigEntry), headers);
+      const headers = buildQueryMetaHeaders(meta);
+      if (name === undefined) return jsonResponse(writeJsonList(value, writeConfigEntry), headers);
       const [entry] = value;
       if (entry !== undefined) return jsonResponse(writeConfigEntry(entry), headers);
       return textResponse(
         404,
-        `Config entry not found for ${goQuote(kind)} / ${goQuote(name)}`,
+        `Config entry not found for ${quoteGoString(kind)} / ${quoteGoString(name)}`,
         headers,
       );
     },
@@ -95,7 +95,7 @@ export const configEntryRoutes: readonly Route[] = [
       if (!CONFIG_ENTRY_KINDS.has(kind))
         throw new BadRequestError(`invalid config entry kind: ${kind}`);
       const cas = parseCas(call);
-      const options = writeOptions(call, context);
+      const options = parseWriteOptions(call, context);
       const deleted = await context.backend.call("ConfigEntry.Delete", {
         kind,
         name,
@@ -107,12 +107,15 @@ export const configEntryRoutes: readonly Route[] = [
   },
 ];
 
-function parsePath(call: Call): { readonly kind: string; readonly name: string | undefined } {
+function parsePath(call: HttpApiRequest): {
+  readonly kind: string;
+  readonly name: string | undefined;
+} {
   const [kind = "", ...name] = call.name.split("/");
   return { kind, name: name.length === 0 ? undefined : name.join("/") };
 }
 
-function parseCas({ query }: Call): number | undefined {
+function parseCas({ query }: HttpApiRequest): number | undefined {
   if (query.get("cas") === "") return undefined;
   const index = parseUint(query.get("cas"));
   if (typeof index === "string") throw new BadRequestError(`Invalid cas: ${index}`);

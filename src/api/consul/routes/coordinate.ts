@@ -4,19 +4,19 @@ import {
   writeCoordinates,
   writeDatacenterCoordinates,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
 import {
   getTargetDatacenter,
+  parseReadOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
+  readFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
-import { REQUEST_DECODE_FAILED } from "./catalog.ts";
+import { buildQueryMetaHeaders, emptyResponse, jsonResponse } from "../route-response.ts";
+import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const SEGMENT = queryParam(
   "segment",
@@ -47,12 +47,15 @@ export const coordinateRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of coordinates" },
     handle(call, context) {
-      const options = readOptions(call, context);
+      const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Coordinate.ListNodes", {
+        const { value, meta } = await readFromBackend(call, context, "Coordinate.ListNodes", {
           options,
         });
-        return jsonResponse(writeCoordinates(filterBySegment(call, value)), metaHeaders(meta));
+        return jsonResponse(
+          writeCoordinates(filterBySegment(call, value)),
+          buildQueryMetaHeaders(meta),
+        );
       });
     },
   },
@@ -67,9 +70,9 @@ export const coordinateRoutes: readonly Route[] = [
       404: "The node has no known coordinates",
     },
     handle(call, context) {
-      const options = readOptions(call, context);
+      const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Coordinate.Node", {
+        const { value, meta } = await readFromBackend(call, context, "Coordinate.Node", {
           node: call.name,
           options,
         });
@@ -77,7 +80,7 @@ export const coordinateRoutes: readonly Route[] = [
         const found = filterBySegment(call, value).map((one) => ({ ...one, node: call.name }));
         return found.length === 0
           ? emptyResponse(404)
-          : jsonResponse(writeCoordinates(found), metaHeaders(meta));
+          : jsonResponse(writeCoordinates(found), buildQueryMetaHeaders(meta));
       });
     },
   },
@@ -86,7 +89,7 @@ export const coordinateRoutes: readonly Route[] = [
     path: "/v1/coordinate/update",
     description: "Update a node's coordinate; the change becomes visible after a few seconds",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody("Node, Segment, Coord"),
+    body: createJsonBodyRule("Node, Segment, Coord"),
     responses: {
       200: "The update was accepted",
       400: "The request body is invalid",
@@ -96,7 +99,7 @@ export const coordinateRoutes: readonly Route[] = [
       const { datacenter, token, update } = decodeBody(
         call.body,
         decodeCoordinateUpdate,
-        REQUEST_DECODE_FAILED,
+        DECODE_ERROR_PREFIX,
       );
       await context.backend.call("Coordinate.Update", {
         update,
@@ -111,7 +114,7 @@ export const coordinateRoutes: readonly Route[] = [
 ];
 
 function filterBySegment(
-  call: Call,
+  call: HttpApiRequest,
   coordinates: readonly NodeCoordinate[],
 ): readonly NodeCoordinate[] {
   return call.query.has("segment")

@@ -2,17 +2,17 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { ANONYMOUS_SECRET, type EngineRequest, type EngineResponse } from "../../../model/index.ts";
 import { sendSwarmRequest } from "../../docker/swarm/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
 import { requirePermission } from "../guarded-agent.ts";
-import { getEnginePath } from "../privileges.ts";
-import { readBackend, readOptions, writeOptions } from "../reads.ts";
+import { getEngineApiPath } from "../privileges.ts";
+import { parseReadOptions, parseWriteOptions, readFromBackend } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
+  buildQueryMetaHeaders,
   bytesResponse,
   emptyResponse,
   jsonResponse,
-  metaHeaders,
   type RouteResponse,
 } from "../route-response.ts";
 
@@ -26,7 +26,7 @@ const SUMMARIES: Readonly<Record<"GET" | "POST" | "DELETE", string>> = {
  * Exposes the swarm endpoints of the Docker Engine API (1.41) on the agent's HTTP address. Status
  * codes and messages match Docker's.
  */
-export const engineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as const).map(
+export const dockerEngineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as const).map(
   (method) => ({
     method,
     path: "/v1/engine/*path" as const,
@@ -50,7 +50,9 @@ export const engineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as cons
         : []),
     ],
     body:
-      method === "POST" ? jsonBody("The request body defined by the Docker Engine API") : NO_BODY,
+      method === "POST"
+        ? createJsonBodyRule("The request body defined by the Docker Engine API")
+        : NO_BODY,
     responses: {
       200: "The response defined by the Docker Engine API. Errors are objects with a `message` field",
       403: "The caller is not allowed to administer the swarm",
@@ -69,10 +71,13 @@ const BLOCKING_LISTS: Readonly<Record<string, "Swarm.Services" | "Swarm.Tasks" |
 /** Endpoints that change this agent's swarm membership. */
 const MEMBERSHIP_PATHS = new Set(["/swarm/init", "/swarm/join", "/swarm/leave"]);
 
-async function handleEngineRequest(call: Call, context: RouteContext): Promise<RouteResponse> {
+async function handleEngineRequest(
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<RouteResponse> {
   const request: EngineRequest = {
     method: call.method,
-    path: getEnginePath(call),
+    path: getEngineApiPath(call),
     query: /\?(.*)$/s.exec(call.source.url)?.[1] ?? "",
     version: "1.41",
     body:
@@ -107,15 +112,19 @@ async function handleEngineRequest(call: Call, context: RouteContext): Promise<R
   const headers =
     blockingMethod === undefined
       ? []
-      : metaHeaders(
+      : buildQueryMetaHeaders(
           (
-            await readBackend(call, context, blockingMethod, {
+            await readFromBackend(call, context, blockingMethod, {
               indexOnly: true,
-              options: readOptions(call, context),
+              options: parseReadOptions(call, context),
             })
           ).meta,
         );
-  const response = await sendSwarmRequest(context.backend, request, writeOptions(call, context));
+  const response = await sendSwarmRequest(
+    context.backend,
+    request,
+    parseWriteOptions(call, context),
+  );
   return toRouteResponse((await swarm?.refine?.(request, response)) ?? response, headers);
 }
 
@@ -125,7 +134,7 @@ async function handleEngineRequest(call: Call, context: RouteContext): Promise<R
  */
 async function authorizeEngineRequest(
   { method, path }: EngineRequest,
-  { token }: Call,
+  { token }: HttpApiRequest,
   { config, access }: RouteContext,
 ): Promise<string> {
   if (!config.accessControl) return token;

@@ -1,7 +1,7 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
-import { computeEventIndex, writeList } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
+import { computeEventIndex, writeJsonList } from "../../../model/index.ts";
+import type { HttpApiRequest } from "../call.ts";
 import type { AgentEvent } from "../interfaces.ts";
 import { MAX_EVENT_BODY_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
@@ -12,16 +12,16 @@ import {
   WRITE_PARAMETERS,
 } from "../reads.ts";
 import {
-  type BodyRule,
   NO_BODY,
   pathParam,
   queryParam,
+  type RequestBodyRule,
   type Route,
   type RouteContext,
 } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 
-const PAYLOAD: BodyRule = {
+const PAYLOAD: RequestBodyRule = {
   kind: "collect",
   type: "application/octet-stream",
   description: "The event payload. The name and payload together are limited to about 400 bytes",
@@ -101,7 +101,7 @@ export const eventRoutes: readonly Route[] = [
  * matching events.
  */
 function waitForEvents(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   known: bigint,
   waitMs: number,
@@ -129,13 +129,13 @@ function getEventsByName(context: RouteContext, name: string): readonly AgentEve
   return name === "" ? events : events.filter((event) => event.name === name);
 }
 
-function parseEventIndex(call: Call): bigint {
+function parseEventIndex(call: HttpApiRequest): bigint {
   const index = parseUint(call.query.get("index"));
   return typeof index === "string" ? 0n : index;
 }
 
 function eventListResponse(events: readonly AgentEvent[]): RouteResponse {
-  return jsonResponse(writeList(events, writeEvent), [
+  return jsonResponse(writeJsonList(events, writeEvent), [
     "X-Consul-Index",
     String(getLatestEventIndex(events)),
   ]);

@@ -8,28 +8,33 @@ import {
   writeInstancesWithChecks,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
-import type { Call } from "../call.ts";
+import type { HttpApiRequest } from "../call.ts";
 import { parseBool } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
   parseNodeMetaParams,
+  parseReadOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
-  rejectNamespace,
+  readFromBackend,
+  rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
 import {
   NO_BODY,
-  type Parameter,
   pathParam,
   queryParam,
   type Route,
   type RouteContext,
+  type RouteParameter,
 } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
-import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
-import { getNearParam, getTagParams, INSTANCE_PARAMETERS, requirePathParam } from "./catalog.ts";
+import { translateAddressesIfRemote, translateInstanceAddresses } from "../translate-addresses.ts";
+import {
+  getNearParam,
+  getTagParams,
+  requirePathParam,
+  SERVICE_INSTANCE_PARAMETERS,
+} from "./catalog.ts";
 
 const META = queryParam(
   "node-meta",
@@ -46,7 +51,7 @@ export const healthRoutes: readonly Route[] = [
     parameters: [pathParam("node", "The node's name"), FILTER, ...READ_PARAMETERS],
     missing: "node name",
     read: (node, options, call, context) =>
-      readBackend(call, context, "Health.Node", { node, options }),
+      readFromBackend(call, context, "Health.Node", { node, options }),
   }),
   createChecksRoute({
     path: "/v1/health/checks/*service",
@@ -60,7 +65,7 @@ export const healthRoutes: readonly Route[] = [
     ],
     missing: "service name",
     read: (service, options, call, context) =>
-      readBackend(call, context, "Health.Checks", {
+      readFromBackend(call, context, "Health.Checks", {
         service,
         nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
@@ -79,7 +84,7 @@ export const healthRoutes: readonly Route[] = [
     ],
     missing: "check state",
     read: (state, options, call, context) =>
-      readBackend(call, context, "Health.State", {
+      readFromBackend(call, context, "Health.State", {
         state,
         nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
@@ -101,12 +106,12 @@ export const healthRoutes: readonly Route[] = [
 interface ChecksRoute {
   readonly path: Route["path"];
   readonly description: string;
-  readonly parameters: readonly Parameter[];
+  readonly parameters: readonly RouteParameter[];
   readonly missing: string;
   readonly read: (
     name: string,
     options: ReadOptions,
-    call: Call,
+    call: HttpApiRequest,
     context: RouteContext,
   ) => Promise<ReadResponse<readonly Check[]>>;
 }
@@ -120,8 +125,8 @@ function createChecksRoute({ path, description, parameters, missing, read }: Che
     body: NO_BODY,
     responses: { 200: "A list of checks", 400: "A parameter is invalid" },
     handle(call, context): Promise<RouteResponse> {
-      rejectNamespace(call);
-      const options = readOptions(call, context);
+      rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       const name = requirePathParam(call, missing);
       return withReadErrorHeaders(async () => {
         const { value, meta } = await read(name, options, call, context);
@@ -141,7 +146,7 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
     description,
     parameters: [
       queryParam("passing", "boolean", "Only instances whose checks are all passing"),
-      ...INSTANCE_PARAMETERS,
+      ...SERVICE_INSTANCE_PARAMETERS,
     ],
     body: NO_BODY,
     responses: {
@@ -149,8 +154,8 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
       400: "A parameter is invalid",
     },
     handle(call, context): Promise<RouteResponse> {
-      rejectNamespace(call);
-      const options = readOptions(call, context);
+      rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       const service = requirePathParam(call, "service name");
       const onlyPassing = parsePassingParam(call);
       const request = {
@@ -169,7 +174,12 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
           request,
         );
         const found = onlyPassing ? filterPassing(read.value) : read.value;
-        const translated = translateIfRemote(context, options.datacenter, found, translateInstance);
+        const translated = translateAddressesIfRemote(
+          context,
+          options.datacenter,
+          found,
+          translateInstanceAddresses,
+        );
         return jsonResponse(writeInstancesWithChecks(translated), [
           ...source,
           ...buildConsistencyHeaders(read.meta, options.consistency),
@@ -180,7 +190,7 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
 }
 
 /** Parses the `passing` parameter, which is true if present without a value. */
-export function parsePassingParam(call: Call): boolean {
+export function parsePassingParam(call: HttpApiRequest): boolean {
   if (!call.query.has("passing")) return false;
   const text = call.query.get("passing");
   const value = text === "" ? true : parseBool(text);

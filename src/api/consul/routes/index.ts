@@ -10,7 +10,7 @@ import { catalogRoutes } from "./catalog.ts";
 import { composeRoutes } from "./compose.ts";
 import { configEntryRoutes } from "./config-entries.ts";
 import { coordinateRoutes } from "./coordinate.ts";
-import { engineRoutes } from "./engine.ts";
+import { dockerEngineRoutes } from "./engine.ts";
 import { eventRoutes } from "./event.ts";
 import { healthRoutes } from "./health.ts";
 import { instanceRoutes } from "./instances.ts";
@@ -39,7 +39,7 @@ import { workloadRoutes } from "./workload.ts";
  * All routes under `/v1/`, plus the profiling routes. Their order determines the order of methods
  * in the `Allow` header.
  */
-export const ROUTES: readonly Route[] = [
+export const HTTP_API_ROUTES: readonly Route[] = [
   ...kvRoutes,
   ...txnRoutes,
   ...sessionRoutes,
@@ -64,7 +64,7 @@ export const ROUTES: readonly Route[] = [
   ...journalRoutes,
   ...watchRoutes,
   ...coordinateRoutes,
-  ...engineRoutes,
+  ...dockerEngineRoutes,
   ...kubernetesRoutes,
   ...workloadRoutes,
   ...composeRoutes,

@@ -1,19 +1,19 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type InstanceOrder, writeInstancesWithChecks } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
+import { type ServiceInstanceSortKey, writeInstancesWithChecks } from "../../../model/index.ts";
+import type { HttpApiRequest } from "../call.ts";
 import {
   buildConsistencyHeaders,
   parseLimitParam,
   parseNodeMetaParams,
+  parseReadOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
-  rejectNamespace,
+  readFromBackend,
+  rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { jsonResponse } from "../route-response.ts";
-import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
+import { translateAddressesIfRemote, translateInstanceAddresses } from "../translate-addresses.ts";
 import { parsePassingParam } from "./health.ts";
 
 /**
@@ -51,8 +51,8 @@ export const instanceRoutes: readonly Route[] = [
       500: "The filter is invalid",
     },
     handle(call, context) {
-      rejectNamespace(call);
-      const options = readOptions(call, context);
+      rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       const { order, descending } = parseSortOrder(call);
       const request = {
         tags: call.query.all("tag"),
@@ -65,7 +65,7 @@ export const instanceRoutes: readonly Route[] = [
         options,
       };
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Health.Instances", request);
+        const { value, meta } = await readFromBackend(call, context, "Health.Instances", request);
         const next = value.next === "" ? [] : ["X-Kvorum-Next", value.next];
         const headers = [
           ...buildConsistencyHeaders(meta, options.consistency),
@@ -75,7 +75,12 @@ export const instanceRoutes: readonly Route[] = [
         ];
         return jsonResponse(
           writeInstancesWithChecks(
-            translateIfRemote(context, options.datacenter, value.instances, translateInstance),
+            translateAddressesIfRemote(
+              context,
+              options.datacenter,
+              value.instances,
+              translateInstanceAddresses,
+            ),
           ),
           headers,
         );
@@ -84,8 +89,8 @@ export const instanceRoutes: readonly Route[] = [
   },
 ];
 
-function parseSortOrder(call: Call): {
-  readonly order: InstanceOrder;
+function parseSortOrder(call: HttpApiRequest): {
+  readonly order: ServiceInstanceSortKey;
   readonly descending: boolean;
 } {
   const text = call.query.get("sort");

@@ -4,14 +4,14 @@ import {
   writeServiceSummaries,
 } from "../../../model/index.ts";
 import {
+  parseReadOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
-  rejectNamespace,
+  readFromBackend,
+  rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
+import { buildQueryMetaHeaders, emptyResponse, jsonResponse } from "../route-response.ts";
 import { requirePathParam } from "./catalog.ts";
 
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
@@ -26,11 +26,11 @@ export const internalRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of nodes with services and checks", 500: "The filter is invalid" },
     handle(call, context) {
-      const options = readOptions(call, context);
-      rejectNamespace(call);
+      const options = parseReadOptions(call, context);
+      rejectNamespaceParam(call);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Internal.Nodes", { options });
-        return jsonResponse(writeNodeDetailsList(value), metaHeaders(meta));
+        const { value, meta } = await readFromBackend(call, context, "Internal.Nodes", { options });
+        return jsonResponse(writeNodeDetailsList(value), buildQueryMetaHeaders(meta));
       });
     },
   },
@@ -42,17 +42,17 @@ export const internalRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The node with services and checks", 404: "No such node" },
     handle(call, context) {
-      const options = readOptions(call, context);
-      rejectNamespace(call);
+      const options = parseReadOptions(call, context);
+      rejectNamespaceParam(call);
       const node = requirePathParam(call, "node name");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Internal.Node", {
+        const { value, meta } = await readFromBackend(call, context, "Internal.Node", {
           node,
           options,
         });
         return value === undefined
           ? emptyResponse(404)
-          : jsonResponse(writeNodeDetails(value), metaHeaders(meta));
+          : jsonResponse(writeNodeDetails(value), buildQueryMetaHeaders(meta));
       });
     },
   },
@@ -64,11 +64,13 @@ export const internalRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of services", 500: "The filter is invalid" },
     handle(call, context) {
-      rejectNamespace(call);
-      const options = readOptions(call, context);
+      rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Internal.Services", { options });
-        return jsonResponse(writeServiceSummaries(value), metaHeaders(meta));
+        const { value, meta } = await readFromBackend(call, context, "Internal.Services", {
+          options,
+        });
+        return jsonResponse(writeServiceSummaries(value), buildQueryMetaHeaders(meta));
       });
     },
   },

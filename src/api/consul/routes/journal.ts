@@ -1,5 +1,5 @@
-import { goJsonTime } from "../../../lib/platform/index.ts";
-import { crashOnBug, unreachable } from "../../../lib/util/assert.ts";
+import { formatGoJsonTime } from "../../../lib/platform/index.ts";
+import { assertNever, crashOnBug } from "../../../lib/util/assert.ts";
 import {
   byteStringToBase64,
   byteStringToUtf8,
@@ -8,26 +8,26 @@ import {
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import {
-  isEventOfService,
+  isEventAboutService,
   JOURNAL_EVENT_KINDS,
   type JournalEvent,
   type JournalPage,
   type JournalPayload,
   type MethodRequest,
 } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
-import { badRequest } from "../errors.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { createBadRequestError } from "../errors.ts";
 import {
   DEFAULT_JOURNAL_PAGE_SIZE,
   JOURNAL_FOLLOW_PAGE_SIZE,
   MAX_JOURNAL_PAGE_SIZE,
   STREAM_HEARTBEAT_MS,
 } from "../limits.ts";
-import { formatEndEvent, SLOW_CLIENT_EVENT } from "../live-response.ts";
+import { formatStreamEndEvent, SLOW_CLIENT_EVENT } from "../live-response.ts";
 import { parseUint } from "../numbers.ts";
-import { writeOptions } from "../reads.ts";
+import { parseWriteOptions } from "../reads.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
-import { bytesResponse, jsonResponse, type LiveBody } from "../route-response.ts";
+import { bytesResponse, type EventStreamBody, jsonResponse } from "../route-response.ts";
 import { withWorkloadAccess } from "../workload-access.ts";
 
 type JournalRequest = MethodRequest<"Journal.Read">;
@@ -98,24 +98,24 @@ async function readPage({ backend }: RouteContext, request: JournalRequest): Pro
   const { service } = request;
   const page = await backend.call("Journal.Read", request);
   if (service === undefined) return page;
-  return { ...page, events: page.events.filter(({ what }) => isEventOfService(what, service)) };
+  return { ...page, events: page.events.filter(({ what }) => isEventAboutService(what, service)) };
 }
 
-function parseJournalRequest(call: Call, context: RouteContext): JournalRequest {
+function parseJournalRequest(call: HttpApiRequest, context: RouteContext): JournalRequest {
   const { query } = call;
   const kinds = query.get("kind") === "" ? [] : query.get("kind").split(",").map(parseEventKind);
   const position = /^(?:(\w+)\.)?(\d{0,15})$/.exec(
     query.get("after") || call.header("last-event-id"),
   );
   if (position === null)
-    throw badRequest("Invalid after or Last-Event-ID: expected the ID of an event");
+    throw createBadRequestError("Invalid after or Last-Event-ID: expected the ID of an event");
   const [, journal = "", after = "0"] = position;
   const limit = query.has("limit")
     ? parseUint(query.get("limit"))
     : BigInt(DEFAULT_JOURNAL_PAGE_SIZE);
-  if (typeof limit === "string") throw badRequest(`Invalid limit: ${limit}`);
+  if (typeof limit === "string") throw createBadRequestError(`Invalid limit: ${limit}`);
   const values = query.has("values");
-  if (values && query.get("key") === "") throw badRequest("values needs a key");
+  if (values && query.get("key") === "") throw createBadRequestError("values needs a key");
   return {
     journal,
     after: Number(after),
@@ -125,14 +125,14 @@ function parseJournalRequest(call: Call, context: RouteContext): JournalRequest 
     values,
     service: query.get("service") || undefined,
     waitMs: 0,
-    options: writeOptions(call, context),
+    options: parseWriteOptions(call, context),
   };
 }
 
 function parseEventKind(word: string): JournalPayload["kind"] {
   const kind = JOURNAL_EVENT_KINDS.find((each) => each === word.trim().toLowerCase());
   if (kind === undefined)
-    throw badRequest(
+    throw createBadRequestError(
       `Unknown kind "${word.trim()}": it is one of ${JOURNAL_EVENT_KINDS.join(", ")}`,
     );
   return kind;
@@ -145,7 +145,7 @@ function streamJournal(
   context: RouteContext,
   request: JournalRequest,
   first: JournalPage,
-): LiveBody {
+): EventStreamBody {
   return {
     listen(sink) {
       let isOpen = true;
@@ -164,7 +164,7 @@ function streamJournal(
       };
       follow().catch((error: unknown) => {
         crashOnBug(error);
-        sink.end(formatEndEvent(getErrorMessage(error)));
+        sink.end(formatStreamEndEvent(getErrorMessage(error)));
       });
       return {
         [Symbol.dispose]: () => {
@@ -193,11 +193,11 @@ function toEventJson({ id, at, what, merged }: JournalEvent, journal: string): J
   const repeats = {
     Count: count,
     FirstID: `${journal}.${firstId}`,
-    FirstTime: goJsonTime(firstAt),
+    FirstTime: formatGoJsonTime(firstAt),
   };
   return {
     ID: `${journal}.${id}`,
-    Time: goJsonTime(at),
+    Time: formatGoJsonTime(at),
     Kind: what.kind,
     ...getEventFields(what),
     ...(what.kind !== "key" && repeats),
@@ -265,6 +265,6 @@ function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue
     case "restore":
       return {};
     default:
-      return unreachable(what);
+      return assertNever(what);
   }
 }

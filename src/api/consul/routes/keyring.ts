@@ -5,13 +5,13 @@ import {
   type KeyringPoolResponse,
   writeKeyringResponses,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
-import { badRequest, combineErrors } from "../errors.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { combineErrors, createBadRequestError } from "../errors.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { emptyResponse, jsonResponse } from "../route-response.ts";
-import { REQUEST_DECODE_FAILED } from "./catalog.ts";
+import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const MAX_RELAY_FACTOR = 5;
 const PARAMETERS = [
@@ -45,7 +45,7 @@ function createKeyringRoute(
     path: "/v1/operator/keyring",
     description,
     parameters: PARAMETERS,
-    body: method === "GET" ? NO_BODY : jsonBody("Key"),
+    body: method === "GET" ? NO_BODY : createJsonBodyRule("Key"),
     responses: {
       200:
         method === "GET"
@@ -58,7 +58,7 @@ function createKeyringRoute(
       const text =
         operation === "list"
           ? ""
-          : decodeBody(call.body, decodeKeyringKey, `Bad request: ${REQUEST_DECODE_FAILED}`);
+          : decodeBody(call.body, decodeKeyringKey, `Bad request: ${DECODE_ERROR_PREFIX}`);
       const { relayFactor, localOnly } = parseKeyringParams(call);
       const invalidOffset = findInvalidBase64Offset(text);
       if (invalidOffset !== undefined) {
@@ -85,23 +85,26 @@ function createKeyringRoute(
   };
 }
 
-function parseKeyringParams(call: Call): {
+function parseKeyringParams(call: HttpApiRequest): {
   readonly relayFactor: number;
   readonly localOnly: boolean;
 } {
   const factor = call.query.get("relay-factor");
   const relayFactor = factor === "" ? 0 : parseInteger(factor);
   if (typeof relayFactor === "string")
-    throw badRequest(`Error parsing relay factor: ${relayFactor}`);
+    throw createBadRequestError(`Error parsing relay factor: ${relayFactor}`);
   if (relayFactor < 0 || relayFactor > MAX_RELAY_FACTOR)
-    throw badRequest(
+    throw createBadRequestError(
       `Invalid relay-factor: Relay factor must be in range: [0, ${MAX_RELAY_FACTOR}]`,
     );
   const local = call.query.get("local-only");
   const localOnly = local === "" ? false : parseBool(local);
-  if (typeof localOnly === "string") throw badRequest(`Error parsing local-only: ${localOnly}`);
+  if (typeof localOnly === "string")
+    throw createBadRequestError(`Error parsing local-only: ${localOnly}`);
   if (localOnly && call.method !== "GET")
-    throw badRequest("Invalid use of local-only: local-only can only be set for list requests");
+    throw createBadRequestError(
+      "Invalid use of local-only: local-only can only be set for list requests",
+    );
   return { relayFactor, localOnly };
 }
 

@@ -1,7 +1,7 @@
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { writeJson } from "../../../lib/util/json.ts";
-import type { Call } from "../call.ts";
-import { writeOptions } from "../reads.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { parseWriteOptions } from "../reads.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 
@@ -25,7 +25,10 @@ export const kubernetesRoutes: readonly Route[] = [
   },
 ];
 
-async function issueCredentials(call: Call, context: RouteContext): Promise<RouteResponse> {
+async function issueCredentials(
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<RouteResponse> {
   const listener = context.agent.swarm?.kubernetes;
   if (listener === undefined)
     throw new BadRequestError("Only servers serve the Kubernetes API: run this command on one");
@@ -33,7 +36,7 @@ async function issueCredentials(call: Call, context: RouteContext): Promise<Rout
     throw new KvorumError("permission-denied", "Permission denied: an ACL token is required");
   const { token } = await context.backend.call("Kubernetes.Enable", {
     rotate: call.query.has("rotate"),
-    options: { ...writeOptions(call, context), datacenter: "" },
+    options: { ...parseWriteOptions(call, context), datacenter: "" },
   });
   const { server, certificateAuthority } = await listener.open(token);
   return jsonResponse(

@@ -1,34 +1,34 @@
 import { type ByteString, byteStringToBytes } from "../../../lib/util/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
-import { flatString } from "../../../lib/util/flat-string.ts";
+import { flattenString } from "../../../lib/util/flat-string.ts";
 import { type MaybeAsync, mapWhenReady } from "../../../lib/util/later.ts";
 import type { KeyRange } from "../../../model/index.ts";
 import {
   KvListCache,
-  type KvWrite,
+  type KvWriteOp,
   type MethodResponse,
-  writeKeys,
-  writeOneKvEntry,
+  writeKvKeyList,
+  writeSingleKvEntryList,
 } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
+import type { HttpApiRequest } from "../call.ts";
 import { extractKeyPage, parseKeyRange } from "../key-pages.ts";
-import { CHUNKED_VALUE_LIMIT_FACTOR, LIST_CACHE_BYTES } from "../limits.ts";
+import { CHUNKED_BODY_LIMIT_MULTIPLIER, KV_LIST_CACHE_MAX_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackendMaybeSync,
-  readOptions,
-  rejectNamespace,
+  readFromBackendSyncOrAsync,
+  rejectNamespaceParam,
   WRITE_PARAMETERS,
-  writeOptions,
 } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
+  buildQueryMetaHeaders,
   bytesResponse,
   emptyResponse,
   FALSE_RESPONSE,
   jsonResponse,
-  metaHeaders,
   type RouteResponse,
   TRUE_RESPONSE,
 } from "../route-response.ts";
@@ -37,7 +37,7 @@ const KEY = pathParam(
   "key",
   "The key, which may contain slashes. Treated as a prefix with `recurse` or `keys`",
 );
-const lists = new KvListCache(LIST_CACHE_BYTES);
+const lists = new KvListCache(KV_LIST_CACHE_MAX_BYTES);
 /**
  * Headers that prevent browsers from rendering a raw KV value as a web page with the agent's
  * origin.
@@ -49,7 +49,7 @@ const RAW_HEADERS = [
   "nosniff",
 ] as const;
 
-export const kvGet: Route = {
+export const kvGetRoute: Route = {
   method: "GET",
   path: "/v1/kv/*key",
   description: "Read a key, or list the entries or key names under a prefix",
@@ -84,14 +84,14 @@ export const kvGet: Route = {
   handle: kvRead,
 };
 
-function kvRead(call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
-  const options = readOptions(call, context);
+function kvRead(call: HttpApiRequest, context: RouteContext): MaybeAsync<RouteResponse> {
+  const options = parseReadOptions(call, context);
   const { query, rest } = call;
   if (query.has("keys")) {
-    rejectNamespace(call);
+    rejectNamespaceParam(call);
     const range = parseKeyRange(call);
     return mapWhenReady(
-      readBackendMaybeSync(call, context, "KV.Keys", {
+      readFromBackendSyncOrAsync(call, context, "KV.Keys", {
         prefix: rest,
         separator: query.bytes("separator"),
         ...(range && { range }),
@@ -102,11 +102,11 @@ function kvRead(call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
   }
   const recurse = query.has("recurse");
   if (!recurse) requireKey(rest);
-  rejectNamespace(call);
+  rejectNamespaceParam(call);
   if (recurse) {
     const range = parseKeyRange(call);
     return mapWhenReady(
-      readBackendMaybeSync(call, context, "KV.List", {
+      readFromBackendSyncOrAsync(call, context, "KV.List", {
         prefix: rest,
         ...(range && { range }),
         options,
@@ -115,7 +115,7 @@ function kvRead(call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
     );
   }
   return mapWhenReady(
-    readBackendMaybeSync(call, context, "KV.Get", { key: flatString(rest), options }),
+    readFromBackendSyncOrAsync(call, context, "KV.Get", { key: flattenString(rest), options }),
     query.has("raw") ? rawResponse : entryResponse,
   );
 }
@@ -137,8 +137,8 @@ function keysResponse(
 ): RouteResponse {
   const { rows, headers } = extractKeyPage(value, range, (key) => key);
   return rows.length === 0
-    ? emptyResponse(404, metaHeaders(meta))
-    : jsonResponse(writeKeys(rows), metaHeaders(meta).concat(headers));
+    ? emptyResponse(404, buildQueryMetaHeaders(meta))
+    : jsonResponse(writeKvKeyList(rows), buildQueryMetaHeaders(meta).concat(headers));
 }
 
 function listResponse(
@@ -148,25 +148,25 @@ function listResponse(
 ): RouteResponse {
   const { rows, headers } = extractKeyPage(value, range, ({ key }) => key);
   return rows.length === 0
-    ? emptyResponse(404, metaHeaders(meta))
-    : jsonResponse(lists.write(prefix, rows), metaHeaders(meta).concat(headers));
+    ? emptyResponse(404, buildQueryMetaHeaders(meta))
+    : jsonResponse(lists.write(prefix, rows), buildQueryMetaHeaders(meta).concat(headers));
 }
 
 function rawResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse {
-  if (value === undefined) return emptyResponse(404, metaHeaders(meta));
+  if (value === undefined) return emptyResponse(404, buildQueryMetaHeaders(meta));
   return bytesResponse("text/plain", byteStringToBytes(value.value), [
     ...RAW_HEADERS,
-    ...metaHeaders(meta),
+    ...buildQueryMetaHeaders(meta),
   ]);
 }
 
 function entryResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse {
   return value === undefined
-    ? emptyResponse(404, metaHeaders(meta))
-    : jsonResponse(writeOneKvEntry(value), metaHeaders(meta));
+    ? emptyResponse(404, buildQueryMetaHeaders(meta))
+    : jsonResponse(writeSingleKvEntryList(value), buildQueryMetaHeaders(meta));
 }
 
-export const kvPut: Route = {
+export const kvPutRoute: Route = {
   method: "PUT",
   path: "/v1/kv/*key",
   description: "Create or update a key",
@@ -188,7 +188,7 @@ export const kvPut: Route = {
     description: "The value",
     limit: ({ kvMaxValueBytes }) => ({
       announced: kvMaxValueBytes,
-      collected: kvMaxValueBytes * CHUNKED_VALUE_LIMIT_FACTOR,
+      collected: kvMaxValueBytes * CHUNKED_BODY_LIMIT_MULTIPLIER,
     }),
     tooLarge: (size, limit) =>
       `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`,
@@ -199,20 +199,20 @@ export const kvPut: Route = {
     413: "The value is too large",
   },
   async handle(call, context) {
-    readOptions(call, context); // Invalid read options are rejected on writes too.
-    rejectNamespace(call);
+    parseReadOptions(call, context); // Invalid read options are rejected on writes too.
+    rejectNamespaceParam(call);
     const key = requireKey(call.rest);
     if (!context.config.disableUnprintableCharFilter) rejectControlCharacters(key);
     rejectConflictingParams(call, ["acquire", "cas", "release"]);
     const done = await context.backend.call("KV.Apply", {
       write: parseKvWrite(key, call),
-      options: writeOptions(call, context),
+      options: parseWriteOptions(call, context),
     });
     return done ? TRUE_RESPONSE : FALSE_RESPONSE;
   },
 };
 
-export const kvDelete: Route = {
+export const kvDeleteRoute: Route = {
   method: "DELETE",
   path: "/v1/kv/*key",
   description: "Delete a key or all keys under a prefix",
@@ -228,33 +228,33 @@ export const kvDelete: Route = {
     400: "A parameter is invalid",
   },
   async handle(call, context) {
-    readOptions(call, context); // Invalid read options are rejected on writes too.
-    rejectNamespace(call);
+    parseReadOptions(call, context); // Invalid read options are rejected on writes too.
+    rejectNamespaceParam(call);
     const { query, rest } = call;
     rejectConflictingParams(call, ["cas", "recurse"]);
     const recurse = query.has("recurse");
     const key = recurse ? rest : requireKey(rest);
-    const write: KvWrite = recurse
+    const write: KvWriteOp = recurse
       ? { verb: "delete-tree", prefix: key }
       : query.has("cas")
         ? { verb: "delete-cas", key, index: parseCasIndex(call) }
         : { verb: "delete", key };
     const done = await context.backend.call("KV.Apply", {
       write,
-      options: writeOptions(call, context),
+      options: parseWriteOptions(call, context),
     });
     return done ? TRUE_RESPONSE : FALSE_RESPONSE;
   },
 };
 
-export const kvRoutes: readonly Route[] = [kvGet, kvPut, kvDelete];
+export const kvRoutes: readonly Route[] = [kvGetRoute, kvPutRoute, kvDeleteRoute];
 
 function requireKey(key: ByteString): ByteString {
   if (key === "") throw new BadRequestError("Missing key name");
   return key;
 }
 
-function parseKvWrite(key: ByteString, call: Call): KvWrite {
+function parseKvWrite(key: ByteString, call: HttpApiRequest): KvWriteOp {
   const { query, body: value } = call;
   const flags = query.has("flags") ? parseUintParam(query.get("flags")) : 0n;
   if (query.has("cas")) return { verb: "cas", key, value, flags, index: parseCasIndex(call) };
@@ -265,7 +265,7 @@ function parseKvWrite(key: ByteString, call: Call): KvWrite {
   return { verb: "set", key, value, flags };
 }
 
-function parseCasIndex(call: Call): number {
+function parseCasIndex(call: HttpApiRequest): number {
   const index = parseUintParam(call.query.get("cas"));
   return index > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(index);
 }
@@ -280,7 +280,7 @@ function parseUintParam(text: string): bigint {
 /**
  * Rejects mutually exclusive parameters. `names` must be in the order of Consul's error message.
  */
-function rejectConflictingParams(call: Call, names: readonly string[]): void {
+function rejectConflictingParams(call: HttpApiRequest, names: readonly string[]): void {
   const present = names.filter((name) => call.query.has(name));
   if (present.length > 1) {
     throw new BadRequestError(

@@ -1,13 +1,13 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import type { Call } from "../call.ts";
-import { badRequest } from "../errors.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { createBadRequestError } from "../errors.ts";
 import { DEFAULT_UI_LIST_ROWS, MAX_UI_LIST_ROWS } from "../limits.ts";
-import { findUiList, type ListResult, type ListRow } from "../lists/index.ts";
+import { findUiListHandler, type UiListResult, type UiListRow } from "../lists/index.ts";
 import { parseUint } from "../numbers.ts";
 import { READ_PARAMETERS, withReadErrorHeaders } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { jsonResponse, metaHeaders } from "../route-response.ts";
+import { buildQueryMetaHeaders, jsonResponse } from "../route-response.ts";
 
 /**
  * Lists for the web UI. The agent searches, sorts and paginates them, so that the browser never
@@ -48,12 +48,12 @@ export const uiListRoutes: readonly Route[] = [
       404: "No such list",
     },
     handle(call, context) {
-      const list = findUiList(call.name);
+      const list = findUiListHandler(call.name);
       if (list === undefined) throw new KvorumError("not-found", `No such list: "${call.name}"`);
       const page = parsePageOptions(call);
       return withReadErrorHeaders(async () => {
         const listed = await list(call, context);
-        return jsonResponse(writeJson(paginate(listed, page)), metaHeaders(listed.meta));
+        return jsonResponse(writeJson(paginate(listed, page)), buildQueryMetaHeaders(listed.meta));
       });
     },
   },
@@ -67,10 +67,10 @@ interface PageOptions {
   readonly limit: number;
 }
 
-function parsePageOptions({ query }: Call): PageOptions {
+function parsePageOptions({ query }: HttpApiRequest): PageOptions {
   const sort = query.get("sort") || "status";
   if (sort !== "status" && sort !== "name")
-    throw badRequest(`Invalid sort: "${sort}" is neither status nor name`);
+    throw createBadRequestError(`Invalid sort: "${sort}" is neither status nor name`);
   return {
     words: query.get("search").toLowerCase().split(/\s+/).filter(Boolean),
     status: query.get("status"),
@@ -83,14 +83,14 @@ function parsePageOptions({ query }: Call): PageOptions {
 function parseCount(text: string, fallback: number): number {
   if (text === "") return fallback;
   const number = parseUint(text);
-  if (typeof number === "string") throw badRequest(`Invalid number: ${number}`);
+  if (typeof number === "string") throw createBadRequestError(`Invalid number: ${number}`);
   return Number(number);
 }
 
 const ORDER = ["critical", "warning", "passing", "none"] as const;
 
 function paginate(
-  { rows, isSorted }: ListResult,
+  { rows, isSorted }: UiListResult,
   { words, status, byName, offset, limit }: PageOptions,
 ): JsonValue {
   const matching = words.length === 0 ? rows : rows.filter(({ search }) => hasAll(search(), words));
@@ -115,6 +115,6 @@ function hasAll(text: string, words: readonly string[]): boolean {
   return words.every((word) => folded.includes(word));
 }
 
-function compare({ order: a }: ListRow, { order: b }: ListRow): number {
+function compare({ order: a }: UiListRow, { order: b }: UiListRow): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,30 +1,30 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import type { ReadMeta } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
-import { badRequest } from "../errors.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { createBadRequestError } from "../errors.ts";
 import {
   buildConsistencyHeaders,
+  parseReadOptions,
   READ_PARAMETERS,
-  readOptions,
-  rejectNamespace,
+  rejectNamespaceParam,
 } from "../reads.ts";
 import {
   NO_BODY,
-  type Parameter,
   pathParam,
   queryParam,
   type Route,
   type RouteContext,
+  type RouteParameter,
 } from "../route.ts";
 import {
+  buildQueryMetaHeaders,
   emptyResponse,
   jsonResponse,
-  metaHeaders,
   type RouteResponse,
   textResponse,
 } from "../route-response.ts";
-import { writeCaRoots } from "./ca-roots.ts";
+import { encodeCaRoots } from "./ca-roots.ts";
 import { requirePathParam } from "./catalog.ts";
 import { parsePassingParam } from "./health.ts";
 
@@ -45,11 +45,11 @@ const ID = pathParam("id", "An intention's id");
 export const meshRoutes: readonly Route[] = [
   createCaRootsRoute("/v1/agent/connect/ca/roots", []),
   createDisabledRoute("GET", "/v1/agent/connect/ca/leaf/*name", []),
-  createCaRootsRoute("/v1/connect/ca/roots", metaHeaders(FAILED_META)),
+  createCaRootsRoute("/v1/connect/ca/roots", buildQueryMetaHeaders(FAILED_META)),
   createDisabledRoute("GET", "/v1/connect/ca/configuration", []),
   createDisabledRoute("PUT", "/v1/connect/ca/configuration", []),
-  createDisabledRoute("GET", "/v1/discovery-chain/*name", metaHeaders(FAILED_META)),
-  createDisabledRoute("POST", "/v1/discovery-chain/*name", metaHeaders(FAILED_META)),
+  createDisabledRoute("GET", "/v1/discovery-chain/*name", buildQueryMetaHeaders(FAILED_META)),
+  createDisabledRoute("POST", "/v1/discovery-chain/*name", buildQueryMetaHeaders(FAILED_META)),
   createMeshRoute(
     "POST",
     "/v1/agent/connect/authorize",
@@ -73,7 +73,7 @@ export const meshRoutes: readonly Route[] = [
     "Read a datacenter's federation state; always not found",
     [NAME],
     (call) => {
-      if (call.rest === "") throw badRequest("Missing datacenter name");
+      if (call.rest === "") throw createBadRequestError("Missing datacenter name");
       return emptyResponse(404);
     },
   ),
@@ -128,13 +128,16 @@ export const meshRoutes: readonly Route[] = [
   ),
 ];
 
-type Handle = (call: Call, context: RouteContext) => RouteResponse | Promise<RouteResponse>;
+type Handle = (
+  call: HttpApiRequest,
+  context: RouteContext,
+) => RouteResponse | Promise<RouteResponse>;
 
 function createMeshRoute(
   method: Route["method"],
   path: Route["path"],
   description: string,
-  parameters: readonly Parameter[],
+  parameters: readonly RouteParameter[],
   handle: Handle,
 ): Route {
   const responses = {
@@ -150,7 +153,7 @@ function createMeshRoute(
     body: NO_BODY,
     responses,
     async handle(call, context) {
-      if (method === "GET") readOptions(call, context);
+      if (method === "GET") parseReadOptions(call, context);
       return handle(call, context);
     },
   };
@@ -166,7 +169,7 @@ function createCaRootsRoute(path: Route["path"], disabledHeaders: readonly strin
       const certificates = agent.issuingCas?.() ?? [];
       return certificates.length === 0
         ? textResponse(500, CONNECT_DISABLED, disabledHeaders)
-        : jsonResponse(writeCaRoots(certificates), metaHeaders(EMPTY_META));
+        : jsonResponse(encodeCaRoots(certificates), buildQueryMetaHeaders(EMPTY_META));
     },
   );
 }
@@ -183,8 +186,8 @@ function createDisabledRoute(
     path.endsWith("*name") ? [NAME] : [],
     (call) => {
       if (path.startsWith("/v1/discovery-chain/") && call.rest === "")
-        throw badRequest("Missing chain name");
-      if (path.endsWith("*name")) rejectNamespace(call);
+        throw createBadRequestError("Missing chain name");
+      if (path.endsWith("*name")) rejectNamespaceParam(call);
       return textResponse(500, CONNECT_DISABLED, headers);
     },
   );
@@ -199,8 +202,8 @@ function createEmptyRoute(path: Route["path"], name: string | undefined, text: s
     "Service mesh endpoint; always returns an empty result",
     parameters,
     async (call, context) => {
-      if (name !== undefined) rejectNamespace(call);
-      const options = readOptions(call, context);
+      if (name !== undefined) rejectNamespaceParam(call);
+      const options = parseReadOptions(call, context);
       if (name !== undefined) requirePathParam(call, name);
       if (path.startsWith("/v1/health/")) parsePassingParam(call);
       await blockUntilTimeout(call, context);
@@ -208,13 +211,13 @@ function createEmptyRoute(path: Route["path"], name: string | undefined, text: s
         text,
         reportsConsistency
           ? buildConsistencyHeaders(EMPTY_META, options.consistency)
-          : metaHeaders(EMPTY_META),
+          : buildQueryMetaHeaders(EMPTY_META),
       );
     },
   );
 }
 
-function matchIntentions(call: Call): RouteResponse {
+function matchIntentions(call: HttpApiRequest): RouteResponse {
   const by = call.query.get("by");
   if (!call.query.has("by")) throw missingParamError("by");
   if (by !== "source" && by !== "destination")
@@ -238,8 +241,8 @@ function rejectWrite(): RouteResponse {
  * Emulates a blocking query on data that never changes: waits until the timeout elapses or the
  * client disconnects.
  */
-function blockUntilTimeout(call: Call, context: RouteContext): Promise<void> {
-  const { minIndex, maxWaitMs } = readOptions(call, context);
+function blockUntilTimeout(call: HttpApiRequest, context: RouteContext): Promise<void> {
+  const { minIndex, maxWaitMs } = parseReadOptions(call, context);
   if (minIndex < EMPTY_META.index) return Promise.resolve();
   return new Promise((resolve) => {
     const timer = context.platform.clock.after(

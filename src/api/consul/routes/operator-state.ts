@@ -1,16 +1,16 @@
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import type { CatalogUsage, OperatorHealth } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
+import type { HttpApiRequest } from "../call.ts";
 import {
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
+  readFromBackend,
   WRITE_PARAMETERS,
-  writeOptions,
 } from "../reads.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
-import { jsonResponse, metaHeaders, type RouteResponse } from "../route-response.ts";
+import { buildQueryMetaHeaders, jsonResponse, type RouteResponse } from "../route-response.ts";
 
 /** The operator routes that Consul added after 1.8.7. */
 export const operatorStateRoutes: readonly Route[] = [
@@ -22,7 +22,7 @@ export const operatorStateRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The state, even if the cluster is unhealthy" },
     async handle(call, context) {
-      const options = readOptions(call, context);
+      const options = parseReadOptions(call, context);
       const health = await context.backend.call("Operator.AutopilotHealth", { options });
       return jsonResponse(writeJson(toAutopilotState(health)));
     },
@@ -47,7 +47,7 @@ export const operatorStateRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "Success", 500: "No server can take over leadership" },
     async handle(call, context) {
-      const options = writeOptions(call, context);
+      const options = parseWriteOptions(call, context);
       await context.backend.call("Operator.RaftTransferLeader", {
         id: call.query.get("id"),
         options,
@@ -57,22 +57,22 @@ export const operatorStateRoutes: readonly Route[] = [
   },
 ];
 
-async function readUsage(call: Call, context: RouteContext): Promise<RouteResponse> {
-  const options = readOptions(call, context);
+async function readUsage(call: HttpApiRequest, context: RouteContext): Promise<RouteResponse> {
+  const options = parseReadOptions(call, context);
   const local = context.config.datacenter;
   const target = options.datacenter || local;
-  const { value, meta } = await readBackend(call, context, "Operator.Usage", { options });
+  const { value, meta } = await readFromBackend(call, context, "Operator.Usage", { options });
   const usage = new Map([[target, toUsage(value)]]);
   const datacenters = call.query.has("global")
     ? await context.backend.call("Catalog.Datacenters", {})
     : [];
   for (const name of datacenters.filter((each) => each !== target)) {
-    const other = await readBackend(call, context, "Operator.Usage", {
+    const other = await readFromBackend(call, context, "Operator.Usage", {
       options: { ...options, datacenter: name === local ? "" : name, minIndex: 0 },
     });
     usage.set(name, toUsage(other.value));
   }
-  return jsonResponse(writeJson({ Usage: Object.fromEntries(usage) }), metaHeaders(meta));
+  return jsonResponse(writeJson({ Usage: Object.fromEntries(usage) }), buildQueryMetaHeaders(meta));
 }
 
 function toUsage(usage: CatalogUsage): JsonObject {

@@ -7,17 +7,17 @@ import {
   writeOperatorHealth,
   writeRaftConfiguration,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
-import { badRequest } from "../errors.ts";
-import { TRACE_WAIT_MS } from "../limits.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { createBadRequestError } from "../errors.ts";
+import { DEFAULT_TRACE_TIMEOUT_MS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {
   parseDurationParamMs,
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readOptions,
   WRITE_PARAMETERS,
-  writeOptions,
 } from "../reads.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { emptyResponse, FALSE_RESPONSE, jsonResponse, TRUE_RESPONSE } from "../route-response.ts";
@@ -38,7 +38,7 @@ export const operatorRoutes: readonly Route[] = [
       return jsonResponse(
         writeRaftConfiguration(
           await context.backend.call("Operator.RaftConfiguration", {
-            options: readOptions(call, context),
+            options: parseReadOptions(call, context),
           }),
         ),
       );
@@ -63,11 +63,12 @@ export const operatorRoutes: readonly Route[] = [
       const byId = call.query.has("id");
       const byAddress = call.query.has("address");
       if (!byId && !byAddress)
-        throw badRequest(
+        throw createBadRequestError(
           "Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
         );
-      if (byId && byAddress) throw badRequest("Must specify only one of ?id or ?address");
-      const options = writeOptions(call, context);
+      if (byId && byAddress)
+        throw createBadRequestError("Must specify only one of ?id or ?address");
+      const options = parseWriteOptions(call, context);
       await context.backend.call("Operator.RaftRemovePeer", {
         id: call.query.get("id"),
         address: call.query.get("address"),
@@ -94,10 +95,10 @@ export const operatorRoutes: readonly Route[] = [
     async handle(call, context) {
       const address = call.query.get("address");
       if (address === "")
-        throw badRequest("Must specify ?address with IP:port of the server to add");
+        throw createBadRequestError("Must specify ?address with IP:port of the server to add");
       const { id } = await context.backend.call("Operator.RaftAddPeer", {
         address,
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return jsonResponse(`{"ID":${JSON.stringify(id)}}`);
     },
@@ -115,7 +116,7 @@ export const operatorRoutes: readonly Route[] = [
     async handle(call, context) {
       await context.backend.call("Operator.RaftTransferLeader", {
         id: call.query.get("id"),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return TRUE_RESPONSE;
     },
@@ -131,7 +132,7 @@ export const operatorRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       const servers = await context.backend.call("Operator.RaftServers", {
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return jsonResponse(writeJson(servers.map(toServerJson)));
     },
@@ -156,10 +157,10 @@ export const operatorRoutes: readonly Route[] = [
     async handle(call, context) {
       const waitMs = call.query.has("wait")
         ? parseDurationParamMs(call.query.get("wait"), "Invalid wait time")
-        : TRACE_WAIT_MS;
+        : DEFAULT_TRACE_TIMEOUT_MS;
       const trace = await context.backend.call("Operator.RaftTrace", {
         waitMs,
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return trace === undefined ? emptyResponse(204) : jsonResponse(writeJson(toTraceJson(trace)));
     },
@@ -175,7 +176,7 @@ export const operatorRoutes: readonly Route[] = [
       return jsonResponse(
         writeAutopilotConfig(
           await context.backend.call("Operator.AutopilotGetConfig", {
-            options: readOptions(call, context),
+            options: parseReadOptions(call, context),
           }),
         ),
       );
@@ -193,7 +194,7 @@ export const operatorRoutes: readonly Route[] = [
       ),
       ...WRITE_PARAMETERS,
     ],
-    body: jsonBody(
+    body: createJsonBodyRule(
       "CleanupDeadServers, LastContactThreshold, MaxTrailingLogs, MinQuorum, ServerStabilizationTime",
     ),
     responses: {
@@ -209,7 +210,7 @@ export const operatorRoutes: readonly Route[] = [
       const done = await context.backend.call("Operator.AutopilotSetConfig", {
         config,
         cas: parseCasIndex(call),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return done ? TRUE_RESPONSE : FALSE_RESPONSE;
     },
@@ -223,17 +224,17 @@ export const operatorRoutes: readonly Route[] = [
     responses: { 200: "All servers are healthy", 429: "At least one server is unhealthy" },
     async handle(call, context) {
       const health = await context.backend.call("Operator.AutopilotHealth", {
-        options: readOptions(call, context),
+        options: parseReadOptions(call, context),
       });
       return jsonResponse(writeOperatorHealth(health), [], health.healthy ? 200 : 429);
     },
   },
 ];
 
-function parseCasIndex(call: Call): number | undefined {
+function parseCasIndex(call: HttpApiRequest): number | undefined {
   if (!call.query.has("cas")) return undefined;
   const index = parseUint(call.query.get("cas"));
-  if (typeof index === "string") throw badRequest(`Error parsing cas value: ${index}`);
+  if (typeof index === "string") throw createBadRequestError(`Error parsing cas value: ${index}`);
   return index > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(index);
 }
 

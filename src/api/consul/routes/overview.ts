@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { writeOptions } from "../reads.ts";
+import { parseWriteOptions } from "../reads.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { jsonResponse } from "../route-response.ts";
 import { withWorkloadAccess } from "../workload-access.ts";
@@ -19,7 +19,10 @@ export const overviewRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "Now, Quorum, Orchestrated, Problems, Rollouts, Nodes, Totals" },
     async handle(call, context) {
-      const request = { service: call.query.get("service"), options: writeOptions(call, context) };
+      const request = {
+        service: call.query.get("service"),
+        options: parseWriteOptions(call, context),
+      };
       const overview = await withWorkloadAccess(call, context, (workloads) =>
         context.backend.call("Internal.Overview", { ...request, workloads }),
       ).catch(explainOlderServer);

@@ -1,27 +1,30 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
-  type Consistency,
+  type ConsistencyMode,
   type QuerySource,
   writeQueryExecution,
   writeQueryExplanation,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
-import type { Call } from "../call.ts";
+import type { HttpApiRequest } from "../call.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
-  readBackend,
-  readOptions,
+  parseReadOptions,
+  readFromBackend,
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { RouteContext } from "../route.ts";
 import { jsonResponse, type RouteResponse, textResponse } from "../route-response.ts";
-import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
+import { translateAddressesIfRemote, translateInstanceAddresses } from "../translate-addresses.ts";
 import { getNearParam } from "./catalog.ts";
 
 /** Executes a prepared query. It never blocks, even if `index` is set. */
-export function executeQuery(call: Call, context: RouteContext): Promise<RouteResponse> {
-  const options = { ...readOptions(call, context), minIndex: 0 };
+export function executePreparedQuery(
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<RouteResponse> {
+  const options = { ...parseReadOptions(call, context), minIndex: 0 };
   const request = {
     idOrName: getQueryIdOrName(call, "/execute"),
     connect: parseConnectParam(call),
@@ -29,15 +32,15 @@ export function executeQuery(call: Call, context: RouteContext): Promise<RouteRe
     source: getQuerySource(call, context),
     options,
   };
-  return runQueryRead(async () => {
+  return runPreparedQueryRead(async () => {
     const { read, source } = await readThroughCache(call, context, "Query.Execute", request);
     const headers = [...source, ...buildConsistencyHeaders(read.meta, options.consistency)];
     const { found } = read;
-    const instances = translateIfRemote(
+    const instances = translateAddressesIfRemote(
       context,
       found.datacenter,
       found.instances,
-      translateInstance,
+      translateInstanceAddresses,
     );
     return jsonResponse(
       writeQueryExecution(
@@ -50,11 +53,14 @@ export function executeQuery(call: Call, context: RouteContext): Promise<RouteRe
 }
 
 /** Returns a prepared query as it would be executed. */
-export function explainQuery(call: Call, context: RouteContext): Promise<RouteResponse> {
-  const options = { ...readOptions(call, context), minIndex: 0 };
+export function explainPreparedQuery(
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<RouteResponse> {
+  const options = { ...parseReadOptions(call, context), minIndex: 0 };
   parseLimit(call);
-  return runQueryRead(async () => {
-    const { value, meta } = await readBackend(call, context, "Query.Resolve", {
+  return runPreparedQueryRead(async () => {
+    const { value, meta } = await readFromBackend(call, context, "Query.Resolve", {
       idOrName: getQueryIdOrName(call, "/explain"),
       connect: false,
       explain: true,
@@ -68,7 +74,7 @@ export function explainQuery(call: Call, context: RouteContext): Promise<RouteRe
 }
 
 /** Runs a prepared query read. An unknown query results in a 404 without read metadata headers. */
-export function runQueryRead(
+export function runPreparedQueryRead(
   read: () => Promise<RouteResponse>,
   throughCache = false,
 ): Promise<RouteResponse> {
@@ -84,22 +90,22 @@ export function runQueryRead(
   });
 }
 
-function getQueryIdOrName(call: Call, part: string): string {
+function getQueryIdOrName(call: HttpApiRequest, part: string): string {
   return call.name.endsWith(part) ? call.name.slice(0, -part.length) : call.name;
 }
 
-function formatConsistency(consistency: Consistency): string {
+function formatConsistency(consistency: ConsistencyMode): string {
   return consistency === "default" ? "leader" : consistency;
 }
 
-function parseLimit(call: Call): number {
+function parseLimit(call: HttpApiRequest): number {
   const text = call.query.get("limit");
   const limit = text === "" ? 0 : parseInteger(text);
   if (typeof limit === "string") throw new KvorumError("internal", `Bad limit: ${limit}`);
   return Math.max(0, limit);
 }
 
-function parseConnectParam(call: Call): boolean {
+function parseConnectParam(call: HttpApiRequest): boolean {
   const text = call.query.get("connect");
   const connect = text === "" ? false : parseBool(text);
   if (typeof connect === "string")
@@ -107,13 +113,13 @@ function parseConnectParam(call: Call): boolean {
   return connect;
 }
 
-function getQuerySource(call: Call, context: RouteContext): QuerySource {
+function getQuerySource(call: HttpApiRequest, context: RouteContext): QuerySource {
   const { datacenter, nodeName } = context.config;
   return { near: getNearParam(call, context), ip: getClientIp(call), agent: nodeName, datacenter };
 }
 
 /** Returns the client's IP address, preferring `X-Forwarded-For` to the socket's address. */
-function getClientIp(call: Call): string {
+function getClientIp(call: HttpApiRequest): string {
   const forwarded = call.header("x-forwarded-for").split(",", 1)[0]?.trim() ?? "";
   if (/^[0-9a-fA-F.:]{2,45}$/.test(forwarded)) return forwarded;
   return (call.source.remoteAddress ?? "").replace(/^::ffff:/, "");

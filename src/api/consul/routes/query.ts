@@ -1,23 +1,27 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
-import { decodeQuery, writeQueries } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
+import { decodePreparedQuery, writePreparedQueries } from "../../../model/index.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { CACHE_PARAMETERS } from "../cached.ts";
-import type { Call } from "../call.ts";
+import type { HttpApiRequest } from "../call.ts";
 import { MethodNotAllowedError } from "../errors.ts";
 import {
   buildConsistencyHeaders,
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
+  readFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
-  writeOptions,
 } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { emptyResponse, jsonResponse, type RouteResponse } from "../route-response.ts";
-import { REQUEST_DECODE_FAILED } from "./catalog.ts";
-import { executeQuery, explainQuery, runQueryRead } from "./query-execution.ts";
+import { DECODE_ERROR_PREFIX } from "./catalog.ts";
+import {
+  executePreparedQuery,
+  explainPreparedQuery,
+  runPreparedQueryRead,
+} from "./query-execution.ts";
 
 const QUERY = pathParam("query", "The query's id");
 const LIMIT = queryParam(
@@ -37,7 +41,7 @@ const NEAR = queryParam(
 );
 /** Substitute for an empty update body. */
 const EMPTY_OBJECT = Buffer.from("{}");
-const BODY = jsonBody("Name, Session, Token, Service, DNS, Template");
+const BODY = createJsonBodyRule("Name, Session, Token, Service, DNS, Template");
 
 export const queryRoutes: readonly Route[] = [
   {
@@ -48,11 +52,11 @@ export const queryRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of queries" },
     handle(call, context) {
-      const options = readOptions(call, context);
+      const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Query.List", { options });
+        const { value, meta } = await readFromBackend(call, context, "Query.List", { options });
         return jsonResponse(
-          writeQueries(value),
+          writePreparedQueries(value),
           buildConsistencyHeaders(meta, options.consistency),
         );
       });
@@ -70,10 +74,10 @@ export const queryRoutes: readonly Route[] = [
       500: "A field is invalid",
     },
     async handle(call, context) {
-      const query = decodeBody(call.body, decodeQuery, REQUEST_DECODE_FAILED);
+      const query = decodeBody(call.body, decodePreparedQuery, DECODE_ERROR_PREFIX);
       const id = await context.backend.call("Query.Create", {
         query,
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return jsonResponse(`{"ID":${quoteJson(id)}}`);
     },
@@ -89,11 +93,11 @@ export const queryRoutes: readonly Route[] = [
       404: "No such query",
     },
     handle(call, context) {
-      if (call.path.endsWith("/execute")) return executeQuery(call, context);
-      if (call.path.endsWith("/explain")) return explainQuery(call, context);
-      const options = readOptions(call, context);
-      return runQueryRead(async () => {
-        const { value, meta } = await readBackend(call, context, "Query.Get", {
+      if (call.path.endsWith("/execute")) return executePreparedQuery(call, context);
+      if (call.path.endsWith("/explain")) return explainPreparedQuery(call, context);
+      const options = parseReadOptions(call, context);
+      return runPreparedQueryRead(async () => {
+        const { value, meta } = await readFromBackend(call, context, "Query.Get", {
           id: call.name,
           options,
         });
@@ -101,7 +105,7 @@ export const queryRoutes: readonly Route[] = [
         // instead of an error.
         if (value === undefined) throw new KvorumError("not-found", "Query not found");
         return jsonResponse(
-          writeQueries([value]),
+          writePreparedQueries([value]),
           buildConsistencyHeaders(meta, options.consistency),
         );
       });
@@ -123,12 +127,15 @@ export const queryRoutes: readonly Route[] = [
       const query = {
         ...decodeBody(
           call.body.length === 0 ? EMPTY_OBJECT : call.body,
-          decodeQuery,
-          REQUEST_DECODE_FAILED,
+          decodePreparedQuery,
+          DECODE_ERROR_PREFIX,
         ),
         id: call.name,
       };
-      await context.backend.call("Query.Update", { query, options: writeOptions(call, context) });
+      await context.backend.call("Query.Update", {
+        query,
+        options: parseWriteOptions(call, context),
+      });
       return emptyResponse(200);
     },
   },
@@ -143,7 +150,7 @@ export const queryRoutes: readonly Route[] = [
       rejectSubresourceWrite(call);
       await context.backend.call("Query.Delete", {
         id: call.name,
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return emptyResponse(200);
     },
@@ -173,14 +180,14 @@ export const queryRoutes: readonly Route[] = [
 ];
 
 /** Returns whether the path is the read-only `/execute` or `/explain` subresource. */
-function isSubresource(call: Call): boolean {
+function isSubresource(call: HttpApiRequest): boolean {
   return call.path.endsWith("/execute") || call.path.endsWith("/explain");
 }
 
-function getAllowedMethods(call: Call): string {
+function getAllowedMethods(call: HttpApiRequest): string {
   return isSubresource(call) ? "GET" : "GET,PUT,DELETE";
 }
 
-function rejectSubresourceWrite(call: Call): void {
+function rejectSubresourceWrite(call: HttpApiRequest): void {
   if (isSubresource(call)) throw new MethodNotAllowedError(call.method, "GET");
 }

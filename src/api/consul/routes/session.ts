@@ -7,19 +7,24 @@ import {
   writeSession,
   writeSessions,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
 import {
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
-  rejectNamespace,
+  readFromBackend,
+  rejectNamespaceParam,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
-  writeOptions,
 } from "../reads.ts";
 import { NO_BODY, pathParam, type Route } from "../route.ts";
-import { jsonResponse, metaHeaders, TRUE_RESPONSE, textResponse } from "../route-response.ts";
+import {
+  buildQueryMetaHeaders,
+  jsonResponse,
+  TRUE_RESPONSE,
+  textResponse,
+} from "../route-response.ts";
 
 const SESSION = pathParam("session", "The session's id");
 const NODE_CHECK = "serfHealth";
@@ -33,7 +38,7 @@ export const sessionRoutes: readonly Route[] = [
     path: "/v1/session/create",
     description: "Create a session",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody(
+    body: createJsonBodyRule(
       "Name, Node, LockDelay, Behavior, TTL, NodeChecks, ServiceChecks; all are optional",
     ),
     responses: {
@@ -42,7 +47,7 @@ export const sessionRoutes: readonly Route[] = [
       500: "A field is invalid",
     },
     async handle(call, context) {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       const request = decodeBody(
         call.body.length === 0 ? EMPTY : call.body,
         decodeSessionBody,
@@ -50,7 +55,7 @@ export const sessionRoutes: readonly Route[] = [
       );
       const id = await context.backend.call("Session.Create", {
         session: buildSessionRequest(request, context.config.nodeName),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return jsonResponse(`{"ID":${quoteJson(id)}}`);
     },
@@ -63,10 +68,10 @@ export const sessionRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "true, even if the session did not exist" },
     async handle(call, context) {
-      rejectNamespace(call);
+      rejectNamespaceParam(call);
       await context.backend.call("Session.Destroy", {
         id: requirePathParam(call, "Missing session"),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return TRUE_RESPONSE;
     },
@@ -79,12 +84,12 @@ export const sessionRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list containing the session", 404: "No such session" },
     async handle(call, context) {
-      readOptions(call, context); // Invalid read options are rejected on writes too.
-      rejectNamespace(call);
+      parseReadOptions(call, context); // Invalid read options are rejected on writes too.
+      rejectNamespaceParam(call);
       const id = requirePathParam(call, "Missing session");
       const session = await context.backend.call("Session.Renew", {
         id,
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return session === undefined
         ? textResponse(404, `Session id '${id}' not found`)
@@ -99,12 +104,18 @@ export const sessionRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list containing the session, or an empty list" },
     handle(call, context) {
-      const options = readOptions(call, context);
-      rejectNamespace(call);
+      const options = parseReadOptions(call, context);
+      rejectNamespaceParam(call);
       const id = requirePathParam(call, "Missing session");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Session.Get", { id, options });
-        return jsonResponse(writeSessions(value === undefined ? [] : [value]), metaHeaders(meta));
+        const { value, meta } = await readFromBackend(call, context, "Session.Get", {
+          id,
+          options,
+        });
+        return jsonResponse(
+          writeSessions(value === undefined ? [] : [value]),
+          buildQueryMetaHeaders(meta),
+        );
       });
     },
   },
@@ -116,12 +127,15 @@ export const sessionRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of sessions" },
     handle(call, context) {
-      const options = readOptions(call, context);
-      rejectNamespace(call);
+      const options = parseReadOptions(call, context);
+      rejectNamespaceParam(call);
       const node = requirePathParam(call, "Missing node name");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Session.Node", { node, options });
-        return jsonResponse(writeSessions(value), metaHeaders(meta));
+        const { value, meta } = await readFromBackend(call, context, "Session.Node", {
+          node,
+          options,
+        });
+        return jsonResponse(writeSessions(value), buildQueryMetaHeaders(meta));
       });
     },
   },
@@ -133,17 +147,17 @@ export const sessionRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of sessions" },
     handle(call, context) {
-      const options = readOptions(call, context);
-      rejectNamespace(call);
+      const options = parseReadOptions(call, context);
+      rejectNamespaceParam(call);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Session.List", { options });
-        return jsonResponse(writeSessions(value), metaHeaders(meta));
+        const { value, meta } = await readFromBackend(call, context, "Session.List", { options });
+        return jsonResponse(writeSessions(value), buildQueryMetaHeaders(meta));
       });
     },
   },
 ];
 
-function requirePathParam(call: Call, errorMessage: string): string {
+function requirePathParam(call: HttpApiRequest, errorMessage: string): string {
   if (call.rest === "") throw new BadRequestError(errorMessage);
   return call.name;
 }

@@ -1,10 +1,15 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { writeJson } from "../../../lib/util/json.ts";
 import type { ReadOptions } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
-import { getTargetDatacenter, writeOptions } from "../reads.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { getTargetDatacenter, parseWriteOptions } from "../reads.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
-import { bytesResponse, emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
+import {
+  buildQueryMetaHeaders,
+  bytesResponse,
+  emptyResponse,
+  jsonResponse,
+} from "../route-response.ts";
 
 const DC = queryParam("dc", "text", "The target datacenter. Defaults to the agent's datacenter");
 
@@ -23,7 +28,7 @@ export const snapshotRoutes: readonly Route[] = [
       const { chunks, meta } = await context.backend.saveSnapshot({
         options: snapshotOptions(call, context),
       });
-      return bytesResponse("application/x-gzip", { chunks }, metaHeaders(meta));
+      return bytesResponse("application/x-gzip", { chunks }, buildQueryMetaHeaders(meta));
     },
   },
   {
@@ -43,7 +48,7 @@ export const snapshotRoutes: readonly Route[] = [
       if (call.query.has("stale"))
         throw new KvorumError("internal", "stale not allowed for restore");
       const report = await context.backend.restoreSnapshot({
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
         body: call.stream,
       });
       return report === undefined
@@ -57,7 +62,7 @@ export const snapshotRoutes: readonly Route[] = [
  * Parses the read options for a snapshot. Unlike other reads, `stale` may be combined with
  * `consistent`, which is ignored.
  */
-function snapshotOptions(call: Call, context: RouteContext): ReadOptions {
+function snapshotOptions(call: HttpApiRequest, context: RouteContext): ReadOptions {
   return {
     datacenter: getTargetDatacenter(call, context),
     token: call.token,

@@ -1,6 +1,6 @@
 import { quoteJson } from "../../../lib/util/json.ts";
 import { writeStringList } from "../../../model/index.ts";
-import { getTargetDatacenter, readOptions } from "../reads.ts";
+import { getTargetDatacenter, parseReadOptions } from "../reads.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { jsonResponse } from "../route-response.ts";
 
@@ -17,7 +17,7 @@ export const statusRoutes: readonly Route[] = [
       200: "The address as an ip:port string, or an empty string if there is no leader",
     },
     async handle(call, context) {
-      readOptions(call, context); // Only validates the options.
+      parseReadOptions(call, context); // Only validates the options.
       return jsonResponse(
         quoteJson(
           await context.backend.call("Status.Leader", {
@@ -35,7 +35,7 @@ export const statusRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of ip:port" },
     async handle(call, context) {
-      readOptions(call, context); // Only validates the options.
+      parseReadOptions(call, context); // Only validates the options.
       return jsonResponse(
         writeStringList(
           await context.backend.call("Status.Peers", {

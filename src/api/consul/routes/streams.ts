@@ -6,7 +6,7 @@ import {
   record,
   type Schema,
   SchemaError,
-  text,
+  stringSchema,
 } from "../../../lib/util/schema.ts";
 import {
   createStreamTransport,
@@ -16,9 +16,9 @@ import {
   type StreamTransport,
   streamRequestSchema,
 } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
-import type { Call } from "../call.ts";
-import { WRITE_PARAMETERS, writeOptions } from "../reads.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { parseWriteOptions, WRITE_PARAMETERS } from "../reads.ts";
 import { pathParam, type Route } from "../route.ts";
 import { jsonResponse } from "../route-response.ts";
 
@@ -28,7 +28,7 @@ interface OperationBody {
 }
 
 const operationSchema = record<OperationBody>({
-  key: text,
+  key: stringSchema,
   frames: optional(list(jsonFrameSchema)),
 });
 
@@ -40,7 +40,7 @@ export const streamRoutes: readonly Route[] = [
     description:
       "Open a stream to a task, to run a command, attach, read logs or connect to a port",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody("`taskId`, `action` and optionally `container`"),
+    body: createJsonBodyRule("`taskId`, `action` and optionally `container`"),
     responses: {
       200: "The secret `key` to the stream",
       404: "The task does not exist",
@@ -48,7 +48,7 @@ export const streamRoutes: readonly Route[] = [
     async handle(call, context) {
       const key = await context.backend.call("Stream.Open", {
         request: decode(call, streamRequestSchema),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return jsonResponse(JSON.stringify({ key }));
     },
@@ -58,7 +58,7 @@ export const streamRoutes: readonly Route[] = [
     path: "/v1/workload/stream/*operation",
     description: "Use an open stream to a task",
     parameters: [pathParam("operation", "`send`, `receive`, `keep-alive` or `close`")],
-    body: jsonBody("`key`, and for `send` the `frames`, with their `data` in base64"),
+    body: createJsonBodyRule("`key`, and for `send` the `frames`, with their `data` in base64"),
     responses: {
       200: "`outcome` for `send`, `frames` and `isClosed` for `receive`, `isAlive` for `keep-alive`",
       403: "The key is unknown, or the stream has ended",
@@ -93,7 +93,7 @@ async function perform(
   }
 }
 
-function decode<T>({ body }: Call, schema: Schema<T>): T {
+function decode<T>({ body }: HttpApiRequest, schema: Schema<T>): T {
   const decodeValue = (value: JsonValue): T => {
     try {
       return schema(value, "request");

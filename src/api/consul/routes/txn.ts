@@ -1,12 +1,12 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { goQuoteBytes } from "../../../lib/util/go-quote.ts";
+import { quoteGoBytes } from "../../../lib/util/go-quote.ts";
 import { decodeTxn, type TxnOp, writeTxnErrors, writeTxnResults } from "../../../model/index.ts";
 import { decodeBody } from "../body.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
-import { READ_PARAMETERS, readBackend, readOptions, writeOptions } from "../reads.ts";
+import { parseReadOptions, parseWriteOptions, READ_PARAMETERS, readFromBackend } from "../reads.ts";
 import type { Route, RouteContext } from "../route.ts";
-import { jsonResponse, metaHeaders } from "../route-response.ts";
+import { buildQueryMetaHeaders, jsonResponse } from "../route-response.ts";
 import { requireUpgradedServers } from "../upgrade.ts";
 
 /** Maximum number of operations per transaction, as in Consul. */
@@ -38,16 +38,16 @@ export const txnRoutes: readonly Route[] = [
         (body) => decodeTxn(body, context.config.datacenter),
         "Failed to parse body: ",
       );
-      if (request.given > MAX_OPS)
+      if (request.requestedCount > MAX_OPS)
         throw new KvorumError(
           "too-large",
-          `Transaction contains too many operations (${request.given} > ${MAX_OPS})`,
+          `Transaction contains too many operations (${request.requestedCount} > ${MAX_OPS})`,
         );
       for (const op of request.ops) rejectLargeValue(op, context);
       const feature = request.ops.map(getNewerFeature).find((name) => name !== undefined);
       if (feature !== undefined) await requireUpgradedServers(call, context, feature);
       if (request.writes) {
-        const options = writeOptions(call, context);
+        const options = parseWriteOptions(call, context);
         const { results, errors } = await context.backend.call("Txn.Apply", {
           ops: request.ops,
           options,
@@ -60,8 +60,8 @@ export const txnRoutes: readonly Route[] = [
           options,
         );
       }
-      const options = { ...readOptions(call, context), minIndex: 0 };
-      const { value, meta } = await readBackend(call, context, "Txn.Read", {
+      const options = { ...parseReadOptions(call, context), minIndex: 0 };
+      const { value, meta } = await readFromBackend(call, context, "Txn.Read", {
         ops: request.ops,
         options,
       });
@@ -69,7 +69,7 @@ export const txnRoutes: readonly Route[] = [
       // Transactions do not support blocking, so the index header is omitted.
       return jsonResponse(
         formatTxnResponse(value.results, value.errors, metaFields),
-        metaHeaders(meta).slice(2),
+        buildQueryMetaHeaders(meta).slice(2),
         value.errors.length > 0 ? 409 : 200,
       );
     },
@@ -102,7 +102,7 @@ function getOpNode(op: Exclude<TxnOp, { readonly kind: "kv" | "refused" }>): str
     case "check":
       return op.check.node;
     default:
-      return unreachable(op);
+      return assertNever(op);
   }
 }
 
@@ -127,6 +127,6 @@ function rejectLargeValue(op: TxnOp, context: RouteContext): void {
   if (size > limit)
     throw new KvorumError(
       "too-large",
-      `Value for key ${goQuoteBytes(op.op.key)} is too large (${size} > ${limit} bytes)`,
+      `Value for key ${quoteGoBytes(op.op.key)} is too large (${size} > ${limit} bytes)`,
     );
 }

@@ -4,8 +4,8 @@ import {
   MAX_USAGE_WINDOW_MS,
   USAGE_INTERVAL_MS,
 } from "../../../model/index.ts";
-import type { Call } from "../call.ts";
-import { parseDurationParamMs, writeOptions } from "../reads.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { parseDurationParamMs, parseWriteOptions } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 
@@ -27,7 +27,7 @@ export const usageRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The nodes. `usage` is null for a node without a recent sample" },
     async handle(call, context) {
-      const options = writeOptions(call, context);
+      const options = parseWriteOptions(call, context);
       return respond(await context.backend.call("Usage.Nodes", { options }));
     },
   },
@@ -41,7 +41,7 @@ export const usageRoutes: readonly Route[] = [
     async handle(call, context) {
       const services = await context.backend.call("Usage.Services", {
         namespace: call.query.get("namespace"),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return respond(services);
     },
@@ -63,7 +63,7 @@ export const usageRoutes: readonly Route[] = [
         service: call.query.get("service"),
         node: call.query.get("node"),
         namespace: call.query.get("namespace"),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return respond(tasks);
     },
@@ -82,7 +82,7 @@ export const usageRoutes: readonly Route[] = [
       const history = await context.backend.call("Usage.NodeHistory", {
         node: call.name,
         windowMs: parseWindowMs(call),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return respond(history ?? throwNotFound("Node", call.name));
     },
@@ -101,14 +101,14 @@ export const usageRoutes: readonly Route[] = [
       const history = await context.backend.call("Usage.ServiceHistory", {
         service: call.name,
         windowMs: parseWindowMs(call),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return respond(history ?? throwNotFound("Service", call.name));
     },
   },
 ];
 
-function parseWindowMs({ query }: Call): number {
+function parseWindowMs({ query }: HttpApiRequest): number {
   const text = query.get("window");
   if (text === "") return DEFAULT_USAGE_WINDOW_MS;
   const message = `Invalid "window": a duration from 5s to 1h, not "${text}"`;

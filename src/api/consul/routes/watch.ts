@@ -1,9 +1,9 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { Call } from "../call.ts";
-import { badRequest } from "../errors.ts";
+import type { HttpApiRequest } from "../call.ts";
+import { createBadRequestError } from "../errors.ts";
 import { MAX_RESUMABLE_WATCHES, MAX_WATCHES_PER_STREAM } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
-import { Query } from "../query.ts";
+import { QueryParams } from "../query.ts";
 import { resolveRequestTarget } from "../resolve.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { bytesResponse } from "../route-response.ts";
@@ -72,9 +72,10 @@ function isWatchable({ method, path, parameters }: Route): boolean {
   );
 }
 
-function parseWatches(call: Call, reads: RouteTable): readonly WatchSpec[] {
+function parseWatches(call: HttpApiRequest, reads: RouteTable): readonly WatchSpec[] {
   const names = call.query.all("on");
-  if (names.length === 0) throw badRequest("Missing on: a read to follow, such as on=kv/a");
+  if (names.length === 0)
+    throw createBadRequestError("Missing on: a read to follow, such as on=kv/a");
   if (names.length > MAX_WATCHES_PER_STREAM)
     throw new KvorumError(
       "bad-request",
@@ -86,16 +87,19 @@ function parseWatches(call: Call, reads: RouteTable): readonly WatchSpec[] {
     const url = `/v1/${name.replace(/^\/?(v1\/)?/, "")}`;
     const where = resolveRequestTarget(url, reads);
     const route = where.kind === "endpoint" ? where.endpoint.byMethod.get("GET") : undefined;
-    const query = where.kind === "endpoint" ? Query.parse(where.rawQuery) : undefined;
+    const query = where.kind === "endpoint" ? QueryParams.parse(where.rawQuery) : undefined;
     if (
       where.kind !== "endpoint" ||
       route === undefined ||
       query === undefined ||
       NON_BLOCKING_PATHS.some((path) => path.test(where.path))
     )
-      throw badRequest(`Cannot follow "${name}": the endpoint does not support blocking queries`);
+      throw createBadRequestError(
+        `Cannot follow "${name}": the endpoint does not support blocking queries`,
+      );
     const index = query.has("index") ? parseUint(query.get("index")) : 0n;
-    if (typeof index === "string") throw badRequest(`Cannot follow "${name}": Invalid index`);
+    if (typeof index === "string")
+      throw createBadRequestError(`Cannot follow "${name}": Invalid index`);
     return {
       name,
       url,

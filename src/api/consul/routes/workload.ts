@@ -2,17 +2,17 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { SchemaError } from "../../../lib/util/schema.ts";
 import { type ApplyRequest, applyRequestSchema, ControlError } from "../../../model/index.ts";
-import { decodeBody, jsonBody } from "../body.ts";
+import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { HTTP_STATUS_BY_ERROR_CODE } from "../errors.ts";
 import {
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
+  readFromBackend,
   WRITE_PARAMETERS,
-  writeOptions,
 } from "../reads.ts";
 import { NO_BODY, pathParam, type Route } from "../route.ts";
-import { jsonResponse, metaHeaders } from "../route-response.ts";
+import { buildQueryMetaHeaders, jsonResponse } from "../route-response.ts";
 
 /** Routes that read and change the workload model directly. */
 export const workloadRoutes: readonly Route[] = [
@@ -21,7 +21,7 @@ export const workloadRoutes: readonly Route[] = [
     path: "/v1/workload/apply",
     description: "Create, update and remove the objects of a project in one transaction",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody(
+    body: createJsonBodyRule(
       "The specs in `services`, `networks`, `secrets`, `configs`, `volumes` and `routes`, and optionally `namespace`, `owner`, `remove` and `dryRun`",
     ),
     responses: {
@@ -32,7 +32,7 @@ export const workloadRoutes: readonly Route[] = [
     async handle(call, context) {
       const result = await context.backend.call("Workload.Apply", {
         apply: decodeBody(call.body, decodeApplyRequest, "invalid JSON: "),
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       if ("value" in result) return jsonResponse(toJson(result.value));
       const { code } = new ControlError(result.error.code, result.error.message);
@@ -47,11 +47,11 @@ export const workloadRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of rows for each kind of object" },
     async handle(call, context) {
-      const { value, meta } = await readBackend(call, context, "Workload.List", {
+      const { value, meta } = await readFromBackend(call, context, "Workload.List", {
         namespace: call.name,
-        options: readOptions(call, context),
+        options: parseReadOptions(call, context),
       });
-      return jsonResponse(toJson(value), metaHeaders(meta));
+      return jsonResponse(toJson(value), buildQueryMetaHeaders(meta));
     },
   },
 ];

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from "node:http";
-import type { Engine } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
-import type { TimedEvent } from "./log.ts";
+import type { TimestampedEvent } from "./log.ts";
 import { formatEngineTimestamp } from "./time.ts";
 
 export interface EventQuery {
@@ -18,9 +18,9 @@ export interface EventQuery {
 
 /** Streams the local engine's events. Rejects with the engine's error, or with `unavailable`. */
 export async function* streamEngineEvents(
-  engine: Engine,
+  engine: DockerClient,
   { since, until, filters, signal }: EventQuery,
-): AsyncGenerator<TimedEvent> {
+): AsyncGenerator<TimestampedEvent> {
   const query = new URLSearchParams({
     since: formatEngineTimestamp(since),
     ...(until === undefined ? {} : { until: formatEngineTimestamp(until) }),

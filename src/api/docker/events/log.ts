@@ -4,7 +4,7 @@ import type { ClusterEvent } from "../../../model/index.ts";
 import { MAX_RETAINED_EVENTS } from "../limits.ts";
 
 /** An event with its Unix time in nanoseconds. */
-export interface TimedEvent {
+export interface TimestampedEvent {
   readonly event: JsonObject;
   readonly at: bigint;
 }
@@ -14,8 +14,8 @@ const NS_PER_MS = 1_000_000n;
 /** Retains recent cluster events and publishes new ones to subscribers. */
 export class EventLog {
   readonly #clock: Clock;
-  readonly #events: TimedEvent[] = [];
-  readonly #listeners = new Set<(timed: TimedEvent) => void>();
+  readonly #events: TimestampedEvent[] = [];
+  readonly #listeners = new Set<(timed: TimestampedEvent) => void>();
   #last = 0n;
 
   constructor(clock: Clock) {
@@ -45,11 +45,11 @@ export class EventLog {
   }
 
   /** Returns the retained events at or after `since`. */
-  from(since: bigint): TimedEvent[] {
+  from(since: bigint): TimestampedEvent[] {
     return this.#events.filter(({ at }) => at >= since);
   }
 
-  onEvent(listener: (timed: TimedEvent) => void): Disposable {
+  onEvent(listener: (timed: TimestampedEvent) => void): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }

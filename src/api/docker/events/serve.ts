@@ -2,14 +2,14 @@ import type { ServerResponse } from "node:http";
 import type { Clock } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { JsonSyntaxError, parseWholeJson } from "../../../lib/util/json-parse.ts";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
-import { apiHeaders } from "../response.ts";
+import { buildEngineApiHeaders } from "../response.ts";
 import type { EngineApiContext } from "../system-routes.ts";
 import { type EventQuery, streamEngineEvents } from "./engine-events.ts";
 import { matchesEventFilters } from "./filter.ts";
-import type { TimedEvent } from "./log.ts";
+import type { TimestampedEvent } from "./log.ts";
 import { parseEngineTimestamp } from "./time.ts";
 
 /**
@@ -44,9 +44,12 @@ export async function serveEvents(
     since === undefined
       ? []
       : await getPastEvents(context, { ...span, since, until: isOver ? until : now });
-  response.writeHead(200, { ...apiHeaders(serverInfo), "Content-Type": "application/json" });
+  response.writeHead(200, {
+    ...buildEngineApiHeaders(serverInfo),
+    "Content-Type": "application/json",
+  });
   response.flushHeaders();
-  const emit = ({ event, at }: TimedEvent): void => {
+  const emit = ({ event, at }: TimestampedEvent): void => {
     if (event["scope"] === "swarm" && !matchesEventFilters(event, wanted)) return;
     if (until !== undefined && at > until) return;
     response.write(`${writeJson(event)}\n`);
@@ -61,7 +64,7 @@ export async function serveEvents(
 async function getPastEvents(
   { engine, events }: EngineApiContext,
   span: EventQuery & { readonly until: bigint },
-): Promise<readonly TimedEvent[]> {
+): Promise<readonly TimestampedEvent[]> {
   const all = events.from(span.since).filter(({ at }) => at <= span.until);
   if (engine !== undefined)
     for await (const event of streamEngineEvents(engine.client, span)) all.push(event);
@@ -75,7 +78,7 @@ async function getPastEvents(
 async function streamLiveEvents(
   { engine, events, platform }: EngineApiContext,
   span: EventQuery,
-  emit: (event: TimedEvent) => void,
+  emit: (event: TimestampedEvent) => void,
 ): Promise<void> {
   for (const event of events.from(span.since)) emit(event);
   using _ours = events.onEvent(emit);
@@ -106,7 +109,7 @@ function waitUntil(clock: Clock, { until, signal }: EventQuery): Promise<void> {
 function parseFilters(text: string): JsonValue {
   if (text === "") return {};
   try {
-    return parseWholeJson(text);
+    return parseSingleJsonValue(text);
   } catch (error) {
     if (error instanceof JsonSyntaxError) throw new KvorumError("internal", error.message);
     throw error;

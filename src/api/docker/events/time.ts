@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { goQuote } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
 
 const NANOS = 1_000_000_000n;
 const DIGITS = 9;
@@ -12,7 +12,10 @@ export function parseEngineTimestamp(text: string | null): bigint | undefined {
   if (text === null || text === "") return undefined;
   const [, seconds, fraction = ""] = /^([+-]?\d+)(?:\.(\d{1,9}))?$/.exec(text) ?? [];
   if (seconds === undefined)
-    throw new KvorumError("internal", `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax`);
+    throw new KvorumError(
+      "internal",
+      `strconv.ParseInt: parsing ${quoteGoString(text)}: invalid syntax`,
+    );
   return BigInt(seconds) * NANOS + BigInt(fraction.padEnd(DIGITS, "0"));
 }
 

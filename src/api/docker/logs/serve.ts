@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { encodeDockerFrame } from "../../../lib/docker-client/index.ts";
-import { type Clock, goJsonTime } from "../../../lib/platform/index.ts";
+import { type Clock, formatGoJsonTime } from "../../../lib/platform/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
-import type { EngineResponse, LogLine, LogSource, TaskLogs } from "../../../model/index.ts";
+import type { EngineResponse, LogLine, LogSource, TaskLogEvent } from "../../../model/index.ts";
 import { getNotManagerReason } from "../cluster.ts";
 import type { SwarmNodeApi } from "../interfaces.ts";
-import { MAX_LOG_PREFIXES } from "../limits.ts";
+import { MAX_CACHED_LOG_PREFIXES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
-import { apiHeaders, engineApiError } from "../response.ts";
+import { buildEngineApiHeaders, createEngineApiError } from "../response.ts";
 import type { EngineApiContext } from "../system-routes.ts";
 import { type LogOptions, parseLogOptions } from "./options.ts";
 
@@ -20,7 +20,7 @@ const ERROR_STREAM = 3;
 
 const LOGS = /^\/(services|tasks)\/([^/]+)\/logs$/;
 
-export interface LogsCall {
+export interface DockerLogsRequest {
   readonly path: string;
   readonly query: string;
   readonly version: string;
@@ -37,13 +37,13 @@ export function isLogsRequest(method: string, path: string): boolean {
 export async function serveLogs(
   { port, platform }: EngineApiContext,
   response: ServerResponse,
-  { serverInfo, ...call }: LogsCall & { readonly serverInfo: ApiServerInfo },
+  { serverInfo, ...call }: DockerLogsRequest & { readonly serverInfo: ApiServerInfo },
 ): Promise<EngineResponse | undefined> {
   const disconnect = new AbortController();
   response.once("close", () => disconnect.abort());
   const logs = await readLogs(port, call, { signal: disconnect.signal, clock: platform.clock });
   if (!("chunks" in logs)) return logs;
-  response.writeHead(200, apiHeaders(serverInfo));
+  response.writeHead(200, buildEngineApiHeaders(serverInfo));
   response.flushHeaders();
   for await (const chunk of logs.chunks) {
     // If the client disconnects, the abort signal also ends the log stream.
@@ -60,11 +60,11 @@ export async function serveLogs(
  */
 export async function readLogs(
   port: SwarmNodeApi,
-  call: LogsCall,
+  call: DockerLogsRequest,
   { signal, clock }: { readonly signal: AbortSignal; readonly clock: Clock },
 ): Promise<EngineResponse | { readonly chunks: AsyncIterable<Buffer> }> {
   const why = getNotManagerReason(port.state());
-  if (why !== undefined) return engineApiError(503, why);
+  if (why !== undefined) return createEngineApiError(503, why);
   const options = parseLogOptions(new URLSearchParams(call.query));
   const [, table = "", id = ""] = LOGS.exec(call.path) ?? [];
   const get = (path: string, query = ""): Promise<EngineResponse> =>
@@ -105,7 +105,7 @@ interface LogFormat {
 }
 
 async function* formatLogs(
-  batches: AsyncIterable<TaskLogs>,
+  batches: AsyncIterable<TaskLogEvent>,
   { options, hasTerminal, writers, clock }: LogFormat,
 ): AsyncGenerator<Buffer> {
   const missing: string[] = [];
@@ -153,7 +153,7 @@ function lineBytes({ at, text }: LogLine, prefix: string, { timestamps }: LogOpt
 
 /** Formats a timestamp with nine decimals, so that lines align. */
 function formatFixedTime(at: number): string {
-  const [seconds = "", fraction = ""] = goJsonTime(at).replace(/Z$/, "").split(".");
+  const [seconds = "", fraction = ""] = formatGoJsonTime(at).replace(/Z$/, "").split(".");
   return `${seconds}.${fraction.padEnd(9, "0")}Z`;
 }
 
@@ -174,7 +174,7 @@ class LogPrefixCache {
     const task = await this.#task(taskId);
     const { NodeID = "", ServiceID = "" } = isJsonObject(task) ? task : {};
     const text = `com.docker.swarm.node.id=${NodeID},com.docker.swarm.service.id=${ServiceID},com.docker.swarm.task.id=${taskId} `;
-    if (this.#known.size >= MAX_LOG_PREFIXES) this.#known.clear();
+    if (this.#known.size >= MAX_CACHED_LOG_PREFIXES) this.#known.clear();
     this.#known.set(taskId, text);
     return text;
   }

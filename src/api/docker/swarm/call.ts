@@ -2,16 +2,16 @@ import type { JsonValue } from "../../../lib/util/json.ts";
 import type {
   ControlMethod,
   ControlRequest,
-  ControlValue,
+  ControlResponseValue,
   EngineRequest,
   EngineResponse,
 } from "../../../model/index.ts";
-import type { Autoscaler, NodePorts } from "../../../orchestrator/index.ts";
-import { badRequest } from "../../../orchestrator/index.ts";
+import type { Autoscaler, PublishedPortStatusSource } from "../../../orchestrator/index.ts";
+import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { MAX_WARNINGS } from "./limits.ts";
-import type { TaskCounts } from "./services/task-counts.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { MAX_UNKNOWN_FIELD_WARNINGS } from "./limits.ts";
+import type { ServiceTaskCounter } from "./services/task-counts.ts";
 import { decodeGoJson, type GoSchema } from "./shapes/go-schema.ts";
 
 /** A request that has been matched to a route. */
@@ -23,26 +23,26 @@ export interface RoutedRequest {
 }
 
 /** The context of a read, which runs on the leader. */
-export interface ReadContext extends RoutedRequest {
+export interface SwarmReadContext extends RoutedRequest {
   readonly context: OrchestratorContext;
   /** Snapshot of all objects at the start of the request. */
-  readonly view: SwarmView;
-  readonly ports: NodePorts;
+  readonly view: SwarmStateView;
+  readonly ports: PublishedPortStatusSource;
   readonly autoscaler?: Pick<Autoscaler, "explain">;
-  readonly taskCounts: TaskCounts;
+  readonly taskCounts: ServiceTaskCounter;
 }
 
 /** The context of a write, which can run on any agent. */
-export interface WriteContext extends RoutedRequest {
+export interface SwarmWriteContext extends RoutedRequest {
   /** Calls the leader. Throws `ControlError` if it rejects the request. */
   readonly control: <M extends ControlMethod>(
     method: M,
     request: ControlRequest<M>,
-  ) => Promise<ControlValue<M>>;
+  ) => Promise<ControlResponseValue<M>>;
 }
 
-export type ReadHandler = (call: ReadContext) => EngineResponse | Promise<EngineResponse>;
-export type WriteHandler = (call: WriteContext) => Promise<EngineResponse>;
+export type SwarmReadHandler = (call: SwarmReadContext) => EngineResponse | Promise<EngineResponse>;
+export type SwarmWriteHandler = (call: SwarmWriteContext) => Promise<EngineResponse>;
 
 /**
  * Decodes the request body and returns a warning for each unknown field that has a value, such as a
@@ -52,16 +52,19 @@ export function decodeBodyWithWarnings<T>(
   { request }: RoutedRequest,
   schema: GoSchema<T>,
 ): { readonly value: T; readonly warnings: readonly string[] } {
-  if (request.body === undefined) throw badRequest("got EOF while reading request body");
+  if (request.body === undefined) throw createBadRequestError("got EOF while reading request body");
   const { value, unknown } = decodeGoJson(schema, request.body as JsonValue);
   const warnings = unknown
-    .slice(0, MAX_WARNINGS)
+    .slice(0, MAX_UNKNOWN_FIELD_WARNINGS)
     .map((path) => `Unknown field ${path} was ignored`);
   return {
     value,
     warnings:
-      unknown.length > MAX_WARNINGS
-        ? [...warnings, `${unknown.length - MAX_WARNINGS} more unknown fields were ignored`]
+      unknown.length > MAX_UNKNOWN_FIELD_WARNINGS
+        ? [
+            ...warnings,
+            `${unknown.length - MAX_UNKNOWN_FIELD_WARNINGS} more unknown fields were ignored`,
+          ]
         : warnings,
   };
 }

@@ -1,20 +1,20 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
-  type Backend,
-  type ControlCaller,
   type ControlResult,
+  type ControlRpcClient,
   type EngineRequest,
   type EngineResponse,
   type MethodRequest,
+  type RpcBackend,
   unwrapControlResult,
   type WriteOptions,
 } from "../../../model/index.ts";
 import type { EngineAdapterFactory } from "../../../orchestrator/index.ts";
 import { buildResponse } from "./call.ts";
-import { toRejectionResponse } from "./errors.ts";
+import { toDockerErrorResponse } from "./errors.ts";
 import { findRoute, READ_ROUTES, WRITE_ROUTES } from "./routes.ts";
-import { usesNewerFields } from "./services/input.ts";
-import { TaskCounts } from "./services/task-counts.ts";
+import { requiresNewerApiVersion } from "./services/input.ts";
+import { ServiceTaskCounter } from "./services/task-counts.ts";
 
 const UPGRADE_REQUIRED =
   "The service uses options that older managers would ignore: upgrade all managers first";
@@ -25,14 +25,14 @@ const UPGRADE_REQUIRED =
  * its store.
  */
 export async function sendSwarmRequest(
-  backend: Backend,
+  backend: RpcBackend,
   request: EngineRequest,
   options: WriteOptions,
 ): Promise<EngineResponse> {
   if (request.method === "GET") return backend.call("Swarm.Request", { request, options });
   // The casts are needed because TypeScript cannot match the control method types to the RPC method
   // types when the method name is generic.
-  const call: ControlCaller = async (method, fields) =>
+  const call: ControlRpcClient = async (method, fields) =>
     (await backend.call(method, { ...fields, options } as MethodRequest<
       typeof method
     >)) as ControlResult<never>;
@@ -42,7 +42,7 @@ export async function sendSwarmRequest(
     // A `not-found` error means that an older server does not implement the method. It cannot mean
     // a missing object, because the RPC reports missing objects in its result.
     if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
-    if (usesNewerFields(request)) return buildResponse(503, { message: UPGRADE_REQUIRED });
+    if (requiresNewerApiVersion(request)) return buildResponse(503, { message: UPGRADE_REQUIRED });
     return backend.call("Swarm.Request", { request, options });
   }
 }
@@ -51,7 +51,7 @@ export async function sendSwarmRequest(
  * Creates the leader's handler for read requests, and for write requests that older agents forward.
  */
 export const createEngineAdapter: EngineAdapterFactory = ({ control, ...leader }) => {
-  const taskCounts = new TaskCounts();
+  const taskCounts = new ServiceTaskCounter();
   return async (request, checkHost) => {
     if (request.method !== "GET")
       return handleWrite(request, (method, fields) => control(method, fields, checkHost));
@@ -59,12 +59,15 @@ export const createEngineAdapter: EngineAdapterFactory = ({ control, ...leader }
       const { handler, ...route } = findRoute(READ_ROUTES, request);
       return await handler({ ...route, ...leader, taskCounts, view: leader.context.view() });
     } catch (error) {
-      return toRejectionResponse(error);
+      return toDockerErrorResponse(error);
     }
   };
 };
 
-async function handleWrite(request: EngineRequest, call: ControlCaller): Promise<EngineResponse> {
+async function handleWrite(
+  request: EngineRequest,
+  call: ControlRpcClient,
+): Promise<EngineResponse> {
   try {
     const { handler, ...route } = findRoute(WRITE_ROUTES, request);
     return await handler({
@@ -72,6 +75,6 @@ async function handleWrite(request: EngineRequest, call: ControlCaller): Promise
       control: async (method, fields) => unwrapControlResult(await call(method, fields)),
     });
   } catch (error) {
-    return toRejectionResponse(error);
+    return toDockerErrorResponse(error);
   }
 }

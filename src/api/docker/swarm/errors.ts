@@ -14,7 +14,8 @@ export class SwarmApiError extends Error {
 }
 
 /** Creates a 500 error, which Docker returns for unclassified errors. */
-export const internalError = (message: string): SwarmApiError => new SwarmApiError(500, message);
+export const createInternalServerError = (message: string): SwarmApiError =>
+  new SwarmApiError(500, message);
 
 /**
  * Maps each error code to Docker's HTTP status and, for errors that originate in SwarmKit, to the
@@ -40,7 +41,7 @@ const DOCKER_ERRORS: Readonly<Record<ControlErrorCode, readonly [status: number,
   };
 
 /** Converts a rejected request to Docker's error response. Rethrows any other error. */
-export function toRejectionResponse(error: unknown): EngineResponse {
+export function toDockerErrorResponse(error: unknown): EngineResponse {
   if (error instanceof SwarmApiError)
     return { status: error.status, body: { message: error.message } };
   if (!(error instanceof ControlError)) throw error;

@@ -1,34 +1,38 @@
 import type { ConfigRow, EngineResponse, SecretRow, SecretSpec } from "../../../model/index.ts";
-import { badRequest, findData, listRows } from "../../../orchestrator/index.ts";
+import {
+  createBadRequestError,
+  findSecretOrConfig,
+  listRows,
+} from "../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "./api-version.ts";
-import type { WriteContext, WriteHandler } from "./call.ts";
+import type { SwarmWriteContext, SwarmWriteHandler } from "./call.ts";
 import {
   buildResponse,
   buildUpdateResponse,
   decodeBodyWithWarnings,
   NO_CONTENT,
-  type ReadHandler,
+  type SwarmReadHandler,
 } from "./call.ts";
-import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
+import { matchesFilter, matchesLabelFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
 import { serializeObjectMeta } from "./json/common.ts";
-import { type Decoded, selectKnownFields } from "./shapes/go-schema.ts";
-import { configSpec, secretSpec } from "./shapes/objects.ts";
+import { type InferGoSchemaType, selectKnownFields } from "./shapes/go-schema.ts";
+import { configSpecGoSchema, secretSpecGoSchema } from "./shapes/objects.ts";
 
-const SCHEMAS = { secret: secretSpec, config: configSpec } as const;
+const SCHEMAS = { secret: secretSpecGoSchema, config: configSpecGoSchema } as const;
 const METHOD_PREFIXES = { secret: "Secret", config: "Config" } as const;
 type DataKind = keyof typeof SCHEMAS;
-type InputSpec = Decoded<typeof secretSpec>;
+type InputSpec = InferGoSchemaType<typeof secretSpecGoSchema>;
 type Row = SecretRow | ConfigRow;
 
 const IMMUTABLE_FIELDS = ["Driver", "Templating"] as const;
 const FILTERS = ["names", "name", "id", "label"];
 
 export interface SecretConfigHandlers {
-  readonly list: ReadHandler;
-  readonly create: WriteHandler;
-  readonly inspect: ReadHandler;
-  readonly update: WriteHandler;
-  readonly remove: WriteHandler;
+  readonly list: SwarmReadHandler;
+  readonly create: SwarmWriteHandler;
+  readonly inspect: SwarmReadHandler;
+  readonly update: SwarmWriteHandler;
+  readonly remove: SwarmWriteHandler;
 }
 
 /** Creates the handlers for `/secrets` or `/configs`. */
@@ -47,14 +51,16 @@ export function createSecretConfigHandlers(kind: DataKind): SecretConfigHandlers
             : matchesPrefixFilter(filters, name, name === "id" ? id : spec.Name),
         );
       const rows = listRows<Row>(call.view[table]).filter(
-        (row) => isVisible(row) && named(row) && hasLabels(filters, "label", row.spec.Labels),
+        (row) =>
+          isVisible(row) && named(row) && matchesLabelFilter(filters, "label", row.spec.Labels),
       );
       return buildResponse(
         200,
         rows.map((row) => fileJson(kind, row)),
       );
     },
-    inspect: ({ view, id }) => buildResponse(200, fileJson(kind, findData(view, kind, id))),
+    inspect: ({ view, id }) =>
+      buildResponse(200, fileJson(kind, findSecretOrConfig(view, kind, id))),
     create: (call) => create(call, kind),
     update: (call) => update(call, kind),
     remove: async ({ control, id }) => {
@@ -64,14 +70,14 @@ export function createSecretConfigHandlers(kind: DataKind): SecretConfigHandlers
   };
 }
 
-async function create(call: WriteContext, kind: DataKind): Promise<EngineResponse> {
+async function create(call: SwarmWriteContext, kind: DataKind): Promise<EngineResponse> {
   const { version } = call.request;
   const { value: input, warnings: unknown } = decodeBodyWithWarnings<InputSpec>(
     call,
     SCHEMAS[kind],
   );
   if (input.Templating !== undefined && isOlderApiVersion(version, "1.37"))
-    throw badRequest(
+    throw createBadRequestError(
       `${kind} templating is not supported on the specified API version: ${version}`,
     );
   const { id } = await call.control(`${METHOD_PREFIXES[kind]}.Create`, {
@@ -82,11 +88,11 @@ async function create(call: WriteContext, kind: DataKind): Promise<EngineRespons
   return buildResponse(201, { ID: id, ...(Warnings.length > 0 && { Warnings }) });
 }
 
-async function update(call: WriteContext, kind: DataKind): Promise<EngineResponse> {
+async function update(call: SwarmWriteContext, kind: DataKind): Promise<EngineResponse> {
   const { value: input, warnings } = decodeBodyWithWarnings<InputSpec>(call, SCHEMAS[kind]);
   const { Name = "", Data, Labels } = input;
   const version = call.query.get("version") ?? "";
-  if (!/^\d{1,20}$/.test(version)) throw badRequest(`invalid ${kind} version`);
+  if (!/^\d{1,20}$/.test(version)) throw createBadRequestError(`invalid ${kind} version`);
   await call.control(`${METHOD_PREFIXES[kind]}.Update`, {
     target: call.id,
     version: Number(version),
@@ -119,6 +125,6 @@ function isVisible({ spec }: Row): boolean {
 
 /** Serializes a secret or config. Secret data is never included. */
 function fileJson(kind: DataKind, row: Row): Readonly<Record<string, unknown>> {
-  const { Data, ...spec } = selectKnownFields(secretSpec, row.spec);
+  const { Data, ...spec } = selectKnownFields(secretSpecGoSchema, row.spec);
   return { ...serializeObjectMeta(row), Spec: kind === "config" ? { ...spec, Data } : spec };
 }

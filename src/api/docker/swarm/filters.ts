@@ -1,7 +1,7 @@
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
-import { JsonSyntaxError, parseWholeJson } from "../../../lib/util/json-parse.ts";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { Labels } from "../../../model/index.ts";
-import { badRequest } from "../../../orchestrator/index.ts";
+import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { RoutedRequest } from "./call.ts";
 import { SwarmApiError } from "./errors.ts";
 
@@ -9,7 +9,7 @@ import { SwarmApiError } from "./errors.ts";
  * The parsed `?filters=` parameter: accepted values by filter name. A missing filter matches
  * everything.
  */
-export type Filters = ReadonlyMap<string, readonly string[]>;
+export type DockerListFilters = ReadonlyMap<string, readonly string[]>;
 
 /**
  * Parses `?filters=`, either `{"name":["a"]}` or the older `{"name":{"a":true}}`. Malformed input
@@ -20,14 +20,14 @@ export function parseFilters(
   { query }: Pick<RoutedRequest, "query">,
   known: readonly string[],
   status = 500,
-): Filters {
+): DockerListFilters {
   const filters = decodeFilters(query.get("filters") ?? "", status);
   for (const name of filters.keys())
-    if (!known.includes(name)) throw badRequest(`Invalid filter '${name}'`);
+    if (!known.includes(name)) throw createBadRequestError(`Invalid filter '${name}'`);
   return filters;
 }
 
-function decodeFilters(text: string, status: number): Filters {
+function decodeFilters(text: string, status: number): DockerListFilters {
   if (text === "") return new Map();
   const typeError = (what: JsonValue, type: string): SwarmApiError =>
     new SwarmApiError(
@@ -54,7 +54,7 @@ function decodeFilters(text: string, status: number): Filters {
 
 function parseFilterJson(text: string, status: number): JsonValue {
   try {
-    return parseWholeJson(text);
+    return parseSingleJsonValue(text);
   } catch (error) {
     if (error instanceof JsonSyntaxError) throw new SwarmApiError(status, error.message);
     throw error;
@@ -71,23 +71,32 @@ function getJsonTypeName(value: JsonValue): string {
         : typeof value;
 }
 
-const wanted = (filters: Filters, name: string): readonly string[] => filters.get(name) ?? [];
+const wanted = (filters: DockerListFilters, name: string): readonly string[] =>
+  filters.get(name) ?? [];
 
 /**
  * Returns whether the value equals one of the filter's values. An empty filter matches everything.
  */
-export function matchesFilter(filters: Filters, name: string, value: string): boolean {
+export function matchesFilter(filters: DockerListFilters, name: string, value: string): boolean {
   const all = wanted(filters, name);
   return all.length === 0 || all.includes(value);
 }
 
-export function matchesPrefixFilter(filters: Filters, name: string, value: string): boolean {
+export function matchesPrefixFilter(
+  filters: DockerListFilters,
+  name: string,
+  value: string,
+): boolean {
   const all = wanted(filters, name);
   return all.length === 0 || all.some((one) => value.startsWith(one));
 }
 
 /** Returns whether the labels match every `key` or `key=value` in the filter. */
-export function hasLabels(filters: Filters, name: string, labels: Labels): boolean {
+export function matchesLabelFilter(
+  filters: DockerListFilters,
+  name: string,
+  labels: Labels,
+): boolean {
   return wanted(filters, name).every((one) => {
     const [key = "", ...value] = one.split("=");
     return (

@@ -1,24 +1,26 @@
 import { type JsonValue, writeLargeJson } from "../../../lib/util/json.ts";
 import type { EngineResponse } from "../../../model/index.ts";
 import { TimeSlicer } from "../../../orchestrator/index.ts";
-import { buildResponse, type ReadContext } from "./call.ts";
-import { LIST_CHUNK_ROWS } from "./limits.ts";
+import { buildResponse, type SwarmReadContext } from "./call.ts";
+import { LIST_SERIALIZATION_BATCH_SIZE } from "./limits.ts";
 
 /**
  * Responds with the rows for which `show` returns a value. Yields to the event loop regularly,
  * because serializing 100,000 rows takes seconds and the leader must keep sending heartbeats.
  */
 export async function respondWithList<Row>(
-  { context, request }: ReadContext,
+  { context, request }: SwarmReadContext,
   rows: readonly Row[],
   show: (row: Row) => object | undefined,
 ): Promise<EngineResponse> {
   const slices = new TimeSlicer(context.platform.clock);
-  const encodes = request.acceptsBytes === true && rows.length > LIST_CHUNK_ROWS;
+  const encodes = request.acceptsBytes === true && rows.length > LIST_SERIALIZATION_BATCH_SIZE;
   const items: object[] = [];
   const chunks: Buffer[] = [];
-  for (let at = 0; at < rows.length; at += LIST_CHUNK_ROWS) {
-    const shown = rows.slice(at, at + LIST_CHUNK_ROWS).flatMap((row) => show(row) ?? []);
+  for (let at = 0; at < rows.length; at += LIST_SERIALIZATION_BATCH_SIZE) {
+    const shown = rows
+      .slice(at, at + LIST_SERIALIZATION_BATCH_SIZE)
+      .flatMap((row) => show(row) ?? []);
     if (!encodes) items.push(...shown);
     else if (shown.length > 0)
       chunks.push(

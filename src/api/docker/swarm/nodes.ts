@@ -1,32 +1,32 @@
 import { listMissingCapabilities, type NodeRow, type NodeSpec } from "../../../model/index.ts";
 import {
-  badRequest,
+  createBadRequestError,
   findNode,
-  getManagers,
+  getManagerMembership,
   getNodeHostname,
   listRows,
 } from "../../../orchestrator/index.ts";
-import type { WriteHandler } from "./call.ts";
+import type { SwarmWriteHandler } from "./call.ts";
 import {
   buildResponse,
   buildUpdateResponse,
   decodeBodyWithWarnings,
   EMPTY_OK_RESPONSE,
-  type ReadContext,
-  type ReadHandler,
+  type SwarmReadContext,
+  type SwarmReadHandler,
 } from "./call.ts";
-import { internalError } from "./errors.ts";
+import { createInternalServerError } from "./errors.ts";
 import {
-  type Filters,
-  hasLabels,
+  type DockerListFilters,
   matchesFilter,
+  matchesLabelFilter,
   matchesPrefixFilter,
   parseFilters,
 } from "./filters.ts";
 import { serializeNode } from "./json/node.ts";
 import { respondWithList } from "./list.ts";
-import { parseLenientFlag, parseVersionParam } from "./query.ts";
-import { nodeSpec } from "./shapes/objects.ts";
+import { parseLenientBoolParam, parseVersionParam } from "./query.ts";
+import { nodeSpecGoSchema } from "./shapes/objects.ts";
 import { serializeTlsInfo } from "./swarm.ts";
 
 const FILTERS = ["name", "id", "label", "node.label", "role", "membership"];
@@ -37,7 +37,7 @@ const AVAILABILITIES = ["active", "pause", "drain"] as const;
  * Handles `GET /nodes`. The Kvorum-specific parameter `capabilities=1` adds `MissingCapabilities`
  * to each node.
  */
-export const listNodes: ReadHandler = async (call) => {
+export const listNodes: SwarmReadHandler = async (call) => {
   const filters = new Map(parseFilters(call, FILTERS));
   filters.set("role", parseEnumFilter(filters, "role", ROLES));
   filters.set("membership", parseEnumFilter(filters, "membership", ["pending", "accepted"]));
@@ -45,13 +45,13 @@ export const listNodes: ReadHandler = async (call) => {
     (node) =>
       matchesPrefixFilter(filters, "name", getNodeHostname(node)) &&
       matchesPrefixFilter(filters, "id", node.id) &&
-      hasLabels(filters, "label", node.description?.Engine.Labels ?? {}) &&
-      hasLabels(filters, "node.label", node.spec.Labels) &&
+      matchesLabelFilter(filters, "label", node.description?.Engine.Labels ?? {}) &&
+      matchesLabelFilter(filters, "node.label", node.spec.Labels) &&
       matchesFilter(filters, "role", node.spec.Role) &&
       matchesFilter(filters, "membership", "accepted"),
   );
-  const nodeContext = { tls: await getTlsInfo(call), managers: getManagers(call.context) };
-  if (!parseLenientFlag(call, "capabilities"))
+  const nodeContext = { tls: await getTlsInfo(call), managers: getManagerMembership(call.context) };
+  if (!parseLenientBoolParam(call, "capabilities"))
     return respondWithList(call, nodes, (node) => serializeNode(node, nodeContext));
   return respondWithList(call, nodes, (node) => ({
     ...serializeNode(node, nodeContext),
@@ -65,37 +65,37 @@ function missingCapabilitiesJson(node: NodeRow): readonly object[] {
 
 async function getTlsInfo({
   view: { cluster },
-}: ReadContext): Promise<Readonly<Record<string, string>>> {
+}: SwarmReadContext): Promise<Readonly<Record<string, string>>> {
   return cluster === undefined ? {} : serializeTlsInfo(cluster.authority.certificate);
 }
 
 /** Returns a filter's values in lower case. Rejects unknown values and ignores empty ones. */
 function parseEnumFilter(
-  filters: Filters,
+  filters: DockerListFilters,
   name: string,
   known: readonly string[],
 ): readonly string[] {
   return (filters.get(name) ?? []).flatMap((text) => {
     const word = text.toLowerCase();
     if (word !== "" && !known.includes(word))
-      throw internalError(`Invalid ${name} filter: '${text}'`);
+      throw createInternalServerError(`Invalid ${name} filter: '${text}'`);
     return word === "" ? [] : [word];
   });
 }
 
 /** `GET /nodes/{id}` */
-export const inspectNode: ReadHandler = async (call) =>
+export const inspectNode: SwarmReadHandler = async (call) =>
   buildResponse(
     200,
     serializeNode(findNode(call.view, call.id), {
       tls: await getTlsInfo(call),
-      managers: getManagers(call.context),
+      managers: getManagerMembership(call.context),
     }),
   );
 
 /** `POST /nodes/{id}/update` */
-export const updateNode: WriteHandler = async (call) => {
-  const { value: input, warnings } = decodeBodyWithWarnings(call, nodeSpec);
+export const updateNode: SwarmWriteHandler = async (call) => {
+  const { value: input, warnings } = decodeBodyWithWarnings(call, nodeSpecGoSchema);
   const version = parseVersionParam(call, "node");
   const spec: NodeSpec = {
     ...input,
@@ -112,12 +112,16 @@ function parseEnum<W extends string>(
   what: string,
 ): W {
   const word = words.find((known) => known === input?.toLowerCase());
-  if (word === undefined) throw badRequest(`invalid ${what}: ${JSON.stringify(input ?? "")}`);
+  if (word === undefined)
+    throw createBadRequestError(`invalid ${what}: ${JSON.stringify(input ?? "")}`);
   return word;
 }
 
 /** `DELETE /nodes/{id}` */
-export const removeNode: WriteHandler = async (call) => {
-  await call.control("Node.Remove", { target: call.id, force: parseLenientFlag(call, "force") });
+export const removeNode: SwarmWriteHandler = async (call) => {
+  await call.control("Node.Remove", {
+    target: call.id,
+    force: parseLenientBoolParam(call, "force"),
+  });
   return EMPTY_OK_RESPONSE;
 };

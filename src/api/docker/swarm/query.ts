@@ -1,5 +1,5 @@
-import { goQuote } from "../../../lib/util/go-quote.ts";
-import { badRequest } from "../../../orchestrator/index.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { RoutedRequest } from "./call.ts";
 
 const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
@@ -14,17 +14,17 @@ export function parseBool(text: string): boolean | undefined {
  * Parses a lenient boolean parameter: any value except empty, `0`, `no`, `false` and `none` is
  * true.
  */
-export function parseLenientFlag({ query }: RoutedRequest, name: string): boolean {
+export function parseLenientBoolParam({ query }: RoutedRequest, name: string): boolean {
   return !["", "0", "no", "false", "none"].includes((query.get(name) ?? "").trim().toLowerCase());
 }
 
 /** Parses a boolean parameter with `parseBool`. A missing parameter is false. */
-export function parseStrictFlag({ query }: RoutedRequest, name: string): boolean {
+export function parseStrictBoolParam({ query }: RoutedRequest, name: string): boolean {
   const text = query.get(name) ?? "";
   const value = text === "" ? false : parseBool(text);
   if (value === undefined)
-    throw badRequest(
-      `invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`,
+    throw createBadRequestError(
+      `invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax`,
     );
   return value;
 }
@@ -41,8 +41,8 @@ export function parseVersionParam({ query }: RoutedRequest, what: string): numbe
       : undefined
     : "invalid syntax";
   if (problem !== undefined)
-    throw badRequest(
-      `invalid ${what} version '${text}': strconv.ParseUint: parsing ${goQuote(text)}: ${problem}`,
+    throw createBadRequestError(
+      `invalid ${what} version '${text}': strconv.ParseUint: parsing ${quoteGoString(text)}: ${problem}`,
     );
   return Number(text);
 }

@@ -1,22 +1,28 @@
 import type { EngineRequest } from "../../../model/index.ts";
-import { notFound } from "../../../orchestrator/index.ts";
-import type { ReadHandler, RoutedRequest, WriteHandler } from "./call.ts";
-import { internalError } from "./errors.ts";
+import { createNotFoundError } from "../../../orchestrator/index.ts";
+import type { RoutedRequest, SwarmReadHandler, SwarmWriteHandler } from "./call.ts";
+import { createInternalServerError } from "./errors.ts";
 import { createSecretConfigHandlers } from "./files.ts";
 import { inspectNetwork, listNetworks } from "./networks/read.ts";
 import { createNetwork, pruneNetworks, removeNetwork } from "./networks/write.ts";
 import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
 import { previewRebalance, startRebalance } from "./rebalance.ts";
 import { getServiceDetails } from "./services/details.ts";
-import { inspectService, listServices, listVersions } from "./services/read.ts";
+import { inspectService, listServices, listServiceVersions } from "./services/read.ts";
 import {
   createService,
   promoteServiceUpdate,
-  releaseSlots,
   removeService,
+  unbindSlotsFromNodes,
   updateService,
 } from "./services/write.ts";
-import { getClusterInfo, getUnlockKey, inspectSwarm, restrictSwarm, updateSwarm } from "./swarm.ts";
+import {
+  getClusterInfo,
+  getUnlockKey,
+  inspectSwarm,
+  setRestrictedAdminMode,
+  updateSwarm,
+} from "./swarm.ts";
 import { inspectTask, listTasks } from "./tasks.ts";
 import { handleExplainRequest } from "./why.ts";
 
@@ -24,7 +30,7 @@ const secrets = createSecretConfigHandlers("secret");
 const configs = createSecretConfigHandlers("config");
 
 /** Handlers by route. `*` matches an object name or ID. */
-export const READ_ROUTES: Readonly<Record<string, ReadHandler>> = {
+export const READ_ROUTES: Readonly<Record<string, SwarmReadHandler>> = {
   "GET /info": getClusterInfo,
   "GET /swarm": inspectSwarm,
   "GET /swarm/unlockkey": getUnlockKey,
@@ -40,13 +46,13 @@ export const READ_ROUTES: Readonly<Record<string, ReadHandler>> = {
   "GET /configs/*": configs.inspect,
   "GET /networks": listNetworks,
   "GET /networks/*": inspectNetwork,
-  "GET /services/*/versions": listVersions,
+  "GET /services/*/versions": listServiceVersions,
   "GET /services/*/details": getServiceDetails,
   "GET /swarm/why": handleExplainRequest,
   "GET /swarm/rebalance": previewRebalance,
 };
 
-export const WRITE_ROUTES: Readonly<Record<string, WriteHandler>> = {
+export const WRITE_ROUTES: Readonly<Record<string, SwarmWriteHandler>> = {
   "POST /swarm/update": updateSwarm,
   "POST /services/create": createService,
   "POST /services/*/update": updateService,
@@ -63,8 +69,8 @@ export const WRITE_ROUTES: Readonly<Record<string, WriteHandler>> = {
   "POST /networks/prune": pruneNetworks,
   "DELETE /networks/*": removeNetwork,
   "POST /services/*/promote": promoteServiceUpdate,
-  "POST /services/*/release": releaseSlots,
-  "POST /swarm/restrict": restrictSwarm,
+  "POST /services/*/release": unbindSlotsFromNodes,
+  "POST /swarm/restrict": setRestrictedAdminMode,
   "POST /swarm/rebalance": startRebalance,
 };
 
@@ -79,11 +85,11 @@ export function findRoute<Handler>(
   if (exact !== undefined) return { handler: exact, request, query, id: "" };
   const [, table = "", id = "", ...rest] = path.split("/");
   const handler = id === "" ? undefined : routes[`${method} /${[table, "*", ...rest].join("/")}`];
-  if (handler === undefined) throw notFound("page not found");
+  if (handler === undefined) throw createNotFoundError("page not found");
   try {
     return { handler, request, query, id: decodeURIComponent(id) };
   } catch {
     // Malformed percent-encoding.
-    throw internalError(`invalid URL escape in ${id}`);
+    throw createInternalServerError(`invalid URL escape in ${id}`);
   }
 }

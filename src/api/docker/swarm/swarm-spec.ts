@@ -1,10 +1,10 @@
 import type { SwarmSpec } from "../../../model/index.ts";
 import { ControlError } from "../../../model/index.ts";
-import { badRequest, DEFAULT_SWARM_SPEC } from "../../../orchestrator/index.ts";
-import type { Decoded } from "./shapes/go-schema.ts";
-import type { swarmUpdate } from "./shapes/objects.ts";
+import { createBadRequestError, DEFAULT_SWARM_SPEC } from "../../../orchestrator/index.ts";
+import type { InferGoSchemaType } from "./shapes/go-schema.ts";
+import type { swarmSpecUpdateSchema } from "./shapes/objects.ts";
 
-type SwarmSpecInput = Decoded<typeof swarmUpdate>;
+type SwarmSpecInput = InferGoSchemaType<typeof swarmSpecUpdateSchema>;
 
 /**
  * Converts a swarm spec and fills in defaults. Missing or zero fields are reset to the default,
@@ -12,7 +12,7 @@ type SwarmSpecInput = Decoded<typeof swarmUpdate>;
  */
 export function normalizeSwarmSpec(input: SwarmSpecInput): SwarmSpec {
   if ((input.Name ?? "") !== "" && input.Name !== "default")
-    throw badRequest('swarm spec must be named "default"');
+    throw createBadRequestError('swarm spec must be named "default"');
   const { Orchestration, Raft, Dispatcher, CAConfig } = DEFAULT_SWARM_SPEC;
   const spec: SwarmSpec = {
     Name: "default",

@@ -1,27 +1,27 @@
 import { formatJoinToken, parseCaInfo } from "../../../lib/pki/index.ts";
 import type { ClusterRow } from "../../../model/index.ts";
 import {
-  badRequest,
-  getManagers,
+  createBadRequestError,
+  getManagerMembership,
   listIgnoredSwarmSettings,
   listRows,
   requireCluster,
 } from "../../../orchestrator/index.ts";
-import type { WriteContext, WriteHandler } from "./call.ts";
+import type { SwarmWriteContext, SwarmWriteHandler } from "./call.ts";
 import {
   buildResponse,
   buildUpdateResponse,
   decodeBodyWithWarnings,
   EMPTY_OK_RESPONSE,
-  type ReadHandler,
+  type SwarmReadHandler,
 } from "./call.ts";
 import { serializeObjectMeta } from "./json/common.ts";
 import { parseBool, parseVersionParam } from "./query.ts";
-import { swarmUpdate } from "./shapes/objects.ts";
+import { swarmSpecUpdateSchema } from "./shapes/objects.ts";
 import { normalizeSwarmSpec } from "./swarm-spec.ts";
 
 /** `GET /swarm` */
-export const inspectSwarm: ReadHandler = async ({ view }) => {
+export const inspectSwarm: SwarmReadHandler = async ({ view }) => {
   const cluster = requireCluster(view);
   const { authority: ca, joinSecrets } = cluster;
   const [Worker, Manager] = [joinSecrets.worker, joinSecrets.manager].map((secret) =>
@@ -33,9 +33,9 @@ export const inspectSwarm: ReadHandler = async ({ view }) => {
 /**
  * Returns the cluster section of a manager's `GET /info`. Join tokens appear only in `GET /swarm`.
  */
-export const getClusterInfo: ReadHandler = async ({ context, view }) => {
+export const getClusterInfo: SwarmReadHandler = async ({ context, view }) => {
   const nodes = listRows(view.nodes);
-  const { byAgent } = getManagers(context);
+  const { byAgent } = getManagerMembership(context);
   const managers = nodes.filter(({ agentId }) => byAgent.has(agentId)).length;
   const warnings = managers === 2 ? { Warnings: [TWO_MANAGERS] } : {};
   return buildResponse(200, {
@@ -52,8 +52,8 @@ const TWO_MANAGERS = `WARNING: Running Swarm in a two-manager configuration. Thi
          Swarm for fault-tolerance.`;
 
 /** `POST /swarm/update` */
-export const updateSwarm: WriteHandler = async (call) => {
-  const { value: input, warnings } = decodeBodyWithWarnings(call, swarmUpdate);
+export const updateSwarm: SwarmWriteHandler = async (call) => {
+  const { value: input, warnings } = decodeBodyWithWarnings(call, swarmSpecUpdateSchema);
   const version = parseVersionParam(call, "swarm");
   const rotate = {
     workerToken: parseFlag(call, "rotateWorkerToken"),
@@ -66,14 +66,11 @@ export const updateSwarm: WriteHandler = async (call) => {
   return buildUpdateResponse([...warnings, ...listIgnoredSwarmSettings(spec)]);
 };
 
-/**
- * Handles `POST /swarm/restrict?enabled=BOOL`, which sets `--restrict-access`. When it is enabled,
- * only administrators may manage the swarm.
- */
-export const restrictSwarm: WriteHandler = async ({ query, control }) => {
+/** Handles `POST /swarm/restrict?enabled=BOOL`, which turns restricted administration on or off. */
+export const setRestrictedAdminMode: SwarmWriteHandler = async ({ query, control }) => {
   const text = query.get("enabled") ?? "true";
   const enabled = parseBool(text);
-  if (enabled === undefined) throw badRequest(`invalid value for enabled: ${text}`);
+  if (enabled === undefined) throw createBadRequestError(`invalid value for enabled: ${text}`);
   await control("Cluster.Restrict", { enabled });
   return EMPTY_OK_RESPONSE;
 };
@@ -83,22 +80,22 @@ function parseNewUnlockKey(proposed: string | undefined): string | undefined {
   if (proposed === undefined) return undefined;
   const encoded = /^SWMKEY-1-([A-Za-z0-9+/]{43})$/.exec(proposed)?.[1];
   if (encoded === undefined)
-    throw badRequest(
+    throw createBadRequestError(
       "invalid NewUnlockKey: expected SWMKEY-1- followed by 32 bytes in unpadded base64",
     );
   return Buffer.from(encoded, "base64").toString("base64");
 }
 
 /** `GET /swarm/unlockkey` */
-export const getUnlockKey: ReadHandler = ({ view }) => {
+export const getUnlockKey: SwarmReadHandler = ({ view }) => {
   const { unlockKey: key } = requireCluster(view);
   return buildResponse(200, { UnlockKey: key === "" ? "" : `SWMKEY-1-${key.replace(/=+$/, "")}` });
 };
 
-function parseFlag({ query }: WriteContext, name: string): boolean {
+function parseFlag({ query }: SwarmWriteContext, name: string): boolean {
   const text = query.get(name) ?? "";
   const value = text === "" ? false : parseBool(text);
-  if (value === undefined) throw badRequest(`invalid value for ${name}: ${text}`);
+  if (value === undefined) throw createBadRequestError(`invalid value for ${name}: ${text}`);
   return value;
 }
 

@@ -7,13 +7,13 @@ import {
   listRows,
 } from "../../../orchestrator/index.ts";
 import { haveSameWorkload } from "../../../orchestrator/plan/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { buildResponse, type ReadHandler } from "./call.ts";
-import { internalError } from "./errors.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { buildResponse, type SwarmReadHandler } from "./call.ts";
+import { createInternalServerError } from "./errors.ts";
 import {
-  type Filters,
-  hasLabels,
+  type DockerListFilters,
   matchesFilter,
+  matchesLabelFilter,
   matchesPrefixFilter,
   parseFilters,
 } from "./filters.ts";
@@ -32,7 +32,7 @@ const FILTERS = [
 ];
 
 /** `GET /tasks` */
-export const listTasks: ReadHandler = (call) => {
+export const listTasks: SwarmReadHandler = (call) => {
   const { view } = call;
   const rawFilters = parseFilters(call, FILTERS);
   const filters = new Map(rawFilters);
@@ -54,7 +54,7 @@ export const listTasks: ReadHandler = (call) => {
     (state) => !(TASK_STATES as readonly string[]).includes(state),
   );
   if (invalidIndex !== -1)
-    throw internalError(
+    throw createInternalServerError(
       `Invalid desired-state filter: '${rawFilters.get("desired-state")?.[invalidIndex]}'`,
     );
   filters.set("desired-state", states);
@@ -64,11 +64,11 @@ export const listTasks: ReadHandler = (call) => {
 };
 
 /** `GET /tasks/{id}` */
-export const inspectTask: ReadHandler = ({ view, id }) =>
+export const inspectTask: SwarmReadHandler = ({ view, id }) =>
   buildResponse(200, serializeTask(view, findTask(view, id)));
 
 /** Returns the candidate tasks, using the service or node index to avoid a full scan. */
-function listCandidates(view: SwarmView, filters: Filters): readonly TaskRow[] {
+function listCandidates(view: SwarmStateView, filters: DockerListFilters): readonly TaskRow[] {
   const services = filters.get("service") ?? [];
   const nodes = filters.get("node") ?? [];
   if (services.length > 0)
@@ -82,12 +82,12 @@ function byId(a: TaskRow, b: TaskRow): number {
   return a.id < b.id ? -1 : 1;
 }
 
-function matchesFilters(view: SwarmView, filters: Filters, task: TaskRow): boolean {
+function matchesFilters(view: SwarmStateView, filters: DockerListFilters, task: TaskRow): boolean {
   return (
     matchesPrefixFilter(filters, "name", formatTaskName(task)) &&
     matchesPrefixFilter(filters, "id", task.id) &&
     // Tasks have no labels of their own, so match against the labels of their service.
-    hasLabels(filters, "label", view.services.get(task.serviceId)?.spec.Labels ?? {}) &&
+    matchesLabelFilter(filters, "label", view.services.get(task.serviceId)?.spec.Labels ?? {}) &&
     matchesFilter(filters, "service", task.serviceId) &&
     matchesFilter(filters, "node", task.nodeId) &&
     matchesFilter(filters, "desired-state", task.desiredState) &&
@@ -101,7 +101,7 @@ function matchesFilters(view: SwarmView, filters: Filters, task: TaskRow): boole
  * Implements the `_up-to-date` filter, which the Docker CLI uses while waiting for an update or
  * scale operation. Scaling changes the service spec but leaves its tasks up to date.
  */
-function isUpToDate(view: SwarmView, task: TaskRow): boolean {
+function isUpToDate(view: SwarmStateView, task: TaskRow): boolean {
   const service = view.services.get(task.serviceId);
   if (service === undefined || service.specIndex === task.specIndex) return service !== undefined;
   return task.jobIteration === undefined

@@ -1,34 +1,34 @@
-import { goJsonTime } from "../../../lib/platform/index.ts";
-import type { ServiceRow, SwarmExplanation, TaskRow } from "../../../model/index.ts";
+import { formatGoJsonTime } from "../../../lib/platform/index.ts";
+import type { ServiceRow, SwarmExplainResponse, TaskRow } from "../../../model/index.ts";
 import { ControlError } from "../../../model/index.ts";
 import {
-  badRequest,
+  createBadRequestError,
+  createNotFoundError,
   findNode,
   findService,
   findTask,
   getNextRunTime,
   getNodeHostname,
   listRows,
-  notFound,
   TimeSlicer,
 } from "../../../orchestrator/index.ts";
 import {
   type ExplanationSubject,
   explainPlacement,
-  explainPort,
+  explainPortRouting,
   getJobSchedule,
 } from "../../../orchestrator/plan/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { buildResponse, type ReadContext, type ReadHandler } from "./call.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "./call.ts";
 
-const FINDERS: readonly ((view: SwarmView, name: string) => ExplanationSubject)[] = [
+const FINDERS: readonly ((view: SwarmStateView, name: string) => ExplanationSubject)[] = [
   (view, name) => ({ kind: "service", row: findService(view, name) }),
   (view, name) => ({ kind: "task", row: findNewestInSlot(view, name) ?? findTask(view, name) }),
   (view, name) => ({ kind: "node", row: findNode(view, name) }),
 ];
 
 /** Returns the newest task in a slot such as `web.1`. */
-function findNewestInSlot(view: SwarmView, name: string): TaskRow | undefined {
+function findNewestInSlot(view: SwarmStateView, name: string): TaskRow | undefined {
   const [, service = "", slot = ""] = /^(.+)\.(\d+)$/.exec(name) ?? [];
   const id = service === "" ? undefined : view.idOf("services", service);
   const tasks =
@@ -41,7 +41,7 @@ function findNewestInSlot(view: SwarmView, name: string): TaskRow | undefined {
  * of all tasks of a service or node. With `port=8080`, the response explains how the node that
  * received the request routes connections to that port, and `name` is optional.
  */
-export const handleExplainRequest: ReadHandler = async (call) => {
+export const handleExplainRequest: SwarmReadHandler = async (call) => {
   const slices = new TimeSlicer(call.context.platform.clock);
   if (call.query.has("port"))
     return buildResponse(200, await slices.drive(explainRequestedPort(call)));
@@ -56,14 +56,14 @@ export const handleExplainRequest: ReadHandler = async (call) => {
   return buildResponse(200, { ...explained, summary, ...(autoscaling && { autoscaling }) });
 };
 
-function describeNextRun({ context }: ReadContext, service: ServiceRow): readonly string[] {
+function describeNextRun({ context }: SwarmReadContext, service: ServiceRow): readonly string[] {
   const schedule = getJobSchedule(service);
   if (!schedule.scheduled || service.job === undefined) return [];
   const next = getNextRunTime(schedule, context.platform.clock.wall());
   return [
     next === undefined
       ? "its schedule has no future runs"
-      : `the next run begins at ${goJsonTime(next)}`,
+      : `the next run begins at ${formatGoJsonTime(next)}`,
   ];
 }
 
@@ -72,7 +72,7 @@ function describeNextRun({ context }: ReadContext, service: ServiceRow): readonl
  * is named.
  */
 function describeClosedPorts(
-  { view, ports }: ReadContext,
+  { view, ports }: SwarmReadContext,
   { endpoint }: ServiceRow,
 ): readonly string[] {
   const nodes = listRows(view.nodes);
@@ -97,21 +97,21 @@ function explainRequestedPort({
   request,
   ports,
   context,
-}: ReadContext): Generator<void, SwarmExplanation> {
+}: SwarmReadContext): Generator<void, SwarmExplainResponse> {
   const name = query.get("name") ?? "";
   const text = query.get("port") ?? "";
   const port = Number(text);
   if (!/^\d+$/.test(text) || port < 1 || port > 65_535)
-    throw badRequest(`invalid port '${text}': expected a number from 1 to 65535`);
+    throw createBadRequestError(`invalid port '${text}': expected a number from 1 to 65535`);
   const service =
     name === ""
       ? listRows(view.services).find(({ endpoint }) =>
           endpoint.ports.some((one) => one.PublishedPort === port),
         )
       : findService(view, name);
-  if (service === undefined) throw notFound(`no service publishes port ${port}`);
+  if (service === undefined) throw createNotFoundError(`no service publishes port ${port}`);
   const node = view.nodes.get(request.node);
-  return explainPort(view, {
+  return explainPortRouting(view, {
     service,
     port,
     node,
@@ -124,12 +124,12 @@ function explainRequestedPort({
  * Resolves `name`. Exact names and IDs take precedence over ID prefixes, and services over tasks
  * and nodes. `kind` restricts the object type.
  */
-function resolveSubject({ query, view }: ReadContext): ExplanationSubject {
+function resolveSubject({ query, view }: SwarmReadContext): ExplanationSubject {
   const name = query.get("name") ?? "";
   const kind = query.get("kind") ?? "";
-  if (name === "") throw badRequest("name of a service, task or node is missing");
+  if (name === "") throw createBadRequestError("name of a service, task or node is missing");
   if (!["", "service", "task", "node"].includes(kind))
-    throw badRequest(`invalid kind '${kind}': expected service, task or node`);
+    throw createBadRequestError(`invalid kind '${kind}': expected service, task or node`);
   const found = FINDERS.flatMap((find) => {
     try {
       return [find(view, name)];
@@ -140,6 +140,6 @@ function resolveSubject({ query, view }: ReadContext): ExplanationSubject {
   }).filter((subject) => kind === "" || subject.kind === kind);
   const subject = found.find(({ row }) => !row.id.startsWith(name) || row.id === name) ?? found[0];
   if (subject === undefined)
-    throw notFound(`${kind === "" ? "service, task or node" : kind} ${name} not found`);
+    throw createNotFoundError(`${kind === "" ? "service, task or node" : kind} ${name} not found`);
   return subject;
 }

@@ -1,33 +1,33 @@
 import {
-  asFields,
-  asList,
-  type Fields,
   getChildType,
-  getPath,
+  getNestedField,
   normalizeObject,
   StatusError,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type UnstructuredObject,
   type ValueType,
 } from "../../../model/kubernetes/schema/index.ts";
 import {
-  describePath,
+  addAncestorFieldPaths,
   type FieldNode,
   type FieldPath,
+  formatFieldPath,
   isNamedField,
-  joinPath,
+  joinFieldPath,
   listChangedPaths,
-  listChildren,
-  withNamedAncestors,
+  listChildFields,
 } from "./field-paths.ts";
-import { indexItems, orderItems } from "./lists.ts";
+import { indexListItemsByKey, orderMergedListItems } from "./lists.ts";
 import {
-  createOwner,
+  createFieldOwner,
   type FieldManager,
-  flattenOwnable,
-  isSameManager,
-  type Owner,
-  readOwners,
-  withOwners,
-  withoutPaths,
+  type FieldOwner,
+  flattenManagedFields,
+  isSameFieldManager,
+  readFieldOwners,
+  removeOwnedPaths,
+  setManagedFields,
 } from "./managed-fields.ts";
 
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
@@ -39,25 +39,25 @@ const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
  * normalized object.
  */
 export function applyConfiguration(
-  live: Fields | undefined,
-  configuration: Fields,
+  live: UnstructuredObject | undefined,
+  configuration: UnstructuredObject,
   manager: FieldManager,
   force: boolean,
-): Fields {
+): UnstructuredObject {
   const { type } = manager;
-  const owners = readOwners(live);
-  const previous = owners.find((owner) => isSameManager(owner, manager, "Apply"));
+  const owners = readFieldOwners(live);
+  const previous = owners.find((owner) => isSameFieldManager(owner, manager, "Apply"));
   const others = owners.filter((owner) => owner !== previous);
-  const applied = listAppliedPaths(flattenOwnable(configuration, manager));
-  const wanted = withNamedAncestors([...applied, ...others.flatMap(({ paths }) => [...paths])]);
-  const abandoned = [...withNamedAncestors(previous?.paths ?? [])].filter(
+  const applied = listAppliedPaths(flattenManagedFields(configuration, manager));
+  const wanted = addAncestorFieldPaths([...applied, ...others.flatMap(({ paths }) => [...paths])]);
+  const abandoned = [...addAncestorFieldPaths(previous?.paths ?? [])].filter(
     (path) => !wanted.has(path),
   );
   const merged = mergeValue(live, configuration, type);
   const object = normalizeObject(prune(merged, type, "", new Set(abandoned)), type);
 
-  const before = flattenOwnable(live, manager);
-  const after = flattenOwnable(object, manager);
+  const before = flattenManagedFields(live, manager);
+  const after = flattenManagedFields(object, manager);
   const changed = new Set(listChangedPaths(before, after));
   const isRemoved = (path: FieldPath): boolean => before.has(path) && !after.has(path);
   const isContested = (path: FieldPath): boolean =>
@@ -70,11 +70,15 @@ export function applyConfiguration(
 
   const isNoop =
     changed.size === 0 && before.size === after.size && previous?.paths.size === applied.size;
-  const own = isNoop ? { ...previous, paths: applied } : createOwner(manager, "Apply", applied);
+  const own = isNoop
+    ? { ...previous, paths: applied }
+    : createFieldOwner(manager, "Apply", applied);
   const updated = owners.map((owner) =>
-    owner === previous ? own : withoutPaths(owner, (path) => isContested(path) || isRemoved(path)),
+    owner === previous
+      ? own
+      : removeOwnedPaths(owner, (path) => isContested(path) || isRemoved(path)),
   );
-  return withOwners(object, previous === undefined ? [...updated, own] : updated);
+  return setManagedFields(object, previous === undefined ? [...updated, own] : updated);
 }
 
 /**
@@ -90,19 +94,19 @@ function listAppliedPaths(nodes: ReadonlyMap<FieldPath, FieldNode>): ReadonlySet
 }
 
 function mergeValue(live: unknown, applied: unknown, type: ValueType | undefined): unknown {
-  const children = listChildren(applied, type);
+  const children = listChildFields(applied, type);
   if (children === undefined) return applied;
   if (type?.kind !== "list") {
-    const fields = new Map(Object.entries(asFields(live)));
+    const fields = new Map(Object.entries(toObjectOrEmpty(live)));
     for (const { key, value } of children)
       fields.set(key, mergeValue(fields.get(key), value, getChildType(type, key)));
     return Object.fromEntries(fields);
   }
-  const items = indexItems(asList(live), type, type.applyKeys ?? []);
-  const edits = indexItems(asList(applied), type, type.applyKeys ?? []);
+  const items = indexListItemsByKey(toArrayOrEmpty(live), type, type.applyKeys ?? []);
+  const edits = indexListItemsByKey(toArrayOrEmpty(applied), type, type.applyKeys ?? []);
   const order = { requested: edits.keys(), live: [...items.keys()] };
   for (const [key, item] of edits) items.set(key, mergeValue(items.get(key), item, type.item));
-  return orderItems(items, order, "last");
+  return orderMergedListItems(items, order, "last");
 }
 
 /**
@@ -116,14 +120,14 @@ function prune(
   path: FieldPath,
   abandoned: ReadonlySet<FieldPath>,
 ): unknown {
-  const children = listChildren(value, type);
+  const children = listChildFields(value, type);
   const isCollection = type?.kind !== "struct" || type.name === "ObjectMeta";
   if (abandoned.has(path) && (children === undefined || !isCollection)) return undefined;
   if (children === undefined) return value;
   const entries = children
     .map((child) => [
       child.key,
-      prune(child.value, child.type, joinPath(path, child.step), abandoned),
+      prune(child.value, child.type, joinFieldPath(path, child.step), abandoned),
     ])
     .filter(([, child]) => child !== undefined);
   return type?.kind === "list" ? entries.map(([, child]) => child) : Object.fromEntries(entries);
@@ -133,20 +137,25 @@ function prune(
  * Reports whether kubectl is switching an object from client-side to server-side apply. In that
  * case, it may take over the fields of the client-side manager without `force`.
  */
-function isSuperseded({ entry }: Owner, { name }: FieldManager, live: Fields | undefined): boolean {
-  const wasAppliedByClient = LAST_APPLIED in asFields(getPath(live, "metadata.annotations"));
+function isSuperseded(
+  { entry }: FieldOwner,
+  { name }: FieldManager,
+  live: UnstructuredObject | undefined,
+): boolean {
+  const wasAppliedByClient =
+    LAST_APPLIED in toObjectOrEmpty(getNestedField(live, "metadata.annotations"));
   return name === "kubectl" && entry.manager === "kubectl-client-side-apply" && wasAppliedByClient;
 }
 
 function rejectConflicts(
-  owners: readonly Owner[],
+  owners: readonly FieldOwner[],
   isContested: (path: FieldPath) => boolean,
 ): void {
   const causes = owners.flatMap(({ entry, paths }) =>
     [...paths].filter(isContested).map((path) => ({
       reason: "FieldManagerConflict",
       message: `conflict with ${describeOwner(entry)}`,
-      field: describePath(path),
+      field: formatFieldPath(path),
     })),
   );
   if (causes.length === 0) return;
@@ -155,7 +164,12 @@ function rejectConflicts(
   throw new StatusError(409, "Conflict", `Apply failed with ${count}: ${list}`, { causes });
 }
 
-function describeOwner({ manager, operation, apiVersion, subresource }: Owner["entry"]): string {
+function describeOwner({
+  manager,
+  operation,
+  apiVersion,
+  subresource,
+}: FieldOwner["entry"]): string {
   const through = subresource === undefined ? "" : ` with subresource "${subresource}"`;
   return `${JSON.stringify(manager)}${through}${operation === "Update" ? ` using ${apiVersion}` : ""}`;
 }

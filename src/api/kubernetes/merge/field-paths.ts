@@ -1,12 +1,12 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
-  asFields,
-  asList,
-  type Fields,
   getChildType,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type UnstructuredObject,
   type ValueType,
 } from "../../../model/kubernetes/schema/index.ts";
-import { getItemKey } from "./lists.ts";
+import { getListItemMergeKey } from "./lists.ts";
 
 /**
  * The path of a value in an object, encoded as newline-prefixed segments in Kubernetes' `FieldsV1`
@@ -22,7 +22,7 @@ export interface FieldNode {
 }
 
 /** A part of a value that can have its own owner. */
-export interface Child {
+export interface ChildField {
   readonly step: string;
   /** The field name, or empty for a list item. */
   readonly key: string;
@@ -32,27 +32,27 @@ export interface Child {
 
 const SEPARATOR = "\n";
 
-export function joinPath(path: FieldPath, step: string): FieldPath {
+export function joinFieldPath(path: FieldPath, step: string): FieldPath {
   return path + SEPARATOR + step;
 }
 
 /** Returns the parts of a value, or `undefined` if it is a scalar or atomic. */
-export function listChildren(
+export function listChildFields(
   value: unknown,
   type: ValueType | undefined,
-): readonly Child[] | undefined {
+): readonly ChildField[] | undefined {
   if (type?.kind === "list" && type.applyKeys !== undefined) {
     const { applyKeys } = type;
     const prefix = applyKeys.length === 0 ? "v" : "k";
-    return asList(value).map((item) => ({
-      step: `${prefix}:${getItemKey(item, type, applyKeys)}`,
+    return toArrayOrEmpty(value).map((item) => ({
+      step: `${prefix}:${getListItemMergeKey(item, type, applyKeys)}`,
       key: "",
       value: item,
       type: type.item,
     }));
   }
   if ((type?.kind !== "struct" && type?.kind !== "map") || type.atomic) return undefined;
-  return Object.entries(asFields(value)).map(([key, child]) => ({
+  return Object.entries(toObjectOrEmpty(value)).map(([key, child]) => ({
     step: `f:${key}`,
     key,
     value: child,
@@ -63,15 +63,15 @@ export function listChildren(
 /** Returns every value within an object by its path. */
 export function flattenObject(object: unknown, type: ValueType): ReadonlyMap<FieldPath, FieldNode> {
   const nodes = new Map<FieldPath, FieldNode>();
-  const visit = (children: readonly Child[], parent: FieldPath): void => {
+  const visit = (children: readonly ChildField[], parent: FieldPath): void => {
     for (const child of children) {
-      const path = joinPath(parent, child.step);
-      const grandchildren = listChildren(child.value, child.type);
+      const path = joinFieldPath(parent, child.step);
+      const grandchildren = listChildFields(child.value, child.type);
       nodes.set(path, { value: child.value, isLeaf: grandchildren === undefined });
       visit(grandchildren ?? [], path);
     }
   };
-  visit(listChildren(object, type) ?? [], "");
+  visit(listChildFields(object, type) ?? [], "");
   return nodes;
 }
 
@@ -94,7 +94,7 @@ export function isNamedField(path: FieldPath): boolean {
  * Returns the paths plus each ancestor path that is a named field. Ancestors that are list items
  * are not added.
  */
-export function withNamedAncestors(paths: Iterable<FieldPath>): ReadonlySet<FieldPath> {
+export function addAncestorFieldPaths(paths: Iterable<FieldPath>): ReadonlySet<FieldPath> {
   const result = new Set(paths);
   for (const path of [...result]) {
     for (let end = path.indexOf(SEPARATOR, 1); end > 0; end = path.indexOf(SEPARATOR, end + 1))
@@ -104,7 +104,7 @@ export function withNamedAncestors(paths: Iterable<FieldPath>): ReadonlySet<Fiel
 }
 
 /** Formats a path for messages, such as `.spec.containers[name="web"].image`. */
-export function describePath(path: FieldPath): string {
+export function formatFieldPath(path: FieldPath): string {
   const steps = path.split(SEPARATOR).slice(1);
   return steps.map((step) => describeStep(step.charAt(0), step.slice(2))).join("");
 }
@@ -119,18 +119,18 @@ function describeStep(prefix: string, text: string): string {
  * or has a `.` key.
  */
 export function parseFieldSet(tree: unknown, path: FieldPath = ""): readonly FieldPath[] {
-  const entries = Object.entries(asFields(tree));
+  const entries = Object.entries(toObjectOrEmpty(tree));
   if (entries.length === 0) return path === "" ? [] : [path];
   return entries.flatMap(([step, child]) =>
-    parseFieldSet(child, step === "." ? path : joinPath(path, step)),
+    parseFieldSet(child, step === "." ? path : joinFieldPath(path, step)),
   );
 }
 
-export function formatFieldSet(paths: Iterable<FieldPath>): Fields {
+export function formatFieldSet(paths: Iterable<FieldPath>): UnstructuredObject {
   return buildTree([...paths].sort().map((path) => path.split(SEPARATOR).slice(1)));
 }
 
-function buildTree(paths: readonly (readonly string[])[]): Fields {
+function buildTree(paths: readonly (readonly string[])[]): UnstructuredObject {
   const groups = new Map<string, string[][]>();
   for (const [step = ".", ...rest] of paths) {
     const group = groups.get(step) ?? [];

@@ -1,19 +1,19 @@
 import { applyPatch, type Operation, Pointer } from "rfc6902";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
-  asFields,
-  badRequest,
+  createBadRequestError,
+  createRequestTooLargeError,
   exceedsDepth,
-  isFields,
+  isUnstructuredObject,
   StatusError,
-  tooLarge,
+  toObjectOrEmpty,
 } from "../../../model/kubernetes/schema/index.ts";
 import { MAX_BODY_BYTES, MAX_BODY_DEPTH } from "../limits.ts";
 
 /** Applies a JSON merge patch (RFC 7386) without modifying its arguments. */
 export function applyMergePatch(original: unknown, patch: unknown): unknown {
-  if (!isFields(patch)) return patch;
-  const result = new Map(Object.entries(asFields(original)));
+  if (!isUnstructuredObject(patch)) return patch;
+  const result = new Map(Object.entries(toObjectOrEmpty(original)));
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) result.delete(key);
     else result.set(key, applyMergePatch(result.get(key), value));
@@ -23,7 +23,8 @@ export function applyMergePatch(original: unknown, patch: unknown): unknown {
 
 /** Applies a JSON patch (RFC 6902) to a copy. Throws 422 if an operation fails. */
 export function applyJsonPatch(original: unknown, patch: unknown): unknown {
-  if (!Array.isArray(patch)) throw badRequest("a JSON patch must be a list of operations");
+  if (!Array.isArray(patch))
+    throw createBadRequestError("a JSON patch must be a list of operations");
   // The library cannot replace the root value in place, so wrap the document in a parent object.
   const root = { document: structuredClone(original) };
   let copiedBytes = 0;
@@ -32,10 +33,11 @@ export function applyJsonPatch(original: unknown, patch: unknown): unknown {
     // Limit the amount of copied data, because each `copy` operation could double the document's
     // size.
     if (operation.op === "copy") copiedBytes += measureCopy(root, operation.from);
-    if (copiedBytes > MAX_BODY_BYTES) throw tooLarge(`a patch may copy ${MAX_BODY_BYTES} bytes`);
+    if (copiedBytes > MAX_BODY_BYTES)
+      throw createRequestTooLargeError(`a patch may copy ${MAX_BODY_BYTES} bytes`);
     const failure = tryOperation(root, operation);
     if (failure !== undefined) {
-      const { op, path } = asFields(raw);
+      const { op, path } = toObjectOrEmpty(raw);
       throw new StatusError(
         422,
         "Invalid",
@@ -47,10 +49,11 @@ export function applyJsonPatch(original: unknown, patch: unknown): unknown {
 }
 
 function parseOperation(raw: unknown, at: number): Operation {
-  const { op, path, from, value } = asFields(raw);
+  const { op, path, from, value } = toObjectOrEmpty(raw);
   const hasOperand =
     op === "move" || op === "copy" ? isPointer(from) : op === "remove" || value !== undefined;
-  if (!isPointer(path) || !hasOperand) throw badRequest(`JSON patch operation ${at} is malformed`);
+  if (!isPointer(path) || !hasOperand)
+    throw createBadRequestError(`JSON patch operation ${at} is malformed`);
   return { op, path: `/document${path}`, from: `/document${from ?? ""}`, value } as Operation;
 }
 

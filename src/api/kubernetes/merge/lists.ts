@@ -1,10 +1,10 @@
-import { asFields, type ListType } from "../../../model/kubernetes/schema/index.ts";
+import { type ListType, toObjectOrEmpty } from "../../../model/kubernetes/schema/index.ts";
 
 /**
  * Returns a list item's identity as JSON. In a keyed list, the identity is the item's key fields
  * with defaults applied. In a set, it is the item itself.
  */
-export function getItemKey(
+export function getListItemMergeKey(
   item: unknown,
   { item: type }: ListType,
   keys: readonly string[],
@@ -12,7 +12,9 @@ export function getItemKey(
   if (keys.length === 0) return JSON.stringify(item);
   const getDefault = (key: string): unknown =>
     type.kind === "struct" ? type.fields.get(key)?.default : undefined;
-  const entries = keys.toSorted().map((key) => [key, asFields(item)[key] ?? getDefault(key)]);
+  const entries = keys
+    .toSorted()
+    .map((key) => [key, toObjectOrEmpty(item)[key] ?? getDefault(key)]);
   return JSON.stringify(Object.fromEntries(entries));
 }
 
@@ -20,7 +22,7 @@ export function getItemKey(
  * Builds an ordered map from keys to list items. A list may repeat a key, for example the same port
  * for TCP and UDP, so each map key includes an occurrence number.
  */
-export function indexItems(
+export function indexListItemsByKey(
   items: readonly unknown[],
   type: ListType,
   keys: readonly string[],
@@ -28,7 +30,7 @@ export function indexItems(
   const counts = new Map<string, number>();
   return new Map(
     items.map((item) => {
-      const key = getItemKey(item, type, keys);
+      const key = getListItemMergeKey(item, type, keys);
       const count = counts.get(key) ?? 0;
       counts.set(key, count + 1);
       return [`${key}#${count}`, item];
@@ -41,7 +43,7 @@ export function indexItems(
  * position from the live list. `newItems` determines whether new items go before or after the
  * omitted items.
  */
-export function orderItems(
+export function orderMergedListItems(
   merged: ReadonlyMap<string, unknown>,
   order: { readonly requested: Iterable<string>; readonly live: Iterable<string> },
   newItems: "first" | "last",

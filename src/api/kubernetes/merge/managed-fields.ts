@@ -1,19 +1,19 @@
 import type { ManagedFieldsEntry } from "../../../model/kubernetes/index.ts";
 import {
-  asFields,
-  asList,
-  type Fields,
-  getPath,
+  getNestedField,
   omitFields,
   type StructType,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type UnstructuredObject,
 } from "../../../model/kubernetes/schema/index.ts";
-import { MAX_UPDATE_MANAGERS } from "../limits.ts";
+import { MAX_UPDATE_FIELD_MANAGERS } from "../limits.ts";
 import {
   type FieldNode,
   type FieldPath,
   flattenObject,
   formatFieldSet,
-  joinPath,
+  joinFieldPath,
   listChangedPaths,
   parseFieldSet,
 } from "./field-paths.ts";
@@ -29,12 +29,12 @@ export interface FieldManager {
 }
 
 /** A `managedFields` entry and the field paths that it owns. */
-export interface Owner {
+export interface FieldOwner {
   readonly entry: ManagedFieldsEntry;
   readonly paths: ReadonlySet<FieldPath>;
 }
 
-export type Operation = "Apply" | "Update";
+export type ManagedFieldsOperation = "Apply" | "Update";
 
 const OWNABLE_METADATA = ["annotations", "finalizers", "generateName", "labels", "ownerReferences"];
 
@@ -42,54 +42,56 @@ const OWNABLE_METADATA = ["annotations", "finalizers", "generateName", "labels",
  * Updates `managedFields` after a create, replace or patch. The field manager becomes the owner of
  * the fields that it changed.
  */
-export function trackUpdate(
-  live: Fields | undefined,
-  object: Fields,
+export function recordManagedFieldsUpdate(
+  live: UnstructuredObject | undefined,
+  object: UnstructuredObject,
   manager: FieldManager,
-): Fields {
-  const before = flattenOwnable(live, manager);
-  const after = flattenOwnable(object, manager);
+): UnstructuredObject {
+  const before = flattenManagedFields(live, manager);
+  const after = flattenManagedFields(object, manager);
   const changed = new Set(listChangedPaths(before, after));
   // Prefer the `managedFields` in the request, because a client may rewrite them. kubectl does so
   // when it migrates an object to server-side apply.
-  const hasEntries = getPath(object, "metadata.managedFields") !== undefined;
-  const owners = readOwners(hasEntries ? object : live).map((owner) =>
-    withoutPaths(owner, (path) => changed.has(path) || (before.has(path) && !after.has(path))),
+  const hasEntries = getNestedField(object, "metadata.managedFields") !== undefined;
+  const owners = readFieldOwners(hasEntries ? object : live).map((owner) =>
+    removeOwnedPaths(owner, (path) => changed.has(path) || (before.has(path) && !after.has(path))),
   );
-  if (changed.size === 0) return withOwners(object, owners);
-  const previous = owners.find((owner) => isSameManager(owner, manager, "Update"));
-  const own = createOwner(manager, "Update", [...(previous?.paths ?? []), ...changed]);
-  return withOwners(object, [...owners.filter((owner) => owner !== previous), own]);
+  if (changed.size === 0) return setManagedFields(object, owners);
+  const previous = owners.find((owner) => isSameFieldManager(owner, manager, "Update"));
+  const own = createFieldOwner(manager, "Update", [...(previous?.paths ?? []), ...changed]);
+  return setManagedFields(object, [...owners.filter((owner) => owner !== previous), own]);
 }
 
 /** Returns the values that the manager can own, based on the subresource that it writes to. */
-export function flattenOwnable(
-  object: Fields | undefined,
+export function flattenManagedFields(
+  object: UnstructuredObject | undefined,
   { subresource, type }: FieldManager,
 ): ReadonlyMap<FieldPath, FieldNode> {
   const { status, ...rest } = omitFields(object ?? {}, "apiVersion", "kind");
   const metadata = Object.fromEntries(
-    Object.entries(asFields(rest["metadata"])).filter(([key]) => OWNABLE_METADATA.includes(key)),
+    Object.entries(toObjectOrEmpty(rest["metadata"])).filter(([key]) =>
+      OWNABLE_METADATA.includes(key),
+    ),
   );
   const nodes = new Map(
     flattenObject(subresource === "status" ? { status } : { ...rest, metadata }, type),
   );
-  for (const name of ["metadata", "spec", "status"]) nodes.delete(joinPath("", `f:${name}`));
+  for (const name of ["metadata", "spec", "status"]) nodes.delete(joinFieldPath("", `f:${name}`));
   return nodes;
 }
 
-export function readOwners(object: Fields | undefined): readonly Owner[] {
+export function readFieldOwners(object: UnstructuredObject | undefined): readonly FieldOwner[] {
   // The cast is safe, because the decoder has already validated the entries.
-  const entries = asList(
-    getPath(object, "metadata.managedFields"),
+  const entries = toArrayOrEmpty(
+    getNestedField(object, "metadata.managedFields"),
   ) as readonly ManagedFieldsEntry[];
   return entries.map((entry) => ({ entry, paths: new Set(parseFieldSet(entry.fieldsV1)) }));
 }
 
-export function isSameManager(
-  { entry }: Owner,
+export function isSameFieldManager(
+  { entry }: FieldOwner,
   manager: FieldManager,
-  operation: Operation,
+  operation: ManagedFieldsOperation,
 ): boolean {
   return (
     entry.manager === manager.name &&
@@ -98,16 +100,19 @@ export function isSameManager(
   );
 }
 
-export function createOwner(
+export function createFieldOwner(
   { name, apiVersion, time, subresource }: FieldManager,
-  operation: Operation,
+  operation: ManagedFieldsOperation,
   paths: Iterable<FieldPath>,
-): Owner {
+): FieldOwner {
   const entry = { manager: name, operation, apiVersion, time, fieldsType: "FieldsV1" };
   return { entry: { ...entry, ...(subresource && { subresource }) }, paths: new Set(paths) };
 }
 
-export function withoutPaths({ entry, paths }: Owner, isLost: (path: FieldPath) => boolean): Owner {
+export function removeOwnedPaths(
+  { entry, paths }: FieldOwner,
+  isLost: (path: FieldPath) => boolean,
+): FieldOwner {
   return { entry, paths: new Set([...paths].filter((path) => !isLost(path))) };
 }
 
@@ -115,13 +120,16 @@ export function withoutPaths({ entry, paths }: Owner, isLost: (path: FieldPath) 
  * Sets `managedFields`. Entries for Apply operations come first, and managers that own no fields
  * are omitted.
  */
-export function withOwners(object: Fields, owners: readonly Owner[]): Fields {
+export function setManagedFields(
+  object: UnstructuredObject,
+  owners: readonly FieldOwner[],
+): UnstructuredObject {
   const entries = owners
     .filter(({ paths }) => paths.size > 0)
     .map(({ entry, paths }) => ({ ...entry, fieldsV1: formatFieldSet(paths) }));
   const managedFields = [
     ...entries.filter(({ operation }) => operation === "Apply"),
-    ...entries.filter(({ operation }) => operation !== "Apply").slice(-MAX_UPDATE_MANAGERS),
+    ...entries.filter(({ operation }) => operation !== "Apply").slice(-MAX_UPDATE_FIELD_MANAGERS),
   ];
-  return { ...object, metadata: { ...asFields(object["metadata"]), managedFields } };
+  return { ...object, metadata: { ...toObjectOrEmpty(object["metadata"]), managedFields } };
 }

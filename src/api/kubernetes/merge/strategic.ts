@@ -1,14 +1,14 @@
 import {
-  asFields,
-  asList,
-  badRequest,
-  type Fields,
+  createBadRequestError,
   getChildType,
-  isFields,
+  isUnstructuredObject,
   type ListType,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type UnstructuredObject,
   type ValueType,
 } from "../../../model/kubernetes/schema/index.ts";
-import { getItemKey, indexItems, orderItems } from "./lists.ts";
+import { getListItemMergeKey, indexListItemsByKey, orderMergedListItems } from "./lists.ts";
 
 const SET_ORDER = "$setElementOrder/";
 const DELETE_FROM_LIST = "$deleteFromPrimitiveList/";
@@ -18,21 +18,22 @@ const DELETE_FROM_LIST = "$deleteFromPrimitiveList/";
  * a JSON merge patch, so that the decoder can report them.
  */
 export function applyStrategicPatch(original: unknown, patch: unknown, type: ValueType): unknown {
-  if (!isFields(patch)) throw badRequest("a strategic merge patch must be an object");
+  if (!isUnstructuredObject(patch))
+    throw createBadRequestError("a strategic merge patch must be an object");
   return mergeObject(original, patch, type) ?? {};
 }
 
 /** Returns `undefined` if the patch deletes the object. */
 function mergeObject(
   original: unknown,
-  patch: Fields,
+  patch: UnstructuredObject,
   type: ValueType | undefined,
-): Fields | undefined {
+): UnstructuredObject | undefined {
   const directive = readDirective(patch);
   if (directive === "delete") return undefined;
-  const result = new Map(Object.entries(directive === "replace" ? {} : asFields(original)));
+  const result = new Map(Object.entries(directive === "replace" ? {} : toObjectOrEmpty(original)));
   const retained =
-    patch["$retainKeys"] === undefined ? undefined : new Set(asList(patch["$retainKeys"]));
+    patch["$retainKeys"] === undefined ? undefined : new Set(toArrayOrEmpty(patch["$retainKeys"]));
   for (const key of result.keys()) if (retained?.has(key) === false) result.delete(key);
   for (const key of new Set(Object.keys(patch).flatMap(getPatchedField))) {
     const merged = mergeField(result.get(key), patch, key, getChildType(type, key));
@@ -54,23 +55,27 @@ function getPatchedField(key: string): readonly string[] {
 
 function mergeField(
   original: unknown,
-  patch: Fields,
+  patch: UnstructuredObject,
   key: string,
   type: ValueType | undefined,
 ): unknown {
   const value = Object.hasOwn(patch, key) ? patch[key] : undefined;
   if (value === null) return undefined;
-  if (isFields(value)) return mergeObject(original, value, type);
+  if (isUnstructuredObject(value)) return mergeObject(original, value, type);
   if (type?.kind !== "list" || !Array.isArray(value ?? [])) return value ?? original;
-  const isReplaced = asList(value).some((item) => readDirective(item) === "replace");
+  const isReplaced = toArrayOrEmpty(value).some((item) => readDirective(item) === "replace");
   if (type.patchKeys === undefined || isReplaced) {
-    const items = asList(value ?? original).filter((item) => readDirective(item) === undefined);
-    return items.map((item) => (isFields(item) ? mergeObject({}, item, type.item) : item));
+    const items = toArrayOrEmpty(value ?? original).filter(
+      (item) => readDirective(item) === undefined,
+    );
+    return items.map((item) =>
+      isUnstructuredObject(item) ? mergeObject({}, item, type.item) : item,
+    );
   }
-  return mergeList(asList(original), type, {
-    items: asList(value),
+  return mergeList(toArrayOrEmpty(original), type, {
+    items: toArrayOrEmpty(value),
     order: patch[SET_ORDER + key],
-    removed: asList(patch[DELETE_FROM_LIST + key]),
+    removed: toArrayOrEmpty(patch[DELETE_FROM_LIST + key]),
   });
 }
 
@@ -86,30 +91,38 @@ function mergeList(
   patch: ListPatch,
 ): readonly unknown[] {
   const { patchKeys: keys = [] } = type;
-  const missing = keys.find((key) => patch.items.some((item) => asFields(item)[key] === undefined));
+  const missing = keys.find((key) =>
+    patch.items.some((item) => toObjectOrEmpty(item)[key] === undefined),
+  );
   if (missing !== undefined)
-    throw badRequest(`a list item does not contain the merge key ${missing}`);
+    throw createBadRequestError(`a list item does not contain the merge key ${missing}`);
   const deletions = patch.items.filter((item) => readDirective(item) === "delete");
   const removed = new Set(
-    [...patch.removed, ...deletions].map((item) => getItemKey(item, type, keys)),
+    [...patch.removed, ...deletions].map((item) => getListItemMergeKey(item, type, keys)),
   );
-  const remaining = original.filter((item) => !removed.has(getItemKey(item, type, keys)));
-  const merged = indexItems(remaining, type, keys);
+  const remaining = original.filter((item) => !removed.has(getListItemMergeKey(item, type, keys)));
+  const merged = indexListItemsByKey(remaining, type, keys);
   const live = [...merged.keys()];
-  const edits = indexItems(
+  const edits = indexListItemsByKey(
     patch.items.filter((item) => readDirective(item) !== "delete"),
     type,
     keys,
   );
   for (const [key, item] of edits)
-    merged.set(key, isFields(item) ? mergeObject(merged.get(key), item, type.item) : item);
-  const requested = patch.order === undefined ? edits : indexItems(asList(patch.order), type, keys);
-  return orderItems(merged, { requested: requested.keys(), live }, "first");
+    merged.set(
+      key,
+      isUnstructuredObject(item) ? mergeObject(merged.get(key), item, type.item) : item,
+    );
+  const requested =
+    patch.order === undefined
+      ? edits
+      : indexListItemsByKey(toArrayOrEmpty(patch.order), type, keys);
+  return orderMergedListItems(merged, { requested: requested.keys(), live }, "first");
 }
 
 function readDirective(value: unknown): "delete" | "replace" | undefined {
-  const directive = asFields(value)["$patch"];
+  const directive = toObjectOrEmpty(value)["$patch"];
   if (directive === "delete" || directive === "replace") return directive;
   if (directive === undefined || directive === "merge") return undefined;
-  throw badRequest(`unknown patch type: ${JSON.stringify(directive)}`);
+  throw createBadRequestError(`unknown patch type: ${JSON.stringify(directive)}`);
 }

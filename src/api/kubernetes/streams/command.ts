@@ -2,24 +2,27 @@ import { createWebSocketStream, type WebSocket } from "ws";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { count, record } from "../../../lib/util/schema.ts";
+import { nonNegativeIntSchema, record } from "../../../lib/util/schema.ts";
 import type { StreamFrame, TaskStream } from "../../../model/index.ts";
-import type { CommandRequest } from "./requests.ts";
+import type { RemoteCommandRequest } from "./requests.ts";
 import { writeToClient } from "./websocket.ts";
 
 /** Protocol version 5 adds a message for closing a single channel. */
-export const COMMAND_PROTOCOLS = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
+export const REMOTE_COMMAND_PROTOCOLS = ["v5.channel.k8s.io", "v4.channel.k8s.io"];
 
 /** Channel IDs. The first byte of each message identifies its channel. */
 const CHANNEL = { stdin: 0, stdout: 1, stderr: 2, status: 3, resize: 4, close: 255 } as const;
 const NORMAL_CLOSURE = 1000;
 
-const sizeSchema = record<{ Width: number; Height: number }>({ Width: count, Height: count });
+const sizeSchema = record<{ Width: number; Height: number }>({
+  Width: nonNegativeIntSchema,
+  Height: nonNegativeIntSchema,
+});
 
 /** Serves exec or attach. Failures are reported on the status channel, where kubectl shows them. */
-export async function serveCommand(
+export async function serveRemoteCommand(
   webSocket: WebSocket,
-  { stdout, stderr }: CommandRequest,
+  { stdout, stderr }: RemoteCommandRequest,
   opening: Promise<TaskStream>,
 ): Promise<void> {
   const client = createWebSocketStream(webSocket, {

@@ -4,19 +4,19 @@ import { createWebSocketStream } from "ws";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { openTaskStream, type StreamRequest, type TaskStream } from "../../../model/index.ts";
-import { badRequest } from "../../../model/kubernetes/schema/index.ts";
-import type { KubernetesApiOptions, PodStreamRequest, PodStreams } from "../interfaces.ts";
-import { COMMAND_PROTOCOLS, serveCommand } from "./command.ts";
+import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
+import type { KubernetesApiOptions, PodStreamRequest, PodStreamServer } from "../interfaces.ts";
+import { REMOTE_COMMAND_PROTOCOLS, serveRemoteCommand } from "./command.ts";
 import { PORT_FORWARD_PROTOCOL, PortForwarder } from "./port-forward.ts";
-import { getPodTask, parseCommandRequest, parseLogRequest } from "./requests.ts";
-import { acceptWebSocket, type Upgrade, writeToClient } from "./websocket.ts";
+import { getTaskRefForPod, parseLogRequest, parseRemoteCommandRequest } from "./requests.ts";
+import { acceptWebSocket, type HttpUpgradeRequest, writeToClient } from "./websocket.ts";
 
 const SPDY = "SPDY/3.1";
 
 type Options = Pick<KubernetesApiOptions, "backend" | "clock" | "logger">;
 
 /** Serves pod logs, exec, attach and port forwarding by opening a stream to the pod's task. */
-export class TaskPodStreams implements PodStreams {
+export class TaskBackedPodStreamServer implements PodStreamServer {
   readonly #options: Options;
 
   constructor(options: Options) {
@@ -24,7 +24,7 @@ export class TaskPodStreams implements PodStreams {
   }
 
   async serve(podRequest: PodStreamRequest, response: ServerResponse): Promise<void> {
-    if (podRequest.name !== "log") throw badRequest("Upgrade request required");
+    if (podRequest.name !== "log") throw createBadRequestError("Upgrade request required");
     const { request, limitBytes } = parseLogRequest(podRequest, this.#options.clock.wall());
     const stream = await this.#open(request, podRequest);
     if (response.destroyed) return stream.close();
@@ -48,16 +48,17 @@ export class TaskPodStreams implements PodStreams {
 
   async upgrade(podRequest: PodStreamRequest, socket: Duplex, head: Buffer): Promise<void> {
     const upgrade = { message: podRequest.message, socket, head };
-    if (podRequest.name === "log") throw badRequest("logs are served without a protocol upgrade");
+    if (podRequest.name === "log")
+      throw createBadRequestError("logs are served without a protocol upgrade");
     if (podRequest.name === "portforward") return this.#forwardPorts(podRequest, upgrade);
-    const command = parseCommandRequest(podRequest);
-    const webSocket = acceptWebSocket(upgrade, COMMAND_PROTOCOLS, this.#options.clock);
+    const command = parseRemoteCommandRequest(podRequest);
+    const webSocket = acceptWebSocket(upgrade, REMOTE_COMMAND_PROTOCOLS, this.#options.clock);
     if (webSocket !== undefined)
-      await serveCommand(webSocket, command, this.#open(command.request, podRequest));
+      await serveRemoteCommand(webSocket, command, this.#open(command.request, podRequest));
   }
 
-  #forwardPorts(podRequest: PodStreamRequest, upgrade: Upgrade): void {
-    const task = getPodTask(podRequest.pod);
+  #forwardPorts(podRequest: PodStreamRequest, upgrade: HttpUpgradeRequest): void {
+    const task = getTaskRefForPod(podRequest.pod);
     const client = this.#acceptSpdy(upgrade);
     if (client === undefined) return;
     const forwarder = new PortForwarder(client, (port) =>
@@ -67,7 +68,7 @@ export class TaskPodStreams implements PodStreams {
   }
 
   /** kubectl tunnels SPDY through a WebSocket, whereas Go programs often use SPDY directly. */
-  #acceptSpdy(upgrade: Upgrade): Duplex | undefined {
+  #acceptSpdy(upgrade: HttpUpgradeRequest): Duplex | undefined {
     const { message, socket, head } = upgrade;
     if (message.headers.upgrade?.toUpperCase() === SPDY) {
       socket.write(
@@ -93,7 +94,7 @@ export class TaskPodStreams implements PodStreams {
       // case is an internal error.
       const isUnusable =
         error instanceof KvorumError && (error.code === "not-found" || error.code === "conflict");
-      throw isUnusable ? badRequest(error.message) : error;
+      throw isUnusable ? createBadRequestError(error.message) : error;
     }
   }
 

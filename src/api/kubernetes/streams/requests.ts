@@ -1,9 +1,9 @@
-import { parseTime } from "../../../lib/platform/index.ts";
+import { parseRfc3339Time } from "../../../lib/platform/index.ts";
 import type { StreamRequest, TaskLogOptions } from "../../../model/index.ts";
 import { listContainers, type Pod, TASK_ID_ANNOTATION } from "../../../model/kubernetes/index.ts";
-import { badRequest } from "../../../model/kubernetes/schema/index.ts";
+import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
 import type { PodStreamRequest } from "../interfaces.ts";
-import { readFlag } from "../request.ts";
+import { parseBoolQueryParam } from "../request.ts";
 
 export interface LogRequest {
   readonly request: StreamRequest;
@@ -11,7 +11,7 @@ export interface LogRequest {
 }
 
 /** An exec or attach request, with the output that the client wants. */
-export interface CommandRequest {
+export interface RemoteCommandRequest {
   readonly request: StreamRequest;
   readonly stdout: boolean;
   readonly stderr: boolean;
@@ -21,10 +21,11 @@ export interface CommandRequest {
  * Returns the task ID from a pod's annotation, together with the pod's name. Clients can edit
  * annotations, so the leader checks that the task really belongs to that pod.
  */
-export function getPodTask({ metadata }: Pod): Omit<StreamRequest, "action"> {
+export function getTaskRefForPod({ metadata }: Pod): Omit<StreamRequest, "action"> {
   const { namespace = "", name } = metadata;
   const taskId = metadata.annotations?.[TASK_ID_ANNOTATION];
-  if (taskId === undefined) throw badRequest(`pod ${name} does not have a host assigned`);
+  if (taskId === undefined)
+    throw createBadRequestError(`pod ${name} does not have a host assigned`);
   return { taskId, instance: { namespace, name } };
 }
 
@@ -36,30 +37,38 @@ export function parseLogRequest({ pod, query }: PodStreamRequest, now: number): 
     tail: readInteger(query, "tailLines", 0) ?? -1,
     sinceMs: readSince(query, now),
     untilMs: 0,
-    follow: readFlag(query, "follow"),
-    previous: readFlag(query, "previous"),
+    follow: parseBoolQueryParam(query, "follow"),
+    previous: parseBoolQueryParam(query, "previous"),
   };
   const limitBytes = readInteger(query, "limitBytes", 1) ?? Number.POSITIVE_INFINITY;
   requireLogs(pod, container, options.previous === true);
-  const action = { kind: "logs", options, timestamps: readFlag(query, "timestamps") } as const;
-  return { request: { ...getPodTask(pod), container, action }, limitBytes };
+  const action = {
+    kind: "logs",
+    options,
+    timestamps: parseBoolQueryParam(query, "timestamps"),
+  } as const;
+  return { request: { ...getTaskRefForPod(pod), container, action }, limitBytes };
 }
 
-export function parseCommandRequest({ name, pod, query }: PodStreamRequest): CommandRequest {
+export function parseRemoteCommandRequest({
+  name,
+  pod,
+  query,
+}: PodStreamRequest): RemoteCommandRequest {
   const container = selectContainer(pod, query);
-  const stdin = readFlag(query, "stdin");
-  const stdout = readFlag(query, "stdout");
-  const stderr = readFlag(query, "stderr");
+  const stdin = parseBoolQueryParam(query, "stdin");
+  const stdout = parseBoolQueryParam(query, "stdout");
+  const stderr = parseBoolQueryParam(query, "stderr");
   if (!stdin && !stdout && !stderr)
-    throw badRequest("you must specify at least 1 of stdin, stdout, stderr");
+    throw createBadRequestError("you must specify at least 1 of stdin, stdout, stderr");
   const command = query.getAll("command");
   if (name === "exec" && command.length === 0)
-    throw badRequest("you must specify at least one command for the container");
+    throw createBadRequestError("you must specify at least one command for the container");
   const action =
     name === "exec"
-      ? ({ kind: "exec", command, stdin, tty: readFlag(query, "tty") } as const)
+      ? ({ kind: "exec", command, stdin, tty: parseBoolQueryParam(query, "tty") } as const)
       : ({ kind: "attach", stdin } as const);
-  return { request: { ...getPodTask(pod), container, action }, stdout, stderr };
+  return { request: { ...getTaskRefForPod(pod), container, action }, stdout, stderr };
 }
 
 function selectContainer({ metadata, spec }: Pod, query: URLSearchParams): string {
@@ -67,10 +76,10 @@ function selectContainer({ metadata, spec }: Pod, query: URLSearchParams): strin
   const names = listContainers(spec).map(({ name }) => name);
   if (names.includes(requested)) return requested;
   if (requested !== "")
-    throw badRequest(`container ${requested} is not valid for pod ${metadata.name}`);
+    throw createBadRequestError(`container ${requested} is not valid for pod ${metadata.name}`);
   const [only, ...others] = spec.containers;
   if (only !== undefined && others.length === 0) return only.name;
-  throw badRequest(
+  throw createBadRequestError(
     `a container name must be specified for pod ${metadata.name}, choose one of: [${names.join(" ")}]`,
   );
 }
@@ -84,9 +93,11 @@ function requireLogs({ metadata, status }: Pod, container: string, previous: boo
   const { state, lastState } = statuses.find(({ name }) => name === container) ?? {};
   if (lastState?.terminated !== undefined) return;
   const subject = `container "${container}" in pod "${metadata.name}"`;
-  if (previous) throw badRequest(`previous terminated ${subject} not found`);
+  if (previous) throw createBadRequestError(`previous terminated ${subject} not found`);
   if (state?.waiting !== undefined)
-    throw badRequest(`${subject} is waiting to start: ${state.waiting.reason ?? "unknown"}`);
+    throw createBadRequestError(
+      `${subject} is waiting to start: ${state.waiting.reason ?? "unknown"}`,
+    );
 }
 
 function readSince(query: URLSearchParams, now: number): number {
@@ -94,9 +105,10 @@ function readSince(query: URLSearchParams, now: number): number {
   const time = query.get("sinceTime") ?? "";
   if (time === "") return seconds === undefined ? 0 : Math.max(0, now - seconds * 1000);
   if (seconds !== undefined)
-    throw badRequest("at most one of `sinceTime` or `sinceSeconds` may be specified");
-  const sinceMs = parseTime(time);
-  if (sinceMs === undefined) throw badRequest(`sinceTime: "${time}" is not an RFC 3339 time`);
+    throw createBadRequestError("at most one of `sinceTime` or `sinceSeconds` may be specified");
+  const sinceMs = parseRfc3339Time(time);
+  if (sinceMs === undefined)
+    throw createBadRequestError(`sinceTime: "${time}" is not an RFC 3339 time`);
   return sinceMs;
 }
 
@@ -104,7 +116,7 @@ function readInteger(query: URLSearchParams, name: string, minimum: number): num
   const value = query.get(name) ?? "";
   if (value === "") return undefined;
   if (!/^\d{1,15}$/.test(value) || Number(value) < minimum)
-    throw badRequest(
+    throw createBadRequestError(
       `${name}: Invalid value: "${value}": must be an integer of at least ${minimum}`,
     );
   return Number(value);

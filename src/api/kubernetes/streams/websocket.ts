@@ -2,12 +2,12 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex, Writable } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { Clock } from "../../../lib/platform/index.ts";
-import { badRequest } from "../../../model/kubernetes/schema/index.ts";
+import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
 import { MAX_MESSAGE_BYTES, PING_INTERVAL_MS } from "./limits.ts";
 
 const PROTOCOL_HEADER = "sec-websocket-protocol";
 
-export interface Upgrade {
+export interface HttpUpgradeRequest {
   readonly message: IncomingMessage;
   readonly socket: Duplex;
   readonly head: Buffer;
@@ -18,14 +18,14 @@ export interface Upgrade {
  * `undefined` if the handshake was invalid, in which case the client has received an error.
  */
 export function acceptWebSocket(
-  { message, socket, head }: Upgrade,
+  { message, socket, head }: HttpUpgradeRequest,
   protocols: readonly string[],
   clock: Clock,
 ): WebSocket | undefined {
   const offered = (message.headers[PROTOCOL_HEADER] ?? "").split(",").map((name) => name.trim());
   const protocol = protocols.find((name) => offered.includes(name));
   if (protocol === undefined)
-    throw badRequest(
+    throw createBadRequestError(
       `this server requires a WebSocket with the subprotocol ${protocols.join(" or ")}; use kubectl 1.30 or later`,
     );
   // Remove the header and negotiate the subprotocol here, because the `ws` library rejects the

@@ -1,12 +1,25 @@
 import {
   DEFAULT_CLASS_ANNOTATION,
-  getOwn,
+  getOwnEntry,
   type KubeObject,
   type Node,
   type ObjectReference,
 } from "../../../model/kubernetes/index.ts";
-import { asFields, asList, getPath } from "../../../model/kubernetes/schema/index.ts";
-import { AGE, type Column, column, field, formatAge, NAME, NONE, wide } from "./columns.ts";
+import {
+  getNestedField,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+} from "../../../model/kubernetes/schema/index.ts";
+import {
+  AGE_COLUMN,
+  createFieldCell,
+  defineColumn,
+  defineWideColumn,
+  EMPTY_CELL_TEXT,
+  formatAge,
+  NAME_COLUMN,
+  type TableColumn,
+} from "./columns.ts";
 import type { ColumnsByKind } from "./workloads.ts";
 
 const ROLE_LABEL = "node-role.kubernetes.io/";
@@ -16,117 +29,138 @@ const ACCESS_MODES = {
   ReadWriteMany: "RWX",
   ReadWriteOncePod: "RWOP",
 };
-const PHASE = column<KubeObject>("Status", (object) =>
+const PHASE = defineColumn<KubeObject>("Status", (object) =>
   object.metadata.deletionTimestamp === undefined
-    ? String(getPath(object, "status.phase") ?? "")
+    ? String(getNestedField(object, "status.phase") ?? "")
     : "Terminating",
 );
 const STORAGE_CLASS_COLUMNS = [
-  column("StorageClass", field("spec.storageClassName")),
-  column("VolumeAttributesClass", field("spec.volumeAttributesClassName", "<unset>")),
-];
-const VOLUME_MODE = wide("VolumeMode", field("spec.volumeMode", "<unset>"));
-const BINDING_COLUMNS: readonly Column<KubeObject>[] = [
-  NAME,
-  column(
-    "Role",
-    (object) => `${getPath(object, "roleRef.kind")}/${getPath(object, "roleRef.name")}`,
+  defineColumn("StorageClass", createFieldCell("spec.storageClassName")),
+  defineColumn(
+    "VolumeAttributesClass",
+    createFieldCell("spec.volumeAttributesClassName", "<unset>"),
   ),
-  AGE,
-  wide("Users", (object) => listSubjects(object, "User")),
-  wide("Groups", (object) => listSubjects(object, "Group")),
-  wide("ServiceAccounts", (object) => listSubjects(object, "ServiceAccount")),
+];
+const VOLUME_MODE = defineWideColumn("VolumeMode", createFieldCell("spec.volumeMode", "<unset>"));
+const BINDING_COLUMNS: readonly TableColumn<KubeObject>[] = [
+  NAME_COLUMN,
+  defineColumn(
+    "Role",
+    (object) =>
+      `${getNestedField(object, "roleRef.kind")}/${getNestedField(object, "roleRef.name")}`,
+  ),
+  AGE_COLUMN,
+  defineWideColumn("Users", (object) => listSubjects(object, "User")),
+  defineWideColumn("Groups", (object) => listSubjects(object, "Group")),
+  defineWideColumn("ServiceAccounts", (object) => listSubjects(object, "ServiceAccount")),
 ];
 
 export const CLUSTER_COLUMNS: ColumnsByKind = {
-  Namespace: [NAME, PHASE, AGE],
+  Namespace: [NAME_COLUMN, PHASE, AGE_COLUMN],
   Node: [
-    NAME,
-    column("Status", describeNodeStatus),
-    column("Roles", ({ metadata: { labels = {} } }) => {
+    NAME_COLUMN,
+    defineColumn("Status", describeNodeStatus),
+    defineColumn("Roles", ({ metadata: { labels = {} } }) => {
       const keys = Object.keys(labels).filter((key) => key.startsWith(ROLE_LABEL));
       return (
         keys
           .map((key) => key.slice(ROLE_LABEL.length))
           .sort()
-          .join(",") || NONE
+          .join(",") || EMPTY_CELL_TEXT
       );
     }),
-    AGE,
-    column("Version", field("status.nodeInfo.kubeletVersion")),
-    wide("Internal-IP", (node) => findAddress(node, "InternalIP")),
-    wide("External-IP", (node) => findAddress(node, "ExternalIP")),
-    wide("OS-Image", field("status.nodeInfo.osImage", "<unknown>")),
-    wide("Kernel-Version", field("status.nodeInfo.kernelVersion", "<unknown>")),
-    wide("Container-Runtime", field("status.nodeInfo.containerRuntimeVersion", "<unknown>")),
+    AGE_COLUMN,
+    defineColumn("Version", createFieldCell("status.nodeInfo.kubeletVersion")),
+    defineWideColumn("Internal-IP", (node) => findAddress(node, "InternalIP")),
+    defineWideColumn("External-IP", (node) => findAddress(node, "ExternalIP")),
+    defineWideColumn("OS-Image", createFieldCell("status.nodeInfo.osImage", "<unknown>")),
+    defineWideColumn(
+      "Kernel-Version",
+      createFieldCell("status.nodeInfo.kernelVersion", "<unknown>"),
+    ),
+    defineWideColumn(
+      "Container-Runtime",
+      createFieldCell("status.nodeInfo.containerRuntimeVersion", "<unknown>"),
+    ),
   ],
   Event: [
-    column("Last Seen", (event, now) =>
+    defineColumn("Last Seen", (event, now) =>
       formatAge(event.lastTimestamp ?? event.firstTimestamp ?? event.eventTime, now),
     ),
-    column("Type", field("type")),
-    column("Reason", field("reason")),
-    column("Object", ({ involvedObject: { kind = "", name } }) => `${kind.toLowerCase()}/${name}`),
-    wide("Subobject", field("involvedObject.fieldPath")),
-    wide("Source", ({ source, reportingComponent }) =>
+    defineColumn("Type", createFieldCell("type")),
+    defineColumn("Reason", createFieldCell("reason")),
+    defineColumn(
+      "Object",
+      ({ involvedObject: { kind = "", name } }) => `${kind.toLowerCase()}/${name}`,
+    ),
+    defineWideColumn("Subobject", createFieldCell("involvedObject.fieldPath")),
+    defineWideColumn("Source", ({ source, reportingComponent }) =>
       [source?.component ?? reportingComponent, source?.host].filter(Boolean).join(", "),
     ),
-    column("Message", ({ message = "" }) => message.trim()),
-    wide("First Seen", (event, now) => formatAge(event.firstTimestamp ?? event.eventTime, now)),
-    wide("Count", field("count", 1)),
-    { ...NAME, isWide: true },
+    defineColumn("Message", ({ message = "" }) => message.trim()),
+    defineWideColumn("First Seen", (event, now) =>
+      formatAge(event.firstTimestamp ?? event.eventTime, now),
+    ),
+    defineWideColumn("Count", createFieldCell("count", 1)),
+    { ...NAME_COLUMN, isWide: true },
   ],
   ConfigMap: [
-    NAME,
-    column("Data", ({ data, binaryData }) => Object.keys({ ...data, ...binaryData }).length),
-    AGE,
+    NAME_COLUMN,
+    defineColumn("Data", ({ data, binaryData }) => Object.keys({ ...data, ...binaryData }).length),
+    AGE_COLUMN,
   ],
   Secret: [
-    NAME,
-    column("Type", field("type")),
-    column("Data", ({ data = {} }) => Object.keys(data).length),
-    AGE,
+    NAME_COLUMN,
+    defineColumn("Type", createFieldCell("type")),
+    defineColumn("Data", ({ data = {} }) => Object.keys(data).length),
+    AGE_COLUMN,
   ],
-  ServiceAccount: [NAME, column("Secrets", ({ secrets = [] }) => secrets.length), AGE],
+  ServiceAccount: [
+    NAME_COLUMN,
+    defineColumn("Secrets", ({ secrets = [] }) => secrets.length),
+    AGE_COLUMN,
+  ],
   PersistentVolumeClaim: [
-    NAME,
+    NAME_COLUMN,
     PHASE,
-    column("Volume", field("spec.volumeName")),
-    column("Capacity", field("status.capacity.storage")),
-    column("Access Modes", ({ status }) => describeAccessModes(status?.accessModes)),
+    defineColumn("Volume", createFieldCell("spec.volumeName")),
+    defineColumn("Capacity", createFieldCell("status.capacity.storage")),
+    defineColumn("Access Modes", ({ status }) => describeAccessModes(status?.accessModes)),
     ...STORAGE_CLASS_COLUMNS,
-    AGE,
+    AGE_COLUMN,
     VOLUME_MODE,
   ],
   PersistentVolume: [
-    NAME,
-    column("Capacity", field("spec.capacity.storage")),
-    column("Access Modes", ({ spec }) => describeAccessModes(spec.accessModes)),
-    column("Reclaim Policy", field("spec.persistentVolumeReclaimPolicy")),
+    NAME_COLUMN,
+    defineColumn("Capacity", createFieldCell("spec.capacity.storage")),
+    defineColumn("Access Modes", ({ spec }) => describeAccessModes(spec.accessModes)),
+    defineColumn("Reclaim Policy", createFieldCell("spec.persistentVolumeReclaimPolicy")),
     PHASE,
-    column("Claim", ({ spec }) => (spec.claimRef === undefined ? "" : qualifyName(spec.claimRef))),
+    defineColumn("Claim", ({ spec }) =>
+      spec.claimRef === undefined ? "" : qualifyName(spec.claimRef),
+    ),
     ...STORAGE_CLASS_COLUMNS,
-    column("Reason", field("status.reason")),
-    AGE,
+    defineColumn("Reason", createFieldCell("status.reason")),
+    AGE_COLUMN,
     VOLUME_MODE,
   ],
   StorageClass: [
-    column("Name", ({ metadata: { name, annotations } }) =>
-      getOwn(annotations, DEFAULT_CLASS_ANNOTATION) === "true" ? `${name} (default)` : name,
+    defineColumn("Name", ({ metadata: { name, annotations } }) =>
+      getOwnEntry(annotations, DEFAULT_CLASS_ANNOTATION) === "true" ? `${name} (default)` : name,
     ),
-    column("Provisioner", field("provisioner")),
-    column("ReclaimPolicy", field("reclaimPolicy", "Delete")),
-    column("VolumeBindingMode", field("volumeBindingMode", "Immediate")),
-    column("AllowVolumeExpansion", field("allowVolumeExpansion", false)),
-    AGE,
+    defineColumn("Provisioner", createFieldCell("provisioner")),
+    defineColumn("ReclaimPolicy", createFieldCell("reclaimPolicy", "Delete")),
+    defineColumn("VolumeBindingMode", createFieldCell("volumeBindingMode", "Immediate")),
+    defineColumn("AllowVolumeExpansion", createFieldCell("allowVolumeExpansion", false)),
+    AGE_COLUMN,
   ],
-  Lease: [NAME, column("Holder", field("spec.holderIdentity")), AGE],
+  Lease: [NAME_COLUMN, defineColumn("Holder", createFieldCell("spec.holderIdentity")), AGE_COLUMN],
   PriorityClass: [
-    NAME,
-    column("Value", field("value", 0)),
-    column("Global-Default", field("globalDefault", false)),
-    AGE,
-    column("PreemptionPolicy", field("preemptionPolicy", "PreemptLowerPriority")),
+    NAME_COLUMN,
+    defineColumn("Value", createFieldCell("value", 0)),
+    defineColumn("Global-Default", createFieldCell("globalDefault", false)),
+    AGE_COLUMN,
+    defineColumn("PreemptionPolicy", createFieldCell("preemptionPolicy", "PreemptLowerPriority")),
   ],
   RoleBinding: BINDING_COLUMNS,
   ClusterRoleBinding: BINDING_COLUMNS,
@@ -139,11 +173,11 @@ function describeNodeStatus({ spec, status }: Node): string {
 }
 
 function findAddress({ status }: Node, type: string): string {
-  return status?.addresses?.find((address) => address.type === type)?.address ?? NONE;
+  return status?.addresses?.find((address) => address.type === type)?.address ?? EMPTY_CELL_TEXT;
 }
 
 function describeAccessModes(modes: readonly string[] = []): string {
-  return modes.map((mode) => getOwn(ACCESS_MODES, mode) ?? mode).join(",");
+  return modes.map((mode) => getOwnEntry(ACCESS_MODES, mode) ?? mode).join(",");
 }
 
 function qualifyName({ namespace, name = "" }: ObjectReference): string {
@@ -151,7 +185,9 @@ function qualifyName({ namespace, name = "" }: ObjectReference): string {
 }
 
 function listSubjects(binding: KubeObject, kind: string): string {
-  const subjects: readonly ObjectReference[] = asList(getPath(binding, "subjects")).map(asFields);
+  const subjects: readonly ObjectReference[] = toArrayOrEmpty(
+    getNestedField(binding, "subjects"),
+  ).map(toObjectOrEmpty);
   return subjects
     .filter((subject) => subject.kind === kind)
     .map(qualifyName)

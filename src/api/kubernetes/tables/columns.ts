@@ -4,9 +4,9 @@ import {
   type PodTemplateSpec,
   parseTime,
 } from "../../../model/kubernetes/index.ts";
-import { getPath } from "../../../model/kubernetes/schema/index.ts";
+import { getNestedField } from "../../../model/kubernetes/schema/index.ts";
 
-export interface Column<T> {
+export interface TableColumn<T> {
   readonly name: string;
   /** Shown only with `-o wide`. */
   readonly isWide?: boolean;
@@ -14,56 +14,56 @@ export interface Column<T> {
   readonly cell: (object: T, now: number) => string | number | boolean;
 }
 
-export const NONE = "<none>";
+export const EMPTY_CELL_TEXT = "<none>";
 
-export function column<T>(name: string, cell: Column<T>["cell"]): Column<T> {
+export function defineColumn<T>(name: string, cell: TableColumn<T>["cell"]): TableColumn<T> {
   return { name, cell };
 }
 
-export function wide<T>(name: string, cell: Column<T>["cell"]): Column<T> {
+export function defineWideColumn<T>(name: string, cell: TableColumn<T>["cell"]): TableColumn<T> {
   return { name, cell, isWide: true };
 }
 
 /** Returns a cell that shows the scalar at a dotted path. */
-export function field(
+export function createFieldCell(
   path: string,
   fallback: string | number | boolean = "",
-): Column<unknown>["cell"] {
+): TableColumn<unknown>["cell"] {
   return (object) => {
-    const value = getPath(object, path) ?? fallback;
+    const value = getNestedField(object, path) ?? fallback;
     return typeof value === "number" || typeof value === "boolean" ? value : String(value);
   };
 }
 
-export const NAME = column("Name", field("metadata.name"));
-export const AGE = column<unknown>("Age", (object, now) =>
-  formatAge(getPath(object, "metadata.creationTimestamp"), now),
+export const NAME_COLUMN = defineColumn("Name", createFieldCell("metadata.name"));
+export const AGE_COLUMN = defineColumn<unknown>("Age", (object, now) =>
+  formatAge(getNestedField(object, "metadata.creationTimestamp"), now),
 );
 
 /** Returns the wide columns that describe a workload's pods. */
-export function templateColumns<T>(
+export function buildPodTemplateColumns<T>(
   getSpec: (object: T) => {
     readonly template: PodTemplateSpec;
     readonly selector?: LabelSelector | undefined;
   },
-): readonly Column<T>[] {
+): readonly TableColumn<T>[] {
   const list = (object: T, key: "name" | "image"): string =>
     getSpec(object)
       .template.spec.containers.map((container) => container[key])
       .join(",");
   return [
-    wide("Containers", (object) => list(object, "name")),
-    wide("Images", (object) => list(object, "image")),
-    wide("Selector", (object) => describeSelector(getSpec(object).selector)),
+    defineWideColumn("Containers", (object) => list(object, "name")),
+    defineWideColumn("Images", (object) => list(object, "image")),
+    defineWideColumn("Selector", (object) => describeSelector(getSpec(object).selector)),
   ];
 }
 
 export function describeSelector(selector: LabelSelector | undefined): string {
-  return formatSelector(selector ?? {}) || NONE;
+  return formatSelector(selector ?? {}) || EMPTY_CELL_TEXT;
 }
 
 /** Joins the first few items of a list, and appends the number of omitted items. */
-export function abbreviate(
+export function formatTruncatedList(
   items: readonly (string | number)[],
   fallback: string,
   separator = ",",

@@ -4,70 +4,89 @@ import type {
   LoadBalancerStatus,
   Service,
 } from "../../../model/kubernetes/index.ts";
-import { asFields, getPath } from "../../../model/kubernetes/schema/index.ts";
-import { AGE, abbreviate, column, describeSelector, field, NAME, NONE, wide } from "./columns.ts";
+import { getNestedField, toObjectOrEmpty } from "../../../model/kubernetes/schema/index.ts";
+import {
+  AGE_COLUMN,
+  createFieldCell,
+  defineColumn,
+  defineWideColumn,
+  describeSelector,
+  EMPTY_CELL_TEXT,
+  formatTruncatedList,
+  NAME_COLUMN,
+} from "./columns.ts";
 import type { ColumnsByKind } from "./workloads.ts";
 
 const UNSET = "<unset>";
 
 export const NETWORKING_COLUMNS: ColumnsByKind = {
   Service: [
-    NAME,
-    column("Type", field("spec.type")),
-    column("Cluster-IP", field("spec.clusterIP", NONE)),
-    column("External-IP", describeExternalAddress),
-    column("Port(s)", ({ spec: { ports = [] } }) => {
+    NAME_COLUMN,
+    defineColumn("Type", createFieldCell("spec.type")),
+    defineColumn("Cluster-IP", createFieldCell("spec.clusterIP", EMPTY_CELL_TEXT)),
+    defineColumn("External-IP", describeExternalAddress),
+    defineColumn("Port(s)", ({ spec: { ports = [] } }) => {
       const described = ports.map(
         ({ port, nodePort, protocol }) => `${port}${nodePort ? `:${nodePort}` : ""}/${protocol}`,
       );
-      return described.join(",") || NONE;
+      return described.join(",") || EMPTY_CELL_TEXT;
     }),
-    AGE,
-    wide("Selector", ({ spec }) => describeSelector({ matchLabels: spec.selector ?? {} })),
+    AGE_COLUMN,
+    defineWideColumn("Selector", ({ spec }) =>
+      describeSelector({ matchLabels: spec.selector ?? {} }),
+    ),
   ],
-  Endpoints: [NAME, column("Endpoints", (object) => abbreviate(listEndpoints(object), NONE)), AGE],
+  Endpoints: [
+    NAME_COLUMN,
+    defineColumn("Endpoints", (object) =>
+      formatTruncatedList(listEndpoints(object), EMPTY_CELL_TEXT),
+    ),
+    AGE_COLUMN,
+  ],
   EndpointSlice: [
-    NAME,
-    column("AddressType", field("addressType")),
-    column("Ports", ({ ports = [] }) =>
-      abbreviate(
+    NAME_COLUMN,
+    defineColumn("AddressType", createFieldCell("addressType")),
+    defineColumn("Ports", ({ ports = [] }) =>
+      formatTruncatedList(
         ports.map(({ port, name }) => port ?? name ?? "*"),
         UNSET,
       ),
     ),
-    column("Endpoints", ({ endpoints = [] }) =>
-      abbreviate(
+    defineColumn("Endpoints", ({ endpoints = [] }) =>
+      formatTruncatedList(
         endpoints.flatMap(({ addresses }) => addresses),
         UNSET,
       ),
     ),
-    AGE,
+    AGE_COLUMN,
   ],
   Ingress: [
-    NAME,
-    column("Class", field("spec.ingressClassName", NONE)),
-    column("Hosts", ({ spec: { rules = [] } }) =>
-      abbreviate(
+    NAME_COLUMN,
+    defineColumn("Class", createFieldCell("spec.ingressClassName", EMPTY_CELL_TEXT)),
+    defineColumn("Hosts", ({ spec: { rules = [] } }) =>
+      formatTruncatedList(
         rules.flatMap(({ host }) => host ?? []),
         "*",
       ),
     ),
-    column("Address", ({ status }) => listLoadBalancerAddresses(status).join(",")),
-    column("Ports", ({ spec }) => (spec.tls === undefined ? "80" : "80, 443")),
-    AGE,
+    defineColumn("Address", ({ status }) => listLoadBalancerAddresses(status).join(",")),
+    defineColumn("Ports", ({ spec }) => (spec.tls === undefined ? "80" : "80, 443")),
+    AGE_COLUMN,
   ],
   IngressClass: [
-    NAME,
-    column("Controller", field("spec.controller")),
-    column("Parameters", field("spec.parameters.name", NONE)),
-    AGE,
+    NAME_COLUMN,
+    defineColumn("Controller", createFieldCell("spec.controller")),
+    defineColumn("Parameters", createFieldCell("spec.parameters.name", EMPTY_CELL_TEXT)),
+    AGE_COLUMN,
   ],
   NetworkPolicy: [
-    NAME,
-    column("Pod-Selector", (object) =>
-      describeSelector(asFields(getPath(object, "spec.podSelector")) as LabelSelector),
+    NAME_COLUMN,
+    defineColumn("Pod-Selector", (object) =>
+      describeSelector(
+        toObjectOrEmpty(getNestedField(object, "spec.podSelector")) as LabelSelector,
+      ),
     ),
-    AGE,
+    AGE_COLUMN,
   ],
 };
 
@@ -78,7 +97,7 @@ function listLoadBalancerAddresses(status: LoadBalancerStatus | undefined): read
 function describeExternalAddress({ spec, status }: Service): string {
   if (spec.type === "ExternalName") return spec.externalName ?? "";
   const addresses = [...listLoadBalancerAddresses(status), ...(spec.externalIPs ?? [])];
-  return addresses.join(",") || (spec.type === "LoadBalancer" ? "<pending>" : NONE);
+  return addresses.join(",") || (spec.type === "LoadBalancer" ? "<pending>" : EMPTY_CELL_TEXT);
 }
 
 function listEndpoints({ subsets = [] }: Endpoints): readonly string[] {

@@ -1,16 +1,25 @@
 import type { ContainerStatus, Pod } from "../../../model/kubernetes/index.ts";
-import { AGE, type Column, column, field, formatAge, NAME, NONE, wide } from "./columns.ts";
+import {
+  AGE_COLUMN,
+  createFieldCell,
+  defineColumn,
+  defineWideColumn,
+  EMPTY_CELL_TEXT,
+  formatAge,
+  NAME_COLUMN,
+  type TableColumn,
+} from "./columns.ts";
 
-export const POD_COLUMNS: readonly Column<Pod>[] = [
-  NAME,
-  column("Ready", describeReadiness),
-  column("Status", describeStatus),
-  column("Restarts", describeRestarts),
-  AGE,
-  wide("IP", field("status.podIP", NONE)),
-  wide("Node", field("spec.nodeName", NONE)),
-  wide("Nominated Node", field("status.nominatedNodeName", NONE)),
-  wide("Readiness Gates", () => NONE),
+export const POD_COLUMNS: readonly TableColumn<Pod>[] = [
+  NAME_COLUMN,
+  defineColumn("Ready", describeReadiness),
+  defineColumn("Status", describeStatus),
+  defineColumn("Restarts", describeRestarts),
+  AGE_COLUMN,
+  defineWideColumn("IP", createFieldCell("status.podIP", EMPTY_CELL_TEXT)),
+  defineWideColumn("Node", createFieldCell("spec.nodeName", EMPTY_CELL_TEXT)),
+  defineWideColumn("Nominated Node", createFieldCell("status.nominatedNodeName", EMPTY_CELL_TEXT)),
+  defineWideColumn("Readiness Gates", () => EMPTY_CELL_TEXT),
 ];
 
 function listSidecarNames({ spec }: Pod): readonly string[] {

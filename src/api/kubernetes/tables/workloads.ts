@@ -3,131 +3,136 @@ import {
   type HpaStatus,
   type Job,
   type Kind,
+  type KubeObjectOfKind,
   listHpaMetrics,
-  type ObjectOf,
   parseTime,
 } from "../../../model/kubernetes/index.ts";
-import { asFields, getPath } from "../../../model/kubernetes/schema/index.ts";
+import { getNestedField, toObjectOrEmpty } from "../../../model/kubernetes/schema/index.ts";
 import {
-  AGE,
-  abbreviate,
-  type Column,
-  column,
+  AGE_COLUMN,
+  buildPodTemplateColumns,
+  createFieldCell,
+  defineColumn,
   describeSelector,
-  field,
+  EMPTY_CELL_TEXT,
   formatAge,
   formatDuration,
-  NAME,
-  NONE,
-  templateColumns,
+  formatTruncatedList,
+  NAME_COLUMN,
+  type TableColumn,
 } from "./columns.ts";
 import { POD_COLUMNS } from "./pods.ts";
 
-export type ColumnsByKind = { readonly [K in Kind]?: readonly Column<ObjectOf<K>>[] };
+export type ColumnsByKind = { readonly [K in Kind]?: readonly TableColumn<KubeObjectOfKind<K>>[] };
 
-const READY = column<unknown>(
+const READY = defineColumn<unknown>(
   "Ready",
-  (object) => `${getPath(object, "status.readyReplicas") ?? 0}/${getPath(object, "spec.replicas")}`,
+  (object) =>
+    `${getNestedField(object, "status.readyReplicas") ?? 0}/${getNestedField(object, "spec.replicas")}`,
 );
 const REPLICA_COLUMNS = [
-  NAME,
-  column("Desired", field("spec.replicas", 0)),
-  column("Current", field("status.replicas", 0)),
-  column("Ready", field("status.readyReplicas", 0)),
-  AGE,
+  NAME_COLUMN,
+  defineColumn("Desired", createFieldCell("spec.replicas", 0)),
+  defineColumn("Current", createFieldCell("status.replicas", 0)),
+  defineColumn("Ready", createFieldCell("status.readyReplicas", 0)),
+  AGE_COLUMN,
 ];
-const TEMPLATE_COLUMNS = templateColumns<
-  ObjectOf<"Deployment" | "ReplicaSet" | "DaemonSet" | "StatefulSet" | "Job">
+const TEMPLATE_COLUMNS = buildPodTemplateColumns<
+  KubeObjectOfKind<"Deployment" | "ReplicaSet" | "DaemonSet" | "StatefulSet" | "Job">
 >(({ spec }) => spec);
 
 export const WORKLOAD_COLUMNS: ColumnsByKind = {
   Pod: POD_COLUMNS,
   Deployment: [
-    NAME,
+    NAME_COLUMN,
     READY,
-    column("Up-to-date", field("status.updatedReplicas", 0)),
-    column("Available", field("status.availableReplicas", 0)),
-    AGE,
+    defineColumn("Up-to-date", createFieldCell("status.updatedReplicas", 0)),
+    defineColumn("Available", createFieldCell("status.availableReplicas", 0)),
+    AGE_COLUMN,
     ...TEMPLATE_COLUMNS,
   ],
   ReplicaSet: [...REPLICA_COLUMNS, ...TEMPLATE_COLUMNS],
   ReplicationController: [
     ...REPLICA_COLUMNS,
-    ...templateColumns<ObjectOf<"ReplicationController">>(({ spec }) => ({
+    ...buildPodTemplateColumns<KubeObjectOfKind<"ReplicationController">>(({ spec }) => ({
       template: spec.template,
       selector: { matchLabels: spec.selector },
     })),
   ],
-  StatefulSet: [NAME, READY, AGE, ...TEMPLATE_COLUMNS.slice(0, 2)],
+  StatefulSet: [NAME_COLUMN, READY, AGE_COLUMN, ...TEMPLATE_COLUMNS.slice(0, 2)],
   DaemonSet: [
-    NAME,
-    column("Desired", field("status.desiredNumberScheduled", 0)),
-    column("Current", field("status.currentNumberScheduled", 0)),
-    column("Ready", field("status.numberReady", 0)),
-    column("Up-to-date", field("status.updatedNumberScheduled", 0)),
-    column("Available", field("status.numberAvailable", 0)),
-    column("Node Selector", ({ spec }) =>
+    NAME_COLUMN,
+    defineColumn("Desired", createFieldCell("status.desiredNumberScheduled", 0)),
+    defineColumn("Current", createFieldCell("status.currentNumberScheduled", 0)),
+    defineColumn("Ready", createFieldCell("status.numberReady", 0)),
+    defineColumn("Up-to-date", createFieldCell("status.updatedNumberScheduled", 0)),
+    defineColumn("Available", createFieldCell("status.numberAvailable", 0)),
+    defineColumn("Node Selector", ({ spec }) =>
       describeSelector({ matchLabels: spec.template.spec.nodeSelector ?? {} }),
     ),
-    AGE,
+    AGE_COLUMN,
     ...TEMPLATE_COLUMNS,
   ],
   Job: [
-    NAME,
-    column("Status", describeJobStatus),
-    column("Completions", describeCompletions),
-    column("Duration", ({ status: { startTime, completionTime } = {} }, now) => {
+    NAME_COLUMN,
+    defineColumn("Status", describeJobStatus),
+    defineColumn("Completions", describeCompletions),
+    defineColumn("Duration", ({ status: { startTime, completionTime } = {} }, now) => {
       const end = completionTime === undefined ? now : parseTime(completionTime);
       return startTime === undefined ? "" : formatDuration(end - parseTime(startTime));
     }),
-    AGE,
+    AGE_COLUMN,
     ...TEMPLATE_COLUMNS,
   ],
   CronJob: [
-    NAME,
-    column("Schedule", field("spec.schedule")),
-    column("Timezone", field("spec.timeZone", NONE)),
-    column("Suspend", ({ spec }) => (spec.suspend ? "True" : "False")),
-    column("Active", ({ status }) => status?.active?.length ?? 0),
-    column("Last Schedule", ({ status }, now) =>
-      status?.lastScheduleTime === undefined ? NONE : formatAge(status.lastScheduleTime, now),
+    NAME_COLUMN,
+    defineColumn("Schedule", createFieldCell("spec.schedule")),
+    defineColumn("Timezone", createFieldCell("spec.timeZone", EMPTY_CELL_TEXT)),
+    defineColumn("Suspend", ({ spec }) => (spec.suspend ? "True" : "False")),
+    defineColumn("Active", ({ status }) => status?.active?.length ?? 0),
+    defineColumn("Last Schedule", ({ status }, now) =>
+      status?.lastScheduleTime === undefined
+        ? EMPTY_CELL_TEXT
+        : formatAge(status.lastScheduleTime, now),
     ),
-    AGE,
-    ...templateColumns<ObjectOf<"CronJob">>(({ spec }) => spec.jobTemplate.spec),
+    AGE_COLUMN,
+    ...buildPodTemplateColumns<KubeObjectOfKind<"CronJob">>(({ spec }) => spec.jobTemplate.spec),
   ],
   ControllerRevision: [
-    NAME,
-    column("Controller", ({ metadata }) => {
+    NAME_COLUMN,
+    defineColumn("Controller", ({ metadata }) => {
       const owner = metadata.ownerReferences?.find(({ controller }) => controller);
-      return owner === undefined ? NONE : `${owner.kind.toLowerCase()}.apps/${owner.name}`;
+      return owner === undefined
+        ? EMPTY_CELL_TEXT
+        : `${owner.kind.toLowerCase()}.apps/${owner.name}`;
     }),
-    column("Revision", field("revision", 0)),
-    AGE,
+    defineColumn("Revision", createFieldCell("revision", 0)),
+    AGE_COLUMN,
   ],
   PodDisruptionBudget: [
-    NAME,
-    column("Min Available", field("spec.minAvailable", "N/A")),
-    column("Max Unavailable", field("spec.maxUnavailable", "N/A")),
-    column("Allowed Disruptions", field("status.disruptionsAllowed", 0)),
-    AGE,
+    NAME_COLUMN,
+    defineColumn("Min Available", createFieldCell("spec.minAvailable", "N/A")),
+    defineColumn("Max Unavailable", createFieldCell("spec.maxUnavailable", "N/A")),
+    defineColumn("Allowed Disruptions", createFieldCell("status.disruptionsAllowed", 0)),
+    AGE_COLUMN,
   ],
   HorizontalPodAutoscaler: [
-    NAME,
-    column("Reference", (object) => {
-      const { kind, name } = asFields(getPath(object, "spec.scaleTargetRef"));
+    NAME_COLUMN,
+    defineColumn("Reference", (object) => {
+      const { kind, name } = toObjectOrEmpty(getNestedField(object, "spec.scaleTargetRef"));
       return `${kind}/${name}`;
     }),
-    column("Targets", ({ spec, status }) =>
-      abbreviate(
+    defineColumn("Targets", ({ spec, status }) =>
+      formatTruncatedList(
         listHpaMetrics(spec).map((metric) => describeMetric(metric, status)),
-        NONE,
+        EMPTY_CELL_TEXT,
         ", ",
       ),
     ),
-    column("MinPods", field("spec.minReplicas", 1)),
-    column("MaxPods", field("spec.maxReplicas", 0)),
-    column("Replicas", field("status.currentReplicas", 0)),
-    AGE,
+    defineColumn("MinPods", createFieldCell("spec.minReplicas", 1)),
+    defineColumn("MaxPods", createFieldCell("spec.maxReplicas", 0)),
+    defineColumn("Replicas", createFieldCell("status.currentReplicas", 0)),
+    AGE_COLUMN,
   ],
 };
 
@@ -145,14 +150,20 @@ function describeCompletions({ spec: { completions, parallelism = 1 }, status }:
 }
 
 function describeMetric(metric: HpaMetric, status: HpaStatus | undefined): string {
-  const [source] = Object.values(asFields(metric)).filter((value) => typeof value === "object");
-  const { averageUtilization, averageValue, value } = asFields(getPath(source, "target"));
+  const [source] = Object.values(toObjectOrEmpty(metric)).filter(
+    (value) => typeof value === "object",
+  );
+  const { averageUtilization, averageValue, value } = toObjectOrEmpty(
+    getNestedField(source, "target"),
+  );
   const target =
     averageUtilization === undefined ? (averageValue ?? value) : `${averageUtilization}%`;
-  const name = getPath(source, "name");
+  const name = getNestedField(source, "name");
   const current = status?.currentMetrics
     ?.map(({ resource, containerResource }) => resource ?? containerResource)
-    .find((one) => one?.name === name && one?.container === getPath(source, "container"))?.current;
+    .find(
+      (one) => one?.name === name && one?.container === getNestedField(source, "container"),
+    )?.current;
   const percent =
     current?.averageUtilization === undefined ? undefined : `${current.averageUtilization}%`;
   const usage = averageUtilization === undefined ? current?.averageValue : percent;

@@ -1,4 +1,4 @@
-import { type CommandGroup, leafCommand } from "../../tree.ts";
+import { type CommandGroup, createLeafCommand } from "../../tree.ts";
 
 const aclPolicy: CommandGroup = {
   kind: "group",
@@ -6,11 +6,26 @@ const aclPolicy: CommandGroup = {
   usage: "acl policy <subcommand> [options]",
   help: "A policy is a named set of rules that can be attached to tokens and roles.",
   commands: {
-    create: leafCommand("Creates a policy", async () => (await import("./policy.ts")).policyCreate),
-    delete: leafCommand("Removes a policy", async () => (await import("./policy.ts")).policyDelete),
-    list: leafCommand("Lists the policies", async () => (await import("./policy.ts")).policyList),
-    read: leafCommand("Prints a policy", async () => (await import("./policy.ts")).policyRead),
-    update: leafCommand("Changes a policy", async () => (await import("./policy.ts")).policyUpdate),
+    create: createLeafCommand(
+      "Creates a policy",
+      async () => (await import("./policy.ts")).policyCreateCommand,
+    ),
+    delete: createLeafCommand(
+      "Removes a policy",
+      async () => (await import("./policy.ts")).policyDeleteCommand,
+    ),
+    list: createLeafCommand(
+      "Lists the policies",
+      async () => (await import("./policy.ts")).policyListCommand,
+    ),
+    read: createLeafCommand(
+      "Prints a policy",
+      async () => (await import("./policy.ts")).policyReadCommand,
+    ),
+    update: createLeafCommand(
+      "Changes a policy",
+      async () => (await import("./policy.ts")).policyUpdateCommand,
+    ),
   },
 };
 
@@ -20,11 +35,26 @@ const aclRole: CommandGroup = {
   usage: "acl role <subcommand> [options]",
   help: "A role is a named set of policies and identities that can be attached to tokens.",
   commands: {
-    create: leafCommand("Creates a role", async () => (await import("./role.ts")).roleCreate),
-    delete: leafCommand("Removes a role", async () => (await import("./role.ts")).roleDelete),
-    list: leafCommand("Lists the roles", async () => (await import("./role.ts")).roleList),
-    read: leafCommand("Prints a role", async () => (await import("./role.ts")).roleRead),
-    update: leafCommand("Changes a role", async () => (await import("./role.ts")).roleUpdate),
+    create: createLeafCommand(
+      "Creates a role",
+      async () => (await import("./role.ts")).roleCreateCommand,
+    ),
+    delete: createLeafCommand(
+      "Removes a role",
+      async () => (await import("./role.ts")).roleDeleteCommand,
+    ),
+    list: createLeafCommand(
+      "Lists the roles",
+      async () => (await import("./role.ts")).roleListCommand,
+    ),
+    read: createLeafCommand(
+      "Prints a role",
+      async () => (await import("./role.ts")).roleReadCommand,
+    ),
+    update: createLeafCommand(
+      "Changes a role",
+      async () => (await import("./role.ts")).roleUpdateCommand,
+    ),
   },
 };
 
@@ -34,12 +64,30 @@ const aclToken: CommandGroup = {
   usage: "acl token <subcommand> [options]",
   help: "A token identifies the caller. Requests carry its SecretID, and management commands refer to it by its AccessorID.",
   commands: {
-    clone: leafCommand("Copies a token", async () => (await import("./token.ts")).tokenClone),
-    create: leafCommand("Creates a token", async () => (await import("./token.ts")).tokenCreate),
-    delete: leafCommand("Removes a token", async () => (await import("./token.ts")).tokenDelete),
-    list: leafCommand("Lists the tokens", async () => (await import("./token.ts")).tokenList),
-    read: leafCommand("Prints a token", async () => (await import("./token.ts")).tokenRead),
-    update: leafCommand("Changes a token", async () => (await import("./token.ts")).tokenUpdate),
+    clone: createLeafCommand(
+      "Copies a token",
+      async () => (await import("./token.ts")).tokenCloneCommand,
+    ),
+    create: createLeafCommand(
+      "Creates a token",
+      async () => (await import("./token.ts")).tokenCreateCommand,
+    ),
+    delete: createLeafCommand(
+      "Removes a token",
+      async () => (await import("./token.ts")).tokenDeleteCommand,
+    ),
+    list: createLeafCommand(
+      "Lists the tokens",
+      async () => (await import("./token.ts")).tokenListCommand,
+    ),
+    read: createLeafCommand(
+      "Prints a token",
+      async () => (await import("./token.ts")).tokenReadCommand,
+    ),
+    update: createLeafCommand(
+      "Changes a token",
+      async () => (await import("./token.ts")).tokenUpdateCommand,
+    ),
   },
 };
 
@@ -49,23 +97,23 @@ const aclMethod: CommandGroup = {
   usage: "acl auth-method <subcommand> [options]",
   help: "An auth method lets users and applications exchange an external credential for an ACL token.",
   commands: {
-    create: leafCommand(
+    create: createLeafCommand(
       "Creates an auth method",
       async () => (await import("./method.ts")).authMethodCreateCommand,
     ),
-    delete: leafCommand(
+    delete: createLeafCommand(
       "Removes an auth method",
       async () => (await import("./method.ts")).authMethodDeleteCommand,
     ),
-    list: leafCommand(
+    list: createLeafCommand(
       "Lists the auth methods",
       async () => (await import("./method.ts")).authMethodListCommand,
     ),
-    read: leafCommand(
+    read: createLeafCommand(
       "Prints an auth method",
       async () => (await import("./method.ts")).authMethodReadCommand,
     ),
-    update: leafCommand(
+    update: createLeafCommand(
       "Changes an auth method",
       async () => (await import("./method.ts")).authMethodUpdateCommand,
     ),
@@ -78,23 +126,23 @@ const aclRule: CommandGroup = {
   usage: "acl binding-rule <subcommand> [options]",
   help: "A binding rule defines the permissions granted by logging in with an auth method.",
   commands: {
-    create: leafCommand(
+    create: createLeafCommand(
       "Creates a binding rule",
       async () => (await import("./method.ts")).bindingRuleCreateCommand,
     ),
-    delete: leafCommand(
+    delete: createLeafCommand(
       "Removes a binding rule",
       async () => (await import("./method.ts")).bindingRuleDeleteCommand,
     ),
-    list: leafCommand(
+    list: createLeafCommand(
       "Lists the binding rules",
       async () => (await import("./method.ts")).bindingRuleListCommand,
     ),
-    read: leafCommand(
+    read: createLeafCommand(
       "Prints a binding rule",
       async () => (await import("./method.ts")).bindingRuleReadCommand,
     ),
-    update: leafCommand(
+    update: createLeafCommand(
       "Changes a binding rule",
       async () => (await import("./method.ts")).bindingRuleUpdateCommand,
     ),
@@ -107,17 +155,17 @@ const aclTemplatedPolicy: CommandGroup = {
   usage: "acl templated-policy <subcommand> [options]",
   help: "A policy template generates the rules for a common use case, such as registering one service.",
   commands: {
-    list: leafCommand(
+    list: createLeafCommand(
       "Lists the templates",
-      async () => (await import("./templated-policy.ts")).templatedPolicyList,
+      async () => (await import("./templated-policy.ts")).templatedPolicyListCommand,
     ),
-    preview: leafCommand(
+    preview: createLeafCommand(
       "Prints the policy that a template generates",
-      async () => (await import("./templated-policy.ts")).templatedPolicyPreview,
+      async () => (await import("./templated-policy.ts")).templatedPolicyPreviewCommand,
     ),
-    read: leafCommand(
+    read: createLeafCommand(
       "Prints a template",
-      async () => (await import("./templated-policy.ts")).templatedPolicyRead,
+      async () => (await import("./templated-policy.ts")).templatedPolicyReadCommand,
     ),
   },
 };
@@ -131,19 +179,19 @@ export const aclCommandGroup: CommandGroup = {
   commands: {
     "auth-method": aclMethod,
     "binding-rule": aclRule,
-    bootstrap: leafCommand(
+    bootstrap: createLeafCommand(
       "Creates the initial management token",
       async () => (await import("./misc-commands.ts")).aclBootstrapCommand,
     ),
     policy: aclPolicy,
     role: aclRole,
-    "set-agent-token": leafCommand(
+    "set-agent-token": createLeafCommand(
       "Sets one of an agent's ACL tokens",
       async () => (await import("./misc-commands.ts")).setAgentTokenCommand,
     ),
     "templated-policy": aclTemplatedPolicy,
     token: aclToken,
-    "translate-rules": leafCommand(
+    "translate-rules": createLeafCommand(
       "Translates legacy rules to the current syntax",
       async () => (await import("./misc-commands.ts")).translateRulesCommand,
     ),

@@ -7,7 +7,7 @@ import {
   writeJson,
 } from "../../../lib/util/json.ts";
 import type { Terminal } from "../../command.ts";
-import type { FlagSpec, Flags } from "../../flags.ts";
+import type { FlagSet, FlagSpec } from "../../flags.ts";
 
 export const FORMAT_FLAG: FlagSpec = {
   name: "format",
@@ -32,7 +32,7 @@ export interface AclResourceLayout {
   ) => readonly AclFieldLine[];
 }
 export interface AclOutputContext {
-  readonly flags: Flags;
+  readonly flags: FlagSet;
   readonly terminal: Terminal;
 }
 
@@ -72,7 +72,7 @@ export function printAclResourceList(
   terminal.print("");
 }
 
-export const isJsonFormat = (flags: Flags): boolean => flags.string("format") === "json";
+export const isJsonFormat = (flags: FlagSet): boolean => flags.string("format") === "json";
 
 export function printJson(value: JsonValue, terminal: Terminal): void {
   terminal.print(indentJson(writeJson(value)));
@@ -116,7 +116,7 @@ export function toObjectList(value: JsonValue | undefined): readonly JsonObject[
 
 const hex = (row: JsonObject): string =>
   Buffer.from(toDisplayText(row["Hash"]), "base64").toString("hex");
-export function formatMetaLines(row: JsonObject, enabled: boolean): readonly AclFieldLine[] {
+export function formatAclMetadataLines(row: JsonObject, enabled: boolean): readonly AclFieldLine[] {
   if (!enabled) return [];
   const digest: readonly AclFieldLine[] = row["Hash"] === undefined ? [] : [["Hash", hex(row)]];
   return [
@@ -127,7 +127,7 @@ export function formatMetaLines(row: JsonObject, enabled: boolean): readonly Acl
 }
 
 /** Formats the policies, roles and identities attached to a token or role. */
-export function formatGrantLines(row: JsonObject): readonly AclFieldLine[] {
+export function formatAclGrantLines(row: JsonObject): readonly AclFieldLine[] {
   const links = (name: string): readonly string[] =>
     toObjectList(row[name]).map(
       (link) => `${toDisplayText(link["ID"])} - ${toDisplayText(link["Name"])}`,

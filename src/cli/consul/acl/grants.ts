@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import type { FlagSpec, Flags } from "../../flags.ts";
+import type { FlagSet, FlagSpec } from "../../flags.ts";
 
 const repeatableFlag = (name: string, help: string): FlagSpec => ({
   name,
@@ -9,14 +9,14 @@ const repeatableFlag = (name: string, help: string): FlagSpec => ({
   help: `${help} May be specified multiple times.`,
 });
 
-export const VARIABLE_FLAG: FlagSpec = {
+export const TEMPLATE_VARIABLE_FLAG: FlagSpec = {
   name: "var",
   kind: "string",
   help: "Variable of the policy template, as name:VALUE.",
 };
 
 /** Flags that attach policies and identities to a role or token. */
-export const GRANT_FLAGS: readonly FlagSpec[] = [
+export const ACL_GRANT_FLAGS: readonly FlagSpec[] = [
   repeatableFlag("policy-id", "ID of a policy to grant."),
   repeatableFlag("policy-name", "Name of a policy to grant."),
   repeatableFlag(
@@ -29,7 +29,7 @@ export const GRANT_FLAGS: readonly FlagSpec[] = [
     kind: "string",
     help: "Policy template to grant, such as builtin/service.",
   },
-  VARIABLE_FLAG,
+  TEMPLATE_VARIABLE_FLAG,
 ];
 export const ROLE_FLAGS: readonly FlagSpec[] = [
   repeatableFlag("role-id", "ID of a role to grant."),
@@ -40,7 +40,7 @@ export const ROLE_FLAGS: readonly FlagSpec[] = [
  * Builds the policy, role and identity fields of a request body from the flags whose names start
  * with `prefix`.
  */
-export function buildGrants(flags: Flags, prefix = ""): JsonObject {
+export function buildAclGrants(flags: FlagSet, prefix = ""): JsonObject {
   const template = `${prefix}templated-policy`;
   // If -var is used without a templated policy flag, send a policy with no template name so that
   // the agent rejects the request.
@@ -77,7 +77,7 @@ export function buildGrants(flags: Flags, prefix = ""): JsonObject {
 }
 
 /** Parses `-var`. Throws `bad-request`. */
-export function parseTemplateVariables(flags: Flags): JsonObject {
+export function parseTemplateVariables(flags: FlagSet): JsonObject {
   const variable = flags.string("var");
   if (variable !== "" && !/^name:/i.test(variable))
     throw new KvorumError(

@@ -3,9 +3,9 @@ import { parseJsonFile } from "../../../lib/util/json-parse.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
 import type { Command, Terminal } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
-import type { FlagSpec, Flags } from "../../flags.ts";
+import type { FlagSet, FlagSpec } from "../../flags.ts";
 import { readTextArgument } from "../../input.ts";
-import { formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
+import { formatAclMetadataLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
 import {
   ACL_API_FLAGS,
   type AclResourceKind,
@@ -41,7 +41,7 @@ const METHOD: AclResourceKind = {
               ...optionalLine("MaxTokenTTL", "MaxTokenTTL"),
               ...optionalLine("TokenLocality", "TokenLocality"),
             ]),
-        ...formatMetaLines(row, meta),
+        ...formatAclMetadataLines(row, meta),
         ...(listed
           ? []
           : [["Config", indentJson(writeJson(row["Config"] ?? null), "  ")] as const]),
@@ -63,7 +63,7 @@ const RULE: AclResourceKind = {
       ...["AuthMethod", "Description", "BindType", "BindName", "Selector"].map(
         (name) => [name, toDisplayText(row[name])] as const,
       ),
-      ...formatMetaLines(row, meta),
+      ...formatAclMetadataLines(row, meta),
     ],
   },
 };
@@ -156,7 +156,7 @@ export const authMethodUpdateCommand: Command = {
 };
 
 async function buildMethodBody(
-  flags: Flags,
+  flags: FlagSet,
   terminal: Terminal,
   before: JsonObject,
 ): Promise<JsonObject> {
@@ -273,7 +273,7 @@ export const bindingRuleUpdateCommand: Command = {
  * Builds a binding rule's `BindVars` from the `-bind-vars` flag. If the flag is not set, keeps the
  * value from the existing rule, `before`.
  */
-function buildBindVars(flags: Flags, before: JsonObject): JsonObject {
+function buildBindVars(flags: FlagSet, before: JsonObject): JsonObject {
   if (!flags.has("bind-vars")) return { BindVars: before["BindVars"] };
   const [name = "", ...value] = flags.string("bind-vars").split("=");
   return { BindVars: name === "" ? {} : { [name]: value.join("=") } };

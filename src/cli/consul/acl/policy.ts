@@ -4,7 +4,7 @@ import type { Command } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
 import { readTextArgument } from "../../input.ts";
-import { formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
+import { formatAclMetadataLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
 import {
   ACL_API_FLAGS,
   type AclResourceKind,
@@ -31,7 +31,7 @@ const POLICY: AclResourceKind = {
       ...(listed ? [] : [["Name", toDisplayText(row["Name"])] as const]),
       ["Description", toDisplayText(row["Description"])],
       ["Datacenters", Array.isArray(row["Datacenters"]) ? row["Datacenters"].join(", ") : ""],
-      ...formatMetaLines(row, meta),
+      ...formatAclMetadataLines(row, meta),
       ...(listed ? [] : [["Rules", toDisplayText(row["Rules"])] as const]),
     ],
   },
@@ -54,11 +54,11 @@ const POLICY_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-export const policyList = createAclListCommand(POLICY);
-export const policyRead = createAclReadCommand(POLICY);
-export const policyDelete = createAclDeleteCommand(POLICY);
+export const policyListCommand = createAclListCommand(POLICY);
+export const policyReadCommand = createAclReadCommand(POLICY);
+export const policyDeleteCommand = createAclDeleteCommand(POLICY);
 
-export const policyCreate: Command = {
+export const policyCreateCommand: Command = {
   usage: "acl policy create -name NAME [options]",
   help: `Creates a policy.
 
@@ -89,7 +89,7 @@ export const policyCreate: Command = {
   },
 };
 
-export const policyUpdate: Command = {
+export const policyUpdateCommand: Command = {
   usage: "acl policy update [options]",
   help: "Updates a policy. Unspecified fields keep their values unless -no-merge is set.\n\n    $ kvorum acl policy update -name web -rules @web.hcl",
   api: ACL_API_FLAGS,

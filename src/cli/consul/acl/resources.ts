@@ -10,7 +10,7 @@ import { ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../../model/index.t
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../../command-helpers.ts";
-import type { FlagSpec, Flags } from "../../flags.ts";
+import type { FlagSet, FlagSpec } from "../../flags.ts";
 import {
   type AclOutputContext,
   type AclResourceLayout,
@@ -70,10 +70,10 @@ const BUILT_IN: Readonly<Record<string, string>> = {
  * Resolves `-id` or `-name` to a resource key. Rejects with Consul's error message unless exactly
  * one resource matches.
  */
-export async function resolveResourceKey(
+export async function resolveAclResourceKey(
   client: Client,
   kind: AclResourceKind,
-  flags: Flags,
+  flags: FlagSet,
 ): Promise<string> {
   const id = flags.string("id");
   const name = flags.string("name");
@@ -121,7 +121,7 @@ export function createAclListCommand(
 export function createAclReadCommand(
   kind: AclResourceKind,
   extraFlags: readonly FlagSpec[] = [],
-  getPath?: (flags: Flags) => string | undefined,
+  getPath?: (flags: FlagSet) => string | undefined,
 ): Command {
   const byId = kind.key === "Name" ? [] : createIdFlags(kind);
   const byName = kind.listedBy === "Name" ? [createNameFlag(kind)] : [];
@@ -223,7 +223,7 @@ export function withResourceKey(
     async (client) => {
       let key: string;
       try {
-        key = await resolveResourceKey(client, kind, flags);
+        key = await resolveAclResourceKey(client, kind, flags);
       } catch (error) {
         return reportCommandError(error, `Error determining ${kind.name} ID`, terminal);
       }
@@ -233,10 +233,10 @@ export function withResourceKey(
 }
 
 const capitalize = (text: string): string => `${text[0]?.toUpperCase()}${text.slice(1)}`;
-const describeSelector = (flags: Flags): string =>
+const describeSelector = (flags: FlagSet): string =>
   flags.string("id") === "" ? `name "${flags.string("name")}"` : `ID "${flags.string("id")}"`;
 
-function validateSelector(kind: AclResourceKind, flags: Flags): string | undefined {
+function validateSelector(kind: AclResourceKind, flags: FlagSet): string | undefined {
   if (flags.string("id") !== "" || flags.string("name") !== "" || flags.bool("self"))
     return undefined;
   if (kind.key === "Name") return "Must specify the -name parameter";

@@ -3,8 +3,13 @@ import { NAMESPACE_FLAG } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
-import { formatGrantLines, formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
-import { areGrantsEmpty, buildGrants, GRANT_FLAGS, getTemplatedPolicies } from "./grants.ts";
+import {
+  formatAclGrantLines,
+  formatAclMetadataLines,
+  OUTPUT_FLAGS,
+  toDisplayText,
+} from "./format.ts";
+import { ACL_GRANT_FLAGS, areGrantsEmpty, buildAclGrants, getTemplatedPolicies } from "./grants.ts";
 import {
   ACL_API_FLAGS,
   type AclResourceKind,
@@ -30,8 +35,8 @@ const ROLE: AclResourceKind = {
       ["ID", toDisplayText(row["ID"])],
       ...(listed ? [] : [["Name", toDisplayText(row["Name"])] as const]),
       ["Description", toDisplayText(row["Description"])],
-      ...formatMetaLines(row, meta),
-      ...formatGrantLines(row),
+      ...formatAclMetadataLines(row, meta),
+      ...formatAclGrantLines(row),
     ],
   },
 };
@@ -39,26 +44,26 @@ const ROLE: AclResourceKind = {
 const COMMON_FLAGS: readonly FlagSpec[] = [
   ...OUTPUT_FLAGS,
   NAMESPACE_FLAG,
-  ...GRANT_FLAGS,
+  ...ACL_GRANT_FLAGS,
   { name: "description", kind: "string", help: "Description of the role." },
 ];
 
-export const roleList = createAclListCommand(ROLE);
-export const roleRead = createAclReadCommand(ROLE, [], (flags) =>
+export const roleListCommand = createAclListCommand(ROLE);
+export const roleReadCommand = createAclReadCommand(ROLE, [], (flags) =>
   flags.string("id") === "" && flags.string("name") !== ""
     ? `${ROLE.itemPath}/name/${encodeURIComponent(flags.string("name"))}`
     : undefined,
 );
-export const roleDelete = createAclDeleteCommand(ROLE);
+export const roleDeleteCommand = createAclDeleteCommand(ROLE);
 
-export const roleCreate: Command = {
+export const roleCreateCommand: Command = {
   usage: "acl role create -name NAME [options]",
   help: "Creates a role: a named set of policies and identities that can be attached to tokens.\n\n    $ kvorum acl role create -name deployers -policy-name web -service-identity db",
   api: ACL_API_FLAGS,
   flags: [...COMMON_FLAGS, createNameFlag(ROLE)],
   async run(flags, terminal) {
     if (flags.string("name") === "") return failCommand(terminal, "Missing require '-name' flag");
-    const { Roles: none, ...grants } = buildGrants(flags);
+    const { Roles: none, ...grants } = buildAclGrants(flags);
     if (areGrantsEmpty(grants))
       return failCommand(
         terminal,
@@ -78,7 +83,7 @@ export const roleCreate: Command = {
   },
 };
 
-export const roleUpdate: Command = {
+export const roleUpdateCommand: Command = {
   usage: "acl role update -id ID [options]",
   help: "Updates a role. The specified policies and identities are added to the existing ones unless -no-merge is set.\n\n    $ kvorum acl role update -id 160d274d -policy-name readers",
   api: ACL_API_FLAGS,
@@ -95,7 +100,7 @@ export const roleUpdate: Command = {
       const path = `${ROLE.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};
-      const { Roles: none, ...grants } = buildGrants(flags);
+      const { Roles: none, ...grants } = buildAclGrants(flags);
       const merged = Object.fromEntries(
         Object.entries(grants).map(([name, added]) => [
           name,

@@ -11,7 +11,7 @@ import {
   printJson,
   toDisplayText,
 } from "./format.ts";
-import { parseTemplateVariables, VARIABLE_FLAG } from "./grants.ts";
+import { parseTemplateVariables, TEMPLATE_VARIABLE_FLAG } from "./grants.ts";
 import { ACL_API_FLAGS } from "./resources.ts";
 
 const NAME_FLAG: FlagSpec = {
@@ -36,7 +36,7 @@ const PREVIEW_LAYOUT: AclResourceLayout = {
     ["ID", "Name", "Description", "Rules"].map((field) => [field, toDisplayText(row[field])]),
 };
 
-export const templatedPolicyList: Command = {
+export const templatedPolicyListCommand: Command = {
   usage: "acl templated-policy list [options]",
   help: "Lists the policy templates.",
   api: ACL_API_FLAGS,
@@ -54,7 +54,7 @@ export const templatedPolicyList: Command = {
     ),
 };
 
-export const templatedPolicyRead: Command = {
+export const templatedPolicyReadCommand: Command = {
   usage: "acl templated-policy read -name NAME [options]",
   help: "Prints a policy template. With -meta, also prints its rules.",
   api: ACL_API_FLAGS,
@@ -73,11 +73,11 @@ export const templatedPolicyRead: Command = {
   },
 };
 
-export const templatedPolicyPreview: Command = {
+export const templatedPolicyPreviewCommand: Command = {
   usage: "acl templated-policy preview -name NAME [options]",
   help: "Prints the policy that a template generates.\n\n    $ kvorum acl templated-policy preview -name builtin/service -var name:web",
   api: ACL_API_FLAGS,
-  flags: [NAME_FLAG, VARIABLE_FLAG, FORMAT_FLAG],
+  flags: [NAME_FLAG, TEMPLATE_VARIABLE_FLAG, FORMAT_FLAG],
   async run(flags, terminal) {
     if (flags.string("name") === "") return failCommand(terminal, MISSING_NAME);
     return withApiClient(

@@ -3,12 +3,12 @@ import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
-import type { FlagSpec, Flags } from "../../flags.ts";
+import type { FlagSet, FlagSpec } from "../../flags.ts";
 import { readSecretArgument } from "../../input.ts";
 import {
   type AclFieldLine,
-  formatGrantLines,
-  formatMetaLines,
+  formatAclGrantLines,
+  formatAclMetadataLines,
   isJsonFormat,
   OUTPUT_FLAGS,
   printAclResource,
@@ -17,12 +17,12 @@ import {
   toObjectList,
 } from "./format.ts";
 import {
+  ACL_GRANT_FLAGS,
   areGrantsEmpty,
-  buildGrants,
-  GRANT_FLAGS,
+  buildAclGrants,
   getTemplatedPolicies,
   ROLE_FLAGS,
-  VARIABLE_FLAG,
+  TEMPLATE_VARIABLE_FLAG,
 } from "./grants.ts";
 import {
   ACL_API_FLAGS,
@@ -73,8 +73,8 @@ export const TOKEN_RESOURCE_KIND: AclResourceKind = {
           formatGoTimestamp(toDisplayText(value)),
         ),
         ...(listed ? [["Legacy", String(row["Legacy"] === true)] as const] : []),
-        ...formatMetaLines(row, meta),
-        ...formatGrantLines(row),
+        ...formatAclMetadataLines(row, meta),
+        ...formatAclGrantLines(row),
         ["Expanded Policies", toObjectList(row["ExpandedPolicies"]).flatMap(formatPolicyRules)],
         ...(listed ? [] : optionalLine("Rules", "Rules")),
       ];
@@ -85,13 +85,13 @@ export const TOKEN_RESOURCE_KIND: AclResourceKind = {
 const TOKEN_FLAGS: readonly FlagSpec[] = [
   ...OUTPUT_FLAGS,
   NAMESPACE_FLAG,
-  ...GRANT_FLAGS,
+  ...ACL_GRANT_FLAGS,
   ...ROLE_FLAGS,
   { name: "description", kind: "string", help: "Description of the token." },
 ];
 
 /** Tokens have no names, so the list separates them with blank lines instead of headings. */
-export const tokenList = createAclListCommand(TOKEN_RESOURCE_KIND, (rows, output) => {
+export const tokenListCommand = createAclListCommand(TOKEN_RESOURCE_KIND, (rows, output) => {
   if (isJsonFormat(output.flags)) return printJson([...rows], output.terminal);
   const listed = {
     ...TOKEN_RESOURCE_KIND.layout,
@@ -100,7 +100,7 @@ export const tokenList = createAclListCommand(TOKEN_RESOURCE_KIND, (rows, output
   };
   for (const row of rows) printAclResource(row, listed, output);
 });
-export const tokenRead = createAclReadCommand(
+export const tokenReadCommand = createAclReadCommand(
   TOKEN_RESOURCE_KIND,
   [
     { name: "self", kind: "bool", help: "Prints the token used for the request." },
@@ -108,9 +108,9 @@ export const tokenRead = createAclReadCommand(
   ],
   (flags) => (flags.bool("self") ? "/v1/acl/token/self" : undefined),
 );
-export const tokenDelete = createAclDeleteCommand(TOKEN_RESOURCE_KIND);
+export const tokenDeleteCommand = createAclDeleteCommand(TOKEN_RESOURCE_KIND);
 
-export const tokenCreate: Command = {
+export const tokenCreateCommand: Command = {
   usage: "acl token create [options]",
   help: `Creates a token.
 
@@ -138,7 +138,7 @@ export const tokenCreate: Command = {
     },
   ],
   async run(flags, terminal) {
-    const grants = buildGrants(flags);
+    const grants = buildAclGrants(flags);
     if (areGrantsEmpty(grants)) {
       return failCommand(
         terminal,
@@ -178,8 +178,8 @@ const MERGE_FLAGS = {
 } as const;
 
 const APPEND_PREFIX = "append-";
-const APPEND_FLAGS = [...GRANT_FLAGS, ...ROLE_FLAGS]
-  .filter((flag) => flag !== VARIABLE_FLAG)
+const APPEND_FLAGS = [...ACL_GRANT_FLAGS, ...ROLE_FLAGS]
+  .filter((flag) => flag !== TEMPLATE_VARIABLE_FLAG)
   .map((flag) => ({
     ...flag,
     name: `${APPEND_PREFIX}${flag.name}`,
@@ -190,9 +190,9 @@ const APPEND_FLAGS = [...GRANT_FLAGS, ...ROLE_FLAGS]
  * Returns the token's updated policies, roles and identities. If any -append flag is used, each
  * list keeps its existing entries unless another flag replaces that list.
  */
-function buildUpdatedGrants(before: JsonObject, flags: Flags): JsonObject {
-  const specified = buildGrants(flags);
-  const appended = buildGrants(flags, APPEND_PREFIX);
+function buildUpdatedGrants(before: JsonObject, flags: FlagSet): JsonObject {
+  const specified = buildAclGrants(flags);
+  const appended = buildAclGrants(flags, APPEND_PREFIX);
   const isAppending = !areGrantsEmpty(appended);
   const lists = Object.entries(MERGE_FLAGS)
     .filter(([field]) => field in specified || field in appended)
@@ -205,7 +205,7 @@ function buildUpdatedGrants(before: JsonObject, flags: Flags): JsonObject {
   return Object.fromEntries(lists);
 }
 
-export const tokenUpdate: Command = {
+export const tokenUpdateCommand: Command = {
   usage: "acl token update -id ID [options]",
   help: "Updates a token. Its policies, roles and identities are replaced with the specified ones unless a -merge or -append flag is set.\n\n    $ kvorum acl token update -id 2ca6a8ee -merge-policies -policy-name readers",
   api: ACL_API_FLAGS,
@@ -239,7 +239,7 @@ export const tokenUpdate: Command = {
   },
 };
 
-export const tokenClone: Command = {
+export const tokenCloneCommand: Command = {
   usage: "acl token clone -id ID [options]",
   help: "Creates a token with the same permissions as an existing token.",
   api: ACL_API_FLAGS,

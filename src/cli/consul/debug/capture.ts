@@ -1,19 +1,26 @@
 import { once } from "node:events";
 import { createWriteStream } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
-import { type Client, pause } from "../../../api/client/index.ts";
-import { goTime, realClock } from "../../../lib/platform/index.ts";
+import { type Client, sleepUnlessAborted } from "../../../api/client/index.ts";
+import { formatGoTime, realClock } from "../../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { toFileError } from "../../../lib/util/file-error.ts";
 import { indentJson, writeJson } from "../../../lib/util/json.ts";
 import type { Terminal } from "../../command.ts";
 
 /** Capture targets, in Consul's order. */
-export const CAPTURE_TARGETS = ["metrics", "logs", "pprof", "host", "agent", "cluster"] as const;
-export type CaptureTarget = (typeof CAPTURE_TARGETS)[number];
+export const DEBUG_CAPTURE_TARGETS = [
+  "metrics",
+  "logs",
+  "pprof",
+  "host",
+  "agent",
+  "cluster",
+] as const;
+export type DebugCaptureTarget = (typeof DEBUG_CAPTURE_TARGETS)[number];
 
-export function isCaptureTarget(text: string): text is CaptureTarget {
-  return CAPTURE_TARGETS.some((target) => target === text);
+export function isDebugCaptureTarget(text: string): text is DebugCaptureTarget {
+  return DEBUG_CAPTURE_TARGETS.some((target) => target === text);
 }
 
 /** Maximum size of the log captured per interval. Further output is discarded. */
@@ -21,7 +28,7 @@ const LOG_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Targets that are captured once, with their output file and API request. */
 const STATIC_TARGETS: readonly (readonly [
-  target: CaptureTarget,
+  target: DebugCaptureTarget,
   file: string,
   path: string,
   query: Readonly<Record<string, string>>,
@@ -35,7 +42,7 @@ interface CaptureOptions {
   readonly client: Client;
   readonly terminal: Pick<Terminal, "print" | "error">;
   readonly directory: string;
-  readonly targets: readonly CaptureTarget[];
+  readonly targets: readonly DebugCaptureTarget[];
   readonly durationMs: number;
   readonly intervalMs: number;
   /** Stops the capture early. Files already written are kept. */
@@ -67,15 +74,15 @@ export class DebugCapture {
     const { terminal, durationMs, intervalMs, signal } = this.#options;
     if (!(["metrics", "logs", "pprof"] as const).some((target) => this.#isEnabled(target))) return;
     const began = realClock.now();
-    terminal.print(`==> Beginning capture interval ${goTime(realClock.wall())} (0)`);
+    terminal.print(`==> Beginning capture interval ${formatGoTime(realClock.wall())} (0)`);
     for (let number = 1; !signal.aborted && realClock.now() - began < durationMs; number++) {
       const leftMs = Math.min(intervalMs, durationMs - (realClock.now() - began));
       const controller = new AbortController();
-      const end = pause(leftMs, AbortSignal.any([signal, controller.signal]));
+      const end = sleepUnlessAborted(leftMs, AbortSignal.any([signal, controller.signal]));
       const directory = String(Math.trunc(realClock.wall() / 1_000));
       await this.#captureInterval(directory, { ms: leftMs, end });
       if (!signal.aborted)
-        terminal.print(`==> Capture successful ${goTime(realClock.wall())} (${number})`);
+        terminal.print(`==> Capture successful ${formatGoTime(realClock.wall())} (${number})`);
       await end;
       controller.abort();
     }
@@ -166,7 +173,7 @@ export class DebugCapture {
     });
   }
 
-  #isEnabled(target: CaptureTarget): boolean {
+  #isEnabled(target: DebugCaptureTarget): boolean {
     return this.#options.targets.includes(target);
   }
 

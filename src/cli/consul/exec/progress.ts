@@ -1,5 +1,5 @@
-import { pause } from "../../../api/client/index.ts";
-import { unreachable } from "../../../lib/util/assert.ts";
+import { sleepUnlessAborted } from "../../../api/client/index.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import type { Terminal } from "../../command.ts";
 import type { ExecResult } from "./results.ts";
 
@@ -11,7 +11,7 @@ const INTERRUPTED = 1;
  * Prints and counts the job results that nodes report. Stops when no new result arrives within the
  * wait time.
  */
-export class JobProgress {
+export class ExecProgressPrinter {
   readonly #terminal: Terminal;
   readonly #verbose: boolean;
   readonly #waitMs: number;
@@ -40,7 +40,7 @@ export class JobProgress {
     for (;;) {
       // Wait longer while some nodes are still running the job.
       const timeoutController = new AbortController();
-      const timeout = pause(
+      const timeout = sleepUnlessAborted(
         this.#acknowledged > this.#finished ? 2 * this.#waitMs : this.#waitMs,
         AbortSignal.any([timeoutController.signal, stop]),
       );
@@ -81,7 +81,7 @@ export class JobProgress {
         if (result.code !== 0) this.#failed += 1;
         return this.#printStatus(result.node, `finished with exit code ${result.code}`, true);
       default:
-        return unreachable(result);
+        return assertNever(result);
     }
   }
 

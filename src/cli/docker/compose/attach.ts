@@ -1,14 +1,19 @@
 // The foreground mode of `compose up`.
-import { pause } from "../../../api/client/index.ts";
-import { isTaskLive, type Project } from "../../../api/compose/index.ts";
+import { sleepUnlessAborted } from "../../../api/client/index.ts";
+import { type ComposeProject, isTaskLive } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import type { ApplyRequest, TaskRow } from "../../../model/index.ts";
-import type { Flags } from "../../flags.ts";
+import type { FlagSet } from "../../flags.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { printProjectLogs } from "./logs.ts";
-import { getServiceKey } from "./project.ts";
-import { hasFailed, listServiceStates, POLL_INTERVAL_MS, type ServiceState } from "./wait.ts";
-import { applyRequest, readNamespace } from "./workload-api.ts";
+import { getComposeServiceName } from "./project.ts";
+import {
+  hasServiceFailed,
+  listServiceStates,
+  POLL_INTERVAL_MS,
+  type ServiceState,
+} from "./wait.ts";
+import { readNamespace, sendApplyRequest } from "./workload-api.ts";
 
 /** The exit code of docker compose after an interrupt. */
 const INTERRUPTED = 130;
@@ -21,7 +26,7 @@ const LOG_DRAIN_MS = 500;
  */
 export async function attachToProject(
   call: DockerCommandContext,
-  project: Project,
+  project: ComposeProject,
   request: ApplyRequest,
 ): Promise<number> {
   const { api, flags, terminal } = call;
@@ -39,7 +44,7 @@ export async function attachToProject(
       : project.allServices[key]?.attach !== false && !flags.strings("no-attach").includes(key);
   const attached = (await readStates())
     .map(({ row }) => row)
-    .filter((row) => isAttached(getServiceKey(row)));
+    .filter((row) => isAttached(getComposeServiceName(row)));
   const stopLogs = new AbortController();
   const logs = printProjectLogs(call, project.name, attached, {
     follow: true,
@@ -48,12 +53,12 @@ export async function attachToProject(
   try {
     let code: number | undefined;
     while (code === undefined) {
-      await pause(POLL_INTERVAL_MS);
+      await sleepUnlessAborted(POLL_INTERVAL_MS);
       code = interrupts > 0 ? INTERRUPTED : getExitCode(call, await readStates());
     }
     const deadline = realClock.now() + flags.int("timeout", Number.POSITIVE_INFINITY) * 1000;
     await stopServices(call, request, () => interrupts > 1 || realClock.now() >= deadline);
-    await pause(LOG_DRAIN_MS);
+    await sleepUnlessAborted(LOG_DRAIN_MS);
     return code;
   } finally {
     stopLogs.abort();
@@ -69,14 +74,14 @@ function getExitCode(
   for (const { row, lastExit } of states) {
     if (
       lastExit === undefined ||
-      !isAbortingExit(flags, getServiceKey(row), row.job !== undefined, lastExit)
+      !isAbortingExit(flags, getComposeServiceName(row), row.job !== undefined, lastExit)
     )
       continue;
     const code = lastExit.status.exitCode ?? 1;
-    terminal.error(`${getServiceKey(row)} exited with code ${code}`);
+    terminal.error(`${getComposeServiceName(row)} exited with code ${code}`);
     return code;
   }
-  const failed = states.find((each) => hasFailed(each, states, "started"));
+  const failed = states.find((each) => hasServiceFailed(each, states, "started"));
   if (failed !== undefined) {
     terminal.error(`Service ${failed.row.spec.Name} failed: ${failed.detail}`);
     return 1;
@@ -84,7 +89,7 @@ function getExitCode(
   return states.every(({ state }) => state === "completed" || state === "failed") ? 0 : undefined;
 }
 
-function isAbortingExit(flags: Flags, key: string, isJob: boolean, { status }: TaskRow): boolean {
+function isAbortingExit(flags: FlagSet, key: string, isJob: boolean, { status }: TaskRow): boolean {
   const source = flags.string("exit-code-from");
   if (source !== "") return key === source;
   if (status.state === "complete") return !isJob && flags.bool("abort-on-container-exit");
@@ -105,6 +110,7 @@ async function stopServices(
   const services = (await listActive()).map((spec) => ({ ...spec, Suspended: true }));
   if (services.length === 0) return;
   terminal.error("Stopping the services. Interrupt again to return without waiting");
-  await applyRequest(api, { ...request, services, remove: [] });
-  while (!isImpatient() && (await listActive()).length > 0) await pause(POLL_INTERVAL_MS);
+  await sendApplyRequest(api, { ...request, services, remove: [] });
+  while (!isImpatient() && (await listActive()).length > 0)
+    await sleepUnlessAborted(POLL_INTERVAL_MS);
 }

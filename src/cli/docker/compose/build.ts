@@ -1,13 +1,13 @@
 import { resolve } from "node:path";
 import {
+  type ComposeProject,
   getImageName,
-  type Project,
   type TranslatedService,
   translateProject,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { DockerCommand } from "../command.ts";
-import { LocalEngine } from "./local-engine.ts";
+import { LocalDockerClient } from "./local-engine.ts";
 import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
 
 interface BuildOptions {
@@ -16,7 +16,7 @@ interface BuildOptions {
   readonly extraArgs?: readonly string[];
 }
 
-export const composeBuild: DockerCommand = {
+export const composeBuildCommand: DockerCommand = {
   usage: "compose build [OPTIONS] [SERVICE...]",
   help: "Build the images of services with the local Docker Engine",
   flags: [
@@ -45,7 +45,7 @@ export const composeBuild: DockerCommand = {
       ...flags.strings("build-arg").map((pair) => `--build-arg=${pair}`),
       ...["no-cache", "pull"].filter((name) => flags.bool(name)).map((name) => `--${name}`),
     ];
-    using engine = new LocalEngine(call);
+    using engine = new LocalDockerClient(call);
     for (const translated of workload.services) {
       const { key, service } = translated;
       if (service.build === undefined) continue;
@@ -65,8 +65,8 @@ export const composeBuild: DockerCommand = {
 };
 
 export function buildImage(
-  engine: LocalEngine,
-  project: Project,
+  engine: LocalDockerClient,
+  project: ComposeProject,
   translated: TranslatedService,
   { isQuiet, extraArgs = [] }: BuildOptions,
 ): Promise<void> {
@@ -76,7 +76,10 @@ export function buildImage(
 }
 
 /** Translates a service's `build` section to the flags of `docker build`. */
-export function formatBuildFlags(project: Project, { key, service }: TranslatedService): string[] {
+export function formatBuildFlags(
+  project: ComposeProject,
+  { key, service }: TranslatedService,
+): string[] {
   const { build = {} } = service;
   const { context = project.directory, dockerfile } = build;
   const toPairs = (mapping: Readonly<Record<string, string | null>> = {}): string[] =>
@@ -113,7 +116,7 @@ export function formatBuildFlags(project: Project, { key, service }: TranslatedS
   );
 }
 
-function formatSecretSource({ document }: Project, key: string): string {
+function formatSecretSource({ document }: ComposeProject, key: string): string {
   const { file, environment } = document.secrets?.[key] ?? {};
   if (file !== undefined) return `src=${file}`;
   if (environment !== undefined) return `env=${environment}`;

@@ -2,8 +2,8 @@ import { writeFile } from "node:fs/promises";
 import {
   formatProject,
   getImageName,
+  type TranslatedProject,
   translateProject,
-  type Workload,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { toFileError } from "../../../lib/util/file-error.ts";
@@ -11,7 +11,7 @@ import type { DockerCommand } from "../command.ts";
 import { loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
 
 /** Flags that print a list instead of the project. */
-const LISTS: Readonly<Record<string, (workload: Workload) => readonly string[]>> = {
+const LISTS: Readonly<Record<string, (workload: TranslatedProject) => readonly string[]>> = {
   services: ({ services }) => services.map(({ key }) => key),
   images: ({ project, services }) =>
     services.map(({ key, service }) => getImageName(project, key, service)),
@@ -27,7 +27,7 @@ const LISTS: Readonly<Record<string, (workload: Workload) => readonly string[]>>
       .sort(),
 };
 
-export const composeConfig: DockerCommand = {
+export const composeConfigCommand: DockerCommand = {
   usage: "compose config [OPTIONS] [SERVICE...]",
   help: "Validate a project, and print it merged and interpolated",
   flags: [

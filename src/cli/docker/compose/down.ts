@@ -1,15 +1,15 @@
-import { pause } from "../../../api/client/index.ts";
-import { isProjectObject, planDown } from "../../../api/compose/index.ts";
+import { sleepUnlessAborted } from "../../../api/client/index.ts";
+import { isProjectObject, planComposeDown } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { DockerCommand } from "../command.ts";
 import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { POLL_INTERVAL_MS } from "./wait.ts";
-import { applyRequest, printChanges, readNamespace } from "./workload-api.ts";
+import { printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
 
 const DEFAULT_TIMEOUT_SECONDS = 60;
 
-export const composeDown: DockerCommand = {
+export const composeDownCommand: DockerCommand = {
   usage: "compose down [OPTIONS] [SERVICE...]",
   help: "Remove the services, networks, secrets and configs of a project\n\nVolumes remain, and the next deployment finds them on their nodes.",
   flags: [
@@ -47,7 +47,7 @@ export const composeDown: DockerCommand = {
       );
     const { name, contents, services } = await readDeployedProject(call);
     const dryRun = flags.bool("dry-run");
-    const request = planDown(name, contents, {
+    const request = planComposeDown(name, contents, {
       services: args.length === 0 ? undefined : services.map(({ spec }) => spec.Name),
       removesVolumes: flags.bool("volumes"),
     });
@@ -55,7 +55,7 @@ export const composeDown: DockerCommand = {
       terminal.error(`Nothing to remove in the project ${name}`);
       return 0;
     }
-    printChanges(terminal, await applyRequest(api, { ...request, dryRun }), dryRun);
+    printChanges(terminal, await sendApplyRequest(api, { ...request, dryRun }), dryRun);
     if (dryRun) return 0;
     const ids = new Set(services.map(({ id }) => id));
     const deadline = realClock.now() + flags.int("timeout", DEFAULT_TIMEOUT_SECONDS) * 1000;
@@ -71,7 +71,7 @@ export const composeDown: DockerCommand = {
         );
         return 0;
       }
-      await pause(POLL_INTERVAL_MS);
+      await sleepUnlessAborted(POLL_INTERVAL_MS);
     }
   },
 };

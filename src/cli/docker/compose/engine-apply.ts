@@ -9,13 +9,17 @@ import type {
   ApplyResult,
   ServiceSpec,
 } from "../../../model/index.ts";
-import { type EngineApi, type EngineRequestOptions, EngineResponseError } from "../engine-api.ts";
-import { getArrayAt, getNumberAt, getStringAt } from "../json.ts";
+import {
+  type EngineApiClient,
+  type EngineRequestOptions,
+  EngineResponseError,
+} from "../engine-api.ts";
+import { getArrayAtPath, getNumberAtPath, getStringAtPath } from "../json.ts";
 
 type Kind = "network" | "secret" | "config" | "service";
 
 export async function applyThroughEngineApi(
-  api: EngineApi,
+  api: EngineApiClient,
   request: ApplyRequest,
 ): Promise<ApplyResult> {
   const { networks = [], secrets = [], configs = [], services = [], remove = [] } = request;
@@ -60,10 +64,10 @@ function toJson(spec: object): JsonObject {
 
 class EngineSession {
   readonly applied: AppliedObject[] = [];
-  readonly #api: EngineApi;
+  readonly #api: EngineApiClient;
   readonly #lists = new Map<Kind, readonly JsonObject[]>();
 
-  constructor(api: EngineApi) {
+  constructor(api: EngineApiClient) {
     this.#api = api;
   }
 
@@ -87,7 +91,7 @@ class EngineSession {
       references.Configs.push({ ...each, ConfigID: await this.#findId("config", each.ConfigName) });
     await this.put("service", spec.Name, (row) => {
       // Changing ForceUpdate would replace the tasks even if nothing else changed.
-      const ForceUpdate = getNumberAt(row, "Spec.TaskTemplate.ForceUpdate");
+      const ForceUpdate = getNumberAtPath(row, "Spec.TaskTemplate.ForceUpdate");
       const TaskTemplate = {
         ...spec.TaskTemplate,
         ContainerSpec: { ...container, ...references },
@@ -107,17 +111,20 @@ class EngineSession {
   ): Promise<void> {
     const row = await this.#find(kind, name);
     if (row !== undefined && kind === "network") return;
-    const id = getStringAt(row, "ID");
+    const id = getStringAtPath(row, "ID");
     const verb = row === undefined ? "create" : "update";
     const path = row === undefined ? `/${kind}s/create` : `/${kind}s/${id}/update`;
-    const query = row === undefined ? {} : { version: getNumberAt(row, "Version.Index") };
+    const query = row === undefined ? {} : { version: getNumberAtPath(row, "Version.Index") };
     try {
       const response = await this.#api.request("POST", path, { ...build(row), query });
-      const warnings = [getStringAt(response, "Warning"), ...getArrayAt(response, "Warnings")];
+      const warnings = [
+        getStringAtPath(response, "Warning"),
+        ...getArrayAtPath(response, "Warnings"),
+      ];
       this.applied.push({
         kind,
         name,
-        id: id || getStringAt(response, "ID"),
+        id: id || getStringAtPath(response, "ID"),
         action: row === undefined || kind === "service" ? verb : "unchanged",
         warnings: warnings.map(String).filter((warning) => warning !== ""),
       });
@@ -132,12 +139,14 @@ class EngineSession {
   async #find(kind: Kind, name: string): Promise<JsonObject | undefined> {
     const rows = this.#lists.get(kind) ?? (await this.#api.list(`/${kind}s`));
     this.#lists.set(kind, rows);
-    return rows.find((row) => getStringAt(row, kind === "network" ? "Name" : "Spec.Name") === name);
+    return rows.find(
+      (row) => getStringAtPath(row, kind === "network" ? "Name" : "Spec.Name") === name,
+    );
   }
 
   async #findId(kind: Kind, name: string): Promise<string> {
     const created = this.applied.find((object) => object.kind === kind && object.name === name);
-    const id = created?.id ?? getStringAt(await this.#find(kind, name), "ID");
+    const id = created?.id ?? getStringAtPath(await this.#find(kind, name), "ID");
     if (id === "") throw new BadRequestError(`the cluster has no ${kind} ${name}`);
     return id;
   }

@@ -1,4 +1,4 @@
-import { type CommandGroup, leafCommand } from "../../tree.ts";
+import { type CommandGroup, createLeafCommand } from "../../tree.ts";
 
 /** Flags without a value that can precede the command's name. */
 const SWITCHES = /^--?(dry-run|h|help)$/;
@@ -10,26 +10,29 @@ export const composeCommandGroup: CommandGroup = {
   help: "Reads the Compose files in the current directory as docker compose does. For example:\n\n    $ kvorum compose up -d\n    $ kvorum compose -f compose.yaml -f production.yaml up --dry-run",
   normalizeArgs: moveLeadingFlags,
   commands: {
-    build: leafCommand(
+    build: createLeafCommand(
       "Build the images of services",
-      async () => (await import("./build.ts")).composeBuild,
+      async () => (await import("./build.ts")).composeBuildCommand,
     ),
-    config: leafCommand(
+    config: createLeafCommand(
       "Validate and print the merged project",
-      async () => (await import("./config.ts")).composeConfig,
+      async () => (await import("./config.ts")).composeConfigCommand,
     ),
-    down: leafCommand(
+    down: createLeafCommand(
       "Remove a project, but keep its volumes",
-      async () => (await import("./down.ts")).composeDown,
+      async () => (await import("./down.ts")).composeDownCommand,
     ),
-    logs: leafCommand(
+    logs: createLeafCommand(
       "Print the logs of a project",
-      async () => (await import("./logs.ts")).composeLogs,
+      async () => (await import("./logs.ts")).composeLogsCommand,
     ),
-    ps: leafCommand("List the tasks of a project", async () => (await import("./ps.ts")).composePs),
-    up: leafCommand(
+    ps: createLeafCommand(
+      "List the tasks of a project",
+      async () => (await import("./ps.ts")).composePsCommand,
+    ),
+    up: createLeafCommand(
       "Create or update the services of a project",
-      async () => (await import("./up.ts")).composeUp,
+      async () => (await import("./up.ts")).composeUpCommand,
     ),
   },
 };

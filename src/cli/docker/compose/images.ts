@@ -2,8 +2,8 @@ import {
   type Diagnostic,
   type ResolvedImage,
   STACK_IMAGE_LABEL,
+  type TranslatedProject,
   type TranslatedService,
-  type Workload,
 } from "../../../api/compose/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { mapConcurrently } from "../../../lib/util/map-concurrently.ts";
@@ -11,7 +11,7 @@ import { isProcessImage } from "../../../model/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { findRegistryAuth } from "../registry-auth.ts";
 import { buildImage } from "./build.ts";
-import { LocalEngine } from "./local-engine.ts";
+import { LocalDockerClient } from "./local-engine.ts";
 import { printWarnings } from "./project.ts";
 
 const CONCURRENT_LOOKUPS = 8;
@@ -22,7 +22,7 @@ export interface DeployedImage {
   readonly reference: string;
 }
 
-export interface ImageOptions {
+export interface ImageResolutionOptions {
   /**
    * When to resolve image tags to digests. With `changed`, a tag is resolved only if it differs
    * from the deployed tag.
@@ -41,10 +41,10 @@ export interface ImageOptions {
  */
 export async function resolveImages(
   call: DockerCommandContext,
-  workload: Workload,
-  options: ImageOptions,
+  workload: TranslatedProject,
+  options: ImageResolutionOptions,
 ): Promise<ReadonlyMap<string, ResolvedImage>> {
-  using engine = new LocalEngine(call);
+  using engine = new LocalDockerClient(call);
   const resolver = new ImageResolver(call, engine, workload, options);
   const images = new Map<string, ResolvedImage>();
   // Run the builds first, one at a time, because a service may use an image that another service
@@ -64,9 +64,9 @@ function getImage({ spec }: TranslatedService): string {
 
 class ImageResolver {
   readonly #call: DockerCommandContext;
-  readonly #engine: LocalEngine;
-  readonly #workload: Workload;
-  readonly #options: ImageOptions;
+  readonly #engine: LocalDockerClient;
+  readonly #workload: TranslatedProject;
+  readonly #options: ImageResolutionOptions;
   /**
    * Caches the digest lookup for each image, so that all services that use the image get the same
    * digest.
@@ -76,9 +76,9 @@ class ImageResolver {
 
   constructor(
     call: DockerCommandContext,
-    engine: LocalEngine,
-    workload: Workload,
-    options: ImageOptions,
+    engine: LocalDockerClient,
+    workload: TranslatedProject,
+    options: ImageResolutionOptions,
   ) {
     this.#call = call;
     this.#engine = engine;

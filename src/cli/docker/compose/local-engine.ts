@@ -1,11 +1,15 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { DEFAULT_DOCKER_HOST, Engine, parseDockerHost } from "../../../lib/docker-client/index.ts";
+import {
+  DEFAULT_DOCKER_HOST,
+  DockerClient,
+  parseDockerHost,
+} from "../../../lib/docker-client/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { parseWholeJson } from "../../../lib/util/json-parse.ts";
+import { parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { DockerCommandContext } from "../command.ts";
-import { getArrayAt, getStringAt } from "../json.ts";
+import { getArrayAtPath, getStringAtPath } from "../json.ts";
 
 /** How long a registry may take to resolve a tag. */
 const REGISTRY_TIMEOUT_MS = 20_000;
@@ -17,10 +21,10 @@ export interface LocalImage {
 }
 
 /** The Docker Engine on this machine, which builds images and queries registries. */
-export class LocalEngine implements Disposable {
+export class LocalDockerClient implements Disposable {
   readonly #call: DockerCommandContext;
   #address: Promise<string> | undefined;
-  #engine: Engine | undefined;
+  #engine: DockerClient | undefined;
 
   constructor(call: DockerCommandContext) {
     this.#call = call;
@@ -34,7 +38,7 @@ export class LocalEngine implements Disposable {
       headers: registryAuth === undefined ? {} : { "X-Registry-Auth": registryAuth },
       timeoutMs: REGISTRY_TIMEOUT_MS,
     });
-    const digest = getStringAt(description, "Descriptor.digest");
+    const digest = getStringAtPath(description, "Descriptor.digest");
     if (digest === "") throw new KvorumError("unavailable", "the engine returned no digest");
     return digest;
   }
@@ -48,11 +52,11 @@ export class LocalEngine implements Disposable {
         "unavailable",
         `Failed to inspect the image ${image}: status ${status}`,
       );
-    const found = parseWholeJson(body.toString("utf8"));
-    const digests = getArrayAt(found, "RepoDigests").map(
+    const found = parseSingleJsonValue(body.toString("utf8"));
+    const digests = getArrayAtPath(found, "RepoDigests").map(
       (each) => String(each).split("@")[1] ?? "",
     );
-    return { id: getStringAt(found, "Id"), digests };
+    return { id: getStringAtPath(found, "Id"), digests };
   }
 
   /** Runs the docker CLI, which supports BuildKit and `.dockerignore`, and prints its output. */
@@ -83,9 +87,9 @@ export class LocalEngine implements Disposable {
     this.#engine?.[Symbol.dispose]();
   }
 
-  async #connect(): Promise<Engine> {
+  async #connect(): Promise<DockerClient> {
     const address = parseDockerHost(await this.#findAddress());
-    this.#engine ??= new Engine(address, realClock);
+    this.#engine ??= new DockerClient(address, realClock);
     return this.#engine;
   }
 
@@ -104,8 +108,8 @@ async function findEngineAddress({ api, flags, terminal }: DockerCommandContext)
   const explicit = flags.string("engine-api") || engineApi || dockerHost;
   if (explicit) return explicit;
   const self = await api.client.call("GET", "/v1/agent/self");
-  const config = self.status === 200 ? parseWholeJson(self.body.toString("utf8")) : {};
-  const configured = getStringAt(config, "Stats.engine.address");
+  const config = self.status === 200 ? parseSingleJsonValue(self.body.toString("utf8")) : {};
+  const configured = getStringAtPath(config, "Stats.engine.address");
   if (configured === "none")
     throw new KvorumError(
       "unavailable",

@@ -1,12 +1,12 @@
-import { FrameReader } from "../../../lib/docker-client/index.ts";
+import { DockerFrameReader } from "../../../lib/docker-client/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { ServiceRow } from "../../../model/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
 import { parseLogTime } from "../log-time.ts";
-import { LOG_PREFIX, SYSTEM_ERROR_STREAM } from "../service-logs.ts";
-import { getServiceKey, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
+import { SERVICE_LOG_PREFIX_PATTERN, SYSTEM_ERROR_STREAM_ID } from "../service-logs.ts";
+import { getComposeServiceName, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { readNamespace } from "./workload-api.ts";
 
 /** How long to keep following after `--until`, for lines that are still in transit. */
@@ -17,7 +17,7 @@ export const LOG_FORMAT_FLAGS: readonly DockerFlag[] = [
   { name: "no-color", kind: "bool", help: "Accepted for compatibility; the output has no color" },
 ];
 
-export const composeLogs: DockerCommand = {
+export const composeLogsCommand: DockerCommand = {
   usage: "compose logs [OPTIONS] [SERVICE...]",
   help: "Print the logs of a project's tasks on all nodes",
   flags: [
@@ -80,7 +80,10 @@ export async function printProjectLogs(
   options: LogOptions,
 ): Promise<boolean> {
   const { api, flags, terminal } = call;
-  const width = Math.max(0, ...services.map((row) => getServiceKey(row).length + "-1".length));
+  const width = Math.max(
+    0,
+    ...services.map((row) => getComposeServiceName(row).length + "-1".length),
+  );
   const slots = new Map<string, number>();
   const findSlot = async (taskId: string): Promise<number> => {
     if (!slots.has(taskId)) {
@@ -90,10 +93,10 @@ export async function printProjectLogs(
     return slots.get(taskId) ?? 0;
   };
   const printService = async (row: ServiceRow): Promise<boolean> => {
-    const key = getServiceKey(row);
+    const key = getComposeServiceName(row);
     try {
       for await (const line of readLogLines(call, row, options)) {
-        const [prefix = "", time = "", taskId = ""] = LOG_PREFIX.exec(line) ?? [];
+        const [prefix = "", time = "", taskId = ""] = SERVICE_LOG_PREFIX_PATTERN.exec(line) ?? [];
         const slot = await findSlot(taskId);
         if (flags.has("index") && flags.int("index", 0) !== slot) continue;
         const name = `${key}-${slot || taskId.slice(0, 6)}`.padEnd(width);
@@ -131,10 +134,10 @@ async function* readLogLines(
     message.resume();
     throw new Error(`status ${message.statusCode}`);
   }
-  const frames = new FrameReader();
+  const frames = new DockerFrameReader();
   for await (const chunk of message)
     for (const { stream, payload } of frames.take(chunk as Buffer)) {
-      if (stream === SYSTEM_ERROR_STREAM) throw new Error(payload.toString("utf8").trimEnd());
+      if (stream === SYSTEM_ERROR_STREAM_ID) throw new Error(payload.toString("utf8").trimEnd());
       yield payload.toString("utf8");
     }
 }

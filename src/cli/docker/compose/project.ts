@@ -1,13 +1,13 @@
 import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import {
-  type ComposeHost,
+  type ComposeLoaderHost,
+  type ComposeProject,
   type Diagnostic,
   findProjectName,
   formatDiagnostic,
   isProjectObject,
   loadComposeProject,
-  type Project,
   type ProjectOptions,
   STACK_SERVICE_LABEL,
   STDIN_PATH,
@@ -52,7 +52,7 @@ export const DRY_RUN_FLAG: DockerFlag = {
 };
 
 /** Gives the Compose loader access to this machine's files and to standard input. */
-export function createLocalHost(terminal: Terminal): ComposeHost {
+export function createFileSystemLoaderHost(terminal: Terminal): ComposeLoaderHost {
   return {
     workingDirectory: process.cwd(),
     env: { HOME: homedir(), ...terminal.env },
@@ -81,8 +81,8 @@ function getProjectOptions({ flags }: DockerCommandContext): ProjectOptions {
 }
 
 /** Loads the project that the flags select. The command's arguments are names of services. */
-export function loadProjectFromFlags(call: DockerCommandContext): Promise<Project> {
-  return loadComposeProject(createLocalHost(call.terminal), {
+export function loadProjectFromFlags(call: DockerCommandContext): Promise<ComposeProject> {
+  return loadComposeProject(createFileSystemLoaderHost(call.terminal), {
     ...getProjectOptions(call),
     profiles: call.flags.strings("profile"),
     services: call.args,
@@ -108,20 +108,23 @@ export interface DeployedProject {
  * `-p` specifies the project name, the files do not have to exist.
  */
 export async function readDeployedProject(call: DockerCommandContext): Promise<DeployedProject> {
-  const name = await findProjectName(createLocalHost(call.terminal), getProjectOptions(call));
+  const name = await findProjectName(
+    createFileSystemLoaderHost(call.terminal),
+    getProjectOptions(call),
+  );
   const contents = await readNamespace(call.api, name);
   const all = contents.services
     .filter((row) => isProjectObject(name, row))
-    .sort((a, b) => getServiceKey(a).localeCompare(getServiceKey(b), "en"));
-  const missing = call.args.find((key) => !all.some((row) => getServiceKey(row) === key));
+    .sort((a, b) => getComposeServiceName(a).localeCompare(getComposeServiceName(b), "en"));
+  const missing = call.args.find((key) => !all.some((row) => getComposeServiceName(row) === key));
   if (missing !== undefined)
     throw new BadRequestError(`no such service in the project ${name}: ${missing}`);
   const isSelected = (row: ServiceRow): boolean =>
-    call.args.length === 0 || call.args.includes(getServiceKey(row));
+    call.args.length === 0 || call.args.includes(getComposeServiceName(row));
   return { name, contents, services: all.filter(isSelected) };
 }
 
 /** Returns the name that a service has in its Compose file. */
-export function getServiceKey({ spec }: ServiceRow): string {
+export function getComposeServiceName({ spec }: ServiceRow): string {
   return spec.Labels[STACK_SERVICE_LABEL] ?? spec.Name;
 }

@@ -3,10 +3,10 @@ import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { PortConfig, ServiceRow, TaskRow } from "../../../model/index.ts";
 import type { DockerCommand } from "../command.ts";
-import { compareNaturally, formatHumanDuration, shortId } from "../display.ts";
+import { compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
 import { printList } from "../format.ts";
-import { getStringAt } from "../json.ts";
-import { getServiceKey, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
+import { getStringAtPath } from "../json.ts";
+import { getComposeServiceName, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 
 const LAYOUT = {
   columns: {
@@ -20,7 +20,7 @@ const LAYOUT = {
   hidden: { ID: "ID", Project: "PROJECT", State: "STATE", ExitCode: "EXIT CODE" },
 };
 
-export const composePs: DockerCommand = {
+export const composePsCommand: DockerCommand = {
   usage: "compose ps [OPTIONS] [SERVICE...]",
   help: "List the tasks of a project",
   flags: [
@@ -43,8 +43,8 @@ export const composePs: DockerCommand = {
     const { name, contents, services } = await readDeployedProject(call);
     const nodes = new Map(
       (await api.list("/nodes")).map((node) => [
-        getStringAt(node, "ID"),
-        getStringAt(node, "Description.Hostname"),
+        getStringAtPath(node, "ID"),
+        getStringAtPath(node, "Description.Hostname"),
       ]),
     );
     const newest = new Set(listNewestTasks(contents.tasks));
@@ -52,11 +52,11 @@ export const composePs: DockerCommand = {
     const toRow = (service: ServiceRow, task: TaskRow) => {
       const image = task.spec.ContainerSpec?.Image ?? "";
       return {
-        ID: isFull ? task.id : shortId(task.id),
+        ID: isFull ? task.id : truncateId(task.id),
         Name: `${service.spec.Name}.${task.slot || task.nodeId}`,
         Image: isFull ? image : image.replace(/@.*/, ""),
         Project: name,
-        Service: getServiceKey(service),
+        Service: getComposeServiceName(service),
         Node: nodes.get(task.nodeId) ?? "",
         State: getState(task),
         Status: formatStatus(task),

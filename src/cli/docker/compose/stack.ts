@@ -1,27 +1,27 @@
 // The implementation of `stack deploy` and `stack config`.
 import {
   formatProject,
-  formatUninterpolated,
+  formatUninterpolatedProject,
   loadStackProject,
-  planStack,
+  planStackDeploy,
   STACK_IMAGE_LABEL,
   STACK_NAMESPACE_LABEL,
+  type TranslatedProject,
   translateProject,
-  type Workload,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { AppliedObject } from "../../../model/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { waitForServiceConvergence } from "../converge.ts";
-import { getObjectAt, getStringAt } from "../json.ts";
+import { getObjectAtPath, getStringAtPath } from "../json.ts";
 import { applyThroughEngineApi } from "./engine-apply.ts";
-import { type DeployedImage, type ImageOptions, resolveImages } from "./images.ts";
-import { createLocalHost, printWarnings } from "./project.ts";
+import { type DeployedImage, type ImageResolutionOptions, resolveImages } from "./images.ts";
+import { createFileSystemLoaderHost, printWarnings } from "./project.ts";
 import {
-  applyRequest,
   checkExternalNetworks,
   printChanges,
+  sendApplyRequest,
   WorkloadApiMissingError,
 } from "./workload-api.ts";
 
@@ -34,9 +34,9 @@ function getFileNames({ flags }: DockerCommandContext): readonly string[] {
 
 export async function printStackConfig(call: DockerCommandContext): Promise<void> {
   const { flags, terminal } = call;
-  const host = createLocalHost(terminal);
+  const host = createFileSystemLoaderHost(terminal);
   if (flags.bool("skip-interpolation")) {
-    terminal.write(await formatUninterpolated(host, getFileNames(call)));
+    terminal.write(await formatUninterpolatedProject(host, getFileNames(call)));
     return;
   }
   const project = await loadStackProject(host, "", getFileNames(call), { isLenient: true });
@@ -48,11 +48,11 @@ export async function printStackConfig(call: DockerCommandContext): Promise<void
 export async function deployStack(
   call: DockerCommandContext,
   name: string,
-  resolve: ImageOptions["resolve"],
+  resolve: ImageResolutionOptions["resolve"],
 ): Promise<number> {
   const { api, flags, terminal } = call;
   const workload = await translateProject(
-    await loadStackProject(createLocalHost(terminal), name, getFileNames(call)),
+    await loadStackProject(createFileSystemLoaderHost(terminal), name, getFileNames(call)),
   );
   printWarnings(terminal, workload.warnings);
   const deployed = await listDeployedServices(call, workload);
@@ -69,10 +69,10 @@ export async function deployStack(
         terminal.error(`No login for the registry of ${reference}: nodes pull it without one`);
   const wanted = new Set(workload.services.map(({ spec }) => spec.Name));
   const unwanted = deployed
-    .map((row) => getStringAt(row, "Spec.Name"))
+    .map((row) => getStringAtPath(row, "Spec.Name"))
     .filter((each) => !wanted.has(each));
-  const request = planStack(workload, images, flags.bool("prune") ? unwanted : []);
-  const { objects } = await applyRequest(api, request, workload).catch((error: unknown) => {
+  const request = planStackDeploy(workload, images, flags.bool("prune") ? unwanted : []);
+  const { objects } = await sendApplyRequest(api, request, workload).catch((error: unknown) => {
     if (error instanceof WorkloadApiMissingError) return applyThroughEngineApi(api, request);
     throw error;
   });
@@ -92,13 +92,13 @@ export async function deployStack(
  */
 async function listDeployedServices(
   { api }: DockerCommandContext,
-  { project, services }: Workload,
+  { project, services }: TranslatedProject,
 ): Promise<readonly JsonObject[]> {
   const all = await api.list("/services");
   const isOwn = (row: JsonObject): boolean =>
-    getObjectAt(row, "Spec.Labels")[STACK_NAMESPACE_LABEL] === project.name;
+    getObjectAtPath(row, "Spec.Labels")[STACK_NAMESPACE_LABEL] === project.name;
   const foreign = new Set(
-    all.filter((row) => !isOwn(row)).map((row) => getStringAt(row, "Spec.Name")),
+    all.filter((row) => !isOwn(row)).map((row) => getStringAtPath(row, "Spec.Name")),
   );
   const conflict = services.find(({ spec }) => foreign.has(spec.Name));
   if (conflict !== undefined)
@@ -109,10 +109,10 @@ async function listDeployedServices(
 }
 
 function summarizeService(row: JsonObject): [string, DeployedImage] {
-  const tag = String(getObjectAt(row, "Spec.Labels")[STACK_IMAGE_LABEL] ?? "");
+  const tag = String(getObjectAtPath(row, "Spec.Labels")[STACK_IMAGE_LABEL] ?? "");
   return [
-    getStringAt(row, "Spec.Name"),
-    { tag, reference: getStringAt(row, "Spec.TaskTemplate.ContainerSpec.Image") },
+    getStringAtPath(row, "Spec.Name"),
+    { tag, reference: getStringAtPath(row, "Spec.TaskTemplate.ContainerSpec.Image") },
   ];
 }
 

@@ -1,27 +1,27 @@
 import {
+  type ComposeProject,
   isProjectObject,
-  type Project,
   planCleanup,
-  planUp,
+  planComposeUp,
   STACK_IMAGE_LABEL,
   translateProject,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ApplyRequest, NamespaceContents } from "../../../model/index.ts";
-import type { Flags } from "../../flags.ts";
+import type { FlagSet } from "../../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
-import { getStringAt } from "../json.ts";
+import { getStringAtPath } from "../json.ts";
 import { attachToProject } from "./attach.ts";
 import { resolveImages } from "./images.ts";
 import { LOG_FORMAT_FLAGS } from "./logs.ts";
 import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
 import { waitForServices } from "./wait.ts";
 import {
-  applyRequest,
   checkExternalNetworks,
   printChanges,
   readNamespace,
+  sendApplyRequest,
 } from "./workload-api.ts";
 
 const FLAGS: readonly DockerFlag[] = [
@@ -113,7 +113,7 @@ const RESOLVE_MODES = new Map([
   ["never", "never"],
 ] as const);
 
-export const composeUp: DockerCommand = {
+export const composeUpCommand: DockerCommand = {
   usage: "compose up [OPTIONS] [SERVICE...]",
   help: "Create or update the services of a project\n\nWithout --detach, the command follows the logs, and an interrupt stops the services.",
   flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, ...FLAGS, ...LOG_FORMAT_FLAGS],
@@ -129,7 +129,7 @@ export const composeUp: DockerCommand = {
     const { request, before } = await deployProject({ ...call, terminal }, project);
     if (flags.bool("dry-run") || flags.bool("no-start")) return 0;
     const cleanup = planCleanup(project.name, await readNamespace(api, project.name));
-    if (cleanup.remove?.length) printChanges(terminal, await applyRequest(api, cleanup));
+    if (cleanup.remove?.length) printChanges(terminal, await sendApplyRequest(api, cleanup));
     if (!flags.bool("detach") && !flags.bool("wait"))
       return attachToProject(call, project, request);
     return waitForServices(api, terminal, {
@@ -145,7 +145,7 @@ export const composeUp: DockerCommand = {
 /** Builds and resolves the images, and applies the project in one request. */
 async function deployProject(
   call: DockerCommandContext,
-  project: Project,
+  project: ComposeProject,
 ): Promise<{ readonly request: ApplyRequest; readonly before: NamespaceContents }> {
   const { api, flags, terminal, args } = call;
   const isDryRun = flags.bool("dry-run");
@@ -185,15 +185,15 @@ async function deployProject(
     ),
   });
   const nodes = await api.list("/nodes");
-  const id = getStringAt(await api.object("/info"), "Swarm.NodeID");
-  const local = nodes.find((node) => getStringAt(node, "ID") === id);
-  const { request, warnings } = planUp(workload, {
+  const id = getStringAtPath(await api.object("/info"), "Swarm.NodeID");
+  const local = nodes.find((node) => getStringAtPath(node, "ID") === id);
+  const { request, warnings } = planComposeUp(workload, {
     current: {
       ...current,
       services: current.services.filter((row) => isProjectObject(project.name, row)),
     },
     images,
-    localNode: { id, name: getStringAt(local, "Description.Hostname") || id },
+    localNode: { id, name: getStringAtPath(local, "Description.Hostname") || id },
     nodeCount: nodes.length,
     recreate: flags.bool("force-recreate")
       ? "always"
@@ -208,13 +208,13 @@ async function deployProject(
   printWarnings(terminal, warnings);
   printChanges(
     terminal,
-    await applyRequest(api, { ...request, dryRun: isDryRun }, workload),
+    await sendApplyRequest(api, { ...request, dryRun: isDryRun }, workload),
     isDryRun,
   );
   return { request, before: current };
 }
 
-function parseScale(flags: Flags, project: Project): ReadonlyMap<string, number> {
+function parseScale(flags: FlagSet, project: ComposeProject): ReadonlyMap<string, number> {
   return new Map(
     flags.strings("scale").map((text) => {
       const [, key, count] = /^(.+)=(\d{1,9})$/.exec(text) ?? [];
@@ -226,7 +226,7 @@ function parseScale(flags: Flags, project: Project): ReadonlyMap<string, number>
   );
 }
 
-function checkServiceExists({ document }: Project, key: string): void {
+function checkServiceExists({ document }: ComposeProject, key: string): void {
   if (!Object.hasOwn(document.services ?? {}, key))
     throw new BadRequestError(`no such service: ${key}`);
 }

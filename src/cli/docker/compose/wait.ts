@@ -1,10 +1,10 @@
-import { pause } from "../../../api/client/index.ts";
+import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import { getServiceProgress, type ServiceProgress } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import type { NamespaceContents, ServiceRow } from "../../../model/index.ts";
 import type { Terminal } from "../../command.ts";
-import type { EngineApi } from "../engine-api.ts";
-import { getServiceKey } from "./project.ts";
+import type { EngineApiClient } from "../engine-api.ts";
+import { getComposeServiceName } from "./project.ts";
 import { readNamespace } from "./workload-api.ts";
 
 export const POLL_INTERVAL_MS = 250;
@@ -37,7 +37,7 @@ export function listServiceStates(
 
 /** Prints the progress of services until all have reached the goal. Returns the exit code. */
 export async function waitForServices(
-  api: EngineApi,
+  api: EngineApiClient,
   terminal: Terminal,
   options: WaitOptions,
 ): Promise<number> {
@@ -58,9 +58,9 @@ export async function waitForServices(
       terminal.error(`Service ${spec.Name} was rolled back: ${updateStatus?.message}`);
       return 1;
     }
-    const failed = states.find((each) => hasFailed(each, states, goal));
+    const failed = states.find((each) => hasServiceFailed(each, states, goal));
     if (failed !== undefined) {
-      const hint = `see kvorum compose logs ${getServiceKey(failed.row)}`;
+      const hint = `see kvorum compose logs ${getComposeServiceName(failed.row)}`;
       terminal.error(`Service ${failed.row.spec.Name} failed: ${failed.detail}; ${hint}`);
       return 1;
     }
@@ -76,7 +76,7 @@ export async function waitForServices(
         );
       return hasTimedOut ? 1 : 0;
     }
-    await pause(POLL_INTERVAL_MS);
+    await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
 }
 
@@ -106,7 +106,7 @@ function hasReachedGoal({ row, state }: ServiceState, goal: WaitOptions["goal"])
  * compose, a container that starts and then fails counts as a failure only if `--wait` is set or
  * another service depends on it.
  */
-export function hasFailed(
+export function hasServiceFailed(
   { row, state, lastExit }: ServiceState,
   all: readonly ServiceState[],
   goal: WaitOptions["goal"],

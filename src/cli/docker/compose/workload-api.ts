@@ -1,5 +1,9 @@
 // Calls the agent's typed workload API.
-import { createComposeError, locateFailure, type Workload } from "../../../api/compose/index.ts";
+import {
+  createComposeError,
+  type TranslatedProject,
+  toLocatedComposeError,
+} from "../../../api/compose/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   type ApplyRequest,
@@ -9,8 +13,8 @@ import {
   type NamespaceContents,
 } from "../../../model/index.ts";
 import type { Terminal } from "../../command.ts";
-import type { EngineApi } from "../engine-api.ts";
-import { getStringAt } from "../json.ts";
+import type { EngineApiClient } from "../engine-api.ts";
+import { getStringAtPath } from "../json.ts";
 
 /**
  * Thrown when the endpoint does not support the workload API, because it is a Docker Engine API or
@@ -27,7 +31,7 @@ export class WorkloadApiMissingError extends KvorumError {
   }
 }
 
-async function callWorkloadApi<T>(api: EngineApi, path: string, body?: object): Promise<T> {
+async function callWorkloadApi<T>(api: EngineApiClient, path: string, body?: object): Promise<T> {
   const response = await api.client.call(
     body === undefined ? "GET" : "POST",
     `/v1/workload/${path}`,
@@ -43,7 +47,7 @@ async function callWorkloadApi<T>(api: EngineApi, path: string, body?: object): 
   throw new KvorumError("unavailable", `Error response from the agent: ${text.trim()}`);
 }
 
-export function readNamespace(api: EngineApi, name: string): Promise<NamespaceContents> {
+export function readNamespace(api: EngineApiClient, name: string): Promise<NamespaceContents> {
   return callWorkloadApi(api, `namespace/${encodeURIComponent(name)}`);
 }
 
@@ -51,31 +55,31 @@ export function readNamespace(api: EngineApi, name: string): Promise<NamespaceCo
  * Applies a request atomically. If `workload` is provided and the request is rejected, the error
  * includes the file name and line number of the cause.
  */
-export async function applyRequest(
-  api: EngineApi,
+export async function sendApplyRequest(
+  api: EngineApiClient,
   request: ApplyRequest,
-  workload?: Workload,
+  workload?: TranslatedProject,
 ): Promise<ApplyResult> {
   try {
     return await callWorkloadApi(api, "apply", request);
   } catch (error) {
     if (error instanceof ControlError && workload !== undefined)
-      throw locateFailure(workload, error.failure);
+      throw toLocatedComposeError(workload, error.failure);
     throw error;
   }
 }
 
 /** Throws a `ComposeError` unless every external network exists in the cluster. */
 export async function checkExternalNetworks(
-  api: EngineApi,
-  { externalNetworks }: Workload,
+  api: EngineApiClient,
+  { externalNetworks }: TranslatedProject,
 ): Promise<void> {
   if (externalNetworks.length === 0) return;
   const networks = await api.list("/networks");
   for (const { name, at } of externalNetworks) {
     const scopes = networks
-      .filter((network) => getStringAt(network, "Name") === name)
-      .map((network) => getStringAt(network, "Scope"));
+      .filter((network) => getStringAtPath(network, "Name") === name)
+      .map((network) => getStringAtPath(network, "Scope"));
     if (scopes.includes("swarm")) continue;
     const reason = scopes.length === 0 ? "does not exist" : "has local scope";
     throw createComposeError(

@@ -1,13 +1,13 @@
 import type { JsonObject } from "../../../lib/util/json.ts";
 import { capitalize } from "../display.ts";
-import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
+import { getArrayAtPath, getNumberAtPath, getObjectAtPath, getStringAtPath } from "../json.ts";
 import { formatBinaryBytes, formatDockerTimestamp, formatLabelLines } from "./values.ts";
 
 /** Formats a node like `docker node inspect --pretty`. */
 export function formatNodePretty(node: JsonObject): string {
-  const text = (path: string): string => getStringAt(node, path);
-  const labels = getObjectAt(node, "Spec.Labels");
-  const engineLabels = getObjectAt(node, "Description.Engine.Labels");
+  const text = (path: string): string => getStringAtPath(node, path);
+  const labels = getObjectAtPath(node, "Spec.Labels");
+  const engineLabels = getObjectAtPath(node, "Description.Engine.Labels");
   const message = text("Status.Message");
   const lines = [
     `ID:\t\t\t${text("ID")}`,
@@ -25,8 +25,8 @@ export function formatNodePretty(node: JsonObject): string {
     ` Operating System:\t${text("Description.Platform.OS")}`,
     ` Architecture:\t\t${text("Description.Platform.Architecture")}`,
     "Resources:",
-    ` CPUs:\t\t\t${Math.trunc(getNumberAt(node, "Description.Resources.NanoCPUs") / 1e9)}`,
-    ` Memory:\t\t${formatBinaryBytes(getNumberAt(node, "Description.Resources.MemoryBytes"))}`,
+    ` CPUs:\t\t\t${Math.trunc(getNumberAtPath(node, "Description.Resources.NanoCPUs") / 1e9)}`,
+    ` Memory:\t\t${formatBinaryBytes(getNumberAtPath(node, "Description.Resources.MemoryBytes"))}`,
     ...pluginLines(node),
     `Engine Version:\t\t${text("Description.Engine.EngineVersion")}`,
     ...(Object.keys(engineLabels).length === 0
@@ -38,36 +38,36 @@ export function formatNodePretty(node: JsonObject): string {
 }
 
 function managerLines(node: JsonObject): readonly string[] {
-  const status = getObjectAt(node, "ManagerStatus");
+  const status = getObjectAtPath(node, "ManagerStatus");
   if (Object.keys(status).length === 0) return [];
   return [
     "Manager Status:",
-    ` Address:\t\t${getStringAt(status, "Addr")}`,
-    ` Raft Status:\t\t${capitalize(getStringAt(status, "Reachability"))}`,
+    ` Address:\t\t${getStringAtPath(status, "Addr")}`,
+    ` Raft Status:\t\t${capitalize(getStringAtPath(status, "Reachability"))}`,
     ` Leader:\t\t${status["Leader"] === true ? "Yes" : "No"}`,
   ];
 }
 
 function pluginLines(node: JsonObject): readonly string[] {
-  const plugins = getArrayAt(node, "Description.Engine.Plugins");
-  const kinds = [...new Set(plugins.map((plugin) => getStringAt(plugin, "Type")))].sort();
+  const plugins = getArrayAtPath(node, "Description.Engine.Plugins");
+  const kinds = [...new Set(plugins.map((plugin) => getStringAtPath(plugin, "Type")))].sort();
   if (kinds.length === 0) return [];
   const names = (kind: string): string =>
     plugins
-      .filter((plugin) => getStringAt(plugin, "Type") === kind)
-      .map((plugin) => getStringAt(plugin, "Name"))
+      .filter((plugin) => getStringAtPath(plugin, "Type") === kind)
+      .map((plugin) => getStringAtPath(plugin, "Name"))
       .join(", ");
   return ["Plugins:", ...kinds.map((kind) => ` ${kind}:\t\t${names(kind)}`)];
 }
 
 function tlsLines(node: JsonObject): readonly string[] {
-  const root = getStringAt(node, "Description.TLSInfo.TrustRoot");
+  const root = getStringAtPath(node, "Description.TLSInfo.TrustRoot");
   if (root === "") return [];
-  const info = getObjectAt(node, "Description.TLSInfo");
+  const info = getObjectAtPath(node, "Description.TLSInfo");
   return [
     "TLS Info:",
     ` TrustRoot:\n${root}`,
-    ` Issuer Subject:\t${getStringAt(info, "CertIssuerSubject")}`,
-    ` Issuer Public Key:\t${getStringAt(info, "CertIssuerPublicKey")}`,
+    ` Issuer Subject:\t${getStringAtPath(info, "CertIssuerSubject")}`,
+    ` Issuer Public Key:\t${getStringAtPath(info, "CertIssuerPublicKey")}`,
   ];
 }

@@ -1,5 +1,11 @@
 import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
-import { getArrayAt, getAtPath, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
+import {
+  getArrayAtPath,
+  getNumberAtPath,
+  getObjectAtPath,
+  getStringAtPath,
+  getValueAtPath,
+} from "../json.ts";
 import { formatBinaryBytes, formatGoDuration, formatLabelLines } from "./values.ts";
 
 /**
@@ -9,41 +15,42 @@ export function formatServicePretty(
   service: JsonObject,
   networks: ReadonlyMap<string, string>,
 ): string {
-  const text = (path: string): string => getStringAt(service, path);
-  const labels = getObjectAt(service, "Spec.Labels");
-  const attached = getArrayAt(service, "Spec.TaskTemplate.Networks").map(
-    (network) => networks.get(getStringAt(network, "Target")) ?? getStringAt(network, "Target"),
+  const text = (path: string): string => getStringAtPath(service, path);
+  const labels = getObjectAtPath(service, "Spec.Labels");
+  const attached = getArrayAtPath(service, "Spec.TaskTemplate.Networks").map(
+    (network) =>
+      networks.get(getStringAtPath(network, "Target")) ?? getStringAtPath(network, "Target"),
   );
   const lines = [
     "",
     `ID:\t\t${text("ID")}`,
     `Name:\t\t${text("Spec.Name")}`,
     ...(Object.keys(labels).length === 0 ? [] : ["Labels:", ...formatLabelLines(labels)]),
-    ...modeLines(getObjectAt(service, "Spec.Mode")),
+    ...modeLines(getObjectAtPath(service, "Spec.Mode")),
     ...updateStatusLines(service),
     "Placement:",
-    ...placementLines(getObjectAt(service, "Spec.TaskTemplate.Placement")),
+    ...placementLines(getObjectAtPath(service, "Spec.TaskTemplate.Placement")),
     ...policyLines(
       "UpdateConfig",
-      getObjectAt(service, "Spec.UpdateConfig"),
+      getObjectAtPath(service, "Spec.UpdateConfig"),
       "Update order:      ",
     ),
     ...policyLines(
       "RollbackConfig",
-      getObjectAt(service, "Spec.RollbackConfig"),
+      getObjectAtPath(service, "Spec.RollbackConfig"),
       "Rollback order:    ",
     ),
     "ContainerSpec:",
-    ...containerLines(getObjectAt(service, "Spec.TaskTemplate.ContainerSpec")),
+    ...containerLines(getObjectAtPath(service, "Spec.TaskTemplate.ContainerSpec")),
     "Resources:",
     ...resourceLines(
       "Reservations",
-      getObjectAt(service, "Spec.TaskTemplate.Resources.Reservations"),
+      getObjectAtPath(service, "Spec.TaskTemplate.Resources.Reservations"),
     ),
-    ...resourceLines("Limits", getObjectAt(service, "Spec.TaskTemplate.Resources.Limits")),
+    ...resourceLines("Limits", getObjectAtPath(service, "Spec.TaskTemplate.Resources.Limits")),
     ...(attached.length === 0 ? [] : [`Networks: ${attached.join(" ")}`]),
     `Endpoint Mode:\t${text("Endpoint.Spec.Mode") || text("Spec.EndpointSpec.Mode")}`,
-    ...portLines(getArrayAt(service, "Endpoint.Ports")),
+    ...portLines(getArrayAtPath(service, "Endpoint.Ports")),
     "",
   ];
   return `${lines.join("\n")}\n`;
@@ -52,27 +59,30 @@ export function formatServicePretty(
 function modeLines(mode: JsonObject): readonly string[] {
   if (mode["Global"] !== undefined) return ["Service Mode:\tGlobal"];
   if (mode["Replicated"] !== undefined)
-    return ["Service Mode:\tReplicated", ` Replicas:\t${getNumberAt(mode, "Replicated.Replicas")}`];
+    return [
+      "Service Mode:\tReplicated",
+      ` Replicas:\t${getNumberAtPath(mode, "Replicated.Replicas")}`,
+    ];
   return ["Service Mode:"];
 }
 
 function updateStatusLines(service: JsonObject): readonly string[] {
-  const status = getObjectAt(service, "UpdateStatus");
-  if (getStringAt(status, "State") === "") return [];
+  const status = getObjectAtPath(service, "UpdateStatus");
+  if (getStringAtPath(status, "State") === "") return [];
   return [
     "UpdateStatus:",
-    ` State:\t\t${getStringAt(status, "State")}`,
-    ` Started:\t${getStringAt(status, "StartedAt")}`,
-    ` Message:\t${getStringAt(status, "Message")}`,
+    ` State:\t\t${getStringAtPath(status, "State")}`,
+    ` Started:\t${getStringAtPath(status, "StartedAt")}`,
+    ` Message:\t${getStringAtPath(status, "Message")}`,
   ];
 }
 
 function placementLines(placement: JsonObject): readonly string[] {
-  const constraints = getArrayAt(placement, "Constraints").map(String);
-  const preferences = getArrayAt(placement, "Preferences").map(
-    (preference) => `spread=${getStringAt(preference, "Spread.SpreadDescriptor")}`,
+  const constraints = getArrayAtPath(placement, "Constraints").map(String);
+  const preferences = getArrayAtPath(placement, "Preferences").map(
+    (preference) => `spread=${getStringAtPath(preference, "Spread.SpreadDescriptor")}`,
   );
-  const maxReplicas = getNumberAt(placement, "MaxReplicas");
+  const maxReplicas = getNumberAtPath(placement, "MaxReplicas");
   return [
     ...(constraints.length === 0 ? [] : [` Constraints:\t[${constraints.join(" ")}]`]),
     ...(preferences.length === 0 ? [] : [` Preferences:   [${preferences.join(" ")}]`]),
@@ -82,44 +92,44 @@ function placementLines(placement: JsonObject): readonly string[] {
 
 function policyLines(title: string, config: JsonObject, order: string): readonly string[] {
   if (Object.keys(config).length === 0) return [];
-  const [delay, monitor] = [getNumberAt(config, "Delay"), getNumberAt(config, "Monitor")];
+  const [delay, monitor] = [getNumberAtPath(config, "Delay"), getNumberAtPath(config, "Monitor")];
   return [
     `${title}:`,
-    ` Parallelism:\t${getNumberAt(config, "Parallelism")}`,
+    ` Parallelism:\t${getNumberAtPath(config, "Parallelism")}`,
     ...(delay === 0 ? [] : [` Delay:\t\t${formatGoDuration(delay)}`]),
-    ` On failure:\t${getStringAt(config, "FailureAction")}`,
+    ` On failure:\t${getStringAtPath(config, "FailureAction")}`,
     ...(monitor === 0 ? [] : [` Monitoring Period: ${formatGoDuration(monitor)}`]),
-    ` Max failure ratio: ${getNumberAt(config, "MaxFailureRatio")}`,
-    ` ${order}${getStringAt(config, "Order")}`,
+    ` Max failure ratio: ${getNumberAtPath(config, "MaxFailureRatio")}`,
+    ` ${order}${getStringAtPath(config, "Order")}`,
   ];
 }
 
 function containerLines(container: JsonObject): readonly string[] {
-  const list = (name: string): string => getArrayAt(container, name).map(String).join(" ");
+  const list = (name: string): string => getArrayAtPath(container, name).map(String).join(" ");
   const line = (title: string, value: string): readonly string[] =>
     value === "" ? [] : [` ${title}${value}`];
-  const mounts = getArrayAt(container, "Mounts");
+  const mounts = getArrayAtPath(container, "Mounts");
   return [
-    ` Image:\t\t${getStringAt(container, "Image")}`,
+    ` Image:\t\t${getStringAtPath(container, "Image")}`,
     ...line("Args:\t\t", list("Args")),
     ...line("Env:\t\t", list("Env")),
-    ...line("Dir:\t\t", getStringAt(container, "Dir")),
-    ...line("User:\t\t", getStringAt(container, "User")),
-    ...(getAtPath(container, "Init") === undefined
+    ...line("Dir:\t\t", getStringAtPath(container, "Dir")),
+    ...line("User:\t\t", getStringAtPath(container, "User")),
+    ...(getValueAtPath(container, "Init") === undefined
       ? []
-      : [` Init:\t\t${String(getAtPath(container, "Init"))}`]),
+      : [` Init:\t\t${String(getValueAtPath(container, "Init"))}`]),
     ...(mounts.length === 0 ? [] : [" Mounts:", ...mounts.flatMap(mountLines)]),
-    ...fileLines("Configs", getArrayAt(container, "Configs"), "ConfigName"),
-    ...fileLines("Secrets", getArrayAt(container, "Secrets"), "SecretName"),
+    ...fileLines("Configs", getArrayAtPath(container, "Configs"), "ConfigName"),
+    ...fileLines("Secrets", getArrayAtPath(container, "Secrets"), "SecretName"),
   ];
 }
 
 function mountLines(mount: JsonValue): readonly string[] {
   return [
-    `  Target:\t${getStringAt(mount, "Target")}`,
-    `   Source:\t${getStringAt(mount, "Source")}`,
-    `   ReadOnly:\t${String(getAtPath(mount, "ReadOnly") === true)}`,
-    `   Type:\t${getStringAt(mount, "Type")}`,
+    `  Target:\t${getStringAtPath(mount, "Target")}`,
+    `   Source:\t${getStringAtPath(mount, "Source")}`,
+    `   ReadOnly:\t${String(getValueAtPath(mount, "ReadOnly") === true)}`,
+    `   Type:\t${getStringAtPath(mount, "Type")}`,
   ];
 }
 
@@ -128,14 +138,17 @@ function fileLines(title: string, files: readonly JsonValue[], name: string): re
   return [
     `${title}:`,
     ...files.flatMap((file) => [
-      ` Target:\t${getStringAt(file, "File.Name")}`,
-      `  Source:\t${getStringAt(file, name)}`,
+      ` Target:\t${getStringAtPath(file, "File.Name")}`,
+      `  Source:\t${getStringAtPath(file, name)}`,
     ]),
   ];
 }
 
 function resourceLines(title: string, resources: JsonObject): readonly string[] {
-  const [cpu, memory] = [getNumberAt(resources, "NanoCPUs"), getNumberAt(resources, "MemoryBytes")];
+  const [cpu, memory] = [
+    getNumberAtPath(resources, "NanoCPUs"),
+    getNumberAtPath(resources, "MemoryBytes"),
+  ];
   if (cpu === 0 && memory === 0) return [];
   return [
     ` ${title}:`,
@@ -149,10 +162,10 @@ function portLines(ports: readonly JsonValue[]): readonly string[] {
   return [
     "Ports:",
     ...ports.flatMap((port) => [
-      ` PublishedPort = ${getNumberAt(port, "PublishedPort")}`,
-      `  Protocol = ${getStringAt(port, "Protocol")}`,
-      `  TargetPort = ${getNumberAt(port, "TargetPort")}`,
-      `  PublishMode = ${getStringAt(port, "PublishMode")}`,
+      ` PublishedPort = ${getNumberAtPath(port, "PublishedPort")}`,
+      `  Protocol = ${getStringAtPath(port, "Protocol")}`,
+      `  TargetPort = ${getNumberAtPath(port, "TargetPort")}`,
+      `  PublishMode = ${getStringAtPath(port, "PublishMode")}`,
     ]),
   ];
 }

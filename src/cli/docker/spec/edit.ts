@@ -1,11 +1,11 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
-import { getAtPath } from "../json.ts";
+import { getValueAtPath } from "../json.ts";
 
 /**
  * Returns a copy of the object with a value set at a dotted path, creating missing parents.
  * `undefined` deletes the field.
  */
-export function setAtPath(
+export function setValueAtPath(
   object: JsonObject,
   path: string,
   value: JsonValue | undefined,
@@ -15,7 +15,7 @@ export function setAtPath(
     const inner = object[name];
     return {
       ...object,
-      [name]: setAtPath(isJsonObject(inner) ? inner : {}, rest.join("."), value),
+      [name]: setValueAtPath(isJsonObject(inner) ? inner : {}, rest.join("."), value),
     };
   }
   const { [name]: _before, ...others } = object;
@@ -23,7 +23,7 @@ export function setAtPath(
 }
 
 /** Describes how `--NAME-add` and `--NAME-rm` modify a list in a spec. */
-export interface ListEdit {
+export interface SpecListEditOptions {
   readonly path: string;
   /** Returns an item's key. An added item replaces the existing item with the same key. */
   readonly keyOf: (item: JsonValue) => string;
@@ -38,11 +38,11 @@ export interface ListEdit {
 /** Removes items from a list in a spec, then adds items. Omits the list if it becomes empty. */
 export function editSpecList(
   spec: JsonObject,
-  { path, keyOf, removes, sorted = false }: ListEdit,
+  { path, keyOf, removes, sorted = false }: SpecListEditOptions,
   { add, remove }: { readonly add: readonly JsonValue[]; readonly remove: readonly string[] },
 ): JsonObject {
   if (add.length === 0 && remove.length === 0) return spec;
-  const before = getAtPath(spec, path);
+  const before = getValueAtPath(spec, path);
   const tests = remove.map(
     (text) => removes?.(text) ?? ((item: JsonValue) => keyOf(item) === text),
   );
@@ -53,7 +53,7 @@ export function editSpecList(
   for (const item of add) byKey.set(keyOf(item), item);
   const after = [...byKey];
   if (sorted) after.sort(([a], [b]) => (a < b ? -1 : 1));
-  return setAtPath(spec, path, after.length === 0 ? undefined : after.map(([, item]) => item));
+  return setValueAtPath(spec, path, after.length === 0 ? undefined : after.map(([, item]) => item));
 }
 
 /** Removes entries from a map in a spec, such as its labels, then adds entries. */
@@ -66,9 +66,9 @@ export function editSpecMap(
   }: { readonly add: Readonly<Record<string, string>>; readonly remove: readonly string[] },
 ): JsonObject {
   if (Object.keys(add).length === 0 && remove.length === 0) return spec;
-  const before = getAtPath(spec, path);
+  const before = getValueAtPath(spec, path);
   const remaining = Object.entries(isJsonObject(before) ? before : {}).filter(
     ([name]) => !remove.includes(name),
   );
-  return setAtPath(spec, path, { ...Object.fromEntries(remaining), ...add });
+  return setValueAtPath(spec, path, { ...Object.fromEntries(remaining), ...add });
 }

@@ -1,6 +1,6 @@
 import type { Environment } from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { readText } from "../../input.ts";
+import { readTextFile } from "../../input.ts";
 import { createInvalidFlagError } from "../flags.ts";
 
 /**
@@ -37,7 +37,7 @@ function withValue(text: string, env: Environment): string {
 }
 
 async function readEnvFile(file: string, env: Environment): Promise<readonly string[]> {
-  const text = await readText(file);
+  const text = await readTextFile(file);
   return text.split("\n").flatMap((line) => {
     const trimmed = line.trimStart();
     if (trimmed === "" || trimmed.startsWith("#")) return [];

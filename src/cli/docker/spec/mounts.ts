@@ -1,7 +1,7 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import { parseFlagBoolean } from "../../flags.ts";
-import { parseCsvFields, splitAt } from "./values.ts";
+import { parseCsvFields, splitAtFirstSeparator } from "./values.ts";
 
 const VALUELESS_OPTIONS: Readonly<Record<string, true>> = {
   readonly: true,
@@ -22,7 +22,8 @@ export function parseMountFlag(text: string): JsonObject {
       throw new Error(`invalid field '${name}' must be a key=value pair`);
     const value = input ?? "true";
     if (name === "volume-label" || name === "volume-opt")
-      (name === "volume-opt" ? driver : labels)[splitAt(value)[0]] = splitAt(value)[1];
+      (name === "volume-opt" ? driver : labels)[splitAtFirstSeparator(value)[0]] =
+        splitAtFirstSeparator(value)[1];
     else options.set(NAMES[name] ?? unknown(name, value), value);
   }
   const type = options.get("type") ?? "volume";

@@ -1,9 +1,9 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
-import type { Flags } from "../../flags.ts";
+import type { FlagSet } from "../../flags.ts";
 
 /** Returns a duration flag in nanoseconds, as a JSON number. */
-export function getDurationFlagNs(flags: Flags, name: string): number | undefined {
+export function getDurationFlagNs(flags: FlagSet, name: string): number | undefined {
   const value = flags.big(name);
   return value === undefined ? undefined : Number(value);
 }
@@ -19,7 +19,7 @@ function omitUndefined(all: Readonly<Record<string, JsonValue | undefined>>): Js
  * set.
  */
 export function buildUpdateConfig(
-  flags: Flags,
+  flags: FlagSet,
   prefix: "update" | "rollback",
   before?: JsonObject,
 ): JsonObject | undefined {
@@ -51,7 +51,7 @@ const UPDATE_DEFAULTS = {
   Order: "stop-first",
 } as const;
 
-export function buildRestartPolicy(flags: Flags, before?: JsonObject): JsonObject | undefined {
+export function buildRestartPolicy(flags: FlagSet, before?: JsonObject): JsonObject | undefined {
   const attempts = flags.big("restart-max-attempts");
   const changes = omitUndefined({
     Condition: flags.has("restart-condition") ? flags.string("restart-condition") : undefined,
@@ -67,7 +67,7 @@ export function buildRestartPolicy(flags: Flags, before?: JsonObject): JsonObjec
  * Applies the `--health-*` flags to a health check. Returns `before` if none is set. Throws
  * Docker's error for conflicting flags.
  */
-export function buildHealthcheck(flags: Flags, before?: JsonObject): JsonObject | undefined {
+export function buildHealthcheck(flags: FlagSet, before?: JsonObject): JsonObject | undefined {
   const command = flags.has("health-cmd") ? flags.string("health-cmd") : undefined;
   const changes = omitUndefined({
     Test: command === undefined ? undefined : command === "" ? [] : ["CMD-SHELL", command],

@@ -1,8 +1,8 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import type { EngineApi } from "../engine-api.ts";
-import { getStringAt } from "../json.ts";
-import { parseCount, parseCsvFields, splitAt } from "./values.ts";
+import type { EngineApiClient } from "../engine-api.ts";
+import { getStringAtPath } from "../json.ts";
+import { parseCsvFields, parseNonNegativeInteger, splitAtFirstSeparator } from "./values.ts";
 
 /** A service's reference to a secret or config. */
 export interface FileReference {
@@ -43,7 +43,7 @@ export function parseFileReference(text: string): FileReference {
 
 /** Resolves secret or config names to references with IDs. Throws if one does not exist. */
 export async function resolveFileReferences(
-  api: EngineApi,
+  api: EngineApiClient,
   kind: "secret" | "config",
   requested: readonly FileReference[],
 ): Promise<readonly JsonObject[]> {
@@ -57,7 +57,9 @@ export async function resolveFileReferences(
   const found = await api.list(`/${kind}s`, {
     filters: { name: requested.map(({ source }) => source) },
   });
-  const ids = new Map(found.map((row) => [getStringAt(row, "Spec.Name"), getStringAt(row, "ID")]));
+  const ids = new Map(
+    found.map((row) => [getStringAtPath(row, "Spec.Name"), getStringAtPath(row, "ID")]),
+  );
   const [id, name] = kind === "secret" ? ["SecretID", "SecretName"] : ["ConfigID", "ConfigName"];
   return requested.map(({ source, target, uid, gid, mode }) => {
     const known = ids.get(source);
@@ -93,12 +95,12 @@ export function parseNetworkFlag(text: string): NetworkAttachment {
 
 /** Resolves network names to a task's network attachments. */
 export async function resolveNetworkAttachments(
-  api: EngineApi,
+  api: EngineApiClient,
   requested: readonly NetworkAttachment[],
 ): Promise<readonly JsonObject[]> {
   const attachments = await Promise.all(
     requested.map(async ({ target, aliases, options }) => ({
-      Target: getStringAt(
+      Target: getStringAtPath(
         await api.object(`/networks/${encodeURIComponent(target)}`, { query: { scope: "swarm" } }),
         "Id",
       ),
@@ -112,11 +114,11 @@ export async function resolveNetworkAttachments(
 /** Parses a comma-separated list of `KIND=AMOUNT`. Throws Docker's error for invalid input. */
 export function parseGenericResourceFlag(text: string): readonly JsonObject[] {
   return text.split(",").map((each) => {
-    const [kind, value] = splitAt(each.trim());
+    const [kind, value] = splitAtFirstSeparator(each.trim());
     if (!/^\d+$/.test(value))
       throw new BadRequestError(
         `invalid generic-resource request \`${each.trim()}\`, Named Generic Resources is not supported for service create or update`,
       );
-    return { DiscreteResourceSpec: { Kind: kind, Value: parseCount(value) } };
+    return { DiscreteResourceSpec: { Kind: kind, Value: parseNonNegativeInteger(value) } };
   });
 }

@@ -1,8 +1,8 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
-import type { Flags } from "../../flags.ts";
-import { splitAt } from "./values.ts";
+import type { FlagSet } from "../../flags.ts";
+import { splitAtFirstSeparator } from "./values.ts";
 
 interface Subnet {
   readonly text: string;
@@ -15,7 +15,7 @@ interface Subnet {
  * Assigns IP ranges, gateways and auxiliary addresses to the subnets that contain them. Throws
  * Docker's error for invalid input.
  */
-export function buildIpamConfigs(flags: Flags): readonly JsonObject[] {
+export function buildIpamConfigs(flags: FlagSet): readonly JsonObject[] {
   const [ranges, gateways, others] = [
     flags.strings("ip-range"),
     flags.strings("gateway"),
@@ -39,7 +39,7 @@ export function buildIpamConfigs(flags: Flags): readonly JsonObject[] {
   for (const gateway of gateways)
     findSubnet(subnets, gateway, `no matching subnet for gateway ${gateway}`).gateway = gateway;
   for (const each of others) {
-    const [name, address] = splitAt(each);
+    const [name, address] = splitAtFirstSeparator(each);
     findSubnet(subnets, address, `no matching subnet for aux-address ${address}`).others[name] =
       address;
   }
@@ -58,5 +58,5 @@ function findSubnet(subnets: readonly Subnet[], address: string, errorMessage: s
 }
 
 function stripPrefixLength(text: string): string {
-  return splitAt(text, "/")[0];
+  return splitAtFirstSeparator(text, "/")[0];
 }

@@ -1,4 +1,4 @@
-import { goQuote } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
 
 /** Parses a CPU count such as `0.5` into billionths of a CPU. */
 export function parseNanoCpus(text: string): number {
@@ -40,17 +40,17 @@ export function parseCsvFields(
 
 /** Parses `NAME=VALUE` pairs. A bare name has an empty value. */
 export function parseKeyValuePairs(texts: readonly string[]): Record<string, string> {
-  return Object.fromEntries(texts.map((text) => splitAt(text)));
+  return Object.fromEntries(texts.map((text) => splitAtFirstSeparator(text)));
 }
 
-export function splitAt(text: string, separator = "="): [string, string] {
+export function splitAtFirstSeparator(text: string, separator = "="): [string, string] {
   const at = text.indexOf(separator);
   return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at + separator.length)];
 }
 
 /** Parses a non-negative integer. Throws Go's error message for invalid input. */
-export function parseCount(text: string, parser = "ParseUint"): number {
+export function parseNonNegativeInteger(text: string, parser = "ParseUint"): number {
   if (!/^\d+$/.test(text))
-    throw new Error(`strconv.${parser}: parsing ${goQuote(text)}: invalid syntax`);
+    throw new Error(`strconv.${parser}: parsing ${quoteGoString(text)}: invalid syntax`);
   return Number(text);
 }

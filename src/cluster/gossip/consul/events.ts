@@ -1,10 +1,12 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { LinearPattern } from "../../../lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../../../lib/util/linear-pattern.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../../lib/util/msgpack.ts";
 import { USER_EVENT_PREFIX } from "../../../model/index.ts";
-import type { PoolEvent } from "../types.ts";
+import type { GossipUserEvent } from "../types.ts";
 
-/** Broadcast by a newly elected leader, with its node name as the payload. */
+/**
+ * Name of the event that a newly elected leader broadcasts. The payload is the leader's node name.
+ */
 export const NEW_LEADER_EVENT = "consul:new-leader";
 const VERSION = 1;
 
@@ -43,7 +45,7 @@ export function encodeUserEvent(event: Omit<UserEventBody, "version">): {
 
 /** Decodes a Consul user event. Returns `undefined` for other or malformed events. */
 export function decodeUserEvent(
-  event: Pick<PoolEvent, "name" | "payload">,
+  event: Pick<GossipUserEvent, "name" | "payload">,
 ): UserEventBody | undefined {
   if (!event.name.startsWith(USER_EVENT_PREFIX)) return undefined;
   const body = tryDecode(event.payload);
@@ -77,7 +79,7 @@ export function decodeUserEvent(
  * Returns whether an event's filters match an agent and its services. An invalid regular expression
  * matches nothing.
  */
-export function userEventMatches(
+export function matchesUserEventFilters(
   event: Pick<UserEventBody, "nodeFilter" | "serviceFilter" | "tagFilter">,
   agent: {
     readonly node: string;
@@ -85,11 +87,10 @@ export function userEventMatches(
   },
 ): boolean {
   const { nodeFilter, serviceFilter, tagFilter } = event;
-  if (nodeFilter !== "" && !(LinearPattern.parse(nodeFilter)?.test(agent.node) ?? false))
-    return false;
+  if (nodeFilter !== "" && !(Re2Pattern.parse(nodeFilter)?.test(agent.node) ?? false)) return false;
   if (serviceFilter === "") return true;
-  const service = LinearPattern.parse(serviceFilter);
-  const tag = tagFilter === "" ? undefined : LinearPattern.parse(tagFilter);
+  const service = Re2Pattern.parse(serviceFilter);
+  const tag = tagFilter === "" ? undefined : Re2Pattern.parse(tagFilter);
   if (service === undefined || (tag === undefined && tagFilter !== "")) return false;
   return agent.services.some(
     ({ name, tags }) =>

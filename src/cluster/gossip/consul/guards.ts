@@ -1,7 +1,7 @@
-import type { Gossip, MergeCandidate, MergeGuard } from "../types.ts";
+import type { GossipService, MergeCandidate, MergeGuard } from "../types.ts";
 import { NodeIdIndex } from "./node-id-index.ts";
 import { parseServerTags } from "./server-info.ts";
-import { CLUSTER_TAG } from "./tags.ts";
+import { CLUSTER_ID_TAG } from "./tags.ts";
 
 export interface LanMergeGuardOptions {
   readonly datacenter: string;
@@ -10,7 +10,7 @@ export interface LanMergeGuardOptions {
   readonly id: string;
   readonly segment?: string;
   /** Returns the pool, or `undefined` if it is not open yet. */
-  readonly pool?: () => Pick<Gossip, "member" | "members"> | undefined;
+  readonly pool?: () => Pick<GossipService, "member" | "members"> | undefined;
 }
 
 /**
@@ -66,15 +66,15 @@ function checkLocalIdConflict(node: MergeCandidate, own: LanMergeGuardOptions): 
  */
 function checkClusterId(
   { name, tags, gone }: MergeCandidate,
-  pool: Pick<Gossip, "member" | "members"> | undefined,
+  pool: Pick<GossipService, "member" | "members"> | undefined,
 ): string | undefined {
-  const theirs = tags.get(CLUSTER_TAG);
+  const theirs = tags.get(CLUSTER_ID_TAG);
   if (theirs === undefined || gone || pool === undefined || pool.member(name) !== undefined)
     return undefined;
   const own = pool
     .members()
-    .find((member) => member.status === "alive" && member.tags.has(CLUSTER_TAG));
-  return own === undefined || own.tags.get(CLUSTER_TAG) === theirs
+    .find((member) => member.status === "alive" && member.tags.has(CLUSTER_ID_TAG));
+  return own === undefined || own.tags.get(CLUSTER_ID_TAG) === theirs
     ? undefined
     : "it is a server of another cluster";
 }

@@ -1,11 +1,17 @@
-import type { Gossip, MergeCandidate } from "../types.ts";
+import type { GossipService, MergeCandidate } from "../types.ts";
 
-type Pool = Pick<Gossip, "member" | "members">;
+type Pool = Pick<GossipService, "member" | "members">;
 
-/** The index is pruned each time its size doubles, once it has at least this many entries. */
+/**
+ * Minimum size at which the index is pruned. Above this size, the index is pruned whenever it
+ * doubles.
+ */
 const MIN_PRUNE_SIZE = 1_024;
 
-/** Remembers which member uses each node ID, so that a clone is detected without a scan. */
+/**
+ * Maps node IDs to member names, so that a duplicate node ID is detected without scanning all
+ * members.
+ */
 export class NodeIdIndex {
   readonly #names = new Map<string, string>();
   #pruneAt = MIN_PRUNE_SIZE;

@@ -4,7 +4,7 @@ import type { PoolMember } from "../types.ts";
 /** Server metadata parsed from gossip tags. */
 export interface ServerInfo {
   readonly name: string;
-  /** The name without the `.datacenter` suffix, as used in the LAN pool. */
+  /** The server's name in the LAN pool, which has no `.datacenter` suffix. */
   readonly shortName: string;
   readonly id: string;
   readonly datacenter: string;

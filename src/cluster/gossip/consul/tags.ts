@@ -4,13 +4,13 @@ import {
   formatDurationMs,
   parseDuration,
 } from "../../../lib/util/duration.ts";
-import { consulVersion } from "../../../model/index.ts";
+import { CONSUL_VERSION } from "../../../model/index.ts";
 
 /**
  * The gossip tag in which a server advertises its cluster ID. This tag is specific to Kvorum and is
  * hidden from member listings.
  */
-export const CLUSTER_TAG = "cluster";
+export const CLUSTER_ID_TAG = "cluster";
 
 /** Values that every agent advertises in its gossip tags. */
 export interface AgentTags {
@@ -45,7 +45,7 @@ const PROTOCOL = { vsn: "2", vsn_min: "2", vsn_max: "3" };
 const RAFT_PROTOCOL = "3";
 
 /** Tags of a client agent in the LAN pool. */
-export function clientTags(
+export function buildClientTags(
   agent: AgentTags & { readonly reconnectTimeoutMs?: number },
 ): ReadonlyMap<string, string> {
   const { reconnectTimeoutMs = 0 } = agent;
@@ -68,18 +68,18 @@ export function getAdvertisedReconnectTimeoutMs(
 }
 
 /** Tags of a server in the LAN pool. */
-export function lanServerTags(server: ServerTags): ReadonlyMap<string, string> {
+export function buildLanServerTags(server: ServerTags): ReadonlyMap<string, string> {
   const wan = server.wanJoinPort === undefined ? {} : { wan_join_port: String(server.wanJoinPort) };
   return new Map(Object.entries({ ...buildServerTags(server), ...wan }));
 }
 
 /** Tags of a server in the WAN pool, whose name there is `node.datacenter`. */
-export function wanServerTags(server: ServerTags): ReadonlyMap<string, string> {
+export function buildWanServerTags(server: ServerTags): ReadonlyMap<string, string> {
   return new Map(Object.entries(buildServerTags(server)));
 }
 
 /** A server's name in the WAN pool. */
-export function wanName(node: string, datacenter: string): string {
+export function formatWanNodeName(node: string, datacenter: string): string {
   return `${node}.${datacenter}`;
 }
 
@@ -88,7 +88,7 @@ function buildCommonTags({
   id,
   segment = "",
   acls = 0,
-  build = `${consulVersion}:`,
+  build = `${CONSUL_VERSION}:`,
 }: AgentTags): Record<string, string> {
   return { dc: datacenter, segment, id, ...PROTOCOL, build, acls: String(acls) };
 }

@@ -2,7 +2,7 @@
  * Lifeguard's local health score (§III). 0 is healthy; higher scores make this node wait longer
  * before suspecting others.
  */
-export class Awareness {
+export class LocalHealthAwareness {
   readonly #max: number;
   #score = 0;
 

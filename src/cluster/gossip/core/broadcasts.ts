@@ -1,4 +1,4 @@
-import { retransmitLimit } from "./timing.ts";
+import { computeRetransmitLimit } from "./timing.ts";
 
 interface Broadcast {
   readonly key: string | undefined;
@@ -12,7 +12,7 @@ const PART_OVERHEAD_BYTES = 2;
 
 /**
  * A priority queue of gossip broadcasts. The broadcast with the fewest transmissions goes first,
- * and ties favor longer and then newer messages. A broadcast is dropped after `retransmitLimit`
+ * and ties favor longer and then newer messages. A broadcast is dropped after `computeRetransmitLimit`
  * transmissions (SWIM §4.1).
  */
 export class BroadcastQueue {
@@ -34,8 +34,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Queues a broadcast, replacing any with the same key. Calls `done` after its last transmission
-   * or when it is replaced.
+   * Queues a broadcast, replacing any queued broadcast that has the same key. `done` is called when
+   * the new broadcast has been sent for the last time or is itself replaced.
    */
   add(message: {
     readonly key?: string;
@@ -61,7 +61,7 @@ export class BroadcastQueue {
    * their transmission counts.
    */
   take(limitBytes: number): readonly Uint8Array[] {
-    const limit = retransmitLimit(this.#mult, this.#members());
+    const limit = computeRetransmitLimit(this.#mult, this.#members());
     const taken: Uint8Array[] = [];
     const sent: { readonly broadcast: Broadcast; readonly times: number }[] = [];
     let remainingBytes = limitBytes;

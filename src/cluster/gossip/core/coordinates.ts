@@ -1,12 +1,12 @@
 import {
   COORDINATE_DIMENSIONS as DIMENSIONS,
-  distanceSeconds,
+  estimateRttSeconds,
   isUsableCoordinate as isUsable,
-  rawDistanceSeconds as rawDistance,
+  computeRawDistanceSeconds as rawDistance,
 } from "../../../lib/util/network-coordinate.ts";
 import type { Coordinate } from "./messages.ts";
 
-export { distanceSeconds };
+export { estimateRttSeconds };
 
 const ERROR_MAX = 1.5;
 const ERROR_GAIN = 0.25;
@@ -89,7 +89,7 @@ export class CoordinateClient {
 
   #applyVivaldi(other: Coordinate, rtt: number): Coordinate {
     const own = this.#coordinate;
-    const distance = distanceSeconds(own, other);
+    const distance = estimateRttSeconds(own, other);
     const relativeError = Math.abs(distance - rtt) / rtt;
     const weight = own.error / Math.max(own.error + other.error, ZERO);
     const error = Math.min(
@@ -121,7 +121,7 @@ export class CoordinateClient {
 }
 
 function gravity(own: Coordinate): number {
-  return -1 * (distanceSeconds(ORIGIN_COORDINATE, own) / GRAVITY_RHO) ** 2;
+  return -1 * (estimateRttSeconds(ORIGIN_COORDINATE, own) / GRAVITY_RHO) ** 2;
 }
 
 function applyForce(

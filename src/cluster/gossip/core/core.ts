@@ -1,14 +1,14 @@
-import { unreachable } from "../../../lib/util/assert.ts";
-import { Awareness } from "./awareness.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
+import { LocalHealthAwareness } from "./awareness.ts";
 import { BroadcastQueue } from "./broadcasts.ts";
-import { Dissemination } from "./dissemination.ts";
+import { BroadcastDisseminator } from "./dissemination.ts";
 import { type MemberRow, MemberTable, toMember } from "./members.ts";
 import type { DatagramMessage, PushPullNode, UserMessage } from "./messages.ts";
 import { Prober } from "./probe.ts";
-import { MembershipRules } from "./rules.ts";
+import { MembershipMessageHandler } from "./rules.ts";
 import type { GossipCoreState } from "./shared.ts";
 import { scalePushPullInterval } from "./timing.ts";
-import type { Address, GossipEffect, GossipEvent, GossipOptions, Member } from "./types.ts";
+import type { GossipAddress, GossipEffect, GossipEvent, GossipOptions, Member } from "./types.ts";
 
 /**
  * The membership state machine: SWIM (DSN 2002) with Lifeguard (arXiv 1707.00788), compatible with
@@ -21,9 +21,9 @@ export class GossipCore {
    * re-encoded.
    */
   readonly #pushPullCache = new WeakMap<MemberRow, PushPullNode>();
-  readonly #rules: MembershipRules;
+  readonly #rules: MembershipMessageHandler;
   readonly #prober: Prober;
-  readonly #dissemination: Dissemination;
+  readonly #dissemination: BroadcastDisseminator;
   #pushPullAtMs: number;
   #stallCountedMs = Number.NEGATIVE_INFINITY;
 
@@ -49,14 +49,16 @@ export class GossipCore {
       members,
       self,
       queue,
-      awareness: new Awareness(options.timing.plainSwim === true ? 1 : options.timing.awarenessMax),
+      awareness: new LocalHealthAwareness(
+        options.timing.plainSwim === true ? 1 : options.timing.awarenessMax,
+      ),
       nowMs,
       leaving: false,
       staleMessages: 0,
       effects: [],
     };
-    this.#rules = new MembershipRules(this.#shared);
-    this.#dissemination = new Dissemination(this.#shared);
+    this.#rules = new MembershipMessageHandler(this.#shared);
+    this.#dissemination = new BroadcastDisseminator(this.#shared);
     this.#prober = new Prober(this.#shared, this.#rules, this.#dissemination);
     // Delay the first push/pull by one interval plus jitter to desynchronize agents that start
     // together.
@@ -117,8 +119,10 @@ export class GossipCore {
 
   /**
    * Returns the time of the next tick, skipping gossip rounds that have nothing to send. Use this
-   * in place of `dueMs` when the caller has no broadcasts queued. No round is skipped during a
-   * probe or suspicion, because the gossip timer is then needed to detect event-loop stalls.
+   * in place of `dueMs` when the caller has no broadcasts queued.
+   *
+   * Rounds are not skipped during a probe or suspicion. An event-loop stall could then cause a
+   * false failure, and stalls are detected by the gossip timer firing late.
    */
   get quietDueMs(): number {
     const { queue, members } = this.#shared;
@@ -185,7 +189,7 @@ export class GossipCore {
       case "forget":
         return this.#forget(event.name);
       default:
-        return unreachable(event);
+        return assertNever(event);
     }
   }
 
@@ -206,7 +210,7 @@ export class GossipCore {
       });
   }
 
-  #datagram(from: Address, messages: readonly DatagramMessage[]): void {
+  #datagram(from: GossipAddress, messages: readonly DatagramMessage[]): void {
     for (const message of sortByPriority(messages))
       if (message.kind !== "user") this.#message(from, message);
     const payloads = messages.flatMap((message) =>
@@ -215,7 +219,7 @@ export class GossipCore {
     if (payloads.length > 0) this.#shared.effects.push({ kind: "user", payloads });
   }
 
-  #message(from: Address, message: Exclude<DatagramMessage, UserMessage>): void {
+  #message(from: GossipAddress, message: Exclude<DatagramMessage, UserMessage>): void {
     switch (message.kind) {
       case "ping":
         return this.#prober.ping(from, message);
@@ -232,7 +236,7 @@ export class GossipCore {
       case "dead":
         return this.#rules.dead(message);
       default:
-        return unreachable(message);
+        return assertNever(message);
     }
   }
 

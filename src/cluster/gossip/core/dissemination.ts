@@ -1,6 +1,6 @@
-import { type MemberRow, sameAddress } from "./members.ts";
+import { isSameAddress, type MemberRow } from "./members.ts";
 import type { GossipCoreState } from "./shared.ts";
-import type { Address } from "./types.ts";
+import type { GossipAddress } from "./types.ts";
 
 /** First memberlist protocol version that supports datagram checksums. */
 const CRC_VERSION = 5;
@@ -19,7 +19,7 @@ const MAX_PARTS = 127;
  * Disseminates broadcasts by gossiping to a few random members each interval and by piggybacking on
  * probes (SWIM §4.1).
  */
-export class Dissemination {
+export class BroadcastDisseminator {
   readonly #shared: GossipCoreState;
   #gossipAtMs: number;
   #intervalMs: number;
@@ -67,13 +67,13 @@ export class Dissemination {
    * member at that address, so that spoofed pings cannot use up the broadcasts' retransmissions.
    */
   send(
-    to: Address,
+    to: GossipAddress,
     messages: readonly Uint8Array[],
     options: { readonly name: string; readonly crc?: boolean },
   ): void {
     const known = this.#shared.members.get(options.name);
     const crc = options.crc ?? false;
-    if (known === undefined || !sameAddress(known, to))
+    if (known === undefined || !isSameAddress(known, to))
       return void this.#shared.effects.push({ kind: "send", to, messages, crc });
     const used = messages.reduce(
       (sum, message) => sum + message.length + PART_BYTES,

@@ -1,9 +1,9 @@
-import { MAX_ITEMS_PER_LTIME } from "./limits.ts";
-import type { EventSlot, LamportTime, UserEvent } from "./messages.ts";
+import { MAX_EVENTS_PER_LAMPORT_TIME } from "./limits.ts";
+import type { LamportTime, UserEvent, UserEventSlot } from "./messages.ts";
 
 /**
- * Number of slots in the deduplication buffer. Each slot covers one Lamport time, so the buffer
- * cannot detect duplicates that are older than this many Lamport times.
+ * Number of slots in the deduplication buffer, one per Lamport time. Messages that lag the clock by
+ * more than this number are dropped.
  */
 export const EVENT_BUFFER_SLOTS = 512;
 
@@ -24,11 +24,12 @@ export class DeduplicationBuffer<T> {
   }
 
   /**
-   * Records an item. Returns false if the item is a duplicate or is too old to check. `now` is the
-   * value of the Lamport clock after the clock has observed `ltime`.
+   * Records an item. Returns false if the item is a duplicate or is too old to check. The caller
+   * must update the Lamport clock with `ltime` first, and pass the clock's value as `now`.
    */
   add(ltime: LamportTime, item: T, now: LamportTime): boolean {
-    if (ltime > now) return false; // the clock rejected this time as implausible
+    // the Lamport clock ignored this timestamp because it is implausibly large
+    if (ltime > now) return false;
     if (now > BigInt(EVENT_BUFFER_SLOTS) && ltime < now - BigInt(EVENT_BUFFER_SLOTS)) return false;
     const at = Number(ltime % BigInt(EVENT_BUFFER_SLOTS));
     const slot = this.#slots[at];
@@ -37,7 +38,7 @@ export class DeduplicationBuffer<T> {
       return true;
     }
     if (
-      slot.items.length >= MAX_ITEMS_PER_LTIME ||
+      slot.items.length >= MAX_EVENTS_PER_LAMPORT_TIME ||
       slot.items.some((seen) => this.#same(seen, item))
     )
       return false;
@@ -53,9 +54,9 @@ export class DeduplicationBuffer<T> {
 export type SeenEvent = Pick<UserEvent, "name" | "payload">;
 
 /** Converts the buffer to its push/pull representation, one entry per slot. */
-export function toEventSlots(
+export function toPushPullEventSlots(
   buffer: DeduplicationBuffer<SeenEvent>,
-): readonly (EventSlot | undefined)[] {
+): readonly (UserEventSlot | undefined)[] {
   return buffer
     .slots()
     .map((slot) => (slot === undefined ? undefined : { ltime: slot.ltime, events: slot.items }));

@@ -1,7 +1,7 @@
 export * from "./coordinates.ts";
 export { GossipCore } from "./core.ts";
 export type * from "./messages.ts";
-export { defaultQueryTimeoutMs } from "./queries.ts";
+export { computeDefaultQueryTimeoutMs } from "./queries.ts";
 export { SerfCore, sortEventsByTime } from "./serf.ts";
 export type * from "./serf-types.ts";
 export * from "./timing.ts";

@@ -1,7 +1,7 @@
-import { LAMPORT_MAX } from "./limits.ts";
+import { MAX_LAMPORT_TIME } from "./limits.ts";
 import type { LamportTime } from "./messages.ts";
 
-/** A Lamport clock with Serf's semantics: the current value stamps the next outgoing message. */
+/** A Lamport clock. As in Serf, its current value is the timestamp of the next outgoing message. */
 export class LamportClock {
   #now: LamportTime;
 
@@ -20,6 +20,6 @@ export class LamportClock {
 
   /** Advances the clock past an observed time. Ignores implausibly large values. */
   witness(seen: LamportTime): void {
-    if (seen >= this.#now && seen < LAMPORT_MAX) this.#now = seen + 1n;
+    if (seen >= this.#now && seen < MAX_LAMPORT_TIME) this.#now = seen + 1n;
   }
 }

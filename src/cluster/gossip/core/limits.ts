@@ -6,20 +6,20 @@ export const INCARNATION_MAX = 0xffff_ffff;
  * Highest accepted Lamport time. The wire format allows any uint64, but times above this limit
  * never occur legitimately and are ignored to prevent overflow.
  */
-export const LAMPORT_MAX = 1n << 62n;
+export const MAX_LAMPORT_TIME = 1n << 62n;
 /** Maximum number of buffered join and leave intents for members that are not known yet. */
 export const MAX_BUFFERED_INTENTS = 4096;
 /** Maximum distinct events or queries per Lamport time. Real pools have only a few. */
-export const MAX_ITEMS_PER_LTIME = 256;
+export const MAX_EVENTS_PER_LAMPORT_TIME = 256;
 /** Maximum size of a relayed message, which must fit in one datagram. */
-export const RELAY_BYTES_MAX = 1400;
+export const MAX_RELAY_MESSAGE_BYTES = 1400;
 /**
- * Maximum number of times that an unconfirmed suspicion timeout is extended. A node extends the
- * timeout when it is unhealthy itself and would otherwise declare most of the pool dead.
+ * Maximum number of times that a suspicion timeout is extended. An unhealthy node extends its
+ * unconfirmed suspicions to avoid wrongly declaring most of the pool dead.
  */
 export const MAX_SUSPICION_EXTENSIONS = 3;
 /**
- * Minimum pool size at which suspicion timeouts may be extended. In a smaller pool, suspecting most
- * members is not evidence of a local fault.
+ * Minimum pool size at which suspicion timeouts may be extended. In a smaller pool, most members
+ * can really fail together, so many suspicions do not imply that this node is unhealthy.
  */
-export const MIN_MEMBERS_FOR_EXTENSION = 5;
+export const SUSPICION_EXTENSION_MIN_MEMBERS = 5;

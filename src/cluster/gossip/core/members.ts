@@ -1,6 +1,6 @@
 import { assert } from "../../../lib/util/assert.ts";
-import type { Suspicion } from "./suspicion.ts";
-import type { Address, Member, MemberState } from "./types.ts";
+import type { SuspicionTimer } from "./suspicion.ts";
+import type { GossipAddress, Member, MemberState } from "./types.ts";
 
 /** The mutable record of a member. Only the core modifies it. */
 export interface MemberRow {
@@ -12,7 +12,7 @@ export interface MemberRow {
   incarnation: number;
   state: MemberState;
   sinceMs: number;
-  suspicion: Suspicion | undefined;
+  suspicion: SuspicionTimer | undefined;
 }
 
 /**
@@ -73,7 +73,7 @@ export class MemberTable {
   setState(
     row: MemberRow,
     state: MemberState,
-    options: { readonly nowMs: number; readonly suspicion?: Suspicion },
+    options: { readonly nowMs: number; readonly suspicion?: SuspicionTimer },
   ): void {
     if (isAlive(row.state) !== isAlive(state)) this.#alive += isAlive(state) ? 1 : -1;
     if (row.state !== state) row.sinceMs = options.nowMs;
@@ -156,11 +156,11 @@ export function toMember(row: MemberRow): Member {
   };
 }
 
-export function sameAddress(a: Address, b: Address): boolean {
-  return a.port === b.port && sameBytes(a.ip, b.ip);
+export function isSameAddress(a: GossipAddress, b: GossipAddress): boolean {
+  return a.port === b.port && areBytesEqual(a.ip, b.ip);
 }
 
-export function sameBytes(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+export function areBytesEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   if (a === undefined || b === undefined) return (a?.length ?? 0) === (b?.length ?? 0);
   return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }

@@ -2,8 +2,8 @@
 export type LamportTime = bigint;
 
 /**
- * The address to which acks are sent, overriding the datagram's source address. Memberlist always
- * sets the IP address, port and node name.
+ * The reply address of a ping. Acks are sent to this address rather than to the datagram's source
+ * address. Memberlist always sets all three fields.
  */
 export interface ProbeSource {
   /** 4 or 16 bytes of an IP address. */
@@ -12,7 +12,7 @@ export interface ProbeSource {
   readonly sourceNode: string;
 }
 
-export interface Ping extends ProbeSource {
+export interface PingMessage extends ProbeSource {
   readonly kind: "ping";
   readonly seqNo: number;
   /** The intended recipient. Other nodes ignore the ping; an empty name matches any node. */
@@ -27,7 +27,7 @@ export interface IndirectPing extends ProbeSource {
   /** Whether the sender wants a nack when the target does not answer in time. Lifeguard §IV. */
   readonly nack: boolean;
 }
-export interface Ack {
+export interface AckMessage {
   readonly kind: "ack";
   readonly seqNo: number;
   /**
@@ -35,7 +35,7 @@ export interface Ack {
    */
   readonly payload: Uint8Array | undefined;
 }
-export interface Nack {
+export interface NackMessage {
   readonly kind: "nack";
   readonly seqNo: number;
 }
@@ -71,10 +71,10 @@ export interface UserMessage {
   readonly payload: Uint8Array;
 }
 export type DatagramMessage =
-  | Ping
+  | PingMessage
   | IndirectPing
-  | Ack
-  | Nack
+  | AckMessage
+  | NackMessage
   | SuspectMessage
   | DeadMessage
   | AliveMessage
@@ -92,7 +92,7 @@ export interface PushPullNode {
   readonly state: WireMemberState;
   readonly versions: Uint8Array | undefined;
 }
-export interface PushPull {
+export interface PushPullMessage {
   readonly kind: "push-pull";
   readonly join: boolean;
   readonly nodes: readonly PushPullNode[];
@@ -103,7 +103,7 @@ export interface StreamError {
   readonly kind: "error";
   readonly error: string;
 }
-export type StreamMessage = PushPull | Ping | Ack | UserMessage | StreamError;
+export type StreamMessage = PushPullMessage | PingMessage | AckMessage | UserMessage | StreamError;
 
 /** Serf member statuses, encoded as 0 to 4 on the wire. */
 export type SerfStatus = "none" | "alive" | "leaving" | "left" | "failed";
@@ -133,7 +133,7 @@ export interface JoinIntent {
   readonly ltime: LamportTime;
   readonly node: string;
 }
-export interface EventSlot {
+export interface UserEventSlot {
   readonly ltime: LamportTime;
   readonly events:
     | readonly { readonly name: string; readonly payload: Uint8Array | undefined }[]
@@ -146,7 +146,7 @@ export interface SerfState {
   readonly leftMembers: readonly string[] | undefined;
   readonly eventLTime: LamportTime;
   /** One entry per slot of the sender's event buffer, `undefined` if the slot is empty. */
-  readonly events: readonly (EventSlot | undefined)[] | undefined;
+  readonly events: readonly (UserEventSlot | undefined)[] | undefined;
   readonly queryLTime: LamportTime;
 }
 export interface UserEvent {
@@ -156,7 +156,7 @@ export interface UserEvent {
   readonly payload: Uint8Array | undefined;
   readonly coalesce: boolean;
 }
-export interface Query {
+export interface SerfQueryMessage {
   readonly kind: "query";
   readonly ltime: LamportTime;
   readonly id: number;
@@ -210,7 +210,7 @@ export type SerfMessage =
   | JoinIntent
   | SerfState
   | UserEvent
-  | Query
+  | SerfQueryMessage
   | QueryResponse
   | ConflictResponse
   | KeyRequest

@@ -1,9 +1,9 @@
-import type { Dissemination } from "./dissemination.ts";
-import { type MemberRow, sameAddress } from "./members.ts";
-import type { Ack, IndirectPing, Nack, Ping } from "./messages.ts";
-import type { MembershipRules } from "./rules.ts";
+import type { BroadcastDisseminator } from "./dissemination.ts";
+import { isSameAddress, type MemberRow } from "./members.ts";
+import type { AckMessage, IndirectPing, NackMessage, PingMessage } from "./messages.ts";
+import type { MembershipMessageHandler } from "./rules.ts";
 import type { GossipCoreState } from "./shared.ts";
-import type { Address } from "./types.ts";
+import type { GossipAddress } from "./types.ts";
 
 /** First memberlist protocol versions that support TCP pings and nacks. */
 const STREAM_PING_VERSION = 3;
@@ -28,7 +28,7 @@ interface Probe {
 }
 
 interface Forwarded {
-  readonly to: Address;
+  readonly to: GossipAddress;
   readonly name: string;
   readonly seqNo: number;
   readonly nack: boolean;
@@ -41,14 +41,18 @@ interface Forwarded {
  */
 export class Prober {
   readonly #shared: GossipCoreState;
-  readonly #rules: MembershipRules;
-  readonly #dissemination: Dissemination;
+  readonly #rules: MembershipMessageHandler;
+  readonly #dissemination: BroadcastDisseminator;
   readonly #forwarded = new Map<number, Forwarded>();
   #probe: Probe | undefined;
   #nextAtMs: number;
   #seqNo = 0;
 
-  constructor(shared: GossipCoreState, rules: MembershipRules, dissemination: Dissemination) {
+  constructor(
+    shared: GossipCoreState,
+    rules: MembershipMessageHandler,
+    dissemination: BroadcastDisseminator,
+  ) {
     this.#shared = shared;
     this.#rules = rules;
     this.#dissemination = dissemination;
@@ -85,7 +89,7 @@ export class Prober {
     this.#probe.deadlineMs += ms;
   }
 
-  ping(from: Address, message: Ping): void {
+  ping(from: GossipAddress, message: PingMessage): void {
     const { self, options } = this.#shared;
     if (message.node !== "" && message.node !== self.name) return;
     const to =
@@ -99,7 +103,7 @@ export class Prober {
     );
   }
 
-  indirectPing(from: Address, message: IndirectPing): void {
+  indirectPing(from: GossipAddress, message: IndirectPing): void {
     const { self, options, nowMs } = this.#shared;
     if (message.target === undefined || this.#forwarded.size >= MAX_FORWARDED) return;
     const to =
@@ -120,7 +124,7 @@ export class Prober {
     });
   }
 
-  ack(message: Ack): void {
+  ack(message: AckMessage): void {
     const { options, effects, nowMs } = this.#shared;
     const forwarded = this.#forwarded.get(message.seqNo);
     if (forwarded !== undefined) {
@@ -143,7 +147,7 @@ export class Prober {
     this.#succeeded(probe);
   }
 
-  nack(message: Nack): void {
+  nack(message: NackMessage): void {
     if (this.#probe?.seqNo === message.seqNo) this.#probe.nacks++;
   }
 
@@ -151,8 +155,8 @@ export class Prober {
     if (this.#probe?.seqNo === seqNo) this.#probe.streamAcked = true;
   }
 
-  sendFailed(to: Address): void {
-    if (this.#probe !== undefined && !this.#probe.indirect && sameAddress(this.#probe.row, to))
+  sendFailed(to: GossipAddress): void {
+    if (this.#probe !== undefined && !this.#probe.indirect && isSameAddress(this.#probe.row, to))
       this.#end();
   }
 
@@ -278,7 +282,7 @@ export class Prober {
     members.remove(new Set(gone.map(({ name }) => name)));
   }
 
-  #buildPing(seqNo: number, node: string): Ping {
+  #buildPing(seqNo: number, node: string): PingMessage {
     const { self } = this.#shared;
     return {
       kind: "ping",

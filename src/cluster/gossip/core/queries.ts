@@ -1,7 +1,7 @@
 import type { BroadcastQueue } from "./broadcasts.ts";
 import { DeduplicationBuffer } from "./event-buffer.ts";
 import { LamportClock } from "./lamport.ts";
-import type { LamportTime, Query, QueryResponse } from "./messages.ts";
+import type { LamportTime, QueryResponse, SerfQueryMessage } from "./messages.ts";
 import type { OutgoingQuery, SerfEffect, SerfOptions } from "./serf-types.ts";
 
 const FLAG_ACK = 1;
@@ -15,7 +15,7 @@ const NANOS_PER_MS = 1_000_000n;
 const TIMEOUT_MULT = 16;
 
 /** Returns the default query timeout for a pool of the specified size. */
-export function defaultQueryTimeoutMs(gossipIntervalMs: number, alive: number): number {
+export function computeDefaultQueryTimeoutMs(gossipIntervalMs: number, alive: number): number {
   return gossipIntervalMs * TIMEOUT_MULT * Math.ceil(Math.log10(alive + 1));
 }
 
@@ -33,7 +33,7 @@ interface Context {
 }
 
 /** Sends and handles Serf queries and their responses. */
-export class SerfQueries {
+export class SerfQueryHandler {
   readonly clock: LamportClock;
   readonly #context: Context;
   readonly #seen = new DeduplicationBuffer<number>((a, b) => a === b);
@@ -55,7 +55,7 @@ export class SerfQueries {
   start(request: OutgoingQuery, nowMs: number): void {
     const { options, queue } = this.#context;
     const { id, name, payload, filters, relayFactor } = request;
-    const query: Query = {
+    const query: SerfQueryMessage = {
       kind: "query",
       ltime: this.clock.increment(),
       id,
@@ -80,12 +80,12 @@ export class SerfQueries {
   }
 
   /** Handles a query and rebroadcasts it, even if its filters exclude this node. */
-  receive(query: Query, nowMs: number): void {
+  receive(query: SerfQueryMessage, nowMs: number): void {
     if (this.#handle(query, nowMs) && (query.flags & FLAG_NO_BROADCAST) === 0)
       this.#context.queue.add({ bytes: this.#context.options.wrap(query) });
   }
 
-  respond(query: Query, payload: Uint8Array): void {
+  respond(query: SerfQueryMessage, payload: Uint8Array): void {
     this.#reply(query, payload, 0);
   }
 
@@ -114,7 +114,7 @@ export class SerfQueries {
   }
 
   /** Returns true if the query has not been seen before. */
-  #handle(query: Query, nowMs: number): boolean {
+  #handle(query: SerfQueryMessage, nowMs: number): boolean {
     this.clock.witness(query.ltime);
     if (query.ltime < this.#minTime || !this.#seen.add(query.ltime, query.id, this.clock.now))
       return false;
@@ -128,7 +128,7 @@ export class SerfQueries {
     return true;
   }
 
-  #reply(query: Query, payload: Uint8Array | undefined, flags: number): void {
+  #reply(query: SerfQueryMessage, payload: Uint8Array | undefined, flags: number): void {
     const { options, emit } = this.#context;
     const response: QueryResponse = {
       kind: "response",

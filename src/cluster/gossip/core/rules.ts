@@ -1,15 +1,15 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import {
   INCARNATION_MAX,
   MAX_SUSPICION_EXTENSIONS,
   MEMBERS_MAX,
-  MIN_MEMBERS_FOR_EXTENSION,
+  SUSPICION_EXTENSION_MIN_MEMBERS,
 } from "./limits.ts";
-import { type MemberRow, sameAddress, sameBytes, toMember } from "./members.ts";
+import { areBytesEqual, isSameAddress, type MemberRow, toMember } from "./members.ts";
 import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from "./messages.ts";
 import type { GossipCoreState } from "./shared.ts";
-import { Suspicion } from "./suspicion.ts";
-import { suspicionMaxMs } from "./timing.ts";
+import { SuspicionTimer } from "./suspicion.ts";
+import { computeMaxSuspicionTimeoutMs } from "./timing.ts";
 import type { GossipOptions } from "./types.ts";
 
 const NO_BYTES = new Uint8Array();
@@ -18,7 +18,7 @@ const NO_BYTES = new Uint8Array();
  * Applies alive, suspect and dead messages to the member table, following SWIM §4.2 and
  * memberlist's precedence rules.
  */
-export class MembershipRules {
+export class MembershipMessageHandler {
   readonly #shared: GossipCoreState;
   /** Times at which this node recently declared a member dead. */
   #declaredMs: number[] = [];
@@ -89,7 +89,7 @@ export class MembershipRules {
       port: message.port === 0 ? self.port : message.port,
     };
     const row = known ?? this.#addUnknownMember(message.node, address);
-    const moved = known !== undefined && !sameAddress(known, address);
+    const moved = known !== undefined && !isSameAddress(known, address);
     if (moved && !this.#canReclaimName(known))
       return void this.#shared.effects.push({
         kind: "conflict",
@@ -99,7 +99,7 @@ export class MembershipRules {
     if (row === self) return this.#handleOwnAlive(message);
     if (!moved && message.incarnation <= row.incarnation) return void this.#shared.staleMessages++;
     const was = row.state;
-    const changed = !sameBytes(row.meta, message.meta);
+    const changed = !areBytesEqual(row.meta, message.meta);
     row.ip = address.ip;
     row.port = address.port;
     row.meta = message.meta;
@@ -126,7 +126,11 @@ export class MembershipRules {
     if (row.state !== "alive") return;
     if (row === self) return this.#refute(message.incarnation);
     row.incarnation = message.incarnation;
-    const suspicion = new Suspicion(options.timing, { n: members.size, from: message.from, nowMs });
+    const suspicion = new SuspicionTimer(options.timing, {
+      n: members.size,
+      from: message.from,
+      nowMs,
+    });
     members.setState(row, "suspect", { nowMs, suspicion });
     this.#broadcast(row.name, message);
     this.#shared.effects.push({ kind: "note", note: "suspected", name: row.name });
@@ -177,17 +181,20 @@ export class MembershipRules {
   }
 
   /**
-   * Returns whether failed probes are probably caused by this node. This is assumed when the node
-   * has the worst health score and is about to declare over half the pool dead within a short time.
+   * Returns whether probes are probably failing because this node is unhealthy. That is assumed if
+   * its health score is at the worst level and it is about to declare over half the pool dead
+   * within a short time.
    */
   #isLocalFailureLikely(due: number): boolean {
     const { members, options, awareness, nowMs } = this.#shared;
     const { timing } = options;
     if (timing.plainSwim === true || awareness.score < timing.awarenessMax - 1) return false;
-    const windowMs = suspicionMaxMs(timing, members.size);
+    const windowMs = computeMaxSuspicionTimeoutMs(timing, members.size);
     this.#declaredMs = this.#declaredMs.filter((ms) => nowMs - ms < windowMs);
     const others = members.aliveCount - 1 + this.#declaredMs.length;
-    return others + 1 >= MIN_MEMBERS_FOR_EXTENSION && 2 * (this.#declaredMs.length + due) > others;
+    return (
+      others + 1 >= SUSPICION_EXTENSION_MIN_MEMBERS && 2 * (this.#declaredMs.length + due) > others
+    );
   }
 
   /**
@@ -219,7 +226,7 @@ export class MembershipRules {
           this.suspect({ kind: "suspect", incarnation, node: name, from: self.name });
           break;
         default:
-          unreachable(state);
+          assertNever(state);
       }
     }
   }
@@ -229,8 +236,8 @@ export class MembershipRules {
     if (message.incarnation < self.incarnation) return;
     const same =
       message.incarnation === self.incarnation &&
-      sameBytes(message.meta, self.meta) &&
-      sameBytes(message.versions, self.versions);
+      areBytesEqual(message.meta, self.meta) &&
+      areBytesEqual(message.versions, self.versions);
     if (!same) this.#refute(message.incarnation);
   }
 

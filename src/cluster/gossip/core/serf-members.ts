@@ -1,6 +1,6 @@
 import type { BroadcastQueue } from "./broadcasts.ts";
 import type { LamportClock } from "./lamport.ts";
-import { LAMPORT_MAX, MAX_BUFFERED_INTENTS } from "./limits.ts";
+import { MAX_BUFFERED_INTENTS, MAX_LAMPORT_TIME } from "./limits.ts";
 import type { JoinIntent, LamportTime, LeaveIntent, SerfState, SerfStatus } from "./messages.ts";
 import type { SerfEffect, SerfMember, SerfOptions } from "./serf-types.ts";
 import type { Member } from "./types.ts";
@@ -50,7 +50,7 @@ interface Context {
  * Tracks the Serf status of each member. A member that goes down is marked as left if it announced
  * a leave intent, and as failed otherwise.
  */
-export class SerfMembers {
+export class SerfMemberTracker {
   readonly #context: Context;
   readonly #rows = new Map<string, Row>();
   readonly #early = new Map<string, Intent>();
@@ -101,7 +101,7 @@ export class SerfMembers {
 
   /** Applies an intent. Returns true if it is new and should be rebroadcast. */
   intent(message: JoinIntent | LeaveIntent, nowMs: number): boolean {
-    if (message.ltime >= LAMPORT_MAX) return false;
+    if (message.ltime >= MAX_LAMPORT_TIME) return false;
     this.#context.clock.witness(message.ltime);
     const row = this.#rows.get(message.node);
     if (row === undefined) return this.#bufferIntent(message, nowMs);
@@ -241,8 +241,8 @@ export class SerfMembers {
   }
 
   /**
-   * Occasionally picks one failed member to reconnect to, so that a healed partition merges without
-   * a connection storm.
+   * Periodically tries to reconnect to one failed member. Contacting one member at a time avoids a
+   * connection storm when a partition heals.
    */
   #reconnect(nowMs: number): void {
     const { reconnectIntervalMs, random } = this.#context.options;

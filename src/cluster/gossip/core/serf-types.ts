@@ -1,15 +1,15 @@
 import type {
   LamportTime,
-  Query,
   SerfMessage,
+  SerfQueryMessage,
   SerfState,
   SerfStatus,
   UserEvent,
 } from "./messages.ts";
-import type { Address, Member } from "./types.ts";
+import type { GossipAddress, Member } from "./types.ts";
 
 /** A Serf member, whose status reflects join and leave intents as well as failure detection. */
-export interface SerfMember extends Address {
+export interface SerfMember extends GossipAddress {
   readonly name: string;
   readonly tags: ReadonlyMap<string, string>;
   readonly status: SerfStatus;
@@ -22,7 +22,7 @@ export interface SerfMember extends Address {
 
 export interface SerfOptions {
   readonly name: string;
-  readonly address: Address;
+  readonly address: GossipAddress;
   /** How long until a failed member is reaped. Serf uses 24 h, Consul 72 h. */
   readonly reconnectTimeoutMs: number;
   /** Returns the reconnect timeout that a member advertises for itself, if any. */
@@ -49,7 +49,7 @@ export interface SerfOptions {
     readonly query: LamportTime;
   };
   /** Returns whether a query's filters match this node. */
-  readonly matches: (filters: Query["filters"]) => boolean;
+  readonly matches: (filters: SerfQueryMessage["filters"]) => boolean;
 }
 
 export type SerfEvent =
@@ -62,11 +62,11 @@ export type SerfEvent =
     }
   | { readonly kind: "message"; readonly message: SerfMessage }
   /**
-   * Merges the Serf state received in a push/pull. If `ignoreOld` is set, user events from before
-   * this node joined are not delivered.
+   * Merges the Serf state received in a push/pull. If `ignoreOld` is set, user events that were
+   * fired before this node joined are not delivered.
    */
   | { readonly kind: "merge"; readonly state: SerfState; readonly ignoreOld: boolean }
-  /** This node joined a pool; broadcast a join intent. */
+  /** Reports that this node has joined a pool. The core then broadcasts a join intent. */
   | { readonly kind: "joined" }
   /** Broadcast a leave intent. The core emits `leave-told` when the broadcast has finished. */
   | { readonly kind: "leave" }
@@ -80,7 +80,7 @@ export type SerfEvent =
     }
   | { readonly kind: "ask"; readonly query: OutgoingQuery }
   /** Respond to a received query. */
-  | { readonly kind: "answer"; readonly query: Query; readonly payload: Uint8Array };
+  | { readonly kind: "answer"; readonly query: SerfQueryMessage; readonly payload: Uint8Array };
 
 export interface OutgoingQuery {
   /** A random 31-bit ID chosen by the sender. */
@@ -100,14 +100,14 @@ export type SerfEffect =
       readonly member: SerfMember;
     }
   | { readonly kind: "event"; readonly event: UserEvent }
-  /** A query that matches this node. Respond before the deadline. */
-  | { readonly kind: "asked"; readonly query: Query; readonly deadlineMs: number }
+  /** A query that matches this node was received. The caller must respond before the deadline. */
+  | { readonly kind: "asked"; readonly query: SerfQueryMessage; readonly deadlineMs: number }
   /** Send a user message directly to one member. */
-  | { readonly kind: "send"; readonly to: Address; readonly message: Uint8Array }
+  | { readonly kind: "send"; readonly to: GossipAddress; readonly message: Uint8Array }
   /** Send a message through other members, in case the direct path is down. */
   | {
       readonly kind: "relay";
-      readonly to: Address;
+      readonly to: GossipAddress;
       readonly toName: string;
       readonly message: SerfMessage;
       readonly factor: number;

@@ -1,12 +1,12 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { BroadcastQueue } from "./broadcasts.ts";
-import { DeduplicationBuffer, type SeenEvent, toEventSlots } from "./event-buffer.ts";
+import { DeduplicationBuffer, type SeenEvent, toPushPullEventSlots } from "./event-buffer.ts";
 import { LamportClock } from "./lamport.ts";
-import { RELAY_BYTES_MAX } from "./limits.ts";
-import { sameBytes } from "./members.ts";
+import { MAX_RELAY_MESSAGE_BYTES } from "./limits.ts";
+import { areBytesEqual } from "./members.ts";
 import type { LamportTime, SerfMessage, SerfState, UserEvent } from "./messages.ts";
-import { SerfQueries } from "./queries.ts";
-import { SerfMembers } from "./serf-members.ts";
+import { SerfQueryHandler } from "./queries.ts";
+import { SerfMemberTracker } from "./serf-members.ts";
 import type { SerfEffect, SerfEvent, SerfMember, SerfOptions } from "./serf-types.ts";
 
 /**
@@ -29,10 +29,10 @@ export class SerfCore {
   readonly #intents: BroadcastQueue;
   readonly #events: BroadcastQueue;
   readonly #queryQueue: BroadcastQueue;
-  readonly #members: SerfMembers;
-  readonly #queries: SerfQueries;
+  readonly #members: SerfMemberTracker;
+  readonly #queries: SerfQueryHandler;
   readonly #seenEvents = new DeduplicationBuffer<SeenEvent>(
-    (a, b) => a.name === b.name && sameBytes(a.payload, b.payload),
+    (a, b) => a.name === b.name && areBytesEqual(a.payload, b.payload),
   );
   #minEventTime: LamportTime;
   #queuesCheckedMs: number;
@@ -50,11 +50,11 @@ export class SerfCore {
     this.#eventClock = new LamportClock(nextTime(options.clocks?.event));
     this.#minEventTime = options.clocks === undefined ? 0n : options.clocks.event + 1n;
     [this.#intents, this.#queryQueue, this.#events] = [queue(), queue(), queue()];
-    this.#members = new SerfMembers(
+    this.#members = new SerfMemberTracker(
       { options, clock: this.#clock, intents: this.#intents, emit },
       nowMs,
     );
-    this.#queries = new SerfQueries({
+    this.#queries = new SerfQueryHandler({
       options,
       queue: this.#queryQueue,
       emit,
@@ -130,7 +130,7 @@ export class SerfCore {
       ltime: this.#clock.now,
       ...this.#members.intents(),
       eventLTime: this.#eventClock.now,
-      events: toEventSlots(this.#seenEvents),
+      events: toPushPullEventSlots(this.#seenEvents),
       queryLTime: this.#queries.clock.now,
     };
   }
@@ -158,7 +158,7 @@ export class SerfCore {
       case "answer":
         return this.#queries.respond(event.query, event.payload);
       default:
-        return unreachable(event);
+        return assertNever(event);
     }
   }
 
@@ -177,7 +177,7 @@ export class SerfCore {
       case "response":
         return this.#queries.response(message);
       case "relay":
-        if (message.inner.length === 0 || message.inner.length > RELAY_BYTES_MAX) return;
+        if (message.inner.length === 0 || message.inner.length > MAX_RELAY_MESSAGE_BYTES) return;
         return void this.#effects.push({
           kind: "send",
           to: { ip: message.ip ?? new Uint8Array(), port: message.port },
@@ -189,7 +189,7 @@ export class SerfCore {
       case "key-response":
         return; // These messages are valid only inside a push/pull, query or response.
       default:
-        return unreachable(message);
+        return assertNever(message);
     }
   }
 

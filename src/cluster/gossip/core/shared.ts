@@ -1,4 +1,4 @@
-import type { Awareness } from "./awareness.ts";
+import type { LocalHealthAwareness } from "./awareness.ts";
 import type { BroadcastQueue } from "./broadcasts.ts";
 import type { MemberRow, MemberTable } from "./members.ts";
 import type { GossipEffect, GossipOptions } from "./types.ts";
@@ -9,7 +9,7 @@ export interface GossipCoreState {
   readonly members: MemberTable;
   readonly self: MemberRow;
   readonly queue: BroadcastQueue;
-  readonly awareness: Awareness;
+  readonly awareness: LocalHealthAwareness;
   nowMs: number;
   leaving: boolean;
   /** Count of duplicate, superseded or replayed membership messages. */

@@ -1,13 +1,13 @@
 import {
-  expectedConfirmations,
+  computeExpectedConfirmations,
+  computeMaxSuspicionTimeoutMs,
+  computeMinSuspicionTimeoutMs,
+  computeSuspicionTimeoutMs,
   type GossipTiming,
-  suspicionMaxMs,
-  suspicionMinMs,
-  suspicionTotalMs,
 } from "./timing.ts";
 
 /** A suspicion timer and the members that confirmed it (SWIM §4.2, Lifeguard §IV-B). */
-export class Suspicion {
+export class SuspicionTimer {
   readonly #k: number;
   readonly #minMs: number;
   readonly #maxMs: number;
@@ -24,9 +24,9 @@ export class Suspicion {
     timing: GossipTiming,
     options: { readonly n: number; readonly from: string; readonly nowMs: number },
   ) {
-    this.#k = expectedConfirmations(timing, options.n);
-    this.#minMs = suspicionMinMs(timing, options.n);
-    this.#maxMs = suspicionMaxMs(timing, options.n);
+    this.#k = computeExpectedConfirmations(timing, options.n);
+    this.#minMs = computeMinSuspicionTimeoutMs(timing, options.n);
+    this.#maxMs = computeMaxSuspicionTimeoutMs(timing, options.n);
     this.#startedMs = options.nowMs;
     this.#accusers = new Set([options.from]);
     this.#deadlineMs = options.nowMs + (this.#k < 1 ? this.#minMs : this.#maxMs);
@@ -68,7 +68,7 @@ export class Suspicion {
   confirm(from: string): boolean {
     if (this.#accusers.size > this.#k || this.#accusers.has(from)) return false;
     this.#accusers.add(from);
-    const totalMs = suspicionTotalMs({
+    const totalMs = computeSuspicionTimeoutMs({
       confirmations: this.#accusers.size - 1,
       k: this.#k,
       minMs: this.#minMs,

@@ -103,17 +103,17 @@ const SUSPICION_MAX_MULT = 6;
 const PUSH_PULL_THRESHOLD = 32;
 
 /** Returns the minimum suspicion timeout for `n` known members (SWIM §4.2, Lifeguard §IV-B). */
-export function suspicionMinMs(timing: GossipTiming, n: number): number {
+export function computeMinSuspicionTimeoutMs(timing: GossipTiming, n: number): number {
   const scale = Math.max(1, Math.log10(Math.max(1, n)));
   return timing.suspicionMult * (Math.floor(scale * 1000) / 1000) * timing.probeIntervalMs;
 }
 
-export function suspicionMaxMs(timing: GossipTiming, n: number): number {
-  return SUSPICION_MAX_MULT * suspicionMinMs(timing, n);
+export function computeMaxSuspicionTimeoutMs(timing: GossipTiming, n: number): number {
+  return SUSPICION_MAX_MULT * computeMinSuspicionTimeoutMs(timing, n);
 }
 
 /** Returns the total suspicion timeout after `confirmations` of `k` expected confirmations. */
-export function suspicionTotalMs(options: {
+export function computeSuspicionTimeoutMs(options: {
   readonly confirmations: number;
   readonly k: number;
   readonly minMs: number;
@@ -126,10 +126,10 @@ export function suspicionTotalMs(options: {
 }
 
 /**
- * Returns the number of confirmations that reduce a suspicion to its minimum timeout, or 0 if the
- * pool is too small.
+ * Returns how many confirmations are needed to reduce a suspicion timeout to its minimum. Returns 0
+ * if the pool is too small to provide that many.
  */
-export function expectedConfirmations(timing: GossipTiming, n: number): number {
+export function computeExpectedConfirmations(timing: GossipTiming, n: number): number {
   if (timing.plainSwim === true) return 0;
   const k = timing.suspicionMult - 2;
   return n - 2 < k ? 0 : k;
@@ -139,7 +139,7 @@ export function expectedConfirmations(timing: GossipTiming, n: number): number {
  * Returns how many times a broadcast is sent for `n` known members, including dead and departed
  * ones (SWIM §4.1).
  */
-export function retransmitLimit(mult: number, n: number): number {
+export function computeRetransmitLimit(mult: number, n: number): number {
   return mult * Math.ceil(Math.log10(n + 1));
 }
 

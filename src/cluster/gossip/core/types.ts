@@ -1,7 +1,7 @@
-import type { AliveMessage, DatagramMessage, Ping, PushPullNode } from "./messages.ts";
+import type { AliveMessage, DatagramMessage, PingMessage, PushPullNode } from "./messages.ts";
 import type { GossipTiming } from "./timing.ts";
 
-export interface Address {
+export interface GossipAddress {
   /** 4 or 16 bytes. */
   readonly ip: Uint8Array;
   readonly port: number;
@@ -10,7 +10,7 @@ export interface Address {
 export type MemberState = "alive" | "suspect" | "dead" | "left";
 
 /** This node's view of a member. */
-export interface Member extends Address {
+export interface Member extends GossipAddress {
   readonly name: string;
   readonly meta: Uint8Array | undefined;
   readonly versions: Uint8Array | undefined;
@@ -24,7 +24,7 @@ export interface Member extends Address {
 
 export interface GossipOptions {
   readonly name: string;
-  readonly address: Address;
+  readonly address: GossipAddress;
   /** Node metadata, at most 512 bytes. */
   readonly meta: Uint8Array;
   /**
@@ -68,7 +68,7 @@ export type GossipEvent =
   /** Messages of one datagram, in order. */
   | {
       readonly kind: "datagram";
-      readonly from: Address;
+      readonly from: GossipAddress;
       readonly messages: readonly DatagramMessage[];
     }
   /** A peer's member list from a push/pull. */
@@ -79,8 +79,11 @@ export type GossipEvent =
    * A datagram could not be sent. The error occurred on this node, so the target member is not
    * marked as suspect.
    */
-  | { readonly kind: "send-failed"; readonly to: Address }
-  /** The process was stalled for this long. Probes and suspicions must not count that time. */
+  | { readonly kind: "send-failed"; readonly to: GossipAddress }
+  /**
+   * The process was stalled for `ms` milliseconds. That time does not count toward probe and
+   * suspicion timeouts.
+   */
   | { readonly kind: "stalled"; readonly ms: number }
   | { readonly kind: "update-meta"; readonly meta: Uint8Array }
   /** Speed up gossip because this node is about to leave. */
@@ -93,18 +96,18 @@ export type GossipEvent =
 export type GossipEffect =
   | {
       readonly kind: "send";
-      readonly to: Address;
+      readonly to: GossipAddress;
       readonly messages: readonly Uint8Array[];
       readonly crc: boolean;
     }
   /** Send the ping over TCP, and report `stream-ack` if it is acknowledged before the deadline. */
   | {
       readonly kind: "stream-ping";
-      readonly to: Address;
-      readonly ping: Ping;
+      readonly to: GossipAddress;
+      readonly ping: PingMessage;
       readonly deadlineMs: number;
     }
-  | { readonly kind: "push-pull"; readonly to: Address; readonly name: string }
+  | { readonly kind: "push-pull"; readonly to: GossipAddress; readonly name: string }
   | {
       readonly kind: "member";
       readonly change: "join" | "leave" | "update";

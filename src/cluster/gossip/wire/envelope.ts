@@ -1,19 +1,19 @@
 import type { DatagramMessage, StreamMessage } from "../core/index.ts";
-import { TruncatedError, WireError } from "./error.ts";
+import { TruncatedMessageError, WireError } from "./error.ts";
 import {
-  decodeCompressed,
-  encodeCompound,
-  encodeCompressed,
-  encodeCrc,
+  addCrcHeader,
+  compressMessage,
+  decompressMessage,
+  encodeCompoundMessage,
   stripCrc,
-  unwrapLayers,
+  unwrapNestedMessages,
 } from "./layers.ts";
 import {
-  MAX_COMPRESSED_BYTES,
+  MAX_COMPRESSION_INPUT_BYTES,
+  MAX_DECOMPRESSED_BYTES,
+  MAX_DECOMPRESSED_DATAGRAM_BYTES,
   MAX_ENCRYPTED_STREAM_BYTES,
   MAX_STREAM_SCAN_BYTES,
-  MAX_UNPACKED_BYTES,
-  MAX_UNPACKED_DATAGRAM_BYTES,
 } from "./limits.ts";
 import {
   decodeMessage,
@@ -54,9 +54,9 @@ export interface DatagramOptions {
 export function encodeDatagram(messages: readonly Uint8Array[], options: DatagramOptions): Buffer {
   const first = messages[0];
   let out: Uint8Array =
-    messages.length === 1 && first !== undefined ? first : encodeCompound(messages);
-  if (options.compress) out = encodeCompressed(out);
-  if (options.crc) out = encodeCrc(out);
+    messages.length === 1 && first !== undefined ? first : encodeCompoundMessage(messages);
+  if (options.compress) out = compressMessage(out);
+  if (options.crc) out = addCrcHeader(out);
   if (options.sealing !== undefined)
     return encryptPayload(out, {
       key: options.sealing.key,
@@ -86,7 +86,7 @@ export function decodeDatagram(
   };
   guarded(() => {
     const plain = stripCrc(decryptDatagram(datagram, decryption));
-    for (const part of unwrapLayers(plain, MAX_UNPACKED_DATAGRAM_BYTES, onError))
+    for (const part of unwrapNestedMessages(plain, MAX_DECOMPRESSED_DATAGRAM_BYTES, onError))
       guarded(() => messages.push(decodeMessage(part)));
   });
   return messages;
@@ -111,7 +111,8 @@ export function encodeStream(
   options: { readonly compress: boolean; readonly sealing: EncryptionParams | undefined },
 ): Buffer {
   let out: Uint8Array = encodeStreamMessage(message);
-  if (options.compress && out.length <= MAX_COMPRESSED_BYTES) out = encodeCompressed(out, true);
+  if (options.compress && out.length <= MAX_COMPRESSION_INPUT_BYTES)
+    out = compressMessage(out, true);
   if (options.sealing === undefined) return Buffer.from(out.buffer, out.byteOffset, out.byteLength);
   const header = Buffer.alloc(SEAL_HEADER_BYTES);
   header[0] = MESSAGE_TYPE.encrypt;
@@ -154,8 +155,8 @@ export class StreamReader {
       this.#bytes.length === 0
         ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength)
         : Buffer.concat([this.#bytes, chunk]);
-    if (this.#bytes.length > MAX_UNPACKED_BYTES)
-      throw new WireError(`Cannot read stream: it is longer than ${MAX_UNPACKED_BYTES} bytes`);
+    if (this.#bytes.length > MAX_DECOMPRESSED_BYTES)
+      throw new WireError(`Cannot read stream: it is longer than ${MAX_DECOMPRESSED_BYTES} bytes`);
     if (this.#bytes.length < this.#neededBytes && !ended) return undefined;
     this.#scannedBytes += this.#bytes.length;
     if (this.#scannedBytes > MAX_STREAM_SCAN_BYTES)
@@ -163,7 +164,7 @@ export class StreamReader {
     try {
       return this.#read(this.#bytes);
     } catch (error) {
-      if (!(error instanceof TruncatedError) || ended) throw error;
+      if (!(error instanceof TruncatedMessageError) || ended) throw error;
       this.#neededBytes = error.neededBytes;
       return undefined;
     }
@@ -174,19 +175,19 @@ export class StreamReader {
     if (bytes.length > 0 && this.#decryption.keys.length > 0 && this.#decryption.verify)
       throw new StreamRejectedError("Encryption is configured but remote state is not encrypted");
     if (bytes[0] !== MESSAGE_TYPE.compress) return decodeStreamMessage(bytes);
-    const unpacked = decodeCompressed(bytes, MAX_UNPACKED_BYTES);
+    const unpacked = decompressMessage(bytes, MAX_DECOMPRESSED_BYTES);
     return decodeComplete(() => decodeStreamMessage(unpacked));
   }
 
   #readEncrypted(bytes: Buffer): StreamMessage {
     if (this.#decryption.keys.length === 0)
       throw new StreamRejectedError("Remote state is encrypted and encryption is not configured");
-    if (bytes.length < SEAL_HEADER_BYTES) throw new TruncatedError(SEAL_HEADER_BYTES);
+    if (bytes.length < SEAL_HEADER_BYTES) throw new TruncatedMessageError(SEAL_HEADER_BYTES);
     const length = bytes.readUInt32BE(1);
     if (length > MAX_ENCRYPTED_STREAM_BYTES)
       throw new StreamRejectedError(`Remote node state is larger than limit (${length})`);
     if (bytes.length < SEAL_HEADER_BYTES + length)
-      throw new TruncatedError(SEAL_HEADER_BYTES + length);
+      throw new TruncatedMessageError(SEAL_HEADER_BYTES + length);
     const plain = decryptPayload(
       bytes.subarray(SEAL_HEADER_BYTES, SEAL_HEADER_BYTES + length),
       this.#decryption.keys,
@@ -196,21 +197,22 @@ export class StreamReader {
       throw new StreamRejectedError("No installed keys could decrypt the message");
     return decodeComplete(() =>
       plain[0] === MESSAGE_TYPE.compress
-        ? decodeStreamMessage(decodeCompressed(plain, MAX_UNPACKED_BYTES))
+        ? decodeStreamMessage(decompressMessage(plain, MAX_DECOMPRESSED_BYTES))
         : decodeStreamMessage(plain),
     );
   }
 }
 
 /**
- * Decodes a message that has been fully received. No more bytes can arrive, so a `TruncatedError`
+ * Decodes a message that has been fully received. No more bytes can arrive, so a `TruncatedMessageError`
  * is rethrown as a plain `WireError`.
  */
 function decodeComplete(read: () => StreamMessage): StreamMessage {
   try {
     return read();
   } catch (error) {
-    if (error instanceof TruncatedError) throw new WireError(error.message, { cause: error });
+    if (error instanceof TruncatedMessageError)
+      throw new WireError(error.message, { cause: error });
     throw error;
   }
 }

@@ -12,7 +12,7 @@ export class WireError extends KvorumError {
  * Thrown when a message is incomplete. A truncated datagram is invalid, but a stream can be decoded
  * again after more bytes arrive.
  */
-export class TruncatedError extends WireError {
+export class TruncatedMessageError extends WireError {
   /** The number of bytes that must be buffered in total before decoding is retried. */
   readonly neededBytes: number;
   constructor(neededBytes: number) {

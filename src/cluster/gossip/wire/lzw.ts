@@ -162,7 +162,10 @@ class GrowingBuffer {
     this.#bytes[this.#length++] = byte;
   }
 
-  /** Writes the `length`-byte expansion of a code, back to front. */
+  /**
+   * Appends the `length` bytes that an LZW code represents. The bytes are written in reverse order,
+   * following the code's prefix chain.
+   */
   expand(code: number, length: number, prefixes: Uint16Array, suffixes: Uint8Array): void {
     this.#reserve(length);
     let at = this.#length + length - 1;

@@ -1,25 +1,25 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import type {
   DatagramMessage,
-  PushPull,
+  PushPullMessage,
   PushPullNode,
   StreamMessage,
   WireMemberState,
 } from "../core/index.ts";
-import { TruncatedError, WireError } from "./error.ts";
+import { TruncatedMessageError, WireError } from "./error.ts";
 import { MAX_PUSH_PULL_NODES } from "./limits.ts";
-import { Packer } from "./pack.ts";
+import { GossipMsgpackWriter } from "./pack.ts";
 import {
   boolCodec,
   bytesCodec,
   type Codec,
-  countCodec,
+  safeUintCodec,
   stringCodec,
   structCodec,
-  u16,
-  u32,
+  uint16Codec,
+  uint32Codec,
 } from "./schema.ts";
-import { Unpacker } from "./unpack.ts";
+import { GossipMsgpackReader } from "./unpack.ts";
 
 /** Message types of memberlist 0.2.2, the first byte of every message. Append only. */
 export const MESSAGE_TYPE = {
@@ -44,40 +44,40 @@ type Of<K extends DatagramMessage["kind"]> = Body<Extract<DatagramMessage, { kin
 
 const source = {
   sourceAddr: { wire: "SourceAddr", codec: bytesCodec, optional: true },
-  sourcePort: { wire: "SourcePort", codec: u16, optional: true },
+  sourcePort: { wire: "SourcePort", codec: uint16Codec, optional: true },
   sourceNode: { wire: "SourceNode", codec: stringCodec, optional: true },
 } as const;
 const accusation = {
-  incarnation: { wire: "Incarnation", codec: u32 },
+  incarnation: { wire: "Incarnation", codec: uint32Codec },
   node: { wire: "Node", codec: stringCodec },
   from: { wire: "From", codec: stringCodec },
 } as const;
 
 const ping: Codec<Of<"ping">> = structCodec({
-  seqNo: { wire: "SeqNo", codec: u32 },
+  seqNo: { wire: "SeqNo", codec: uint32Codec },
   node: { wire: "Node", codec: stringCodec },
   ...source,
 });
 const indirectPing: Codec<Of<"indirect-ping">> = structCodec({
-  seqNo: { wire: "SeqNo", codec: u32 },
+  seqNo: { wire: "SeqNo", codec: uint32Codec },
   target: { wire: "Target", codec: bytesCodec },
-  port: { wire: "Port", codec: u16 },
+  port: { wire: "Port", codec: uint16Codec },
   node: { wire: "Node", codec: stringCodec },
   nack: { wire: "Nack", codec: boolCodec },
   ...source,
 });
 const ack: Codec<Of<"ack">> = structCodec({
-  seqNo: { wire: "SeqNo", codec: u32 },
+  seqNo: { wire: "SeqNo", codec: uint32Codec },
   payload: { wire: "Payload", codec: bytesCodec },
 });
-const nack: Codec<Of<"nack">> = structCodec({ seqNo: { wire: "SeqNo", codec: u32 } });
+const nack: Codec<Of<"nack">> = structCodec({ seqNo: { wire: "SeqNo", codec: uint32Codec } });
 const suspect: Codec<Of<"suspect">> = structCodec(accusation);
 const dead: Codec<Of<"dead">> = structCodec(accusation);
 const alive: Codec<Of<"alive">> = structCodec({
-  incarnation: { wire: "Incarnation", codec: u32 },
+  incarnation: { wire: "Incarnation", codec: uint32Codec },
   node: { wire: "Node", codec: stringCodec },
   addr: { wire: "Addr", codec: bytesCodec },
-  port: { wire: "Port", codec: u16 },
+  port: { wire: "Port", codec: uint16Codec },
   meta: { wire: "Meta", codec: bytesCodec },
   versions: { wire: "Vsn", codec: bytesCodec },
 });
@@ -85,12 +85,12 @@ const error: Codec<{ error: string }> = structCodec({
   error: { wire: "Error", codec: stringCodec },
 });
 const userHeader: Codec<{ length: number }> = structCodec({
-  length: { wire: "UserMsgLen", codec: countCodec },
+  length: { wire: "UserMsgLen", codec: safeUintCodec },
 });
 const pushPullHeader: Codec<{ nodes: number; userStateLength: number; join: boolean }> =
   structCodec({
-    nodes: { wire: "Nodes", codec: countCodec },
-    userStateLength: { wire: "UserStateLen", codec: countCodec },
+    nodes: { wire: "Nodes", codec: safeUintCodec },
+    userStateLength: { wire: "UserStateLen", codec: safeUintCodec },
     join: { wire: "Join", codec: boolCodec },
   });
 const STATES: readonly WireMemberState[] = ["alive", "suspect", "dead", "left"];
@@ -98,7 +98,7 @@ const state: Codec<WireMemberState> = {
   zero: "alive",
   write: (out, value) => out.int(STATES.indexOf(value)),
   read(from) {
-    const number = countCodec.read(from);
+    const number = safeUintCodec.read(from);
     const value = STATES[number];
     if (value === undefined)
       throw new WireError(`Cannot read push/pull: state ${number} is unknown`);
@@ -108,9 +108,9 @@ const state: Codec<WireMemberState> = {
 const pushPullNode: Codec<PushPullNode> = structCodec({
   name: { wire: "Name", codec: stringCodec },
   addr: { wire: "Addr", codec: bytesCodec },
-  port: { wire: "Port", codec: u16 },
+  port: { wire: "Port", codec: uint16Codec },
   meta: { wire: "Meta", codec: bytesCodec },
-  incarnation: { wire: "Incarnation", codec: u32 },
+  incarnation: { wire: "Incarnation", codec: uint32Codec },
   state: { wire: "State", codec: state },
   versions: { wire: "Vsn", codec: bytesCodec },
 });
@@ -135,13 +135,13 @@ export function encodeMessage(message: DatagramMessage): Buffer {
     case "user":
       return Buffer.concat([Uint8Array.of(MESSAGE_TYPE.user), message.payload]);
     default:
-      return unreachable(message);
+      return assertNever(message);
   }
 }
 
 /** Decodes one datagram message. Throws `WireError` if it is incomplete or of an unknown type. */
 export function decodeMessage(bytesIn: Uint8Array): DatagramMessage {
-  const from = new Unpacker(bytesIn, 1);
+  const from = new GossipMsgpackReader(bytesIn, 1);
   switch (bytesIn[0]) {
     case MESSAGE_TYPE.ping:
       return { kind: "ping", ...ping.read(from) };
@@ -175,7 +175,7 @@ export function encodeStreamMessage(message: StreamMessage): Buffer {
     case "error":
       return encodeWithType(MESSAGE_TYPE.error, error, message);
     case "user": {
-      const out = new Packer(message.payload.length + 32);
+      const out = new GossipMsgpackWriter(message.payload.length + 32);
       out.byte(MESSAGE_TYPE.user);
       userHeader.write(out, { length: message.payload.length });
       out.append(message.payload);
@@ -184,16 +184,16 @@ export function encodeStreamMessage(message: StreamMessage): Buffer {
     case "push-pull":
       return encodePushPull(message);
     default:
-      return unreachable(message);
+      return assertNever(message);
   }
 }
 
 /**
- * Decodes a plain stream message. Throws `TruncatedError` if more bytes are needed, or `WireError`
+ * Decodes a plain stream message. Throws `TruncatedMessageError` if more bytes are needed, or `WireError`
  * if it is malformed.
  */
 export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
-  const from = new Unpacker(bytesIn, 1);
+  const from = new GossipMsgpackReader(bytesIn, 1);
   switch (bytesIn[0]) {
     case MESSAGE_TYPE.ping:
       return { kind: "ping", ...ping.read(from) };
@@ -221,14 +221,14 @@ export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
       };
     }
     case undefined:
-      throw new TruncatedError(1);
+      throw new TruncatedMessageError(1);
     default:
       throw new WireError(`Cannot read stream: message type ${bytesIn[0]} is unknown`);
   }
 }
 
-function encodePushPull(message: PushPull): Buffer {
-  const out = new Packer(message.nodes.length * 256 + message.userState.length + 64);
+function encodePushPull(message: PushPullMessage): Buffer {
+  const out = new GossipMsgpackWriter(message.nodes.length * 256 + message.userState.length + 64);
   out.byte(MESSAGE_TYPE.pushPull);
   pushPullHeader.write(out, {
     nodes: message.nodes.length,
@@ -246,7 +246,7 @@ const encodedNodes = new WeakMap<PushPullNode, Uint8Array>();
 function encodeNode(node: PushPullNode): Uint8Array {
   const cached = encodedNodes.get(node);
   if (cached !== undefined) return cached;
-  const out = new Packer();
+  const out = new GossipMsgpackWriter();
   pushPullNode.write(out, node);
   const bytes = Uint8Array.from(out.bytes());
   encodedNodes.set(node, bytes);
@@ -254,12 +254,12 @@ function encodeNode(node: PushPullNode): Uint8Array {
 }
 
 function tail(bytesIn: Uint8Array, at: number, length: number): Uint8Array {
-  if (at + length > bytesIn.length) throw new TruncatedError(at + length);
+  if (at + length > bytesIn.length) throw new TruncatedMessageError(at + length);
   return Uint8Array.from(bytesIn.subarray(at, at + length));
 }
 
 function encodeWithType<T>(type: number, codec: Codec<T>, value: T): Buffer {
-  const out = new Packer();
+  const out = new GossipMsgpackWriter();
   out.byte(type);
   codec.write(out, value);
   return out.bytes();

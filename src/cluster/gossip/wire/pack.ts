@@ -1,11 +1,11 @@
 import { assert } from "../../../lib/util/assert.ts";
 
 /**
- * Writes the legacy MessagePack format used by memberlist and Serf. Strings and bytes are both raw
- * (no str8, bin or ext), integers use the shortest form and are unsigned if non-negative, and
- * floats take eight bytes.
+ * Writes the legacy MessagePack format used by memberlist and Serf. Strings and bytes both use the
+ * raw type (no str8, bin or ext). Integers use the shortest encoding, and non-negative integers are
+ * encoded as unsigned. Floats take eight bytes.
  */
-export class Packer {
+export class GossipMsgpackWriter {
   #buffer: Buffer;
   #length = 0;
 

@@ -1,12 +1,12 @@
-import type { Packer } from "./pack.ts";
-import type { Unpacker } from "./unpack.ts";
+import type { GossipMsgpackWriter } from "./pack.ts";
+import type { GossipMsgpackReader } from "./unpack.ts";
 
 /** Encodes and decodes values of one type. */
 export interface Codec<T> {
   /** The value of a missing or nil field. */
   readonly zero: T;
-  write(out: Packer, value: T): void;
-  read(from: Unpacker): T;
+  write(out: GossipMsgpackWriter, value: T): void;
+  read(from: GossipMsgpackReader): T;
 }
 
 const integer = (max: number): Codec<number> => ({
@@ -36,17 +36,17 @@ export const floatCodec: Codec<number> = {
   write: (out, value) => out.float(value),
   read: (from) => from.float(),
 };
-export const u8 = integer(0xff);
-export const u16 = integer(0xffff);
-export const u32 = integer(0xffff_ffff);
+export const uint8Codec = integer(0xff);
+export const uint16Codec = integer(0xffff);
+export const uint32Codec = integer(0xffff_ffff);
 /** A non-negative int64 within the safe integer range, for counts and ports. */
-export const countCodec = integer(Number.MAX_SAFE_INTEGER);
-export const u64: Codec<bigint> = {
+export const safeUintCodec = integer(Number.MAX_SAFE_INTEGER);
+export const uint64Codec: Codec<bigint> = {
   zero: 0n,
   write: (out, value) => out.int(value),
   read: (from) => from.uint64(),
 };
-export const i64: Codec<bigint> = {
+export const int64Codec: Codec<bigint> = {
   zero: 0n,
   write: (out, value) => out.int(value),
   read: (from) => from.int64(),

@@ -1,35 +1,35 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import type {
   Coordinate,
-  EventSlot,
   MemberRecord,
-  Query,
   QueryFilter,
   QueryResponse,
   SerfMessage,
+  SerfQueryMessage,
   SerfState,
   UserEvent,
+  UserEventSlot,
 } from "../core/index.ts";
 import { WireError } from "./error.ts";
-import { Packer } from "./pack.ts";
+import { GossipMsgpackWriter } from "./pack.ts";
 import {
   boolCodec,
   bytesCodec,
   type Codec,
-  countCodec,
   floatCodec,
-  i64,
+  int64Codec,
   listCodec,
   mapCodec,
   nullableCodec,
+  safeUintCodec,
   stringCodec,
   structCodec,
-  u8,
-  u16,
-  u32,
-  u64,
+  uint8Codec,
+  uint16Codec,
+  uint32Codec,
+  uint64Codec,
 } from "./schema.ts";
-import { Unpacker } from "./unpack.ts";
+import { GossipMsgpackReader } from "./unpack.ts";
 
 type Body<T> = Omit<T, "kind">;
 
@@ -50,7 +50,7 @@ const META_MAGIC = 0xff;
 const COORDINATE_VERSION = 1;
 const FILTER = { nodes: 0, tag: 1 } as const;
 
-const ltime = { wire: "LTime", codec: u64 } as const;
+const ltime = { wire: "LTime", codec: uint64Codec } as const;
 const node = { wire: "Node", codec: stringCodec } as const;
 const payload = { wire: "Payload", codec: bytesCodec } as const;
 const name = { wire: "Name", codec: stringCodec } as const;
@@ -65,17 +65,17 @@ const slotEvent: Codec<{ name: string; payload: Uint8Array | undefined }> = stru
   name,
   payload,
 });
-const slot: Codec<EventSlot> = structCodec({
+const slot: Codec<UserEventSlot> = structCodec({
   ltime,
   events: { wire: "Events", codec: listCodec(slotEvent) },
 });
 const serfState: Codec<Body<SerfState>> = structCodec({
   ltime,
-  statusLTimes: { wire: "StatusLTimes", codec: mapCodec(u64) },
+  statusLTimes: { wire: "StatusLTimes", codec: mapCodec(uint64Codec) },
   leftMembers: { wire: "LeftMembers", codec: listCodec(stringCodec) },
-  eventLTime: { wire: "EventLTime", codec: u64 },
+  eventLTime: { wire: "EventLTime", codec: uint64Codec },
   events: { wire: "Events", codec: listCodec(nullableCodec(slot)) },
-  queryLTime: { wire: "QueryLTime", codec: u64 },
+  queryLTime: { wire: "QueryLTime", codec: uint64Codec },
 });
 const userEvent: Codec<Body<UserEvent>> = structCodec({
   ltime,
@@ -83,38 +83,38 @@ const userEvent: Codec<Body<UserEvent>> = structCodec({
   payload,
   coalesce: { wire: "CC", codec: boolCodec },
 });
-const query: Codec<Body<Query>> = structCodec({
+const query: Codec<Body<SerfQueryMessage>> = structCodec({
   ltime,
-  id: { wire: "ID", codec: u32 },
+  id: { wire: "ID", codec: uint32Codec },
   addr: { wire: "Addr", codec: bytesCodec },
-  port: { wire: "Port", codec: u16 },
+  port: { wire: "Port", codec: uint16Codec },
   sourceNode: { wire: "SourceNode", codec: stringCodec },
   filters: { wire: "Filters", codec: listCodec(bytesCodec) },
-  flags: { wire: "Flags", codec: u32 },
-  relayFactor: { wire: "RelayFactor", codec: u8 },
-  timeoutNs: { wire: "Timeout", codec: i64 },
+  flags: { wire: "Flags", codec: uint32Codec },
+  relayFactor: { wire: "RelayFactor", codec: uint8Codec },
+  timeoutNs: { wire: "Timeout", codec: int64Codec },
   name,
   payload,
 });
 const response: Codec<Body<QueryResponse>> = structCodec({
   ltime,
-  id: { wire: "ID", codec: u32 },
+  id: { wire: "ID", codec: uint32Codec },
   from: { wire: "From", codec: stringCodec },
-  flags: { wire: "Flags", codec: u32 },
+  flags: { wire: "Flags", codec: uint32Codec },
   payload,
 });
 const member: Codec<MemberRecord> = structCodec({
   name,
   addr: { wire: "Addr", codec: bytesCodec },
-  port: { wire: "Port", codec: u16 },
+  port: { wire: "Port", codec: uint16Codec },
   tags: { wire: "Tags", codec: mapCodec(stringCodec) },
-  status: { wire: "Status", codec: countCodec },
-  protocolMin: { wire: "ProtocolMin", codec: u8 },
-  protocolMax: { wire: "ProtocolMax", codec: u8 },
-  protocolCur: { wire: "ProtocolCur", codec: u8 },
-  delegateMin: { wire: "DelegateMin", codec: u8 },
-  delegateMax: { wire: "DelegateMax", codec: u8 },
-  delegateCur: { wire: "DelegateCur", codec: u8 },
+  status: { wire: "Status", codec: safeUintCodec },
+  protocolMin: { wire: "ProtocolMin", codec: uint8Codec },
+  protocolMax: { wire: "ProtocolMax", codec: uint8Codec },
+  protocolCur: { wire: "ProtocolCur", codec: uint8Codec },
+  delegateMin: { wire: "DelegateMin", codec: uint8Codec },
+  delegateMax: { wire: "DelegateMax", codec: uint8Codec },
+  delegateCur: { wire: "DelegateCur", codec: uint8Codec },
 });
 const conflictMember = nullableCodec(member);
 const keyRequest: Codec<{ key: Uint8Array | undefined }> = structCodec({
@@ -133,7 +133,7 @@ const keyResponse: Codec<{
 });
 const udpAddress: Codec<{ ip: Uint8Array | undefined; port: number; zone: string }> = structCodec({
   ip: { wire: "IP", codec: bytesCodec },
-  port: { wire: "Port", codec: countCodec },
+  port: { wire: "Port", codec: safeUintCodec },
   zone: { wire: "Zone", codec: stringCodec },
 });
 const relayHeader: Codec<{
@@ -164,7 +164,7 @@ const tagMap = mapCodec(stringCodec);
 /**
  * Encodes a Serf message with its type byte, for use in a user message, push/pull or query payload.
  */
-export function encodeSerf(message: SerfMessage): Buffer {
+export function encodeSerfMessage(message: SerfMessage): Buffer {
   switch (message.kind) {
     case "leave":
       return encodeWithType(TYPE.leave, leave, message);
@@ -192,13 +192,13 @@ export function encodeSerf(message: SerfMessage): Buffer {
       return Buffer.concat([header, message.inner]);
     }
     default:
-      return unreachable(message);
+      return assertNever(message);
   }
 }
 
 /** Decodes a Serf message. Throws `WireError` if it is malformed or of an unknown type. */
-export function decodeSerf(bytesIn: Uint8Array): SerfMessage {
-  const from = new Unpacker(bytesIn, 1);
+export function decodeSerfMessage(bytesIn: Uint8Array): SerfMessage {
+  const from = new GossipMsgpackReader(bytesIn, 1);
   switch (bytesIn[0]) {
     case TYPE.leave:
       return { kind: "leave", ...leave.read(from) };
@@ -247,7 +247,7 @@ export function decodeTags(meta: Uint8Array | undefined): ReadonlyMap<string, st
     return new Map([["role", Buffer.from(meta ?? []).toString("utf8")]]);
   const tags = new Map<string, string>();
   try {
-    const from = new Unpacker(meta, 1);
+    const from = new GossipMsgpackReader(meta, 1);
     for (let left = from.map(); left > 0; left--) tags.set(from.text(), from.text());
   } catch (problem) {
     if (!(problem instanceof WireError)) throw problem;
@@ -266,11 +266,11 @@ export function encodeCoordinate(value: Coordinate): Buffer {
  */
 export function decodeCoordinate(ackPayload: Uint8Array | undefined): Coordinate | undefined {
   if (ackPayload === undefined || ackPayload[0] !== COORDINATE_VERSION) return undefined;
-  const read = coordinate.read(new Unpacker(ackPayload, 1));
+  const read = coordinate.read(new GossipMsgpackReader(ackPayload, 1));
   return { ...read, vec: read.vec ?? [] };
 }
 
-export function encodeFilter(filter: QueryFilter): Buffer {
+export function encodeQueryFilter(filter: QueryFilter): Buffer {
   return filter.kind === "nodes"
     ? encodeWithType(FILTER.nodes, names, filter.names)
     : encodeWithType(FILTER.tag, tagFilter, filter);
@@ -280,16 +280,16 @@ export function encodeFilter(filter: QueryFilter): Buffer {
  * Decodes a query filter. Returns `undefined` for an unknown type, which matches no node, and
  * throws `WireError` if it is malformed.
  */
-export function decodeFilter(bytesIn: Uint8Array | undefined): QueryFilter | undefined {
+export function decodeQueryFilter(bytesIn: Uint8Array | undefined): QueryFilter | undefined {
   if (bytesIn?.[0] === FILTER.nodes)
-    return { kind: "nodes", names: names.read(new Unpacker(bytesIn, 1)) ?? [] };
+    return { kind: "nodes", names: names.read(new GossipMsgpackReader(bytesIn, 1)) ?? [] };
   if (bytesIn?.[0] === FILTER.tag)
-    return { kind: "tag", ...tagFilter.read(new Unpacker(bytesIn, 1)) };
+    return { kind: "tag", ...tagFilter.read(new GossipMsgpackReader(bytesIn, 1)) };
   return undefined;
 }
 
 function encodeWithType<T>(type: number, codec: Codec<T>, value: T): Buffer {
-  const out = new Packer();
+  const out = new GossipMsgpackWriter();
   out.byte(type);
   codec.write(out, value);
   return out.bytes();

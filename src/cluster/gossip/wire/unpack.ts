@@ -1,12 +1,12 @@
-import { TruncatedError, WireError } from "./error.ts";
-import { MAX_SKIP_DEPTH } from "./limits.ts";
+import { TruncatedMessageError, WireError } from "./error.ts";
+import { MAX_UNKNOWN_FIELD_DEPTH } from "./limits.ts";
 
 /**
  * Reads MessagePack with the same type coercions as go-msgpack 0.5.5. Any other type mismatch
  * throws `WireError`. Nil decodes as the zero value. Declared lengths are checked against the input
  * size before memory is allocated.
  */
-export class Unpacker {
+export class GossipMsgpackReader {
   readonly #bytes: Buffer;
   #at: number;
 
@@ -26,7 +26,8 @@ export class Unpacker {
   }
 
   /**
-   * Reads a copy of a byte string. Returns `undefined` for nil or empty, which peers treat alike.
+   * Reads a byte string and returns a copy. Returns `undefined` if the value is nil or empty,
+   * because peers do not distinguish the two.
    */
   raw(): Uint8Array | undefined {
     const tag = this.#peek();
@@ -110,7 +111,8 @@ export class Unpacker {
 
   /** Skips one value of any type. */
   skip(depth = 0): void {
-    if (depth > MAX_SKIP_DEPTH) throw new WireError("Cannot read message: a value nests too deep");
+    if (depth > MAX_UNKNOWN_FIELD_DEPTH)
+      throw new WireError("Cannot read message: a value nests too deep");
     const tag = this.#peek();
     if (tag < 0x80 || tag >= 0xe0 || tag === 0xc0 || tag === 0xc2 || tag === 0xc3) this.#at++;
     else if (tag < 0x90 || tag === 0xde || tag === 0xdf) this.#skipMany(this.map() * 2, depth);
@@ -168,7 +170,7 @@ export class Unpacker {
     else throw this.#typeError(what, tag);
     // each value takes at least one byte
     if (count * valuesEach > this.#bytes.length - this.#at)
-      throw new TruncatedError(this.#at + count * valuesEach);
+      throw new TruncatedMessageError(this.#at + count * valuesEach);
     return count;
   }
 
@@ -202,7 +204,7 @@ export class Unpacker {
 
   #peek(): number {
     const tag = this.#bytes[this.#at];
-    if (tag === undefined) throw new TruncatedError(this.#at + 1);
+    if (tag === undefined) throw new TruncatedMessageError(this.#at + 1);
     return tag;
   }
 
@@ -214,7 +216,7 @@ export class Unpacker {
 
   #take(count: number): number {
     const from = this.#at;
-    if (from + count > this.#bytes.length) throw new TruncatedError(from + count);
+    if (from + count > this.#bytes.length) throw new TruncatedMessageError(from + count);
     this.#at = from + count;
     return from;
   }

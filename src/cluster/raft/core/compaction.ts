@@ -1,13 +1,16 @@
-import { asIndex, type Index } from "../../../lib/util/ids.ts";
+import { asLogIndex, type LogIndex } from "../../../lib/util/ids.ts";
 import { MAX_RETAINED_LOG_BYTES } from "./limits.ts";
-import type { CoreState } from "./state.ts";
+import type { RaftCoreState } from "./state.ts";
 import type { SnapshotMeta } from "./types.ts";
 
 /**
  * Returns the metadata for a snapshot at `index`, or `undefined` if that entry is uncommitted or
  * compacted.
  */
-export function snapshotMetaAt(state: CoreState, index: Index): SnapshotMeta | undefined {
+export function getSnapshotMetaAtIndex(
+  state: RaftCoreState,
+  index: LogIndex,
+): SnapshotMeta | undefined {
   const term = state.log.termAt(index);
   if (term === undefined || index === 0 || index > state.commit) return undefined;
   const indexed = state.configs.at(index);
@@ -17,7 +20,11 @@ export function snapshotMetaAt(state: CoreState, index: Index): SnapshotMeta | u
 /**
  * Compacts the log after a snapshot, retaining trailing entries for slow followers (Raft paper §7).
  */
-export function handleSnapshotSaved(state: CoreState, meta: SnapshotMeta, sizeBytes: number): void {
+export function handleSnapshotSaved(
+  state: RaftCoreState,
+  meta: SnapshotMeta,
+  sizeBytes: number,
+): void {
   if (state.snapshot !== undefined && state.snapshot.meta.index >= meta.index) return;
   state.snapshot = { meta, sizeBytes };
   const upTo = state.log.getCompactionIndex(state.tail, compactionLimit(state, meta.index));
@@ -28,10 +35,10 @@ export function handleSnapshotSaved(state: CoreState, meta: SnapshotMeta, sizeBy
 }
 
 /**
- * Returns the highest index that may be compacted. Retains the entries that peers will need after
- * an in-progress snapshot transfer, unless the log is too large.
+ * Returns the highest index that may be compacted. If a peer is receiving a snapshot, the entries
+ * after that snapshot are retained, unless the log is too large.
  */
-function compactionLimit(state: CoreState, index: Index): Index {
+function compactionLimit(state: RaftCoreState, index: LogIndex): LogIndex {
   let limit = index as number;
   if (state.lead === undefined || state.log.bytes > MAX_RETAINED_LOG_BYTES) return index;
   for (const peer of state.lead.list) {
@@ -39,5 +46,5 @@ function compactionLimit(state: CoreState, index: Index): Index {
       continue;
     limit = Math.min(limit, peer.sending.meta.index);
   }
-  return asIndex(limit);
+  return asLogIndex(limit);
 }

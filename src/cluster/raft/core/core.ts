@@ -1,29 +1,41 @@
-import { unreachable } from "../../../lib/util/assert.ts";
-import { asIndex, asTerm, type Index, type NodeId, type Term } from "../../../lib/util/ids.ts";
-import { handleSnapshotSaved, snapshotMetaAt } from "./compaction.ts";
-import type { Effect } from "./effects.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
+import {
+  asLogIndex,
+  asTerm,
+  type LogIndex,
+  type NodeId,
+  type Term,
+} from "../../../lib/util/ids.ts";
+import { getSnapshotMetaAtIndex, handleSnapshotSaved } from "./compaction.ts";
+import type { RaftEffect } from "./effects.ts";
 import {
   campaign,
+  getTicksUntilElection,
   handleOwnVotePersisted,
   handleTimeoutNow,
   handleVoteRequest,
   handleVoteResponse,
   tickElection,
-  ticksToElection,
 } from "./election.ts";
 import type { RaftEvent } from "./events.ts";
 import { handleAppend, handleCommit, handleHeartbeat, handleSnapshot } from "./follower.ts";
 import { checkInvariants } from "./invariants.ts";
 import { advanceCommit, getHeartbeatInterval, tickLeader } from "./leader.ts";
-import type { Leadership } from "./leadership.ts";
-import type { AppendOk, AppendReject, HeartbeatOk, RaftMessage, SnapshotAck } from "./messages.ts";
+import type { LeaderState } from "./leadership.ts";
+import type {
+  AppendEntriesAck,
+  AppendEntriesRejection,
+  HeartbeatResponse,
+  RaftMessage,
+  SnapshotAck,
+} from "./messages.ts";
 import type { RaftCoreOptions } from "./options.ts";
 import type { Progress } from "./progress.ts";
-import { holdsLease, releaseReads } from "./read-index.ts";
+import { hasValidLeaderLease, releaseConfirmedReads } from "./read-index.ts";
 import {
-  handleAppendOk,
+  handleAppendAck,
   handleAppendReject,
-  handleHeartbeatOk,
+  handleHeartbeatResponse,
   sendCommitIndex,
 } from "./replication.ts";
 import {
@@ -32,26 +44,26 @@ import {
   handleServerUnreachable,
   handleStall,
   propose,
-  readIndex,
+  requestReadIndex,
   resign,
   transferLeadership,
 } from "./requests.ts";
 import { becomeFollower } from "./roles.ts";
 import {
   handleChunkWritten,
-  handleInstallFailed,
   handleSnapshotInstalled,
+  handleSnapshotInstallFailed,
 } from "./snapshot-receiver.ts";
 import { handleSnapshotAck, handleSnapshotMissing } from "./snapshot-sender.ts";
-import { CoreState } from "./state.ts";
-import { mayRaiseTerm, raisesTerm } from "./terms.ts";
-import { checkTransfer } from "./transfer.ts";
-import type { Configuration, Entry, Role, SnapshotMeta } from "./types.ts";
+import { RaftCoreState } from "./state.ts";
+import { canMessageAdvanceTerm, shouldAcceptHigherTerm } from "./terms.ts";
+import { advanceLeadershipTransfer } from "./transfer.ts";
+import type { RaftConfiguration, RaftLogEntry, RaftRole, SnapshotMeta } from "./types.ts";
 
 /** The leader's view of a peer's replication progress. */
-export interface PeerView {
+export interface PeerReplicationStatus {
   readonly id: NodeId;
-  readonly matchIndex: Index;
+  readonly matchIndex: LogIndex;
   readonly state: "probe" | "replicate" | "snapshot";
 }
 
@@ -61,28 +73,28 @@ export interface PeerView {
  * returned effects in order, and reports their results.
  */
 export class RaftCore {
-  readonly #state: CoreState;
+  readonly #state: RaftCoreState;
   #reported: {
-    role: Role;
+    role: RaftRole;
     term: Term;
     leader: NodeId | undefined;
-    commit: Index;
-    configuration: Configuration | undefined;
+    commit: LogIndex;
+    configuration: RaftConfiguration | undefined;
   };
 
   constructor(options: RaftCoreOptions) {
-    const state = new CoreState(options);
+    const state = new RaftCoreState(options);
     this.#state = state;
     this.#reported = {
       role: state.role,
       term: state.term,
       leader: undefined,
-      commit: asIndex(0),
+      commit: asLogIndex(0),
       configuration: undefined,
     };
   }
 
-  get role(): Role {
+  get role(): RaftRole {
     return this.#state.role;
   }
   get term(): Term {
@@ -91,45 +103,45 @@ export class RaftCore {
   get leader(): NodeId | undefined {
     return this.#state.leader;
   }
-  get commitIndex(): Index {
+  get commitIndex(): LogIndex {
     return this.#state.commit;
   }
-  get firstIndex(): Index {
+  get firstIndex(): LogIndex {
     return this.#state.log.firstIndex;
   }
-  get lastIndex(): Index {
+  get lastIndex(): LogIndex {
     return this.#state.log.lastIndex;
   }
   get lastTerm(): Term {
     return this.#state.log.lastTerm;
   }
   /** Highest log index persisted on this server. */
-  get stableIndex(): Index {
+  get stableIndex(): LogIndex {
     return this.#state.out.stable;
   }
   get logBytes(): number {
     return this.#state.log.bytes;
   }
-  get configuration(): Configuration {
+  get configuration(): RaftConfiguration {
     return this.#state.configs.current;
   }
-  get configurationIndex(): Index {
+  get configurationIndex(): LogIndex {
     return this.#state.configs.currentIndex;
   }
   get snapshotBytes(): number {
     return this.#state.snapshot?.sizeBytes ?? 0;
   }
-  get snapshotIndex(): Index {
-    return this.#state.snapshot?.meta.index ?? asIndex(0);
+  get snapshotIndex(): LogIndex {
+    return this.#state.snapshot?.meta.index ?? asLogIndex(0);
   }
   get snapshotTerm(): Term {
     return this.#state.snapshot?.meta.term ?? asTerm(0);
   }
   /** Index of the first entry of the current term. Defined only on the leader. */
-  get termStart(): Index | undefined {
+  get termStart(): LogIndex | undefined {
     return this.#state.lead?.termStart;
   }
-  get peers(): readonly PeerView[] {
+  get peers(): readonly PeerReplicationStatus[] {
     return (this.#state.lead?.list ?? []).map((peer) => ({
       id: peer.id,
       matchIndex: peer.match,
@@ -137,13 +149,13 @@ export class RaftCore {
     }));
   }
   /** Indexes of the snapshots currently being sent to peers. */
-  get sendingSnapshots(): readonly Index[] {
+  get sendingSnapshots(): readonly LogIndex[] {
     return (this.#state.lead?.list ?? []).flatMap((peer) =>
       peer.sending === undefined ? [] : [peer.sending.meta.index],
     );
   }
 
-  entryAt(index: number): Entry | undefined {
+  entryAt(index: number): RaftLogEntry | undefined {
     return this.#state.log.entryAt(index);
   }
 
@@ -151,19 +163,19 @@ export class RaftCore {
    * Returns the metadata for a snapshot at `index`, or `undefined` if that entry is uncommitted or
    * not in the log.
    */
-  snapshotMetaAt(index: Index): SnapshotMeta | undefined {
-    return snapshotMetaAt(this.#state, index);
+  snapshotMetaAt(index: LogIndex): SnapshotMeta | undefined {
+    return getSnapshotMetaAtIndex(this.#state, index);
   }
 
   /**
-   * Number of ticks until the next timer is due, at least 1, so that the driver can sleep until
-   * then. A follower sleeps for up to `withholdTicks`. A leader without peers sends no heartbeats
-   * and wakes only to renew its lease.
+   * Number of ticks for which the driver can sleep before the next timer is due. The value is at
+   * least 1, and at most `withholdTicks` on a follower. A leader without peers sends no heartbeats,
+   * so it wakes only to renew its lease.
    */
   get quietTicks(): number {
     const { timing, lead } = this.#state;
     if (lead === undefined)
-      return Math.max(1, Math.min(timing.withholdTicks, ticksToElection(this.#state)));
+      return Math.max(1, Math.min(timing.withholdTicks, getTicksUntilElection(this.#state)));
     return Math.max(
       1,
       lead.list.length === 0
@@ -183,11 +195,11 @@ export class RaftCore {
    * the last `tick`, in ticks, rounded up.
    */
   holdsLease(sinceTick: number): boolean {
-    return holdsLease(this.#state, sinceTick);
+    return hasValidLeaderLease(this.#state, sinceTick);
   }
 
   /** Processes one event and returns the resulting effects. */
-  step(event: RaftEvent): readonly Effect[] {
+  step(event: RaftEvent): readonly RaftEffect[] {
     const state = this.#state;
     if (state.halted) return [];
     switch (event.kind) {
@@ -210,7 +222,7 @@ export class RaftCore {
         bootstrap(state, event.servers);
         break;
       case "read":
-        readIndex(state, event.batch);
+        requestReadIndex(state, event.batch);
         break;
       case "transfer":
         transferLeadership(state, event.to);
@@ -237,7 +249,7 @@ export class RaftCore {
         handleSnapshotInstalled(state, event.meta, event.sizeBytes);
         break;
       case "install-failed":
-        handleInstallFailed(state, event.index);
+        handleSnapshotInstallFailed(state, event.index);
         break;
       case "snapshot-missing": {
         const peer = state.lead?.peers.get(event.to);
@@ -245,7 +257,7 @@ export class RaftCore {
         break;
       }
       default:
-        unreachable(event);
+        assertNever(event);
     }
     return this.#finish();
   }
@@ -262,8 +274,8 @@ export class RaftCore {
     const state = this.#state;
     if (from === state.id) return;
     if (message.term > state.term) {
-      if (!mayRaiseTerm(state, from, message)) return;
-      if (raisesTerm(message)) becomeFollower(state, message.term, undefined);
+      if (!shouldAcceptHigherTerm(state, from, message)) return;
+      if (canMessageAdvanceTerm(message)) becomeFollower(state, message.term, undefined);
     }
     switch (message.kind) {
       case "append":
@@ -286,13 +298,13 @@ export class RaftCore {
       case "snapshot-ack":
         return this.#handleResponse(from, message);
       default:
-        unreachable(message);
+        assertNever(message);
     }
   }
 
   #handleResponse(
     from: NodeId,
-    message: AppendOk | AppendReject | HeartbeatOk | SnapshotAck,
+    message: AppendEntriesAck | AppendEntriesRejection | HeartbeatResponse | SnapshotAck,
   ): void {
     const state = this.#state;
     const { lead } = state;
@@ -302,15 +314,15 @@ export class RaftCore {
     peer.contactTick = state.ticks;
     switch (message.kind) {
       case "append-ok":
-        handleAppendOk(state, lead, peer, message);
+        handleAppendAck(state, lead, peer, message);
         this.#onMatchAdvanced(lead, peer);
         break;
       case "append-reject":
         handleAppendReject(state, lead, peer, message);
         break;
       case "heartbeat-ok":
-        handleHeartbeatOk(state, lead, peer, message);
-        releaseReads(state);
+        handleHeartbeatResponse(state, lead, peer, message);
+        releaseConfirmedReads(state);
         break;
       case "snapshot-ack":
         handleSnapshotAck(state, peer, message);
@@ -318,12 +330,12 @@ export class RaftCore {
     }
   }
 
-  #onMatchAdvanced(lead: Leadership, peer: Progress): void {
+  #onMatchAdvanced(lead: LeaderState, peer: Progress): void {
     const state = this.#state;
     advanceCommit(state, lead);
     if (state.lead !== lead) return;
     sendCommitIndex(state, peer);
-    checkTransfer(state, lead);
+    advanceLeadershipTransfer(state, lead);
   }
 
   #persisted(sequence: number): void {
@@ -334,7 +346,7 @@ export class RaftCore {
   }
 
   /** Emits effects for the state changes and writes of this step. */
-  #finish(): readonly Effect[] {
+  #finish(): readonly RaftEffect[] {
     const state = this.#state;
     const reported = this.#reported;
     checkInvariants(state, reported);

@@ -1,8 +1,12 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 
-import { MAX_DECODED_CHUNK_BYTES, MAX_DECODED_ENTRIES, MAX_SERVERS } from "./limits.ts";
+import {
+  MAX_ENTRIES_PER_RECEIVED_MESSAGE,
+  MAX_RECEIVED_CHUNK_BYTES,
+  MAX_SERVERS,
+} from "./limits.ts";
 import type { RaftMessage } from "./messages.ts";
-import type { Configuration, Entry, SnapshotMeta } from "./types.ts";
+import type { RaftConfiguration, RaftLogEntry, SnapshotMeta } from "./types.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -65,7 +69,7 @@ export function decodeRaftMessage(raw: unknown): RaftMessage {
 }
 
 /** Validates a stored or received log entry. */
-export function decodeEntry(raw: unknown): Entry {
+export function decodeEntry(raw: unknown): RaftLogEntry {
   const entry = expectObject(raw, "entry");
   expectUint(entry, "term");
   expectUint(entry, "index");
@@ -81,11 +85,11 @@ export function decodeEntry(raw: unknown): Entry {
     default:
       throwInvalid("entry kind");
   }
-  return raw as Entry;
+  return raw as RaftLogEntry;
 }
 
 /** Validates a configuration: unique IDs, known suffrage and at most `MAX_SERVERS` servers. */
-export function decodeConfiguration(raw: unknown): Configuration {
+export function decodeConfiguration(raw: unknown): RaftConfiguration {
   const servers = expectObject(raw, "configuration")["servers"];
   if (!Array.isArray(servers) || servers.length > MAX_SERVERS) return throwInvalid("servers");
   const seen = new Set<unknown>();
@@ -98,7 +102,7 @@ export function decodeConfiguration(raw: unknown): Configuration {
     seen.add(entry["id"]);
     if (entry["suffrage"] !== "voter" && entry["suffrage"] !== "learner") throwInvalid("suffrage");
   }
-  return raw as Configuration;
+  return raw as RaftConfiguration;
 }
 
 /** Validates snapshot metadata. */
@@ -116,7 +120,7 @@ function checkAppend(message: Fields): void {
   let term = expectUint(message, "prevTerm");
   expectUint(message, "commit");
   const entries = message["entries"];
-  if (!Array.isArray(entries) || entries.length > MAX_DECODED_ENTRIES)
+  if (!Array.isArray(entries) || entries.length > MAX_ENTRIES_PER_RECEIVED_MESSAGE)
     return throwInvalid("entries");
   const own = expectUint(message, "term");
   for (let at = 0; at < entries.length; at++) {
@@ -132,7 +136,7 @@ function checkChunk(message: Fields): void {
   const size = expectUint(message, "sizeBytes");
   const offset = expectUint(message, "offset");
   const data = message["data"];
-  if (!(data instanceof Uint8Array) || data.length > MAX_DECODED_CHUNK_BYTES)
+  if (!(data instanceof Uint8Array) || data.length > MAX_RECEIVED_CHUNK_BYTES)
     return throwInvalid("data");
   if (offset + data.length > size) throwInvalid("offset");
 }

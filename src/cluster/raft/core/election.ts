@@ -3,11 +3,11 @@ import { asTerm } from "../../../lib/util/ids.ts";
 import { becomeLeader } from "./leader.ts";
 import type { TimeoutNow, VoteRequest, VoteResponse } from "./messages.ts";
 import { becomeFollower } from "./roles.ts";
-import type { CoreState } from "./state.ts";
-import { Votes } from "./votes.ts";
+import type { RaftCoreState } from "./state.ts";
+import { VoteTracker } from "./votes.ts";
 
 /** Returns the number of ticks until a non-leader may start an election. */
-export function ticksToElection(state: CoreState): number {
+export function getTicksUntilElection(state: RaftCoreState): number {
   if (!state.mayCampaign) return Number.POSITIVE_INFINITY;
   if (state.soleVoter) return 1;
   const remaining = state.electionTimeout - state.electionElapsed;
@@ -17,7 +17,7 @@ export function ticksToElection(state: CoreState): number {
 }
 
 /** Advances the election timer of a non-leader. */
-export function tickElection(state: CoreState, counted: number): void {
+export function tickElection(state: RaftCoreState, counted: number): void {
   state.ticksSinceLeaderContact += counted;
   state.electionElapsed += counted;
   if (!state.mayCampaign) return;
@@ -36,7 +36,7 @@ export function tickElection(state: CoreState, counted: number): void {
  * Shortens the election timeout after the connection to the leader breaks, so that the follower
  * campaigns as soon as the leader's lease has expired.
  */
-export function handleLeaderUnreachable(state: CoreState, id: NodeId): void {
+export function handleLeaderUnreachable(state: RaftCoreState, id: NodeId): void {
   if (state.role !== "follower" || state.leader !== id || state.disconnectTimeout !== undefined)
     return;
   const spread = Math.ceil(state.timing.withholdTicks / 2);
@@ -48,9 +48,9 @@ export function handleLeaderUnreachable(state: CoreState, id: NodeId): void {
  * Starts a pre-vote, which checks that an election could be won before incrementing the term
  * (thesis §9.6).
  */
-function preCampaign(state: CoreState): void {
+function preCampaign(state: RaftCoreState): void {
   beginRound(state, "pre-candidate");
-  state.votes = new Votes(undefined);
+  state.votes = new VoteTracker(undefined);
   state.votes.record(state.id, true);
   requestVotes(state, { pre: true, force: false });
 }
@@ -59,21 +59,21 @@ function preCampaign(state: CoreState): void {
  * Starts an election (Raft paper §5.2). Vote requests are sent immediately, but the server's own
  * vote counts only once it is persisted.
  */
-export function campaign(state: CoreState, force: boolean): void {
+export function campaign(state: RaftCoreState, force: boolean): void {
   beginRound(state, "candidate");
   state.term = asTerm(state.term + 1);
   state.votedFor = state.id;
   state.lastHeartbeatSent = -1;
   state.out.writeHardState(state.hardState);
-  state.votes = new Votes(state.out.sequence);
+  state.votes = new VoteTracker(state.out.sequence);
   requestVotes(state, { pre: false, force });
 }
 
 /**
- * Starts an election round. The round uses a shorter timeout than a follower's election timeout,
- * because an early retry cannot disrupt a leader when there is none.
+ * Starts an election round. Its timeout is shorter than a follower's election timeout, because
+ * there is no leader that an early retry could disrupt.
  */
-function beginRound(state: CoreState, role: "pre-candidate" | "candidate"): void {
+function beginRound(state: RaftCoreState, role: "pre-candidate" | "candidate"): void {
   state.role = role;
   state.leader = undefined;
   state.disconnectTimeout = undefined;
@@ -82,7 +82,7 @@ function beginRound(state: CoreState, role: "pre-candidate" | "candidate"): void
 }
 
 function requestVotes(
-  state: CoreState,
+  state: RaftCoreState,
   { pre, force }: { readonly pre: boolean; readonly force: boolean },
 ): void {
   const { log } = state;
@@ -104,11 +104,11 @@ function requestVotes(
  * Returns whether this server must ignore a vote request, including the request's term. Requests
  * are ignored while a leader lease may still be valid (thesis §4.2.3).
  */
-export function shouldIgnoreVoteRequest(state: CoreState, request: VoteRequest): boolean {
+export function shouldIgnoreVoteRequest(state: RaftCoreState, request: VoteRequest): boolean {
   return !request.pre && !request.force && state.withholding;
 }
 
-export function handleVoteRequest(state: CoreState, from: NodeId, request: VoteRequest): void {
+export function handleVoteRequest(state: RaftCoreState, from: NodeId, request: VoteRequest): void {
   const upToDate = state.log.isUpToDate(request.lastIndex, request.lastTerm);
   if (request.pre) {
     const granted = request.term > state.term && upToDate && !state.withholding;
@@ -137,7 +137,11 @@ export function handleVoteRequest(state: CoreState, from: NodeId, request: VoteR
   state.out.sendPersisted(from, { kind: "vote-response", term: state.term, pre: false, granted });
 }
 
-export function handleVoteResponse(state: CoreState, from: NodeId, response: VoteResponse): void {
+export function handleVoteResponse(
+  state: RaftCoreState,
+  from: NodeId,
+  response: VoteResponse,
+): void {
   if (response.pre) {
     if (state.role !== "pre-candidate" || (response.granted && response.term !== state.term + 1))
       return;
@@ -147,14 +151,14 @@ export function handleVoteResponse(state: CoreState, from: NodeId, response: Vot
 }
 
 /** Counts the server's own vote once it has been persisted. */
-export function handleOwnVotePersisted(state: CoreState, sequence: number): void {
+export function handleOwnVotePersisted(state: RaftCoreState, sequence: number): void {
   const own = state.votes?.ownSequence;
   if (state.role !== "candidate" || own === undefined || own > sequence) return;
   state.votes?.record(state.id, true);
   countVotes(state);
 }
 
-function countVotes(state: CoreState): void {
+function countVotes(state: RaftCoreState): void {
   const outcome = state.votes?.tally(state.configs.current);
   if (outcome === "won") {
     if (state.role === "pre-candidate") campaign(state, false);
@@ -169,11 +173,11 @@ function countVotes(state: CoreState): void {
 }
 
 /**
- * Handles TimeoutNow by starting an election (thesis §3.10). The message is ignored if this server
- * has received no heartbeat in this term. It is also ignored if a newer heartbeat has arrived,
- * because the leader may have regained its lease.
+ * Handles TimeoutNow by starting an election (thesis §3.10). Ignores the message if this server has
+ * received no heartbeat in this term. Also ignores it if a heartbeat that was sent later has
+ * already arrived, because the leader may have regained its lease.
  */
-export function handleTimeoutNow(state: CoreState, from: NodeId, message: TimeoutNow): void {
+export function handleTimeoutNow(state: RaftCoreState, from: NodeId, message: TimeoutNow): void {
   if (
     message.term !== state.term ||
     state.role !== "follower" ||

@@ -1,6 +1,6 @@
-import type { Index, NodeId } from "../../../lib/util/ids.ts";
+import type { LogIndex, NodeId } from "../../../lib/util/ids.ts";
 import type { RaftMessage } from "./messages.ts";
-import type { MembershipChange, ServerEntry, SnapshotMeta } from "./types.ts";
+import type { MembershipChange, RaftConfigurationServer, SnapshotMeta } from "./types.ts";
 
 /** An input to the Raft core. */
 export type RaftEvent =
@@ -14,13 +14,13 @@ export type RaftEvent =
   | { readonly kind: "tick"; readonly elapsed: number; readonly counted?: number }
   | { readonly kind: "receive"; readonly from: NodeId; readonly message: RaftMessage }
   /**
-   * Proposes commands. The core responds in the same step with an `accepted` or `refused` effect.
-   * The `change`, `bootstrap` and `transfer` events work the same way. A `read` event gets an
-   * immediate response only if it is refused.
+   * Proposes commands. The core responds in the same step with an `accepted` or `refused` effect,
+   * as it does for `change`, `bootstrap` and `transfer` events. For a `read` event, only a
+   * rejection is reported in the same step.
    */
   | { readonly kind: "propose"; readonly commands: readonly Uint8Array[] }
   | { readonly kind: "change"; readonly change: MembershipChange }
-  | { readonly kind: "bootstrap"; readonly servers: readonly ServerEntry[] }
+  | { readonly kind: "bootstrap"; readonly servers: readonly RaftConfigurationServer[] }
   /**
    * Requests a read index. Each request must use the next batch number. The core later emits
    * `read-ready`, unless this server loses leadership first.
@@ -45,9 +45,9 @@ export type RaftEvent =
   /** A snapshot of the applied state is stored. */
   | { readonly kind: "snapshot-saved"; readonly meta: SnapshotMeta; readonly sizeBytes: number }
   /** The incoming snapshot at `index` has been written to disk up to byte `offset`. */
-  | { readonly kind: "chunk-written"; readonly index: Index; readonly offset: number }
+  | { readonly kind: "chunk-written"; readonly index: LogIndex; readonly offset: number }
   /** The incoming snapshot has been stored and restored. */
   | { readonly kind: "installed"; readonly meta: SnapshotMeta; readonly sizeBytes: number }
-  | { readonly kind: "install-failed"; readonly index: Index }
+  | { readonly kind: "install-failed"; readonly index: LogIndex }
   /** The snapshot requested by `send-chunk` no longer exists. */
-  | { readonly kind: "snapshot-missing"; readonly to: NodeId; readonly index: Index };
+  | { readonly kind: "snapshot-missing"; readonly to: NodeId; readonly index: LogIndex };

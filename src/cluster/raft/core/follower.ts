@@ -1,19 +1,28 @@
 import { assert } from "../../../lib/util/assert.ts";
-import { asIndex, asTerm, type Index, type NodeId } from "../../../lib/util/ids.ts";
-import type { Append, CommitNotice, Heartbeat, SnapshotChunk } from "./messages.ts";
+import { asLogIndex, asTerm, type LogIndex, type NodeId } from "../../../lib/util/ids.ts";
+import type {
+  AppendEntriesRequest,
+  CommitIndexMessage,
+  Heartbeat,
+  SnapshotChunk,
+} from "./messages.ts";
 import { acceptLeader } from "./roles.ts";
-import { handleChunk } from "./snapshot-receiver.ts";
-import type { CoreState } from "./state.ts";
-import type { Entry } from "./types.ts";
+import { handleSnapshotChunk } from "./snapshot-receiver.ts";
+import type { RaftCoreState } from "./state.ts";
+import type { RaftLogEntry } from "./types.ts";
 
 /**
  * Handles AppendEntries (Raft paper, figure 2). The response is sent after the entries are
  * persisted.
  */
-export function handleAppend(state: CoreState, from: NodeId, message: Append): void {
+export function handleAppend(
+  state: RaftCoreState,
+  from: NodeId,
+  message: AppendEntriesRequest,
+): void {
   if (!acceptLeader(state, from, message.term)) return;
   const { log } = state;
-  const last = asIndex(message.prevIndex + message.entries.length);
+  const last = asLogIndex(message.prevIndex + message.entries.length);
   if (message.prevIndex < state.commit && log.termAt(message.prevIndex) === undefined) {
     // The entry at `prevIndex` has been compacted, so it is committed and must match the leader's.
     // Tell the leader to resume from this server's commit index.
@@ -32,12 +41,12 @@ export function handleAppend(state: CoreState, from: NodeId, message: Append): v
 /**
  * Appends the entries, skipping those already present and truncating the log at the first conflict.
  */
-function store(state: CoreState, entries: readonly Entry[]): void {
+function store(state: RaftCoreState, entries: readonly RaftLogEntry[]): void {
   const { log } = state;
   let fresh = 0;
   while (
     fresh < entries.length &&
-    log.termAt((entries[fresh] as Entry).index) === entries[fresh]?.term
+    log.termAt((entries[fresh] as RaftLogEntry).index) === entries[fresh]?.term
   )
     fresh++;
   const first = entries[fresh];
@@ -58,7 +67,7 @@ function store(state: CoreState, entries: readonly Entry[]): void {
  * Rejects an append with a conflict hint so that the leader can skip back a whole term (Raft paper
  * §5.3).
  */
-function reject(state: CoreState, from: NodeId, prevIndex: Index): void {
+function reject(state: RaftCoreState, from: NodeId, prevIndex: LogIndex): void {
   const { log } = state;
   const conflictTerm = log.termAt(prevIndex);
   state.out.sendPersisted(from, {
@@ -66,17 +75,17 @@ function reject(state: CoreState, from: NodeId, prevIndex: Index): void {
     term: state.term,
     prevIndex,
     conflictIndex:
-      conflictTerm === undefined ? asIndex(log.lastIndex + 1) : log.firstOfTermAt(prevIndex),
+      conflictTerm === undefined ? asLogIndex(log.lastIndex + 1) : log.firstOfTermAt(prevIndex),
     conflictTerm: conflictTerm ?? asTerm(0),
   });
 }
 
-function commitUpTo(state: CoreState, index: number): void {
+function commitUpTo(state: RaftCoreState, index: number): void {
   const known = Math.min(index, state.log.lastIndex);
-  if (known > state.commit) state.commit = asIndex(known);
+  if (known > state.commit) state.commit = asLogIndex(known);
 }
 
-export function handleHeartbeat(state: CoreState, from: NodeId, message: Heartbeat): void {
+export function handleHeartbeat(state: RaftCoreState, from: NodeId, message: Heartbeat): void {
   if (!acceptLeader(state, from, message.term)) return;
   if (message.sent > state.lastHeartbeatSent) state.lastHeartbeatSent = message.sent;
   commitUpTo(state, message.commit);
@@ -88,10 +97,14 @@ export function handleHeartbeat(state: CoreState, from: NodeId, message: Heartbe
   });
 }
 
-export function handleCommit(state: CoreState, from: NodeId, message: CommitNotice): void {
+export function handleCommit(
+  state: RaftCoreState,
+  from: NodeId,
+  message: CommitIndexMessage,
+): void {
   if (acceptLeader(state, from, message.term)) commitUpTo(state, message.commit);
 }
 
-export function handleSnapshot(state: CoreState, from: NodeId, message: SnapshotChunk): void {
-  if (acceptLeader(state, from, message.term)) handleChunk(state, from, message);
+export function handleSnapshot(state: RaftCoreState, from: NodeId, message: SnapshotChunk): void {
+  if (acceptLeader(state, from, message.term)) handleSnapshotChunk(state, from, message);
 }

@@ -1,4 +1,4 @@
-export { type PeerView, RaftCore } from "./core.ts";
+export { type PeerReplicationStatus, RaftCore } from "./core.ts";
 export {
   decodeConfiguration,
   decodeEntry,
@@ -7,7 +7,7 @@ export {
 } from "./decode.ts";
 export type * from "./effects.ts";
 export type * from "./events.ts";
-export { entryBytes } from "./log.ts";
+export { getEntrySizeBytes } from "./log.ts";
 export {
   buildRaftConfiguration,
   findServer,
@@ -16,6 +16,6 @@ export {
 } from "./membership.ts";
 export type * from "./messages.ts";
 export { DEFAULT_TIMING, type RaftCoreOptions, type RaftTiming } from "./options.ts";
-export { majority } from "./quorum.ts";
-export { entriesConsistentWithSnapshot } from "./state.ts";
+export { getQuorumSize } from "./quorum.ts";
+export { dropEntriesIfSnapshotConflicts } from "./state.ts";
 export type * from "./types.ts";

@@ -1,13 +1,13 @@
 import { assert } from "../../../lib/util/assert.ts";
-import type { CoreState } from "./state.ts";
+import type { RaftCoreState } from "./state.ts";
 
 /**
  * Asserts the invariants that must hold after every step (Raft paper, figure 3). Takes only
  * nanoseconds.
  */
 export function checkInvariants(
-  state: CoreState,
-  before: Pick<CoreState, "term" | "commit">,
+  state: RaftCoreState,
+  before: Pick<RaftCoreState, "term" | "commit">,
 ): void {
   assert(state.term >= before.term, "the term never decreases");
   assert(state.commit >= before.commit, "the commit index never decreases");

@@ -1,23 +1,23 @@
-import { asIndex } from "../../../lib/util/ids.ts";
-import { Leadership } from "./leadership.ts";
-import { releaseReads } from "./read-index.ts";
+import { asLogIndex } from "../../../lib/util/ids.ts";
+import { LeaderState } from "./leadership.ts";
+import { releaseConfirmedReads } from "./read-index.ts";
 import { broadcastHeartbeat, cacheAppendMessage, replicate } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
-import type { CoreState } from "./state.ts";
-import { checkTransfer, findBestSuccessor } from "./transfer.ts";
-import type { Configuration, Entry } from "./types.ts";
+import type { RaftCoreState } from "./state.ts";
+import { advanceLeadershipTransfer, findBestTransferTarget } from "./transfer.ts";
+import type { RaftConfiguration, RaftLogEntry } from "./types.ts";
 
 /**
  * Becomes leader, appends a no-op entry for the new term and broadcasts a heartbeat (Raft paper
  * §5.2, §8).
  */
-export function becomeLeader(state: CoreState): void {
+export function becomeLeader(state: RaftCoreState): void {
   state.role = "leader";
   state.leader = state.id;
   state.votes = undefined;
   state.ticksSinceLeaderContact = 0;
-  const termStart = asIndex(state.log.lastIndex + 1);
-  const lead = new Leadership(termStart);
+  const termStart = asLogIndex(state.log.lastIndex + 1);
+  const lead = new LeaderState(termStart);
   state.lead = lead;
   lead.syncPeers(state);
   appendEntries(state, lead, [{ kind: "noop", term: state.term, index: termStart }]);
@@ -25,17 +25,17 @@ export function becomeLeader(state: CoreState): void {
 }
 
 export function appendCommands(
-  state: CoreState,
-  lead: Leadership,
+  state: RaftCoreState,
+  lead: LeaderState,
   commands: readonly Uint8Array[],
 ): void {
-  const entries: Entry[] = [];
+  const entries: RaftLogEntry[] = [];
   let index = state.log.lastIndex as number;
   for (let at = 0; at < commands.length; at++) {
     entries.push({
       kind: "command",
       term: state.term,
-      index: asIndex(++index),
+      index: asLogIndex(++index),
       data: commands[at] as Uint8Array,
     });
   }
@@ -44,14 +44,14 @@ export function appendCommands(
 
 /** Appends a configuration entry, which takes effect immediately (thesis §4.1). */
 export function appendConfiguration(
-  state: CoreState,
-  lead: Leadership,
-  configuration: Configuration,
+  state: RaftCoreState,
+  lead: LeaderState,
+  configuration: RaftConfiguration,
 ): void {
-  const entry: Entry = {
+  const entry: RaftLogEntry = {
     kind: "config",
     term: state.term,
-    index: asIndex(state.log.lastIndex + 1),
+    index: asLogIndex(state.log.lastIndex + 1),
     configuration,
   };
   state.configs.append([entry]);
@@ -62,7 +62,11 @@ export function appendConfiguration(
   for (const peer of lead.list) replicate(state, lead, peer);
 }
 
-function appendEntries(state: CoreState, lead: Leadership, entries: readonly Entry[]): void {
+function appendEntries(
+  state: RaftCoreState,
+  lead: LeaderState,
+  entries: readonly RaftLogEntry[],
+): void {
   state.log.append(entries);
   state.out.writeEntries(entries);
   cacheAppendMessage(state, lead, entries);
@@ -77,8 +81,8 @@ function appendEntries(state: CoreState, lead: Leadership, entries: readonly Ent
  * tick.
  */
 export function tickLeader(
-  state: CoreState,
-  lead: Leadership,
+  state: RaftCoreState,
+  lead: LeaderState,
   { elapsed, counted }: { readonly elapsed: number; readonly counted: number },
 ): void {
   const { timing } = state;
@@ -91,7 +95,8 @@ export function tickLeader(
   lead.heartbeatElapsed += elapsed;
   if (lead.heartbeatElapsed >= getHeartbeatInterval(state, lead)) {
     if (state.ticks - lead.lastQuorumContact(state) >= timing.electionTicks) {
-      // CheckQuorum: step down without a quorum (thesis §6.2).
+      // CheckQuorum: step down if the leader has not heard from a quorum within an election timeout
+      // (thesis §6.2).
       becomeFollower(state, state.term, undefined);
       return;
     }
@@ -99,11 +104,11 @@ export function tickLeader(
     broadcastHeartbeat(state, lead);
     lead.dropRemovedPeers(state);
   }
-  checkTransfer(state, lead);
+  advanceLeadershipTransfer(state, lead);
 }
 
 /** Returns the number of ticks between the last heartbeat and the next. */
-export function getHeartbeatInterval({ timing }: CoreState, lead: Leadership): number {
+export function getHeartbeatInterval({ timing }: RaftCoreState, lead: LeaderState): number {
   return lead.isIdle ? timing.idleHeartbeatTicks : timing.heartbeatTicks;
 }
 
@@ -111,7 +116,7 @@ export function getHeartbeatInterval({ timing }: CoreState, lead: Leadership): n
  * Returns whether every peer acknowledged the last heartbeat and already had the whole log then.
  * Heartbeats also drive retransmission, so they must stay frequent in any other state.
  */
-function isGroupIdle(state: CoreState, lead: Leadership): boolean {
+function isGroupIdle(state: RaftCoreState, lead: LeaderState): boolean {
   const lastHeartbeatAt = state.time - lead.heartbeatElapsed;
   return (
     lead.transfer === undefined &&
@@ -125,14 +130,14 @@ function isGroupIdle(state: CoreState, lead: Leadership): boolean {
  * Advances the commit index to the highest entry of the current term that a quorum has persisted
  * (Raft paper §5.4.2).
  */
-export function advanceCommit(state: CoreState, lead: Leadership): void {
+export function advanceCommit(state: RaftCoreState, lead: LeaderState): void {
   const matched = lead.matchedByQuorum(state);
   if (matched <= state.commit || state.log.termAt(matched) !== state.term) return;
   const before = state.commit;
-  state.commit = asIndex(matched);
+  state.commit = asLogIndex(matched);
   if (before < lead.termStart && lead.reads.assignIndex(state.commit)) {
     broadcastHeartbeat(state, lead);
-    releaseReads(state);
+    releaseConfirmedReads(state);
   }
   if (state.commit === state.log.lastIndex) broadcastCommit(state, lead);
   if (before < state.configs.currentIndex && state.commit >= state.configs.currentIndex)
@@ -140,11 +145,11 @@ export function advanceCommit(state: CoreState, lead: Leadership): void {
 }
 
 /** Sends the commit index in its own message because no append is pending to carry it. */
-function broadcastCommit(state: CoreState, lead: Leadership): void {
+function broadcastCommit(state: RaftCoreState, lead: LeaderState): void {
   for (let at = 0; at < lead.list.length; at++) {
     const peer = lead.list[at];
     if (peer === undefined || peer.state !== "replicate") continue;
-    const known = asIndex(Math.min(peer.match, state.commit));
+    const known = asLogIndex(Math.min(peer.match, state.commit));
     if (known <= peer.sentCommit) continue;
     peer.sentCommit = known;
     state.out.send(peer.id, { kind: "commit", term: state.term, commit: known });
@@ -154,7 +159,7 @@ function broadcastCommit(state: CoreState, lead: Leadership): void {
 /**
  * Steps down and hands off leadership once the leader's own removal is committed (thesis §4.2.2).
  */
-function configurationCommitted(state: CoreState, lead: Leadership): void {
+function configurationCommitted(state: RaftCoreState, lead: LeaderState): void {
   if (state.isVoter) return;
   broadcastHeartbeat(state, lead);
   handOffLeadership(state, lead);
@@ -162,8 +167,8 @@ function configurationCommitted(state: CoreState, lead: Leadership): void {
 }
 
 /** Sends TimeoutNow to the best successor without waiting for the outcome. */
-export function handOffLeadership(state: CoreState, lead: Leadership): void {
-  const successor = findBestSuccessor(state, lead);
+export function handOffLeadership(state: RaftCoreState, lead: LeaderState): void {
+  const successor = findBestTransferTarget(state, lead);
   if (successor !== undefined)
     state.out.send(successor.id, { kind: "timeout-now", term: state.term, sent: state.time });
 }

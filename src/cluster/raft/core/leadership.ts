@@ -1,11 +1,11 @@
-import { asIndex, type Index, type NodeId } from "../../../lib/util/ids.ts";
-import type { EntryLog } from "./log.ts";
+import { asLogIndex, type LogIndex, type NodeId } from "../../../lib/util/ids.ts";
+import type { InMemoryRaftLog } from "./log.ts";
 import type { ConfigurationHistory } from "./membership.ts";
-import type { Append } from "./messages.ts";
+import type { AppendEntriesRequest } from "./messages.ts";
 import type { RaftTiming } from "./options.ts";
-import type { Outbox } from "./outbox.ts";
+import type { RaftEffectBuffer } from "./outbox.ts";
 import { Progress } from "./progress.ts";
-import { quorumValue } from "./quorum.ts";
+import { computeQuorumValue } from "./quorum.ts";
 import { ReadQueue } from "./read-queue.ts";
 
 /** A leadership transfer in progress (thesis §3.10). */
@@ -17,23 +17,23 @@ export interface LeadershipTransfer {
 }
 
 /**
- * The subset of `CoreState` that `Leadership` reads. Importing `CoreState` itself would create a
+ * The subset of `RaftCoreState` that `LeaderState` reads. Importing `RaftCoreState` itself would create a
  * circular dependency.
  */
 interface LeaderStateView {
   readonly id: NodeId;
   readonly timing: RaftTiming;
-  readonly log: EntryLog;
+  readonly log: InMemoryRaftLog;
   readonly configs: ConfigurationHistory;
-  readonly out: Outbox;
-  readonly commit: Index;
+  readonly out: RaftEffectBuffer;
+  readonly commit: LogIndex;
   readonly ticks: number;
   readonly time: number;
   readonly isVoter: boolean;
 }
 
 /** Volatile leader state, discarded on stepping down. */
-export class Leadership {
+export class LeaderState {
   readonly peers = new Map<NodeId, Progress>();
   /** The peers as an array, for iteration without allocating. */
   list: readonly Progress[] = [];
@@ -41,7 +41,7 @@ export class Leadership {
    * Index of this term's no-op entry. Earlier entries are never committed by counting replicas
    * (Raft paper §5.4.2).
    */
-  readonly termStart: Index;
+  readonly termStart: LogIndex;
   readonly reads = new ReadQueue();
   transfer: LeadershipTransfer | undefined;
   /**
@@ -56,15 +56,18 @@ export class Leadership {
    * The leader's last log index as of one election timeout ago. A learner that has replicated this
    * index counts as caught up and may be promoted (thesis §4.2.1).
    */
-  caughtUpAt: Index = asIndex(0);
-  lastIndexMark: Index = asIndex(0);
+  caughtUpAt: LogIndex = asLogIndex(0);
+  lastIndexMark: LogIndex = asLogIndex(0);
   markElapsed = 0;
-  /** The last append message and the last log index at that time, cached for reuse across peers. */
-  shared: Append | undefined;
+  /**
+   * The most recent append message, cached so that it can be sent to several peers. `sharedEnd` is
+   * the last log index at the time when the message was built.
+   */
+  shared: AppendEntriesRequest | undefined;
   sharedEnd = 0;
   readonly #scratch: number[] = [];
 
-  constructor(termStart: Index) {
+  constructor(termStart: LogIndex) {
     this.termStart = termStart;
   }
 
@@ -83,7 +86,7 @@ export class Leadership {
           new Progress(
             server.id,
             server.suffrage === "voter",
-            asIndex(state.log.lastIndex + 1),
+            asLogIndex(state.log.lastIndex + 1),
             state.ticks,
           ),
         );
@@ -101,8 +104,8 @@ export class Leadership {
   }
 
   /**
-   * Stops tracking each peer whose removal is committed, once the peer has been sent that commit
-   * index or is unreachable.
+   * Stops tracking removed peers. A peer is dropped once its removal is committed and the peer has
+   * either been notified of the commit or become unreachable.
    */
   dropRemovedPeers(state: LeaderStateView): void {
     for (const peer of this.list) {
@@ -122,7 +125,7 @@ export class Leadership {
     let count = 0;
     if (state.isVoter) scratch[count++] = state.out.stable;
     for (const peer of this.list) if (peer.voter) scratch[count++] = peer.match;
-    return quorumValue(scratch, count);
+    return computeQuorumValue(scratch, count);
   }
 
   /**
@@ -134,7 +137,7 @@ export class Leadership {
     let count = 0;
     if (state.isVoter) scratch[count++] = state.time;
     for (const peer of this.list) if (peer.voter) scratch[count++] = peer.ackedSent;
-    return quorumValue(scratch, count);
+    return computeQuorumValue(scratch, count);
   }
 
   /** Returns the latest read batch for which a quorum has confirmed leadership (thesis §6.4). */
@@ -143,7 +146,7 @@ export class Leadership {
     let count = 0;
     if (state.isVoter) scratch[count++] = Number.MAX_SAFE_INTEGER;
     for (const peer of this.list) if (peer.voter) scratch[count++] = peer.readAck;
-    return quorumValue(scratch, count);
+    return computeQuorumValue(scratch, count);
   }
 
   /**
@@ -154,6 +157,6 @@ export class Leadership {
     let count = 0;
     if (state.isVoter) scratch[count++] = state.ticks;
     for (const peer of this.list) if (peer.voter) scratch[count++] = peer.contactTick;
-    return quorumValue(scratch, count);
+    return computeQuorumValue(scratch, count);
   }
 }

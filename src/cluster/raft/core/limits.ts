@@ -27,8 +27,11 @@ export const SNAPSHOT_WINDOW_BYTES = 1024 * 1024;
  */
 export const MAX_RETAINED_LOG_BYTES = 256 * 1024 * 1024;
 
-/** Received messages that exceed these limits are rejected. */
-export const MAX_DECODED_ENTRIES = 65_536;
-export const MAX_DECODED_CHUNK_BYTES = 4 * 1024 * 1024;
+/**
+ * Maximum number of entries and maximum snapshot chunk size in a received message. Larger messages
+ * are rejected.
+ */
+export const MAX_ENTRIES_PER_RECEIVED_MESSAGE = 65_536;
+export const MAX_RECEIVED_CHUNK_BYTES = 4 * 1024 * 1024;
 /** Maximum servers in a configuration, including learners. */
 export const MAX_SERVERS = 64;

@@ -1,14 +1,20 @@
 import type { ErrorCode } from "../../../lib/util/errors.ts";
-import { asIndex, type Index, type NodeId } from "../../../lib/util/ids.ts";
+import { asLogIndex, type LogIndex, type NodeId } from "../../../lib/util/ids.ts";
 import { MAX_SERVERS } from "./limits.ts";
-import type { Configuration, Entry, MembershipChange, ServerEntry, SnapshotMeta } from "./types.ts";
+import type {
+  MembershipChange,
+  RaftConfiguration,
+  RaftConfigurationServer,
+  RaftLogEntry,
+  SnapshotMeta,
+} from "./types.ts";
 
 interface IndexedConfiguration {
-  readonly index: Index;
-  readonly configuration: Configuration;
+  readonly index: LogIndex;
+  readonly configuration: RaftConfiguration;
 }
 
-export const EMPTY_CONFIGURATION: Configuration = { servers: [] };
+export const EMPTY_CONFIGURATION: RaftConfiguration = { servers: [] };
 
 /**
  * The configurations in the log and snapshot. The latest is in effect, whether or not it is
@@ -21,10 +27,10 @@ export class ConfigurationHistory {
    */
   #history: IndexedConfiguration[];
 
-  constructor(snapshot: SnapshotMeta | undefined, entries: readonly Entry[]) {
+  constructor(snapshot: SnapshotMeta | undefined, entries: readonly RaftLogEntry[]) {
     this.#history = [
       snapshot === undefined
-        ? { index: asIndex(0), configuration: EMPTY_CONFIGURATION }
+        ? { index: asLogIndex(0), configuration: EMPTY_CONFIGURATION }
         : { index: snapshot.configurationIndex, configuration: snapshot.configuration },
     ];
     this.append(
@@ -32,22 +38,22 @@ export class ConfigurationHistory {
     );
   }
 
-  get current(): Configuration {
+  get current(): RaftConfiguration {
     return this.#last().configuration;
   }
 
-  get currentIndex(): Index {
+  get currentIndex(): LogIndex {
     return this.#last().index;
   }
 
   /** The previous configuration, or the current one if there is no other. */
-  get previous(): Configuration {
+  get previous(): RaftConfiguration {
     return (this.#history[this.#history.length - 2] ?? this.#last()).configuration;
   }
 
-  append(entries: readonly Entry[]): void {
+  append(entries: readonly RaftLogEntry[]): void {
     for (let at = 0; at < entries.length; at++) {
-      const entry = entries[at] as Entry;
+      const entry = entries[at] as RaftLogEntry;
       if (entry.kind === "config")
         this.#history.push({ index: entry.index, configuration: entry.configuration });
     }
@@ -59,14 +65,14 @@ export class ConfigurationHistory {
   }
 
   /** Returns the configuration in effect at `index`. */
-  at(index: Index): IndexedConfiguration {
+  at(index: LogIndex): IndexedConfiguration {
     let found = this.#history[0] as IndexedConfiguration;
     for (const indexed of this.#history) if (indexed.index <= index) found = indexed;
     return found;
   }
 
   /** Discards configurations older than the one in effect at `index`. */
-  compact(index: Index): void {
+  compact(index: LogIndex): void {
     const keep = this.#history.indexOf(this.at(index));
     this.#history.splice(0, keep);
   }
@@ -75,7 +81,7 @@ export class ConfigurationHistory {
     this.#history = [{ index: snapshot.configurationIndex, configuration: snapshot.configuration }];
   }
 
-  find(id: NodeId): ServerEntry | undefined {
+  find(id: NodeId): RaftConfigurationServer | undefined {
     return findServer(this.current, id);
   }
 
@@ -84,27 +90,34 @@ export class ConfigurationHistory {
   }
 }
 
-export function findServer(configuration: Configuration, id: NodeId): ServerEntry | undefined {
+export function findServer(
+  configuration: RaftConfiguration,
+  id: NodeId,
+): RaftConfigurationServer | undefined {
   return configuration.servers.find((server) => server.id === id);
 }
 
-export function isVoter(configuration: Configuration, id: NodeId): boolean {
+export function isVoter(configuration: RaftConfiguration, id: NodeId): boolean {
   return findServer(configuration, id)?.suffrage === "voter";
 }
 
-export function countVoters(configuration: Configuration): number {
+export function countVoters(configuration: RaftConfiguration): number {
   let count = 0;
   for (const server of configuration.servers) if (server.suffrage === "voter") count++;
   return count;
 }
 
 /** Builds a configuration with the servers sorted by ID. */
-export function buildRaftConfiguration(servers: Iterable<ServerEntry>): Configuration {
+export function buildRaftConfiguration(
+  servers: Iterable<RaftConfigurationServer>,
+): RaftConfiguration {
   return { servers: [...servers].sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)) };
 }
 
 /** Validates a bootstrap configuration. Returns the problem, or `undefined` if it is valid. */
-export function validateRaftConfiguration(servers: readonly ServerEntry[]): string | undefined {
+export function validateRaftConfiguration(
+  servers: readonly RaftConfigurationServer[],
+): string | undefined {
   if (servers.length > MAX_SERVERS) return `more than ${MAX_SERVERS} servers`;
   const ids = new Set<string>();
   for (const server of servers) {
@@ -115,8 +128,8 @@ export function validateRaftConfiguration(servers: readonly ServerEntry[]): stri
   return servers.some((server) => server.suffrage === "voter") ? undefined : "no voter";
 }
 
-export type PlannedChange =
-  | { readonly kind: "change"; readonly configuration: Configuration }
+export type MembershipChangePlan =
+  | { readonly kind: "change"; readonly configuration: RaftConfiguration }
   | { readonly kind: "nothing" }
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly reason: string };
 
@@ -127,7 +140,7 @@ const SUFFRAGE_AFTER = {
   remove: undefined,
 } as const satisfies Record<
   Exclude<MembershipChange["kind"], "add-learner">,
-  ServerEntry["suffrage"] | undefined
+  RaftConfigurationServer["suffrage"] | undefined
 >;
 
 /**
@@ -135,9 +148,9 @@ const SUFFRAGE_AFTER = {
  * §4.1, §4.2.1).
  */
 export function planMembershipChange(
-  current: Configuration,
+  current: RaftConfiguration,
   change: MembershipChange,
-): PlannedChange {
+): MembershipChangePlan {
   const known = findServer(current, change.id);
   if (change.kind === "add-learner") return planAdd(current, known, change);
   if (known === undefined)
@@ -170,10 +183,10 @@ export function planMembershipChange(
 }
 
 function planAdd(
-  current: Configuration,
-  known: ServerEntry | undefined,
+  current: RaftConfiguration,
+  known: RaftConfigurationServer | undefined,
   change: MembershipChange & { readonly kind: "add-learner" },
-): PlannedChange {
+): MembershipChangePlan {
   const { id, address, name } = change;
   if (known?.address === address && known.name === name) return { kind: "nothing" };
   if (known === undefined && current.servers.length >= MAX_SERVERS) {
@@ -183,7 +196,12 @@ function planAdd(
       reason: `Cannot add server "${id}": there are ${MAX_SERVERS} already`,
     };
   }
-  const added: ServerEntry = { id, address, name, suffrage: known?.suffrage ?? "learner" };
+  const added: RaftConfigurationServer = {
+    id,
+    address,
+    name,
+    suffrage: known?.suffrage ?? "learner",
+  };
   return {
     kind: "change",
     configuration: buildRaftConfiguration([

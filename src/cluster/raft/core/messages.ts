@@ -1,5 +1,5 @@
-import type { Index, Term } from "../../../lib/util/ids.ts";
-import type { Entry, SnapshotMeta } from "./types.ts";
+import type { LogIndex, Term } from "../../../lib/util/ids.ts";
+import type { RaftLogEntry, SnapshotMeta } from "./types.ts";
 
 /**
  * A message between Raft servers, as a plain object that can be encoded as MessagePack. `term` is
@@ -9,12 +9,12 @@ import type { Entry, SnapshotMeta } from "./types.ts";
 export type RaftMessage =
   | VoteRequest
   | VoteResponse
-  | Append
-  | AppendOk
-  | AppendReject
+  | AppendEntriesRequest
+  | AppendEntriesAck
+  | AppendEntriesRejection
   | Heartbeat
-  | HeartbeatOk
-  | CommitNotice
+  | HeartbeatResponse
+  | CommitIndexMessage
   | SnapshotChunk
   | SnapshotAck
   | TimeoutNow;
@@ -32,7 +32,7 @@ export interface VoteRequest {
    * recently (thesis §4.2.3, last paragraph).
    */
   readonly force: boolean;
-  readonly lastIndex: Index;
+  readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
 }
 
@@ -48,31 +48,34 @@ export interface VoteResponse {
 }
 
 /** AppendEntries (Raft paper §5.3). `commit` may exceed the last entry's index. */
-export interface Append {
+export interface AppendEntriesRequest {
   readonly kind: "append";
   readonly term: Term;
-  readonly prevIndex: Index;
+  readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
-  readonly commit: Index;
-  readonly entries: readonly Entry[];
+  readonly commit: LogIndex;
+  readonly entries: readonly RaftLogEntry[];
 }
 
-/** The follower's log matches the leader's up to `match` and is synced. */
-export interface AppendOk {
+/**
+ * Acknowledges an append. The follower's log matches the leader's up to index `match`, and those
+ * entries are on disk.
+ */
+export interface AppendEntriesAck {
   readonly kind: "append-ok";
   readonly term: Term;
-  readonly match: Index;
+  readonly match: LogIndex;
 }
 
 /**
  * Rejects an append with a conflict hint (Raft paper §5.3). If the log ends before `prevIndex`,
  * `conflictTerm` is 0 and `conflictIndex` is the last index plus one.
  */
-export interface AppendReject {
+export interface AppendEntriesRejection {
   readonly kind: "append-reject";
   readonly term: Term;
-  readonly prevIndex: Index;
-  readonly conflictIndex: Index;
+  readonly prevIndex: LogIndex;
+  readonly conflictIndex: LogIndex;
   readonly conflictTerm: Term;
 }
 
@@ -84,14 +87,14 @@ export interface AppendReject {
 export interface Heartbeat {
   readonly kind: "heartbeat";
   readonly term: Term;
-  readonly commit: Index;
+  readonly commit: LogIndex;
   /** The time at which the leader sent this heartbeat, in ticks on the leader's clock. */
   readonly sent: number;
   /** The latest read batch awaiting leadership confirmation, or 0 if none. */
   readonly read: number;
 }
 
-export interface HeartbeatOk {
+export interface HeartbeatResponse {
   readonly kind: "heartbeat-ok";
   readonly term: Term;
   readonly sent: number;
@@ -102,10 +105,10 @@ export interface HeartbeatOk {
  * Announces the commit index when no append is pending, so that followers apply promptly. Has no
  * response.
  */
-export interface CommitNotice {
+export interface CommitIndexMessage {
   readonly kind: "commit";
   readonly term: Term;
-  readonly commit: Index;
+  readonly commit: LogIndex;
 }
 
 /**
@@ -128,7 +131,7 @@ export interface SnapshotChunk {
 export interface SnapshotAck {
   readonly kind: "snapshot-ack";
   readonly term: Term;
-  readonly index: Index;
+  readonly index: LogIndex;
   readonly offset: number;
   readonly failed: boolean;
 }

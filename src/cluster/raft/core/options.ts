@@ -1,5 +1,5 @@
 import type { NodeId } from "../../../lib/util/ids.ts";
-import type { Entry, HardState, SnapshotMeta } from "./types.ts";
+import type { HardState, RaftLogEntry, SnapshotMeta } from "./types.ts";
 
 /** Raft timing parameters, in ticks. */
 export interface RaftTiming {
@@ -11,8 +11,9 @@ export interface RaftTiming {
   /** How long to refuse votes after hearing from a leader. */
   readonly withholdTicks: number;
   /**
-   * Duration of the leader lease. Must be shorter than `withholdTicks` by at least the clock drift
-   * plus one tick each for the leader and the follower (thesis §6.4.1).
+   * Duration of the leader lease. It must be shorter than `withholdTicks` by a safety margin, which
+   * covers the clock drift plus one tick on the leader and one tick on the follower (thesis
+   * §6.4.1).
    */
   readonly leaseTicks: number;
 }
@@ -40,6 +41,6 @@ export interface RaftCoreOptions {
   readonly stored: {
     readonly hardState: HardState;
     readonly snapshot: { readonly meta: SnapshotMeta; readonly sizeBytes: number } | undefined;
-    readonly entries: readonly Entry[];
+    readonly entries: readonly RaftLogEntry[];
   };
 }

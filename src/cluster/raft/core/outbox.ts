@@ -1,35 +1,35 @@
 import { assert } from "../../../lib/util/assert.ts";
-import { asIndex, type Index, type NodeId } from "../../../lib/util/ids.ts";
-import type { Effect } from "./effects.ts";
+import { asLogIndex, type LogIndex, type NodeId } from "../../../lib/util/ids.ts";
+import type { RaftEffect } from "./effects.ts";
 import type { RaftMessage } from "./messages.ts";
-import type { Entry, HardState } from "./types.ts";
+import type { HardState, RaftLogEntry } from "./types.ts";
 
-const NO_ENTRIES: readonly Entry[] = [];
+const NO_ENTRIES: readonly RaftLogEntry[] = [];
 
 /**
  * Collects the effects of one step, merging its writes into a single `persist`, and tracks the
  * stable index.
  */
-export class Outbox {
-  #effects: Effect[] = [];
+export class RaftEffectBuffer {
+  #effects: RaftEffect[] = [];
   #hardState: HardState | undefined;
   #truncateFrom: number | undefined;
-  #entries: readonly Entry[] = NO_ENTRIES;
+  #entries: readonly RaftLogEntry[] = NO_ENTRIES;
   #sequence = 0;
   /**
-   * Pending disk writes, each with the last log index that it will persist. Truncating the log
-   * lowers that index.
+   * The pending disk writes. Each records the last log index that it will persist, and that index
+   * is lowered if the log is truncated.
    */
   readonly #pending: { readonly sequence: number; last: number }[] = [];
   #stable: number;
 
-  constructor(stable: Index) {
+  constructor(stable: LogIndex) {
     this.#stable = stable;
   }
 
   /** Highest log index known to be on disk. */
-  get stable(): Index {
-    return asIndex(this.#stable);
+  get stable(): LogIndex {
+    return asLogIndex(this.#stable);
   }
 
   /** The sequence number that this step's write will have. */
@@ -37,7 +37,7 @@ export class Outbox {
     return this.#sequence + 1;
   }
 
-  push(effect: Effect): void {
+  push(effect: RaftEffect): void {
     this.#effects.push(effect);
   }
 
@@ -58,7 +58,7 @@ export class Outbox {
    * Queues entries for writing, without copying the array. Call at most once per step, after any
    * truncation.
    */
-  writeEntries(entries: readonly Entry[]): void {
+  writeEntries(entries: readonly RaftLogEntry[]): void {
     assert(this.#entries.length === 0, "one batch of entries a step");
     this.#entries = entries;
   }
@@ -73,7 +73,7 @@ export class Outbox {
   /**
    * Marks all entries up to `index` as persisted, because a stored snapshot includes those entries.
    */
-  stableAt(index: Index): void {
+  stableAt(index: LogIndex): void {
     this.#stable = Math.max(this.#stable, index);
   }
 
@@ -90,7 +90,7 @@ export class Outbox {
   }
 
   /** Returns and clears this step's effects, with the `persist` first. */
-  take(lastIndex: Index): readonly Effect[] {
+  take(lastIndex: LogIndex): readonly RaftEffect[] {
     const effects = this.#effects;
     this.#effects = [];
     if (
@@ -105,7 +105,7 @@ export class Outbox {
       kind: "persist",
       sequence: this.#sequence,
       hardState: this.#hardState,
-      truncateFrom: this.#truncateFrom === undefined ? undefined : asIndex(this.#truncateFrom),
+      truncateFrom: this.#truncateFrom === undefined ? undefined : asLogIndex(this.#truncateFrom),
       entries: this.#entries,
     });
     this.#hardState = undefined;

@@ -1,4 +1,4 @@
-import { asIndex, type Index, type NodeId } from "../../../lib/util/ids.ts";
+import { asLogIndex, type LogIndex, type NodeId } from "../../../lib/util/ids.ts";
 import { MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from "./limits.ts";
 import type { SnapshotMeta } from "./types.ts";
 
@@ -31,10 +31,10 @@ export class Progress {
   /**
    * Index of the entry that removes this peer. Replication continues until that entry is committed.
    */
-  leavingAt: Index | undefined;
+  leavingAt: LogIndex | undefined;
   state: ProgressState = "probe";
-  match: Index = asIndex(0);
-  next: Index;
+  match: LogIndex = asLogIndex(0);
+  next: LogIndex;
   /**
    * In the `probe` state, the time in elapsed ticks at which the unacknowledged append was sent.
    */
@@ -61,7 +61,7 @@ export class Progress {
   readonly #inflightSizes: number[] = [];
   #inflightBytes = 0;
 
-  constructor(id: NodeId, voter: boolean, next: Index, tick: number) {
+  constructor(id: NodeId, voter: boolean, next: LogIndex, tick: number) {
     this.id = id;
     this.voter = voter;
     this.next = next;
@@ -83,21 +83,21 @@ export class Progress {
   }
 
   /** Records that an append ending at `last` was sent. */
-  sentUpTo(last: Index, bytes: number, time: number): void {
+  sentUpTo(last: LogIndex, bytes: number, time: number): void {
     if (this.state === "probe") {
       this.pausedAt = time;
       return;
     }
-    this.next = asIndex(last + 1);
+    this.next = asLogIndex(last + 1);
     this.#inflightLastIndexes.push(last);
     this.#inflightSizes.push(bytes);
     this.#inflightBytes += bytes;
   }
 
   /** Records that the peer has synced the log up to `match`. */
-  acked(match: Index): void {
+  acked(match: LogIndex): void {
     if (match > this.match) this.match = match;
-    if (this.next <= match) this.next = asIndex(match + 1);
+    if (this.next <= match) this.next = asLogIndex(match + 1);
     let done = 0;
     while (
       done < this.#inflightLastIndexes.length &&
@@ -110,14 +110,14 @@ export class Progress {
     }
   }
 
-  toProbe(next: Index): void {
+  toProbe(next: LogIndex): void {
     this.#enter("probe");
     this.next = next;
   }
 
   toReplicate(): void {
     this.#enter("replicate");
-    this.next = asIndex(this.match + 1);
+    this.next = asLogIndex(this.match + 1);
   }
 
   toSnapshot(sending: OutgoingSnapshot): void {

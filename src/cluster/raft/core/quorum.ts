@@ -1,13 +1,14 @@
 /** Returns the quorum size for `voters` voters. */
-export function majority(voters: number): number {
+export function getQuorumSize(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
 /**
- * Returns the largest value reached by a majority of the first `count` values, or 0 if `count` is
- * 0. For match indexes, this is the quorum index (Raft paper §5.3). Sorts `values` in place.
+ * Returns the largest number that a majority of the values equal or exceed. For match indexes, this
+ * is the highest index stored on a quorum (Raft paper §5.3). Uses only the first `count` values and
+ * sorts them in place. Returns 0 if `count` is 0.
  */
-export function quorumValue(values: number[], count: number): number {
+export function computeQuorumValue(values: number[], count: number): number {
   for (let at = 1; at < count; at++) {
     const value = values[at] as number;
     let to = at;
@@ -15,7 +16,7 @@ export function quorumValue(values: number[], count: number): number {
       values[to] = values[to - 1] as number;
     values[to] = value;
   }
-  return count === 0 ? 0 : (values[majority(count) - 1] as number);
+  return count === 0 ? 0 : (values[getQuorumSize(count) - 1] as number);
 }
 
 /** The state of an election. `lost` means that a majority is no longer possible. */
@@ -26,6 +27,6 @@ export type VoteResult = "won" | "lost" | "open";
  * count.
  */
 export function tallyVotes(voters: number, granted: number, refused: number): VoteResult {
-  if (granted >= majority(voters)) return "won";
-  return refused > voters - majority(voters) ? "lost" : "open";
+  if (granted >= getQuorumSize(voters)) return "won";
+  return refused > voters - getQuorumSize(voters) ? "lost" : "open";
 }

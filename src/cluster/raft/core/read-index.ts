@@ -1,7 +1,7 @@
-import type { CoreState } from "./state.ts";
+import type { RaftCoreState } from "./state.ts";
 
 /** Emits `read-ready` for the read batches that a quorum has confirmed. */
-export function releaseReads(state: CoreState): void {
+export function releaseConfirmedReads(state: RaftCoreState): void {
   const { lead } = state;
   if (lead === undefined) return;
   const confirmed = lead.readsConfirmed(state);
@@ -23,7 +23,7 @@ export function releaseReads(state: CoreState): void {
  * also invalid after the leader removes itself, because the remaining servers may form a quorum
  * without the leader.
  */
-export function holdsLease(state: CoreState, sinceTick: number): boolean {
+export function hasValidLeaderLease(state: RaftCoreState, sinceTick: number): boolean {
   const { lead } = state;
   if (
     lead === undefined ||

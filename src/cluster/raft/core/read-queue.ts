@@ -1,12 +1,12 @@
-import type { Index } from "../../../lib/util/ids.ts";
+import type { LogIndex } from "../../../lib/util/ids.ts";
 
 interface PendingRead {
   readonly batch: number;
   /**
-   * The commit index when the batch was queued, or `undefined` until the leader commits an entry in
-   * its term.
+   * The commit index at the time when the batch was queued. It is `undefined` until the leader has
+   * committed an entry in the current term.
    */
-  index: Index | undefined;
+  index: LogIndex | undefined;
 }
 
 /** Read batches waiting for a quorum to confirm leadership (thesis §6.4). */
@@ -22,7 +22,7 @@ export class ReadQueue {
     return 0;
   }
 
-  add(batch: number, index: Index | undefined): void {
+  add(batch: number, index: LogIndex | undefined): void {
     this.#waiting.push({ batch, index });
   }
 
@@ -30,7 +30,7 @@ export class ReadQueue {
    * Assigns a read index to the batches that were waiting for the first commit of this term.
    * Returns true if any batch was waiting.
    */
-  assignIndex(index: Index): boolean {
+  assignIndex(index: LogIndex): boolean {
     let begun = false;
     for (const waiting of this.#waiting) {
       if (waiting.index !== undefined) continue;
@@ -41,7 +41,7 @@ export class ReadQueue {
   }
 
   /** Removes and returns the oldest batch if it is confirmed. */
-  take(confirmed: number): { readonly batch: number; readonly index: Index } | undefined {
+  take(confirmed: number): { readonly batch: number; readonly index: LogIndex } | undefined {
     const first = this.#waiting[0];
     if (first?.index === undefined || first.batch > confirmed) return undefined;
     this.#waiting.shift();

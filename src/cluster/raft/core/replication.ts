@@ -1,25 +1,30 @@
-import { asIndex, type Index } from "../../../lib/util/ids.ts";
-import type { Leadership } from "./leadership.ts";
+import { asLogIndex, type LogIndex } from "../../../lib/util/ids.ts";
+import type { LeaderState } from "./leadership.ts";
 import { ENTRY_OVERHEAD_BYTES, MAX_APPEND_BYTES, MAX_APPEND_ENTRIES } from "./limits.ts";
-import { entryBytes } from "./log.ts";
-import type { Append, AppendOk, AppendReject, HeartbeatOk } from "./messages.ts";
+import { getEntrySizeBytes } from "./log.ts";
+import type {
+  AppendEntriesAck,
+  AppendEntriesRejection,
+  AppendEntriesRequest,
+  HeartbeatResponse,
+} from "./messages.ts";
 import type { Progress } from "./progress.ts";
 import { retryStalledSnapshot, startSnapshotTransfer } from "./snapshot-sender.ts";
-import type { CoreState } from "./state.ts";
-import type { Entry } from "./types.ts";
+import type { RaftCoreState } from "./state.ts";
+import type { RaftLogEntry } from "./types.ts";
 
 /**
  * Sends a peer its missing entries, subject to flow control (Raft paper §5.3; pipelining, thesis
  * §10.2.1).
  */
-export function replicate(state: CoreState, lead: Leadership, peer: Progress): void {
+export function replicate(state: RaftCoreState, lead: LeaderState, peer: Progress): void {
   while (peer.ready && peer.next <= state.log.lastIndex) {
     const message = buildAppend(state, lead, peer.next);
     if (message === undefined) {
       startSnapshotTransfer(state, peer);
       return;
     }
-    const last = asIndex(message.prevIndex + message.entries.length);
+    const last = asLogIndex(message.prevIndex + message.entries.length);
     peer.sentUpTo(last, getAppendBytes(message.entries), state.time);
     peer.sentCommit = Math.max(peer.sentCommit, Math.min(message.commit, last));
     state.out.send(peer.id, message);
@@ -30,7 +35,11 @@ export function replicate(state: CoreState, lead: Leadership, peer: Progress): v
  * Builds an append starting at `next`, reusing the cached message if it matches. Returns
  * `undefined` if those entries are compacted.
  */
-function buildAppend(state: CoreState, lead: Leadership, next: Index): Append | undefined {
+function buildAppend(
+  state: RaftCoreState,
+  lead: LeaderState,
+  next: LogIndex,
+): AppendEntriesRequest | undefined {
   const { log } = state;
   const { shared } = lead;
   if (
@@ -43,10 +52,10 @@ function buildAppend(state: CoreState, lead: Leadership, next: Index): Append | 
   const prevTerm = log.termAt(next - 1);
   if (prevTerm === undefined) return undefined;
   const entries = log.slice(next, MAX_APPEND_ENTRIES, MAX_APPEND_BYTES);
-  const message: Append = {
+  const message: AppendEntriesRequest = {
     kind: "append",
     term: state.term,
-    prevIndex: asIndex(next - 1),
+    prevIndex: asLogIndex(next - 1),
     prevTerm,
     commit: state.commit,
     entries,
@@ -61,9 +70,9 @@ function buildAppend(state: CoreState, lead: Leadership, next: Index): Append | 
  * the entries.
  */
 export function cacheAppendMessage(
-  state: CoreState,
-  lead: Leadership,
-  entries: readonly Entry[],
+  state: RaftCoreState,
+  lead: LeaderState,
+  entries: readonly RaftLogEntry[],
 ): void {
   const first = entries[0];
   if (first === undefined || lead.list.length === 0) return;
@@ -77,7 +86,7 @@ export function cacheAppendMessage(
   lead.shared = {
     kind: "append",
     term: state.term,
-    prevIndex: asIndex(first.index - 1),
+    prevIndex: asLogIndex(first.index - 1),
     prevTerm,
     commit: state.commit,
     entries,
@@ -85,15 +94,19 @@ export function cacheAppendMessage(
   lead.sharedEnd = state.log.lastIndex;
 }
 
-function getAppendBytes(entries: readonly Entry[]): number {
+function getAppendBytes(entries: readonly RaftLogEntry[]): number {
   let bytes = ENTRY_OVERHEAD_BYTES;
-  for (let at = 0; at < entries.length; at++) bytes += entryBytes(entries[at] as Entry);
+  for (let at = 0; at < entries.length; at++)
+    bytes += getEntrySizeBytes(entries[at] as RaftLogEntry);
   return bytes;
 }
 
-/** Sends an empty append to find out whether earlier ones arrived. */
-function sendEmpty(state: CoreState, peer: Progress): void {
-  const prevIndex = asIndex(peer.next - 1);
+/**
+ * Sends an append without entries. The response shows whether the peer received the earlier
+ * appends.
+ */
+function sendEmpty(state: RaftCoreState, peer: Progress): void {
+  const prevIndex = asLogIndex(peer.next - 1);
   const prevTerm = state.log.termAt(prevIndex);
   if (prevTerm === undefined) return startSnapshotTransfer(state, peer);
   if (peer.state === "probe") peer.pausedAt = state.time;
@@ -107,11 +120,11 @@ function sendEmpty(state: CoreState, peer: Progress): void {
   });
 }
 
-export function broadcastHeartbeat(state: CoreState, lead: Leadership): void {
+export function broadcastHeartbeat(state: RaftCoreState, lead: LeaderState): void {
   lead.heartbeatElapsed = 0;
   const read = lead.reads.newest;
   for (const peer of lead.list) {
-    const commit = asIndex(Math.min(peer.match, state.commit));
+    const commit = asLogIndex(Math.min(peer.match, state.commit));
     peer.sentCommit = Math.max(peer.sentCommit, commit);
     state.out.send(peer.id, {
       kind: "heartbeat",
@@ -123,11 +136,11 @@ export function broadcastHeartbeat(state: CoreState, lead: Leadership): void {
   }
 }
 
-export function handleAppendOk(
-  state: CoreState,
-  lead: Leadership,
+export function handleAppendAck(
+  state: RaftCoreState,
+  lead: LeaderState,
   peer: Progress,
-  message: AppendOk,
+  message: AppendEntriesAck,
 ): void {
   const { match } = message;
   // Ignore a match index beyond the end of the leader's log. Such a response cannot belong to this
@@ -141,8 +154,8 @@ export function handleAppendOk(
 }
 
 /** Sends the commit index to a caught-up peer when no in-flight append will carry it. */
-export function sendCommitIndex(state: CoreState, peer: Progress): void {
-  const known = asIndex(Math.min(peer.match, state.commit));
+export function sendCommitIndex(state: RaftCoreState, peer: Progress): void {
+  const known = asLogIndex(Math.min(peer.match, state.commit));
   if (peer.state !== "replicate" || known <= peer.sentCommit || peer.inflight > 0) return;
   peer.sentCommit = known;
   state.out.send(peer.id, { kind: "commit", term: state.term, commit: known });
@@ -152,10 +165,10 @@ export function sendCommitIndex(state: CoreState, peer: Progress): void {
  * Handles a rejected append by backing up a term at a time until the logs match (Raft paper §5.3).
  */
 export function handleAppendReject(
-  state: CoreState,
-  lead: Leadership,
+  state: RaftCoreState,
+  lead: LeaderState,
   peer: Progress,
-  message: AppendReject,
+  message: AppendEntriesRejection,
 ): void {
   if (peer.state === "snapshot") return;
   // Stale response to an earlier append.
@@ -167,15 +180,15 @@ export function handleAppendReject(
   ) {
     // The peer has lost entries that it previously acknowledged. Lower its match index so that the
     // leader resends those entries.
-    peer.match = asIndex(Math.max(0, message.conflictIndex - 1));
+    peer.match = asLogIndex(Math.max(0, message.conflictIndex - 1));
   } else if (message.prevIndex <= peer.match) return;
-  peer.toProbe(asIndex(Math.max(nextAfterConflict(state, message), peer.match + 1)));
+  peer.toProbe(asLogIndex(Math.max(nextAfterConflict(state, message), peer.match + 1)));
   replicate(state, lead, peer);
 }
 
 function nextAfterConflict(
-  state: CoreState,
-  { prevIndex, conflictIndex, conflictTerm }: AppendReject,
+  state: RaftCoreState,
+  { prevIndex, conflictIndex, conflictTerm }: AppendEntriesRejection,
 ): number {
   const latest = Math.min(conflictIndex, prevIndex);
   if (conflictTerm === 0) return Math.max(1, latest);
@@ -183,11 +196,11 @@ function nextAfterConflict(
   return Math.max(1, state.log.termAt(agreed) === conflictTerm ? agreed + 1 : latest);
 }
 
-export function handleHeartbeatOk(
-  state: CoreState,
-  lead: Leadership,
+export function handleHeartbeatResponse(
+  state: RaftCoreState,
+  lead: LeaderState,
   peer: Progress,
-  message: HeartbeatOk,
+  message: HeartbeatResponse,
 ): void {
   peer.ackedSent = Math.max(peer.ackedSent, message.sent);
   peer.readAck = Math.max(peer.readAck, message.read);
@@ -195,8 +208,8 @@ export function handleHeartbeatOk(
     retryStalledSnapshot(state, peer);
     return;
   }
-  // The peer acknowledged a heartbeat that was sent after the probe. The probe was either lost or
-  // is still being written to the peer's disk, so allow another one.
+  // The peer acknowledged a heartbeat that was sent after the probe, but did not acknowledge the
+  // probe. The probe was lost or is still being written to the peer's disk, so allow a new probe.
   if (peer.pausedAt !== undefined && message.sent > peer.pausedAt) peer.pausedAt = undefined;
   if (peer.match < state.log.lastIndex) {
     const stuck = peer.matchAtHeartbeat === peer.match && peer.next > peer.match + 1;
@@ -211,12 +224,12 @@ export function handleHeartbeatOk(
 }
 
 /** Rewinds replication to an unreachable peer because in-flight messages may be lost. */
-export function handlePeerUnreachable(state: CoreState, peer: Progress): void {
+export function handlePeerUnreachable(state: RaftCoreState, peer: Progress): void {
   switch (peer.state) {
     case "probe":
       return;
     case "replicate":
-      peer.toProbe(asIndex(peer.match + 1));
+      peer.toProbe(asLogIndex(peer.match + 1));
       peer.pausedAt = state.time; // Pause probing until the peer acknowledges a heartbeat.
       return;
     case "snapshot":

@@ -1,26 +1,26 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import type { ErrorCode } from "../../../lib/util/errors.ts";
-import { asIndex, asTerm, type Index, type NodeId } from "../../../lib/util/ids.ts";
+import { asLogIndex, asTerm, type LogIndex, type NodeId } from "../../../lib/util/ids.ts";
 import { campaign, handleLeaderUnreachable } from "./election.ts";
 import { appendCommands, appendConfiguration, handOffLeadership } from "./leader.ts";
-import type { Leadership } from "./leadership.ts";
+import type { LeaderState } from "./leadership.ts";
 import {
   buildRaftConfiguration,
   planMembershipChange,
   validateRaftConfiguration,
 } from "./membership.ts";
-import { releaseReads } from "./read-index.ts";
+import { releaseConfirmedReads } from "./read-index.ts";
 import { broadcastHeartbeat, handlePeerUnreachable } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
-import type { CoreState } from "./state.ts";
-import { findBestSuccessor, startTransfer } from "./transfer.ts";
-import type { Entry, MembershipChange, ServerEntry } from "./types.ts";
+import type { RaftCoreState } from "./state.ts";
+import { findBestTransferTarget, startLeadershipTransfer } from "./transfer.ts";
+import type { MembershipChange, RaftConfigurationServer, RaftLogEntry } from "./types.ts";
 
 /**
  * Returns the leader state if this server can append. Otherwise emits a rejection and returns
  * `undefined`.
  */
-function requireLeadership(state: CoreState, action: string): Leadership | undefined {
+function requireLeadership(state: RaftCoreState, action: string): LeaderState | undefined {
   const { lead } = state;
   if (lead === undefined)
     refuse(state, "not-leader", `Cannot ${action}: this server is not the leader`);
@@ -30,19 +30,19 @@ function requireLeadership(state: CoreState, action: string): Leadership | undef
   return undefined;
 }
 
-function refuse(state: CoreState, code: ErrorCode, reason: string): void {
+function refuse(state: RaftCoreState, code: ErrorCode, reason: string): void {
   state.out.push({ kind: "refused", code, reason });
 }
 
-function accept(state: CoreState, first: Index): void {
+function accept(state: RaftCoreState, first: LogIndex): void {
   state.out.push({ kind: "accepted", first, last: state.log.lastIndex, term: state.term });
 }
 
 /** Appends commands to the leader's log (Raft paper §5.3). */
-export function propose(state: CoreState, commands: readonly Uint8Array[]): void {
+export function propose(state: RaftCoreState, commands: readonly Uint8Array[]): void {
   const lead = requireLeadership(state, "propose");
   if (lead === undefined) return;
-  const first = asIndex(state.log.lastIndex + 1);
+  const first = asLogIndex(state.log.lastIndex + 1);
   appendCommands(state, lead, commands);
   accept(state, first);
 }
@@ -51,7 +51,7 @@ export function propose(state: CoreState, commands: readonly Uint8Array[]): void
  * Applies a membership change. Only one change may be in progress at a time, and the leader must
  * first have committed an entry in its current term (thesis §4.1).
  */
-export function changeMembership(state: CoreState, change: MembershipChange): void {
+export function changeMembership(state: RaftCoreState, change: MembershipChange): void {
   const lead = requireLeadership(state, "change the configuration");
   if (lead === undefined) return;
   const { configs } = state;
@@ -85,7 +85,7 @@ export function changeMembership(state: CoreState, change: MembershipChange): vo
       accept(state, state.log.lastIndex);
       return;
     default:
-      unreachable(plan);
+      assertNever(plan);
   }
 }
 
@@ -93,7 +93,7 @@ export function changeMembership(state: CoreState, change: MembershipChange): vo
  * Returns whether a peer is responsive and its log lags the leader's by at most one election
  * timeout (thesis §4.2.1).
  */
-function isCaughtUp(state: CoreState, lead: Leadership, id: NodeId): boolean {
+function isCaughtUp(state: RaftCoreState, lead: LeaderState, id: NodeId): boolean {
   if (id === state.id) return true;
   const peer = lead.peers.get(id);
   if (peer === undefined || !peer.responded || peer.state !== "replicate") return false;
@@ -108,17 +108,17 @@ function isCaughtUp(state: CoreState, lead: Leadership, id: NodeId): boolean {
  * Bootstraps a new cluster by writing the first log entry. Every bootstrapped server writes an
  * identical entry.
  */
-export function bootstrap(state: CoreState, servers: readonly ServerEntry[]): void {
+export function bootstrap(state: RaftCoreState, servers: readonly RaftConfigurationServer[]): void {
   const problem = validateRaftConfiguration(servers);
   if (state.log.lastIndex > 0)
     return refuse(state, "conflict", "Cannot bootstrap: this server has a log already");
   if (problem !== undefined) return refuse(state, "bad-request", `Cannot bootstrap: ${problem}`);
   const term = asTerm(1);
   if (state.term < term) becomeFollower(state, term, undefined);
-  const entry: Entry = {
+  const entry: RaftLogEntry = {
     kind: "config",
     term,
-    index: asIndex(1),
+    index: asLogIndex(1),
     configuration: buildRaftConfiguration(servers),
   };
   state.log.append([entry]);
@@ -134,26 +134,26 @@ export function bootstrap(state: CoreState, servers: readonly ServerEntry[]): vo
  * Starts a ReadIndex request, confirming leadership with an immediate heartbeat round (thesis
  * §6.4).
  */
-export function readIndex(state: CoreState, batch: number): void {
+export function requestReadIndex(state: RaftCoreState, batch: number): void {
   const { lead } = state;
   if (lead === undefined)
     return refuse(state, "not-leader", "Cannot read: this server is not the leader");
   const begun = state.commit >= lead.termStart;
   lead.reads.add(batch, begun ? state.commit : undefined);
   if (!begun) return;
-  releaseReads(state);
+  releaseConfirmedReads(state);
   if (lead.reads.newest > 0) broadcastHeartbeat(state, lead);
 }
 
 /** Starts a leadership transfer (thesis §3.10). */
-export function transferLeadership(state: CoreState, to: NodeId | undefined): void {
+export function transferLeadership(state: RaftCoreState, to: NodeId | undefined): void {
   if (state.lead === undefined)
     refuse(state, "not-leader", "Cannot transfer leadership: this server is not the leader");
-  else startTransfer(state, state.lead, to);
+  else startLeadershipTransfer(state, state.lead, to);
 }
 
 /** Handles a refused or broken connection to a server. */
-export function handleServerUnreachable(state: CoreState, id: NodeId): void {
+export function handleServerUnreachable(state: RaftCoreState, id: NodeId): void {
   const peer = state.lead?.peers.get(id);
   if (peer !== undefined) handlePeerUnreachable(state, peer);
   handleLeaderUnreachable(state, id);
@@ -163,23 +163,23 @@ export function handleServerUnreachable(state: CoreState, id: NodeId): void {
  * Handles a local stall. A leader transfers leadership; a follower resets its election timer so
  * that it first processes queued messages.
  */
-export function handleStall(state: CoreState, what: "disk" | "loop"): void {
+export function handleStall(state: RaftCoreState, what: "disk" | "loop"): void {
   const { lead } = state;
   if (lead === undefined) {
     state.electionElapsed = 0;
     return;
   }
-  const successor = findBestSuccessor(state, lead);
+  const successor = findBestTransferTarget(state, lead);
   // If no other voter is responsive, CheckQuorum will make the leader step down.
   if (lead.transfer !== undefined || successor === undefined) return;
   // After a disk stall, transfer leadership only if the successor has persisted more of the log
   // than this server.
   if (what === "disk" && successor.match <= state.out.stable) return;
-  startTransfer(state, lead, successor.id);
+  startLeadershipTransfer(state, lead, successor.id);
 }
 
 /** Hands off leadership without waiting and halts the core permanently. */
-export function resign(state: CoreState): void {
+export function resign(state: RaftCoreState): void {
   if (state.lead !== undefined) handOffLeadership(state, state.lead);
   becomeFollower(state, state.term, undefined);
   state.halted = true;

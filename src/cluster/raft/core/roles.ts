@@ -1,12 +1,12 @@
 import { assert } from "../../../lib/util/assert.ts";
-import { asIndex, asTerm, type NodeId, type Term } from "../../../lib/util/ids.ts";
-import type { CoreState } from "./state.ts";
+import { asLogIndex, asTerm, type NodeId, type Term } from "../../../lib/util/ids.ts";
+import type { RaftCoreState } from "./state.ts";
 
-const ZERO = asIndex(0);
+const ZERO = asLogIndex(0);
 const NO_TERM = asTerm(0);
 
 /** Becomes a follower, adopting `term` if it is higher (Raft paper §5.1). */
-export function becomeFollower(state: CoreState, term: Term, leader: NodeId | undefined): void {
+export function becomeFollower(state: RaftCoreState, term: Term, leader: NodeId | undefined): void {
   if (term > state.term) {
     state.term = term;
     state.votedFor = undefined;
@@ -25,7 +25,7 @@ export function becomeFollower(state: CoreState, term: Term, leader: NodeId | un
 }
 
 /** Records contact from a leader. If its term is stale, sends a rejection and returns false. */
-export function acceptLeader(state: CoreState, from: NodeId, term: Term): boolean {
+export function acceptLeader(state: RaftCoreState, from: NodeId, term: Term): boolean {
   if (term < state.term) {
     // Reject a leader with a stale term (Raft paper §5.1). The rejection also lets this server
     // rejoin if its term increased during a partition (thesis §9.6).

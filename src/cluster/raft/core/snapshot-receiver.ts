@@ -1,13 +1,17 @@
 import type { NodeId } from "../../../lib/util/ids.ts";
 import type { SnapshotChunk } from "./messages.ts";
-import type { CoreState, ReceivingSnapshot } from "./state.ts";
+import type { IncomingSnapshot, RaftCoreState } from "./state.ts";
 import type { SnapshotMeta } from "./types.ts";
 
 /**
  * Handles a snapshot chunk (Raft paper §7). The caller must already have accepted the sender as
  * leader.
  */
-export function handleChunk(state: CoreState, from: NodeId, chunk: SnapshotChunk): void {
+export function handleSnapshotChunk(
+  state: RaftCoreState,
+  from: NodeId,
+  chunk: SnapshotChunk,
+): void {
   const { meta } = chunk;
   if (meta.index <= state.commit || state.log.termAt(meta.index) === meta.term) {
     // The local log already contains the snapshot's entries, so skip the transfer (Raft paper,
@@ -40,7 +44,7 @@ export function handleChunk(state: CoreState, from: NodeId, chunk: SnapshotChunk
 }
 
 function sameSnapshot(
-  receiving: ReceivingSnapshot | undefined,
+  receiving: IncomingSnapshot | undefined,
   from: NodeId,
   { meta, sizeBytes }: SnapshotChunk,
 ): boolean {
@@ -58,17 +62,17 @@ function sameSnapshot(
  * snapshot is being restored.
  */
 function startReceiving(
-  state: CoreState,
+  state: RaftCoreState,
   from: NodeId,
   { meta, sizeBytes, offset }: SnapshotChunk,
-): ReceivingSnapshot | undefined {
+): IncomingSnapshot | undefined {
   const { receiving } = state;
   if (offset !== 0 || receiving?.complete === true) return undefined;
   state.receiving = { from, meta, sizeBytes, accepted: 0, written: 0, complete: false };
   return state.receiving;
 }
 
-export function handleChunkWritten(state: CoreState, index: number, offset: number): void {
+export function handleChunkWritten(state: RaftCoreState, index: number, offset: number): void {
   const { receiving } = state;
   if (receiving === undefined || receiving.meta.index !== index || offset > receiving.accepted)
     return;
@@ -78,7 +82,7 @@ export function handleChunkWritten(state: CoreState, index: number, offset: numb
 
 /** Updates the log and configuration after a snapshot has been restored. */
 export function handleSnapshotInstalled(
-  state: CoreState,
+  state: RaftCoreState,
   meta: SnapshotMeta,
   sizeBytes: number,
 ): void {
@@ -99,7 +103,7 @@ export function handleSnapshotInstalled(
   }
 }
 
-export function handleInstallFailed(state: CoreState, index: number): void {
+export function handleSnapshotInstallFailed(state: RaftCoreState, index: number): void {
   const { receiving } = state;
   if (receiving === undefined || receiving.meta.index !== index) return;
   state.receiving = undefined;
@@ -112,7 +116,7 @@ export function handleInstallFailed(state: CoreState, index: number): void {
   });
 }
 
-function acknowledge(state: CoreState, to: NodeId, meta: SnapshotMeta, offset: number): void {
+function acknowledge(state: RaftCoreState, to: NodeId, meta: SnapshotMeta, offset: number): void {
   state.out.send(to, {
     kind: "snapshot-ack",
     term: state.term,

@@ -1,14 +1,14 @@
 import { assert } from "../../../lib/util/assert.ts";
-import { asIndex } from "../../../lib/util/ids.ts";
+import { asLogIndex } from "../../../lib/util/ids.ts";
 import { SNAPSHOT_CHUNK_BYTES, SNAPSHOT_WINDOW_BYTES } from "./limits.ts";
 import type { SnapshotAck } from "./messages.ts";
 import type { Progress } from "./progress.ts";
-import type { CoreState } from "./state.ts";
+import type { RaftCoreState } from "./state.ts";
 
 /**
  * Starts sending a snapshot to a peer whose missing entries have been compacted (Raft paper §7).
  */
-export function startSnapshotTransfer(state: CoreState, peer: Progress): void {
+export function startSnapshotTransfer(state: RaftCoreState, peer: Progress): void {
   const { snapshot } = state;
   assert(snapshot !== undefined, "compacted entries are covered by a snapshot");
   peer.toSnapshot({
@@ -19,11 +19,11 @@ export function startSnapshotTransfer(state: CoreState, peer: Progress): void {
     progressAt: state.ticks,
   });
   if (snapshot.sizeBytes === 0) requestOffset(state, peer);
-  else sendChunks(state, peer);
+  else sendSnapshotChunks(state, peer);
 }
 
 /** Sends chunks until the flow control window is full. */
-export function sendChunks(state: CoreState, peer: Progress): void {
+export function sendSnapshotChunks(state: RaftCoreState, peer: Progress): void {
   const { sending } = peer;
   if (sending === undefined) return;
   while (sending.sent < sending.sizeBytes && sending.sent - sending.acked < SNAPSHOT_WINDOW_BYTES) {
@@ -37,7 +37,7 @@ export function sendChunks(state: CoreState, peer: Progress): void {
  * Handles a snapshot ack. If the acknowledged offset has decreased, the peer has lost data and the
  * leader resends from that offset.
  */
-export function handleSnapshotAck(state: CoreState, peer: Progress, ack: SnapshotAck): void {
+export function handleSnapshotAck(state: RaftCoreState, peer: Progress, ack: SnapshotAck): void {
   const { sending } = peer;
   if (sending === undefined || sending.meta.index !== ack.index || ack.offset > sending.sizeBytes)
     return;
@@ -47,11 +47,11 @@ export function handleSnapshotAck(state: CoreState, peer: Progress, ack: Snapsho
   sending.progressAt = state.ticks;
   if (isSuperseded(state, peer)) startSnapshotTransfer(state, peer);
   else if (ack.failed) {
-    // The peer failed to write or restore the snapshot. Delay the retry in `retryStalledSnapshot`
-    // by an election timeout.
+    // The peer failed to write or restore the snapshot. Make `retryStalledSnapshot` wait one extra
+    // election timeout before it retries.
     sending.progressAt = state.ticks + state.timing.electionTicks;
     sending.sent = ack.offset;
-  } else sendChunks(state, peer);
+  } else sendSnapshotChunks(state, peer);
 }
 
 /**
@@ -59,7 +59,7 @@ export function handleSnapshotAck(state: CoreState, peer: Progress, ack: Snapsho
  * acknowledged every byte, there is nothing to resend, so the leader queries the peer's current
  * offset.
  */
-export function retryStalledSnapshot(state: CoreState, peer: Progress): void {
+export function retryStalledSnapshot(state: RaftCoreState, peer: Progress): void {
   const { sending } = peer;
   if (sending === undefined || state.ticks - sending.progressAt < state.timing.withholdTicks)
     return;
@@ -67,15 +67,15 @@ export function retryStalledSnapshot(state: CoreState, peer: Progress): void {
   sending.sent = sending.acked;
   if (isSuperseded(state, peer)) startSnapshotTransfer(state, peer);
   else if (sending.acked === sending.sizeBytes) requestOffset(state, peer);
-  else sendChunks(state, peer);
+  else sendSnapshotChunks(state, peer);
 }
 
 /**
- * Returns whether a transfer should restart with a newer snapshot. That is necessary only if the
- * log entries that follow the snapshot being sent have been compacted. `compactionLimit` normally
- * retains those entries, so that transfers can finish on a busy cluster.
+ * Returns whether a transfer must restart with a newer snapshot. This is the case if the log has
+ * been compacted beyond the snapshot that is being sent. `compactionLimit` normally prevents that,
+ * so that transfers can finish on a busy cluster.
  */
-function isSuperseded(state: CoreState, peer: Progress): boolean {
+function isSuperseded(state: RaftCoreState, peer: Progress): boolean {
   const { sending } = peer;
   if (sending === undefined || state.snapshot === undefined) return false;
   return (
@@ -85,22 +85,22 @@ function isSuperseded(state: CoreState, peer: Progress): boolean {
 }
 
 /** Handles a missing snapshot file by restarting with the latest snapshot. */
-export function handleSnapshotMissing(state: CoreState, peer: Progress, index: number): void {
+export function handleSnapshotMissing(state: RaftCoreState, peer: Progress, index: number): void {
   const { sending } = peer;
   if (sending === undefined || sending.meta.index !== index) return;
   if (state.snapshot !== undefined && state.snapshot.meta.index > index)
     startSnapshotTransfer(state, peer);
   else {
-    peer.toProbe(asIndex(peer.match + 1));
+    peer.toProbe(asLogIndex(peer.match + 1));
     peer.pausedAt = state.time; // Pause probing until the peer acknowledges a heartbeat.
   }
 }
 
-function requestOffset(state: CoreState, peer: Progress): void {
+function requestOffset(state: RaftCoreState, peer: Progress): void {
   if (peer.sending !== undefined) pushChunk(state, peer, peer.sending.acked, 0);
 }
 
-function pushChunk(state: CoreState, peer: Progress, offset: number, length: number): void {
+function pushChunk(state: RaftCoreState, peer: Progress, offset: number, length: number): void {
   const { sending } = peer;
   if (sending === undefined) return;
   const { meta, sizeBytes } = sending;

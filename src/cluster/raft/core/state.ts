@@ -1,12 +1,12 @@
 import { assert } from "../../../lib/util/assert.ts";
-import { asIndex, type Index, type NodeId, type Term } from "../../../lib/util/ids.ts";
-import type { Leadership } from "./leadership.ts";
-import { EntryLog } from "./log.ts";
+import { asLogIndex, type LogIndex, type NodeId, type Term } from "../../../lib/util/ids.ts";
+import type { LeaderState } from "./leadership.ts";
+import { InMemoryRaftLog } from "./log.ts";
 import { ConfigurationHistory, countVoters, isVoter } from "./membership.ts";
 import type { RaftCoreOptions, RaftTiming } from "./options.ts";
-import { Outbox } from "./outbox.ts";
-import type { Entry, HardState, Role, SnapshotMeta } from "./types.ts";
-import type { Votes } from "./votes.ts";
+import { RaftEffectBuffer } from "./outbox.ts";
+import type { HardState, RaftLogEntry, RaftRole, SnapshotMeta } from "./types.ts";
+import type { VoteTracker } from "./votes.ts";
 
 export interface StoredSnapshot {
   readonly meta: SnapshotMeta;
@@ -14,11 +14,14 @@ export interface StoredSnapshot {
 }
 
 /** An incoming snapshot. */
-export interface ReceivingSnapshot {
+export interface IncomingSnapshot {
   readonly from: NodeId;
   readonly meta: SnapshotMeta;
   readonly sizeBytes: number;
-  /** Bytes accepted in order so far. `written` counts those on disk. */
+  /**
+   * Number of contiguous bytes received so far. `written` is the number of bytes already written to
+   * disk.
+   */
   accepted: number;
   written: number;
   /** Whether all chunks were accepted and the snapshot is being written and restored. */
@@ -29,20 +32,20 @@ export interface ReceivingSnapshot {
  * State shared by all parts of the Raft core: the variables in figure 2 of the Raft paper, plus
  * tick-based timers.
  */
-export class CoreState {
+export class RaftCoreState {
   readonly id: NodeId;
   readonly timing: RaftTiming;
   readonly random: (below: number) => number;
   readonly tail: { readonly entries: number; readonly bytes: number };
-  readonly log: EntryLog;
+  readonly log: InMemoryRaftLog;
   readonly configs: ConfigurationHistory;
-  readonly out: Outbox;
+  readonly out: RaftEffectBuffer;
 
   term: Term;
   votedFor: NodeId | undefined;
-  role: Role = "follower";
+  role: RaftRole = "follower";
   leader: NodeId | undefined;
-  commit: Index;
+  commit: LogIndex;
   snapshot: StoredSnapshot | undefined;
 
   /**
@@ -65,11 +68,11 @@ export class CoreState {
   lastHeartbeatSent = -1;
 
   /** Set only on a candidate or pre-candidate. */
-  votes: Votes | undefined;
+  votes: VoteTracker | undefined;
   /** Set only on the leader. */
-  lead: Leadership | undefined;
+  lead: LeaderState | undefined;
   /** The snapshot currently being received. */
-  receiving: ReceivingSnapshot | undefined;
+  receiving: IncomingSnapshot | undefined;
   /** Set after resigning. All further events are ignored. */
   halted = false;
 
@@ -84,15 +87,15 @@ export class CoreState {
     const meta = stored.snapshot?.meta;
     const { entries } = stored;
     assert(
-      entriesConsistentWithSnapshot(entries, meta).length === entries.length,
+      dropEntriesIfSnapshotConflicts(entries, meta).length === entries.length,
       "the log fits the snapshot",
     );
-    this.log = new EntryLog(entries, meta);
+    this.log = new InMemoryRaftLog(entries, meta);
     this.configs = new ConfigurationHistory(meta, entries);
-    this.out = new Outbox(this.log.lastIndex);
+    this.out = new RaftEffectBuffer(this.log.lastIndex);
     if (meta !== undefined) this.out.stableAt(meta.index);
     this.snapshot = stored.snapshot;
-    this.commit = meta?.index ?? asIndex(0);
+    this.commit = meta?.index ?? asLogIndex(0);
     // This server may have renewed a leader's lease just before crashing. It therefore rejects vote
     // requests as if it had just heard from the leader.
     this.ticksSinceLeaderContact =
@@ -141,10 +144,10 @@ export class CoreState {
  * crash during snapshot installation can leave a log that ends before the snapshot or conflicts
  * with the snapshot.
  */
-export function entriesConsistentWithSnapshot(
-  entries: readonly Entry[],
+export function dropEntriesIfSnapshotConflicts(
+  entries: readonly RaftLogEntry[],
   snapshot: SnapshotMeta | undefined,
-): readonly Entry[] {
+): readonly RaftLogEntry[] {
   const first = entries[0];
   const last = entries[entries.length - 1];
   if (snapshot === undefined || first === undefined || last === undefined) return entries;

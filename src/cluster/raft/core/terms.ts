@@ -1,14 +1,18 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import type { NodeId } from "../../../lib/util/ids.ts";
 import { shouldIgnoreVoteRequest } from "./election.ts";
 import type { RaftMessage } from "./messages.ts";
-import type { CoreState } from "./state.ts";
+import type { RaftCoreState } from "./state.ts";
 
 /**
  * Returns whether to process a message with a higher term. Prevents removed and unknown servers
  * from disrupting the cluster (thesis §4.2.3).
  */
-export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessage): boolean {
+export function shouldAcceptHigherTerm(
+  state: RaftCoreState,
+  from: NodeId,
+  message: RaftMessage,
+): boolean {
   switch (message.kind) {
     case "vote-request":
       return !shouldIgnoreVoteRequest(state, message);
@@ -28,7 +32,7 @@ export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessag
     case "snapshot-ack":
       return state.configs.find(from) !== undefined;
     default:
-      return unreachable(message);
+      return assertNever(message);
   }
 }
 
@@ -36,7 +40,7 @@ export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessag
  * Returns whether the message's term may raise this server's term. Pre-vote requests and granted
  * pre-votes never do, because they only propose a term.
  */
-export function raisesTerm(message: RaftMessage): boolean {
+export function canMessageAdvanceTerm(message: RaftMessage): boolean {
   if (message.kind === "vote-request") return !message.pre;
   return !(message.kind === "vote-response" && message.pre && message.granted);
 }

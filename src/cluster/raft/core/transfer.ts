@@ -1,10 +1,13 @@
 import type { NodeId } from "../../../lib/util/ids.ts";
-import type { Leadership } from "./leadership.ts";
+import type { LeaderState } from "./leadership.ts";
 import type { Progress } from "./progress.ts";
-import type { CoreState } from "./state.ts";
+import type { RaftCoreState } from "./state.ts";
 
 /** Returns the recently responsive voter with the highest match index. */
-export function findBestSuccessor(state: CoreState, lead: Leadership): Progress | undefined {
+export function findBestTransferTarget(
+  state: RaftCoreState,
+  lead: LeaderState,
+): Progress | undefined {
   let best: Progress | undefined;
   for (const peer of lead.list) {
     if (
@@ -21,8 +24,12 @@ export function findBestSuccessor(state: CoreState, lead: Leadership): Progress 
 /**
  * Starts a leadership transfer. Proposals are rejected while the target catches up (thesis §3.10).
  */
-export function startTransfer(state: CoreState, lead: Leadership, to: NodeId | undefined): void {
-  const peer = to === undefined ? findBestSuccessor(state, lead) : lead.peers.get(to);
+export function startLeadershipTransfer(
+  state: RaftCoreState,
+  lead: LeaderState,
+  to: NodeId | undefined,
+): void {
+  const peer = to === undefined ? findBestTransferTarget(state, lead) : lead.peers.get(to);
   if (peer === undefined || !peer.voter) {
     const reason =
       to === undefined ? "no other voter answers" : `server "${to}" is not another voter`;
@@ -48,14 +55,14 @@ export function startTransfer(state: CoreState, lead: Leadership, to: NodeId | u
     last: state.log.lastIndex,
     term: state.term,
   });
-  checkTransfer(state, lead);
+  advanceLeadershipTransfer(state, lead);
 }
 
 /**
  * Sends TimeoutNow once the target has the whole log. Aborts the transfer after an election
  * timeout.
  */
-export function checkTransfer(state: CoreState, lead: Leadership): void {
+export function advanceLeadershipTransfer(state: RaftCoreState, lead: LeaderState): void {
   const { transfer } = lead;
   if (transfer === undefined) return;
   const peer = lead.peers.get(transfer.to);
@@ -70,7 +77,7 @@ export function checkTransfer(state: CoreState, lead: Leadership): void {
     abortTransfer(state, lead, transfer.to, "it did not take over in time");
 }
 
-function abortTransfer(state: CoreState, lead: Leadership, to: NodeId, reason: string): void {
+function abortTransfer(state: RaftCoreState, lead: LeaderState, to: NodeId, reason: string): void {
   lead.transfer = undefined;
   state.out.push({ kind: "transfer-failed", to, reason });
 }

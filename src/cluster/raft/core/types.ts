@@ -1,26 +1,29 @@
-import type { Index, NodeId, Term } from "../../../lib/util/ids.ts";
+import type { LogIndex, NodeId, Term } from "../../../lib/util/ids.ts";
 
 /** A log entry. Only `command` entries are applied to the state machine. */
-export type Entry =
+export type RaftLogEntry =
   | {
       readonly kind: "command";
       readonly term: Term;
-      readonly index: Index;
+      readonly index: LogIndex;
       readonly data: Uint8Array;
     }
-  /** Appended by a new leader, so that entries of older terms commit. Raft paper §8. */
-  | { readonly kind: "noop"; readonly term: Term; readonly index: Index }
+  /**
+   * A no-op entry. A new leader appends one in order to commit the entries of earlier terms (Raft
+   * paper §8).
+   */
+  | { readonly kind: "noop"; readonly term: Term; readonly index: LogIndex }
   /**
    * A configuration change, which takes effect as soon as it is appended to the log (thesis §4.1).
    */
   | {
       readonly kind: "config";
       readonly term: Term;
-      readonly index: Index;
-      readonly configuration: Configuration;
+      readonly index: LogIndex;
+      readonly configuration: RaftConfiguration;
     };
 
-export interface ServerEntry {
+export interface RaftConfigurationServer {
   readonly id: NodeId;
   /**
    * The last known `ip:port` of the server's RPC listener. Servers are identified by ID, never by
@@ -37,8 +40,8 @@ export interface ServerEntry {
  * The servers of a cluster, sorted by id. Changes add, remove or alter one server at a time. Thesis
  * §4.1.
  */
-export interface Configuration {
-  readonly servers: readonly ServerEntry[];
+export interface RaftConfiguration {
+  readonly servers: readonly RaftConfigurationServer[];
 }
 
 /** State that must be persisted before responding to RPCs (Raft paper, figure 2). */
@@ -49,14 +52,14 @@ export interface HardState {
 
 /** Snapshot metadata: the last included index and term, and the configuration at that index. */
 export interface SnapshotMeta {
-  readonly index: Index;
+  readonly index: LogIndex;
   readonly term: Term;
-  readonly configuration: Configuration;
+  readonly configuration: RaftConfiguration;
   /** Index of the entry that introduced `configuration`. */
-  readonly configurationIndex: Index;
+  readonly configurationIndex: LogIndex;
 }
 
-export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
+export type RaftRole = "follower" | "pre-candidate" | "candidate" | "leader";
 
 /** A single-server membership change. Only one may be in progress (thesis §4.1). */
 export type MembershipChange =

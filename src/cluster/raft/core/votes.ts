@@ -1,10 +1,10 @@
 import type { NodeId } from "../../../lib/util/ids.ts";
 import { countVoters, isVoter } from "./membership.ts";
 import { tallyVotes, type VoteResult } from "./quorum.ts";
-import type { Configuration } from "./types.ts";
+import type { RaftConfiguration } from "./types.ts";
 
 /** The votes received in one election round (Raft paper §5.2). */
-export class Votes {
+export class VoteTracker {
   readonly #granted = new Set<NodeId>();
   readonly #refused = new Set<NodeId>();
   /**
@@ -22,7 +22,7 @@ export class Votes {
   }
 
   /** Returns the election result, counting only voters in `configuration`. */
-  tally(configuration: Configuration): VoteResult {
+  tally(configuration: RaftConfiguration): VoteResult {
     return tallyVotes(
       countVoters(configuration),
       count(this.#granted, configuration),
@@ -31,7 +31,7 @@ export class Votes {
   }
 }
 
-function count(ids: ReadonlySet<NodeId>, configuration: Configuration): number {
+function count(ids: ReadonlySet<NodeId>, configuration: RaftConfiguration): number {
   let votes = 0;
   for (const id of ids) if (isVoter(configuration, id)) votes++;
   return votes;

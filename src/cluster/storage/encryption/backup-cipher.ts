@@ -3,9 +3,9 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import type { MasterKey } from "./master-key.ts";
 import { unwrapKey, wrapKey } from "./stored-keys.ts";
 
-// An encrypted backup is a magic string, a random file key wrapped with the master key, the archive
-// in AES-256-GCM, and the authentication tag. It does not depend on the data directory's keys, so
-// the master key alone opens it on any machine.
+// An encrypted backup has four parts: a magic string, a random file key wrapped with the master
+// key, the archive encrypted with AES-256-GCM, and the authentication tag. Only the master key is
+// needed to decrypt a backup, so it can be restored on any machine.
 const MAGIC = Buffer.from("KVORUM-BACKUP-1\n");
 const KEY_BYTES = 32;
 const TAG_BYTES = 16;
@@ -13,8 +13,8 @@ const TAG_BYTES = 16;
 const NONCE = Buffer.alloc(12);
 const HEADER_BYTES = MAGIC.length + NONCE.length + KEY_BYTES + TAG_BYTES;
 /**
- * The key number under which a backup's file key is wrapped. Data keys are numbered from 1, so a
- * file key cannot be mistaken for a data key.
+ * The key number used when wrapping a backup's file key. Data keys are numbered from 1, so using 0
+ * ensures that a file key cannot be mistaken for a data key.
  */
 const FILE_KEY_NUMBER = 0;
 
@@ -25,8 +25,8 @@ export async function* encryptBackup(
   const key = randomBytes(KEY_BYTES);
   const cipher = createCipheriv("aes-256-gcm", key, NONCE);
   let header = Buffer.concat([MAGIC, wrapKey(master, FILE_KEY_NUMBER, key)]);
-  // Yield the header together with the first chunk. If the header were yielded before the loop, a
-  // caller that stopped early would leave `chunks` open.
+  // Yield the header inside the loop, together with the first chunk. If the caller stopped
+  // iterating before the loop had started, the `chunks` iterator would never be closed.
   for await (const chunk of chunks) {
     yield Buffer.concat([header, cipher.update(chunk)]);
     header = Buffer.alloc(0);

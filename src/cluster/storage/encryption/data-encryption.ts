@@ -1,32 +1,32 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import type { Files, Logger, Platform } from "../../../lib/platform/index.ts";
+import type { FileSystem, Logger, Platform } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { DeferredChanges } from "../deferred-changes.ts";
-import { FormatFile } from "../format.ts";
+import { FormatVersionFile } from "../format.ts";
 import {
   containsEncryptedRecord,
-  DataKeys,
-  FILE_HEADER_BYTES,
-  readKeyNumber,
+  DataKeyring,
+  ENCRYPTED_FILE_HEADER_BYTES,
+  readEncryptionKeyId,
 } from "./data-keys.ts";
-import { EncryptedFiles } from "./encrypted-files.ts";
+import { EncryptedFileSystem } from "./encrypted-files.ts";
 import { isAgentFile, isQuarantinedFile, listEncryptableFiles } from "./layout.ts";
 import { type MasterKey, parseMasterKey, readMasterKeys } from "./master-key.ts";
 import {
   type KeyProtection,
-  readStoredKeys,
-  type StoredKeys,
+  readWrappedDataKeys,
   unwrapKey,
+  type WrappedDataKeys,
   wrapKey,
-  writeStoredKeys,
+  writeWrappedDataKeys,
 } from "./stored-keys.ts";
 
 export interface DataEncryptionOptions {
   readonly platform: Pick<Platform, "files" | "log">;
   /** The data directory. */
-  readonly folder: string;
+  readonly directory: string;
   /** The `data_key_file` setting, or empty if there is none. */
   readonly keyFile: string;
   /** If true, the key file is used only for decryption and no keys are changed. */
@@ -45,16 +45,16 @@ export interface EncryptedLog {
  */
 export class DataEncryption {
   /** A file system wrapper that encrypts the files in the data directory. */
-  readonly files: Files;
-  readonly format: FormatFile;
-  readonly keys = new DataKeys();
-  /** Changes to the data directory that wait for a successful start. */
+  readonly files: FileSystem;
+  readonly format: FormatVersionFile;
+  readonly keys = new DataKeyring();
+  /** Changes to the data directory that are deferred until the agent has started successfully. */
   readonly changes = new DeferredChanges();
   readonly #options: DataEncryptionOptions;
   readonly #logger: Logger;
-  readonly #encryptedFiles: EncryptedFiles;
+  readonly #encryptedFiles: EncryptedFileSystem;
   /** The contents of `encryption.json`. */
-  #stored: StoredKeys | undefined;
+  #stored: WrappedDataKeys | undefined;
   /** The unwrapped data keys, or `undefined` while locked. */
   #plain: ReadonlyMap<number, Buffer> | undefined;
   #master: MasterKey | undefined;
@@ -65,14 +65,14 @@ export class DataEncryption {
   #queue: Promise<void> = Promise.resolve();
   #changed: () => void = () => undefined;
 
-  private constructor(options: DataEncryptionOptions, stored: StoredKeys | undefined) {
+  private constructor(options: DataEncryptionOptions, stored: WrappedDataKeys | undefined) {
     this.#options = options;
     this.#logger = options.platform.log.logger.named("storage");
-    this.format = new FormatFile(options.platform.files, options.folder);
-    const { folder, platform } = options;
-    this.#encryptedFiles = new EncryptedFiles({
+    this.format = new FormatVersionFile(options.platform.files, options.directory);
+    const { directory, platform } = options;
+    this.#encryptedFiles = new EncryptedFileSystem({
       files: platform.files,
-      folder,
+      directory,
       keys: this.keys,
       format: this.format,
       logger: this.#logger,
@@ -86,11 +86,11 @@ export class DataEncryption {
    * `config` if the key file is missing or wrong, or with `corrupt`.
    */
   static async open(options: DataEncryptionOptions): Promise<DataEncryption> {
-    const { platform, folder, keyFile } = options;
-    const stored = await readStoredKeys(platform.files, folder);
+    const { platform, directory, keyFile } = options;
+    const stored = await readWrappedDataKeys(platform.files, directory);
     const encryption = new DataEncryption(options, stored);
     if (stored === undefined && (await encryption.format.read())?.encrypted === true)
-      await checkNothingEncrypted(platform.files, folder);
+      await checkNothingEncrypted(platform.files, directory);
     const masters = keyFile === "" ? [] : await readMasterKeys(platform.files, keyFile);
     encryption.#configured = masters[0];
     if (stored === undefined) encryption.#plain = new Map();
@@ -102,7 +102,7 @@ export class DataEncryption {
       const missing = `it is encrypted. Set data_key_file to the file with its key`;
       throw new KvorumError(
         "config",
-        `Cannot open data directory "${folder}": ${keyFile === "" ? missing : `no key in "${keyFile}" fits it`}`,
+        `Cannot open data directory "${directory}": ${keyFile === "" ? missing : `no key in "${keyFile}" fits it`}`,
       );
     }
     return encryption;
@@ -151,15 +151,16 @@ export class DataEncryption {
   }
 
   /**
-   * Enables key rotation and background re-encryption until the returned handle is disposed. This
-   * work is deferred until the agent has started, except that a new directory is encrypted before
-   * its first write. Rejects with `config` if the directory has not been unlocked.
+   * Starts key rotation and background re-encryption, which run until the returned handle is
+   * disposed. For an existing data directory, they begin after the agent has started. A new
+   * directory is encrypted before its first write. Rejects with `config` if the directory has not
+   * been unlocked.
    */
   async own({ isNew = false }: { readonly isNew?: boolean } = {}): Promise<AsyncDisposable> {
     if (this.locked)
       throw new KvorumError(
         "config",
-        `Cannot open data directory "${this.#options.folder}": it is locked. Use \`kvorum swarm unlock\``,
+        `Cannot open data directory "${this.#options.directory}": it is locked. Use \`kvorum swarm unlock\``,
       );
     const ending = new AbortController();
     let working: Promise<void> | undefined;
@@ -195,7 +196,7 @@ export class DataEncryption {
   /** Deletes the encrypted files and the keys. */
   async discardEncryptedData(): Promise<void> {
     await this.#encryptedFiles.removeEncrypted();
-    await writeStoredKeys(this.#options.platform.files, this.#options.folder, undefined);
+    await writeWrappedDataKeys(this.#options.platform.files, this.#options.directory, undefined);
     await this.format.update({ encrypted: false });
     this.#stored = undefined;
     this.#master = undefined;
@@ -247,7 +248,7 @@ export class DataEncryption {
           ? "Writing the data directory as plain text"
           : "Encrypting the data directory with a new key",
         {
-          folder: this.#options.folder,
+          directory: this.#options.directory,
         },
       );
       this.#changed();
@@ -262,7 +263,7 @@ export class DataEncryption {
    */
   async #store(plain: ReadonlyMap<number, Buffer>, by: Protection): Promise<void> {
     const { holder, master, complete } = by;
-    const { folder } = this.#options;
+    const { directory } = this.#options;
     const { files } = this.#options.platform;
     const current = master === undefined ? 0 : Math.max(...plain.keys());
     const isPlain = current === 0 && plain.size === 0;
@@ -274,7 +275,7 @@ export class DataEncryption {
     );
     if (this.#stored === undefined) await this.format.update({ encrypted: true });
     const stored = isPlain ? undefined : { holder, current, complete, keys: wrapped };
-    await writeStoredKeys(files, folder, stored);
+    await writeWrappedDataKeys(files, directory, stored);
     if (isPlain) await this.format.update({ encrypted: false });
     this.#stored = stored;
     this.#plain = plain;
@@ -289,7 +290,8 @@ export class DataEncryption {
       });
       try {
         if (this.#stored?.complete === false) await this.#reencrypt(signal);
-        // Earlier versions left some kinds of files unencrypted.
+        // Check the files once at startup, because earlier Kvorum versions did not encrypt every
+        // kind of file.
         else if (isFirst && this.#stored !== undefined)
           await this.#encryptedFiles.reencrypt(signal);
       } catch (error) {
@@ -306,16 +308,16 @@ export class DataEncryption {
 
   /** Re-encrypts everything with the current key, then drops the old keys. */
   async #reencrypt(signal: AbortSignal): Promise<void> {
-    const { folder, platform } = this.#options;
+    const { directory, platform } = this.#options;
     const { current } = this.keys;
     const initialKeys = this.#stored;
     await this.#encryptedFiles.reencrypt(signal);
     if (this.#log !== undefined) await this.#log.reencrypt(signal);
     // the log has not been loaded yet
-    else if ((await platform.files.list(join(folder, "raft", "log"))).length > 0) return;
+    else if ((await platform.files.list(join(directory, "raft", "log"))).length > 0) return;
     const done = this.#queue.then(async () => {
-      // Detect a key change by object identity. Comparing key numbers would miss a switch from
-      // plaintext (number 0) to a key and back.
+      // Compare the key sets by object identity to detect a change. The key number alone is not
+      // enough, because it is 0 again after encryption has been turned on and then off.
       if (signal.aborted || this.#stored !== initialKeys) return;
       const key = this.#plain?.get(current);
       await this.#store(new Map(key === undefined ? [] : [[current, key]]), {
@@ -327,7 +329,7 @@ export class DataEncryption {
         current === 0
           ? "The data directory is plain text again"
           : "The data directory is encrypted",
-        { folder },
+        { directory },
       );
     });
     this.#queue = done.catch(() => undefined); // the caller receives the error
@@ -350,7 +352,7 @@ function isSameKey(a: MasterKey | undefined, b: MasterKey | undefined): boolean 
  * inspects the data itself, because a crash can leave the `encrypted` flag in `format.json` out of
  * sync with `encryption.json`.
  */
-async function checkNothingEncrypted(files: Files, dataDir: string): Promise<void> {
+async function checkNothingEncrypted(files: FileSystem, dataDir: string): Promise<void> {
   const encrypted = await findEncryptedFile(files, dataDir);
   if (encrypted === undefined) return;
   throw new KvorumError(
@@ -360,12 +362,14 @@ async function checkNothingEncrypted(files: Files, dataDir: string): Promise<voi
   );
 }
 
-async function findEncryptedFile(files: Files, dataDir: string): Promise<string | undefined> {
+async function findEncryptedFile(files: FileSystem, dataDir: string): Promise<string | undefined> {
   for (const name of await listEncryptableFiles(dataDir)) {
     if (
       isAgentFile(name) &&
       !isQuarantinedFile(name) &&
-      readKeyNumber(await files.readAt(join(dataDir, name), 0, FILE_HEADER_BYTES)) !== 0
+      readEncryptionKeyId(
+        await files.readAt(join(dataDir, name), 0, ENCRYPTED_FILE_HEADER_BYTES),
+      ) !== 0
     )
       return name;
   }

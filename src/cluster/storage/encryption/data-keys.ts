@@ -12,7 +12,7 @@ import { assert } from "../../../lib/util/assert.ts";
  * Record: ff "KV1" | key number u32 | salt (16 bytes) | counter u48 | ciphertext | tag (16 bytes)
  *
  * File: ff "KV2" | key number u32 | salt (16 bytes) | blocks, each ciphertext and tag. Only the
- * last block is shorter than `FILE_BLOCK_BYTES`.
+ * last block is shorter than `PLAINTEXT_BLOCK_BYTES`.
  *
  * The cipher is AES-256-GCM, with a key derived from the data key and the salt (HKDF, RFC 5869).
  * Each process and each file gets a random salt and a counter that starts at 0, so a nonce is never
@@ -27,9 +27,9 @@ const TAG_BYTES = 16;
 const NONCE_BYTES = 12;
 const COUNTER_OFFSET = 24;
 const RECORD_HEADER_BYTES = 30;
-export const FILE_HEADER_BYTES = 24;
-export const FILE_BLOCK_BYTES = 64 * 1024;
-export const STORED_BLOCK_BYTES = FILE_BLOCK_BYTES + TAG_BYTES;
+export const ENCRYPTED_FILE_HEADER_BYTES = 24;
+export const PLAINTEXT_BLOCK_BYTES = 64 * 1024;
+export const CIPHERTEXT_BLOCK_BYTES = PLAINTEXT_BLOCK_BYTES + TAG_BYTES;
 /**
  * Maximum number of cached derived keys. Reading the log requires one derived key for each process
  * run that wrote to the log.
@@ -37,21 +37,21 @@ export const STORED_BLOCK_BYTES = FILE_BLOCK_BYTES + TAG_BYTES;
 const MAX_DERIVED_KEYS = 256;
 
 /** Returns the number of the key that encrypted the bytes, or 0 for plaintext. */
-export function readKeyNumber(bytes: Uint8Array): number {
+export function readEncryptionKeyId(bytes: Uint8Array): number {
   const start = Buffer.from(
     bytes.buffer,
     bytes.byteOffset,
-    Math.min(bytes.length, FILE_HEADER_BYTES),
+    Math.min(bytes.length, ENCRYPTED_FILE_HEADER_BYTES),
   );
   const isEncrypted =
-    start.length === FILE_HEADER_BYTES &&
+    start.length === ENCRYPTED_FILE_HEADER_BYTES &&
     (start.subarray(0, 4).equals(RECORD_MAGIC) || start.subarray(0, 4).equals(FILE_MAGIC));
   return isEncrypted ? start.readUInt32BE(4) : 0;
 }
 
 /**
- * Returns whether the bytes contain the start of an encrypted record, which is the record marker
- * followed by the two zero high bytes of a key number.
+ * Returns whether the bytes contain the header of an encrypted record. Searches for the magic bytes
+ * followed by two zero bytes, which are the high bytes of the key number.
  */
 export function containsEncryptedRecord(bytes: Buffer): boolean {
   return bytes.includes(Buffer.concat([RECORD_MAGIC, Buffer.alloc(2)]));
@@ -59,12 +59,15 @@ export function containsEncryptedRecord(bytes: Buffer): boolean {
 
 /** Returns the plaintext size of an encrypted file of this size. */
 export function getPlaintextSize(storedBytes: number): number {
-  const body = storedBytes - FILE_HEADER_BYTES;
-  return Math.max(0, body - TAG_BYTES * (1 + Math.floor((body - TAG_BYTES) / STORED_BLOCK_BYTES)));
+  const body = storedBytes - ENCRYPTED_FILE_HEADER_BYTES;
+  return Math.max(
+    0,
+    body - TAG_BYTES * (1 + Math.floor((body - TAG_BYTES) / CIPHERTEXT_BLOCK_BYTES)),
+  );
 }
 
 /** Encrypts and decrypts records and files with a set of numbered data keys. */
-export class DataKeys {
+export class DataKeyring {
   #keys: ReadonlyMap<number, Buffer> = new Map();
   readonly #derived = new Map<string, KeyObject>();
   #writing:
@@ -102,7 +105,7 @@ export class DataKeys {
     sealed.set(header, 0);
     const count = this.#count++;
     sealed.writeUIntBE(count, COUNTER_OFFSET, 6);
-    encrypt(key, { count, place: location, into: sealed.subarray(RECORD_HEADER_BYTES) }, bytes);
+    encrypt(key, { count, location, into: sealed.subarray(RECORD_HEADER_BYTES) }, bytes);
     return sealed;
   }
 
@@ -111,14 +114,15 @@ export class DataKeys {
    * modified, belongs to another location or needs an unknown key.
    */
   open(location: string, bytes: Buffer): Buffer | undefined {
-    if (readKeyNumber(bytes) === 0 || !bytes.subarray(0, 4).equals(RECORD_MAGIC)) return bytes;
+    if (readEncryptionKeyId(bytes) === 0 || !bytes.subarray(0, 4).equals(RECORD_MAGIC))
+      return bytes;
     if (bytes.length < RECORD_HEADER_BYTES + TAG_BYTES) return undefined;
     const key = this.#derive(bytes);
     return (
       key &&
       decrypt(
         key,
-        { count: bytes.readUIntBE(COUNTER_OFFSET, 6), place: location },
+        { count: bytes.readUIntBE(COUNTER_OFFSET, 6), location },
         bytes.subarray(RECORD_HEADER_BYTES),
       )
     );
@@ -136,7 +140,7 @@ export class DataKeys {
     let count = 0;
     const seal = (location: string, bytes: Uint8Array): Buffer => {
       const into = Buffer.allocUnsafe(bytes.length + TAG_BYTES);
-      encrypt(key, { count: count++, place: location, into }, bytes);
+      encrypt(key, { count: count++, location, into }, bytes);
       return into;
     };
     return { header, seal };
@@ -148,16 +152,16 @@ export class DataKeys {
    */
   openBlock(
     header: Buffer,
-    at: { readonly place: string; readonly number: number },
+    at: { readonly location: string; readonly number: number },
     stored: Buffer,
   ): Buffer | undefined {
     const key = this.#derive(header);
-    return key && decrypt(key, { count: at.number, place: at.place }, stored);
+    return key && decrypt(key, { count: at.number, location: at.location }, stored);
   }
 
   /** Derives the key for a header, or returns `undefined` if its data key is unknown. */
   #derive(header: Buffer): KeyObject | undefined {
-    const id = header.toString("latin1", 0, FILE_HEADER_BYTES);
+    const id = header.toString("latin1", 0, ENCRYPTED_FILE_HEADER_BYTES);
     const cached = this.#derived.get(id);
     if (cached !== undefined) return cached;
     const secret = this.#keys.get(header.readUInt32BE(4));
@@ -175,7 +179,7 @@ export class DataKeys {
 
 interface CipherPosition {
   readonly count: number;
-  readonly place: string;
+  readonly location: string;
 }
 
 function buildHeader(magic: Buffer, number: number): Buffer {
@@ -192,7 +196,7 @@ function buildNonce(count: number): Buffer {
 
 function encrypt(
   key: KeyObject,
-  { count, place: location, into }: CipherPosition & { readonly into: Buffer },
+  { count, location, into }: CipherPosition & { readonly into: Buffer },
   bytes: Uint8Array,
 ): void {
   const cipher = createCipheriv("aes-256-gcm", key, buildNonce(count));
@@ -204,7 +208,7 @@ function encrypt(
 
 function decrypt(
   key: KeyObject,
-  { count, place: location }: CipherPosition,
+  { count, location }: CipherPosition,
   stored: Buffer,
 ): Buffer | undefined {
   if (stored.length < TAG_BYTES) return undefined;

@@ -1,14 +1,14 @@
 import { isAbsolute, join, relative } from "node:path";
-import type { Files, FileWriter, Logger } from "../../../lib/platform/index.ts";
+import type { FileSystem, FileWriter, Logger } from "../../../lib/platform/index.ts";
 import { CorruptError } from "../errors.ts";
-import type { FormatFile } from "../format.ts";
+import type { FormatVersionFile } from "../format.ts";
 import {
-  type DataKeys,
-  FILE_BLOCK_BYTES,
-  FILE_HEADER_BYTES,
+  CIPHERTEXT_BLOCK_BYTES,
+  type DataKeyring,
+  ENCRYPTED_FILE_HEADER_BYTES,
   getPlaintextSize,
-  readKeyNumber,
-  STORED_BLOCK_BYTES,
+  PLAINTEXT_BLOCK_BYTES,
+  readEncryptionKeyId,
 } from "./data-keys.ts";
 import { CloseNotifyingWriter, EncryptingWriter } from "./encrypting-writer.ts";
 import {
@@ -22,16 +22,16 @@ import {
 
 const SNAPSHOTS = "raft/snapshots";
 /**
- * The setting that selects data format 3. This is the first format in which any file may be
- * encrypted.
+ * Passing this value to `FormatVersionFile` raises the data directory to format 3, the first format that
+ * allows every kind of file to be encrypted.
  */
 const ALL_FILES_FORMAT = { logVersion: 2 };
 
-export interface EncryptedFilesOptions {
-  readonly files: Files;
-  readonly folder: string;
-  readonly keys: DataKeys;
-  readonly format: FormatFile;
+export interface EncryptedFileSystemOptions {
+  readonly files: FileSystem;
+  readonly directory: string;
+  readonly keys: DataKeyring;
+  readonly format: FormatVersionFile;
   readonly logger: Logger;
 }
 
@@ -45,11 +45,11 @@ interface OpenFile {
  * A file system wrapper that encrypts everything in the data directory unless `layout.ts` exempts
  * it. Plaintext files remain readable.
  */
-export class EncryptedFiles implements Files {
-  readonly #files: Files;
+export class EncryptedFileSystem implements FileSystem {
+  readonly #files: FileSystem;
   readonly #dataDir: string;
-  readonly #keys: DataKeys;
-  readonly #format: FormatFile;
+  readonly #keys: DataKeyring;
+  readonly #format: FormatVersionFile;
   readonly #logger: Logger;
   readonly #open = new Set<OpenFile>();
   /**
@@ -58,14 +58,14 @@ export class EncryptedFiles implements Files {
    */
   readonly #queues = { snapshots: Promise.resolve(), others: Promise.resolve() };
   /**
-   * Settles when the most recently re-encrypted file has replaced its original. Each replacement
-   * creates a new promise.
+   * Settles when the latest re-encrypted copy of a file has replaced the original. Each replacement
+   * creates a new promise, so readers can detect a concurrent replacement.
    */
   #lastSwap: Promise<unknown> = Promise.resolve();
 
-  constructor({ files, folder, keys, format, logger }: EncryptedFilesOptions) {
+  constructor({ files, directory, keys, format, logger }: EncryptedFileSystemOptions) {
     this.#files = files;
-    this.#dataDir = folder;
+    this.#dataDir = directory;
     this.#keys = keys;
     this.#format = format;
     this.#logger = logger;
@@ -74,13 +74,13 @@ export class EncryptedFiles implements Files {
   read(path: string): Promise<Buffer | undefined> {
     return this.#readOneVersion(async () => {
       const stored = await this.#files.read(path);
-      if (stored === undefined || !this.#isSecret(path) || readKeyNumber(stored) === 0)
+      if (stored === undefined || !this.#isSecret(path) || readEncryptionKeyId(stored) === 0)
         return stored;
-      const header = stored.subarray(0, FILE_HEADER_BYTES);
+      const header = stored.subarray(0, ENCRYPTED_FILE_HEADER_BYTES);
       return this.#decrypt(
         path,
         { header, storedBytes: stored.length, from: 0 },
-        stored.subarray(FILE_HEADER_BYTES),
+        stored.subarray(ENCRYPTED_FILE_HEADER_BYTES),
       );
     });
   }
@@ -90,15 +90,15 @@ export class EncryptedFiles implements Files {
       const header = await this.#readHeader(path);
       if (header === undefined) return this.#files.readAt(path, offset, length);
       const storedBytes = (await this.#files.size(path)) ?? 0;
-      const first = Math.floor(offset / FILE_BLOCK_BYTES);
-      const blocks = Math.ceil((offset + length) / FILE_BLOCK_BYTES) - first;
+      const first = Math.floor(offset / PLAINTEXT_BLOCK_BYTES);
+      const blocks = Math.ceil((offset + length) / PLAINTEXT_BLOCK_BYTES) - first;
       const stored = await this.#files.readAt(
         path,
-        FILE_HEADER_BYTES + first * STORED_BLOCK_BYTES,
-        blocks * STORED_BLOCK_BYTES,
+        ENCRYPTED_FILE_HEADER_BYTES + first * CIPHERTEXT_BLOCK_BYTES,
+        blocks * CIPHERTEXT_BLOCK_BYTES,
       );
       const plain = this.#decrypt(path, { header, storedBytes, from: first }, stored);
-      const start = offset - first * FILE_BLOCK_BYTES;
+      const start = offset - first * PLAINTEXT_BLOCK_BYTES;
       return plain.subarray(start, start + length);
     });
   }
@@ -178,14 +178,15 @@ export class EncryptedFiles implements Files {
   async removeEncrypted(): Promise<void> {
     for (const name of (await listEncryptableFiles(this.#dataDir)).filter(isAgentFile)) {
       const path = join(this.#dataDir, name);
-      if (readKeyNumber(await this.#files.readAt(path, 0, FILE_HEADER_BYTES)) !== 0)
+      if (readEncryptionKeyId(await this.#files.readAt(path, 0, ENCRYPTED_FILE_HEADER_BYTES)) !== 0)
         await this.remove(path);
     }
   }
 
   /**
-   * Repeats a read that overlapped the swap of a re-encrypted file. A read opens the file several
-   * times, and must not combine the header of one version with the content of another.
+   * Runs `read`, and retries it if re-encryption replaced a file in the meantime. A read opens the
+   * file several times, so it could otherwise combine the old file's header with the new file's
+   * content.
    */
   async #readOneVersion<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
@@ -241,7 +242,9 @@ export class EncryptedFiles implements Files {
   async #findKeyNumber(name: string): Promise<number | undefined> {
     const path = join(this.#dataDir, name);
     try {
-      const keyNumber = readKeyNumber(await this.#files.readAt(path, 0, FILE_HEADER_BYTES));
+      const keyNumber = readEncryptionKeyId(
+        await this.#files.readAt(path, 0, ENCRYPTED_FILE_HEADER_BYTES),
+      );
       return keyNumber !== 0 || isAgentFile(name) ? keyNumber : undefined;
     } catch (error) {
       if (isAgentFile(name) && (await this.#files.size(path)) !== undefined) throw error;
@@ -254,8 +257,8 @@ export class EncryptedFiles implements Files {
     const temporary = `${path}.new`;
     const writer = await this.#newFile(temporary, path);
     try {
-      for (let at = 0; at < sizeBytes; at += 4 * FILE_BLOCK_BYTES)
-        await writer.write(await this.readAt(path, at, 4 * FILE_BLOCK_BYTES));
+      for (let at = 0; at < sizeBytes; at += 4 * PLAINTEXT_BLOCK_BYTES)
+        await writer.write(await this.readAt(path, at, 4 * PLAINTEXT_BLOCK_BYTES));
       await writer.sync();
     } finally {
       await writer.close();
@@ -292,8 +295,8 @@ export class EncryptedFiles implements Files {
 
   async #readHeader(path: string): Promise<Buffer | undefined> {
     if (this.#keys.isEmpty || !this.#isSecret(path)) return undefined;
-    const header = await this.#files.readAt(path, 0, FILE_HEADER_BYTES);
-    return readKeyNumber(header) === 0 ? undefined : header;
+    const header = await this.#files.readAt(path, 0, ENCRYPTED_FILE_HEADER_BYTES);
+    return readEncryptionKeyId(header) === 0 ? undefined : header;
   }
 
   #encrypt(path: string, content: Uint8Array): Uint8Array {
@@ -301,9 +304,9 @@ export class EncryptedFiles implements Files {
     if (file === undefined) return content;
     const parts = [file.header];
     let at = 0;
-    for (; content.length - at >= FILE_BLOCK_BYTES; at += FILE_BLOCK_BYTES)
+    for (; content.length - at >= PLAINTEXT_BLOCK_BYTES; at += PLAINTEXT_BLOCK_BYTES)
       parts.push(
-        file.seal(this.#getLocation(path, false), content.subarray(at, at + FILE_BLOCK_BYTES)),
+        file.seal(this.#getLocation(path, false), content.subarray(at, at + PLAINTEXT_BLOCK_BYTES)),
       );
     parts.push(file.seal(this.#getLocation(path, true), content.subarray(at)));
     return Buffer.concat(parts);
@@ -320,12 +323,14 @@ export class EncryptedFiles implements Files {
     stored: Buffer,
   ): Buffer {
     const parts: Buffer[] = [];
-    for (let at = 0, number = from; at < stored.length; at += STORED_BLOCK_BYTES, number++) {
-      const block = stored.subarray(at, at + STORED_BLOCK_BYTES);
-      const isLast = FILE_HEADER_BYTES + number * STORED_BLOCK_BYTES + block.length === storedBytes;
+    for (let at = 0, number = from; at < stored.length; at += CIPHERTEXT_BLOCK_BYTES, number++) {
+      const block = stored.subarray(at, at + CIPHERTEXT_BLOCK_BYTES);
+      const isLast =
+        ENCRYPTED_FILE_HEADER_BYTES + number * CIPHERTEXT_BLOCK_BYTES + block.length ===
+        storedBytes;
       const plain = this.#keys.openBlock(
         header,
-        { place: this.#getLocation(path, isLast), number },
+        { location: this.#getLocation(path, isLast), number },
         block,
       );
       if (plain === undefined)
@@ -343,8 +348,9 @@ export class EncryptedFiles implements Files {
   }
 
   /**
-   * Returns a block's authenticated location. Strips the `tmp-` prefix of a snapshot directory that
-   * is still being written.
+   * Returns the location string used as additional authenticated data for a block. The `tmp-`
+   * prefix of an unfinished snapshot directory is removed, so that the string stays valid after the
+   * rename.
    */
   #getLocation(path: string, isLast: boolean): string {
     return `${this.#toRelativeName(path).replace("/tmp-", "/")}${isLast ? " end" : ""}`;

@@ -1,5 +1,5 @@
 import type { FileWriter } from "../../../lib/platform/index.ts";
-import { FILE_BLOCK_BYTES } from "./data-keys.ts";
+import { PLAINTEXT_BLOCK_BYTES } from "./data-keys.ts";
 
 /**
  * Encrypts a file block by block. The final block is written on close, and synced if `sync` was
@@ -21,8 +21,8 @@ export class EncryptingWriter implements FileWriter {
     const all = Buffer.concat([this.#pending, bytes]);
     const parts: Buffer[] = [];
     let at = 0;
-    for (; all.length - at >= FILE_BLOCK_BYTES; at += FILE_BLOCK_BYTES)
-      parts.push(this.#seal(all.subarray(at, at + FILE_BLOCK_BYTES), false));
+    for (; all.length - at >= PLAINTEXT_BLOCK_BYTES; at += PLAINTEXT_BLOCK_BYTES)
+      parts.push(this.#seal(all.subarray(at, at + PLAINTEXT_BLOCK_BYTES), false));
     this.#pending = all.subarray(at);
     if (parts.length > 0) await this.#writer.write(Buffer.concat(parts));
   }

@@ -23,8 +23,8 @@ const NEVER_ENCRYPTED: readonly RegExp[] = [
 ];
 
 /**
- * Operators keep their own files in the data directory too, such as logs, certificates or the key
- * file. An existing plaintext file is therefore encrypted in place only if it matches this pattern.
+ * Matches the files that the agent creates. Only these are encrypted in place, because operators
+ * may also keep their own files in the data directory, such as logs, certificates or the key file.
  */
 const AGENT_FILE =
   /^(?:(?:raft|serf|services|checks|watches)\/|(?:acl-tokens\.json|auto-config\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})(?:\.tmp|\.new)?$)/;

@@ -1,5 +1,5 @@
 import { createSecretKey, type KeyObject } from "node:crypto";
-import type { Files } from "../../../lib/platform/index.ts";
+import type { FileSystem } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { decodeAsciiText } from "../../../lib/util/text-file.ts";
 
@@ -23,7 +23,7 @@ export function parseMasterKey(text: string): MasterKey | undefined {
  * for decryption. Rejects with `config`; errors never include the file's contents.
  */
 export async function readMasterKeys(
-  files: Pick<Files, "read">,
+  files: Pick<FileSystem, "read">,
   path: string,
 ): Promise<readonly MasterKey[]> {
   const content = await files.read(path);

@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { join } from "node:path";
-import type { Files } from "../../../lib/platform/index.ts";
+import type { FileSystem } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
 import type { MasterKey } from "./master-key.ts";
@@ -12,7 +12,7 @@ import type { MasterKey } from "./master-key.ts";
 export type KeyProtection = "key-file" | "unlock-key" | "anybody";
 
 /** The contents of `encryption.json`: the data keys, each wrapped with the master key. */
-export interface StoredKeys {
+export interface WrappedDataKeys {
   readonly holder: KeyProtection;
   /** The number of the key for new data, or 0 for plaintext. */
   readonly current: number;
@@ -33,10 +33,10 @@ const TAG_BYTES = 16;
  * Reads the stored keys, or returns `undefined` if the directory is not encrypted. Rejects with
  * `corrupt`.
  */
-export async function readStoredKeys(
-  files: Files,
+export async function readWrappedDataKeys(
+  files: FileSystem,
   dataDir: string,
-): Promise<StoredKeys | undefined> {
+): Promise<WrappedDataKeys | undefined> {
   const path = join(dataDir, FILE);
   const content = await files.read(path);
   if (content === undefined) return undefined;
@@ -48,10 +48,10 @@ export async function readStoredKeys(
 }
 
 /** Writes the stored keys, or deletes the file if `stored` is `undefined`. */
-export async function writeStoredKeys(
-  files: Files,
+export async function writeWrappedDataKeys(
+  files: FileSystem,
   dataDir: string,
-  stored: StoredKeys | undefined,
+  stored: WrappedDataKeys | undefined,
 ): Promise<void> {
   const path = join(dataDir, FILE);
   if (stored === undefined) return files.remove(path);
@@ -85,7 +85,7 @@ function buildAad(number: number): Buffer {
   return Buffer.from(`data key ${number}`);
 }
 
-function decode(json: unknown): StoredKeys {
+function decode(json: unknown): WrappedDataKeys {
   if (typeof json !== "object" || json === null) throw new Error("it is not an object");
   const { holder, current, complete, keys } = json as Readonly<Record<string, unknown>>;
   if (holder !== "key-file" && holder !== "unlock-key" && holder !== "anybody")

@@ -5,7 +5,7 @@ const POLYNOMIAL = 0x82f6_3b78;
 const TABLE = makeTable();
 
 /** Computes the CRC-32C of the bytes, continuing from `start`. */
-export function crc32c(bytes: Uint8Array, start = 0): number {
+export function computeCrc32c(bytes: Uint8Array, start = 0): number {
   let crc = ~start;
   for (let at = 0; at < bytes.length; at++) {
     crc = (TABLE[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
@@ -17,7 +17,7 @@ export function crc32c(bytes: Uint8Array, start = 0): number {
  * Masks a checksum as LevelDB does (rotate right by 15, add a constant), because a CRC over data
  * with embedded CRCs is weak.
  */
-export function maskedCrc32c(crc: number): number {
+export function maskCrc32c(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
 }
 

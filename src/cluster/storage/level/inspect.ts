@@ -1,13 +1,13 @@
 import { join } from "node:path";
-import type { Files } from "../../../lib/platform/index.ts";
+import type { FileSystem } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
 import { findRecordsAfter, scanLogFile } from "./log-file.ts";
-import { type Manifest, readManifest } from "./manifest.ts";
-import { verifyTable } from "./table-file.ts";
+import { type LevelDbManifest, readManifest } from "./manifest.ts";
+import { verifySstable } from "./table-file.ts";
 
 /** A write-ahead log whose last record is incomplete. */
-export interface TornLog {
+export interface TornWalInfo {
   readonly path: string;
   readonly brokenAt: number;
   readonly sizeBytes: number;
@@ -16,7 +16,7 @@ export interface TornLog {
 export interface LevelDbStatus {
   /** Whether the database has never been written. */
   readonly isNew: boolean;
-  readonly torn: TornLog | undefined;
+  readonly torn: TornWalInfo | undefined;
   /**
    * The manifest's path if its last record is incomplete. LevelDB decides whether that is fatal.
    */
@@ -24,8 +24,8 @@ export interface LevelDbStatus {
 }
 
 /**
- * Maximum plausible gap between the sequence numbers of two batches. No batch has this many
- * operations.
+ * Maximum plausible gap between the sequence numbers of consecutive batches. Each operation uses
+ * one sequence number, and real batches have far fewer operations than this.
  */
 const MAX_SEQUENCE_STEP = 1 << 24;
 
@@ -34,7 +34,7 @@ const MAX_SEQUENCE_STEP = 1 << 24;
  * write-ahead log records and then deletes the log. Rejects with `corrupt` for any damage except a
  * torn tail in the newest log.
  */
-export async function inspectLevelDb(files: Files, directory: string): Promise<LevelDbStatus> {
+export async function inspectLevelDb(files: FileSystem, directory: string): Promise<LevelDbStatus> {
   const names = await files.list(directory);
   const current = await files.read(join(directory, "CURRENT"));
   if (current === undefined) {
@@ -48,7 +48,7 @@ export async function inspectLevelDb(files: Files, directory: string): Promise<L
   for (const [number, sizeBytes] of manifest.tables)
     await checkTableSize(files, directory, { number, sizeBytes });
   const torn = await inspectLogs(files, directory, { names, logNumber: manifest.logNumber });
-  return { isNew: false, torn, tornManifest: manifest.isWhole ? undefined : manifestPath };
+  return { isNew: false, torn, tornManifest: manifest.isIntact ? undefined : manifestPath };
 }
 
 /**
@@ -56,15 +56,15 @@ export async function inspectLevelDb(files: Files, directory: string): Promise<L
  * only to diagnose known corruption.
  */
 export async function findDamagedTable(
-  files: Files,
+  files: FileSystem,
   directory: string,
-): Promise<{ readonly path: string; readonly fault: string } | undefined> {
+): Promise<{ readonly path: string; readonly error: string } | undefined> {
   for (const name of await files.list(directory)) {
     if (!/\.(ldb|sst)$/.test(name)) continue;
     const path = join(directory, name);
     const content = await files.read(path);
-    const error = content === undefined ? undefined : verifyTable(content);
-    if (error !== undefined) return { path, fault: error };
+    const error = content === undefined ? undefined : verifySstable(content);
+    if (error !== undefined) return { path, error };
   }
   return undefined;
 }
@@ -77,9 +77,9 @@ function manifestName(directory: string, current: Buffer): string {
 }
 
 async function inspectManifest(
-  files: Files,
+  files: FileSystem,
   path: string,
-): Promise<Manifest & { readonly isWhole: boolean }> {
+): Promise<LevelDbManifest & { readonly isIntact: boolean }> {
   const content = await files.read(path);
   if (content === undefined) throw new CorruptError(path, "it is missing");
   const scan = scanLogFile(content);
@@ -88,14 +88,14 @@ async function inspectManifest(
   }
   if (scan.records.length === 0) throw new CorruptError(path, "it holds no whole record");
   try {
-    return { ...readManifest(scan.records), isWhole: scan.brokenAt === undefined };
+    return { ...readManifest(scan.records), isIntact: scan.brokenAt === undefined };
   } catch (error) {
     throw new CorruptError(path, getErrorMessage(error), { cause: error });
   }
 }
 
 async function checkTableSize(
-  files: Files,
+  files: FileSystem,
   directory: string,
   table: { readonly number: number; readonly sizeBytes: number },
 ): Promise<void> {
@@ -111,15 +111,15 @@ async function checkTableSize(
 }
 
 async function inspectLogs(
-  files: Files,
+  files: FileSystem,
   directory: string,
   from: { readonly names: readonly string[]; readonly logNumber: number },
-): Promise<TornLog | undefined> {
+): Promise<TornWalInfo | undefined> {
   const numbers = from.names.flatMap((name) => /^(\d+)\.log$/.exec(name)?.[1] ?? []).map(Number);
   const live = numbers.filter((number) => number >= from.logNumber).sort((a, b) => a - b);
   if (from.logNumber > 0 && !live.includes(from.logNumber))
     throw new CorruptError(logPath(directory, from.logNumber), "it is missing");
-  let torn: TornLog | undefined;
+  let torn: TornWalInfo | undefined;
   let sequence = 0;
   for (const number of live) {
     const path = logPath(directory, number);

@@ -1,4 +1,4 @@
-import { crc32c, maskedCrc32c } from "./crc32c.ts";
+import { computeCrc32c, maskCrc32c } from "./crc32c.ts";
 
 /*
  * LevelDB's log format (doc/log_format.md) consists of 32 KiB blocks. Each record has a checksum
@@ -11,7 +11,7 @@ const FULL = 1;
 const FIRST = 2;
 const LAST = 4; // 3 is a middle fragment
 
-export interface LogFileScan {
+export interface LogFileScanResult {
   /** The intact records before the first damaged one. */
   readonly records: readonly Buffer[];
   /** Byte offset of the first damaged record, or `undefined` if there is none. */
@@ -19,7 +19,7 @@ export interface LogFileScan {
 }
 
 /** Reads a LevelDB write-ahead log or manifest up to its first damaged record. */
-export function scanLogFile(file: Buffer): LogFileScan {
+export function scanLogFile(file: Buffer): LogFileScanResult {
   const records: Buffer[] = [];
   let parts: Buffer[] = [];
   let recordAt = 0;
@@ -67,6 +67,6 @@ function readFragment(
   const type = file[at + 6] ?? 0;
   if (type < FULL || type > LAST || HEADER_BYTES + length > left) return undefined;
   const checked = file.subarray(at + 6, at + HEADER_BYTES + length);
-  if (maskedCrc32c(crc32c(checked)) !== file.readUInt32LE(at)) return undefined;
+  if (maskCrc32c(computeCrc32c(checked)) !== file.readUInt32LE(at)) return undefined;
   return { type, data: checked.subarray(1) };
 }

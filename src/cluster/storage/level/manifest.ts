@@ -1,7 +1,7 @@
 import { VarintReader } from "./varint.ts";
 
 /** The live files that a LevelDB manifest lists. */
-export interface Manifest {
+export interface LevelDbManifest {
   /** The lowest live write-ahead log number, or 0 before LevelDB's first open. */
   readonly logNumber: number;
   /** Tables in use: number → size in bytes. */
@@ -21,7 +21,7 @@ const TAG = {
 } as const;
 
 /** Replays the edits in a manifest. Throws a plain `Error` if a record is malformed. */
-export function readManifest(records: readonly Buffer[]): Manifest {
+export function readManifest(records: readonly Buffer[]): LevelDbManifest {
   const tables = new Map<number, number>();
   let logNumber = 0;
   for (const record of records) {

@@ -1,10 +1,10 @@
-import { crc32c, maskedCrc32c } from "./crc32c.ts";
+import { computeCrc32c, maskCrc32c } from "./crc32c.ts";
 import { VarintReader } from "./varint.ts";
 
 /*
- * LevelDB's table format (its doc/table_format.md): blocks with a trailer of type u8 and checksum
- * u32; the footer, the last 48 bytes, points to the index block, whose entries point to the data
- * blocks.
+ * A LevelDB table (doc/table_format.md) is a sequence of blocks, each followed by a type (u8) and a
+ * checksum (u32). The last 48 bytes are the footer, which points to the index block. The index
+ * block points to the data blocks.
  */
 const FOOTER_BYTES = 48;
 const TRAILER_BYTES = 5;
@@ -15,7 +15,7 @@ const MAGIC_HIGH = 0xdb47_7524;
  * Verifies every block of a table. Returns a description of the damage, or `undefined` if it is
  * intact.
  */
-export function verifyTable(file: Buffer): string | undefined {
+export function verifySstable(file: Buffer): string | undefined {
   if (file.length < FOOTER_BYTES) return "it is cut off";
   const footer = file.subarray(file.length - FOOTER_BYTES);
   if (footer.readUInt32LE(40) !== MAGIC_LOW || footer.readUInt32LE(44) !== MAGIC_HIGH)
@@ -35,7 +35,7 @@ function readBlock(file: Buffer, offset: number, size: number): Buffer {
   if (offset + size + TRAILER_BYTES > file.length)
     throw new Error(`the block at byte ${offset} is cut off`);
   const checked = file.subarray(offset, offset + size + 1);
-  if (maskedCrc32c(crc32c(checked)) !== file.readUInt32LE(offset + size + 1))
+  if (maskCrc32c(computeCrc32c(checked)) !== file.readUInt32LE(offset + size + 1))
     throw new Error(`the block at byte ${offset} fails its checksum`);
   return checked.subarray(0, size);
 }

@@ -1,10 +1,10 @@
 import { ALL_SETTINGS } from "../table/index.ts";
-import { type KeySchema, objectKind, type SettingKind } from "./kinds.ts";
+import { type ConfigObjectSchema, createObjectSettingKind, type SettingKind } from "./kinds.ts";
 
 interface Section extends Map<string, SettingKind | Section> {}
 
 /** Every key that a configuration file may have. */
-export const ROOT_CONFIG_SCHEMA: KeySchema = buildKeySchema(buildSections());
+export const ROOT_CONFIG_SCHEMA: ConfigObjectSchema = buildKeySchema(buildSections());
 
 function buildSections(): Section {
   const root: Section = new Map();
@@ -23,12 +23,12 @@ function buildSections(): Section {
   return root;
 }
 
-function buildKeySchema(section: Section): KeySchema {
+function buildKeySchema(section: Section): ConfigObjectSchema {
   const kinds = new Map(
     [...section].map(([name, kind]): [string, SettingKind] => {
       if (!(kind instanceof Map)) return [name, kind];
       const inner = buildKeySchema(kind);
-      return [name, objectKind(() => inner)];
+      return [name, createObjectSettingKind(() => inner)];
     }),
   );
   return { kinds, aliases: new Map() };

@@ -1,16 +1,16 @@
 import {
-  createKeySchema,
-  type KeySchema,
-  listKind,
-  mapKind,
-  OPAQUE_MAP_KIND,
-  objectKind,
+  type ConfigObjectSchema,
+  createConfigObjectSchema,
+  createListSettingKind,
+  createMapSettingKind,
+  createObjectSettingKind,
+  OPAQUE_MAP_SETTING_KIND,
   type SettingKind,
-  STRING_LIST_KIND,
+  STRING_LIST_SETTING_KIND,
 } from "./kinds.ts";
 
 /** Schema of a Consul check definition. The aliases come from older Consul releases. */
-export const CHECK_SCHEMA: KeySchema = createKeySchema(
+export const CHECK_SCHEMA: ConfigObjectSchema = createConfigObjectSchema(
   {
     string: `id name notes service_id token status http method body tcp interval docker_container_id shell grpc
       alias_node alias_service timeout ttl deregister_critical_service_after tls_server_name udp h2ping`,
@@ -19,7 +19,7 @@ export const CHECK_SCHEMA: KeySchema = createKeySchema(
     int: "output_max_size success_before_passing failures_before_warning failures_before_critical",
     strings: "args",
   },
-  { header: mapKind(STRING_LIST_KIND) },
+  { header: createMapSettingKind(STRING_LIST_SETTING_KIND) },
   {
     serviceid: "service_id",
     scriptargs: "args",
@@ -29,17 +29,22 @@ export const CHECK_SCHEMA: KeySchema = createKeySchema(
   },
 );
 
-const check: SettingKind = objectKind(() => CHECK_SCHEMA);
-const service: SettingKind = objectKind(() => SERVICE_SCHEMA);
-const meshGateway: SettingKind = objectKind(() => createKeySchema({ string: "mode" }));
-const exposePath: SettingKind = objectKind(() =>
-  createKeySchema({ string: "path protocol", int: "listener_port local_path_port" }),
+const check: SettingKind = createObjectSettingKind(() => CHECK_SCHEMA);
+const service: SettingKind = createObjectSettingKind(() => SERVICE_SCHEMA);
+const meshGateway: SettingKind = createObjectSettingKind(() =>
+  createConfigObjectSchema({ string: "mode" }),
 );
-const expose: SettingKind = objectKind(() =>
-  createKeySchema({ bool: "checks", int: "port" }, { paths: listKind(exposePath) }),
+const exposePath: SettingKind = createObjectSettingKind(() =>
+  createConfigObjectSchema({ string: "path protocol", int: "listener_port local_path_port" }),
 );
-const upstream: SettingKind = objectKind(() =>
-  createKeySchema(
+const expose: SettingKind = createObjectSettingKind(() =>
+  createConfigObjectSchema(
+    { bool: "checks", int: "port" },
+    { paths: createListSettingKind(exposePath) },
+  ),
+);
+const upstream: SettingKind = createObjectSettingKind(() =>
+  createConfigObjectSchema(
     {
       string:
         "destination_type destination_namespace destination_name datacenter local_bind_address",
@@ -47,22 +52,27 @@ const upstream: SettingKind = objectKind(() =>
       unsupported:
         "destination_partition destination_peer local_bind_socket_path local_bind_socket_mode",
     },
-    { config: OPAQUE_MAP_KIND, mesh_gateway: meshGateway },
+    { config: OPAQUE_MAP_SETTING_KIND, mesh_gateway: meshGateway },
   ),
 );
-const proxy: SettingKind = objectKind(() =>
-  createKeySchema(
+const proxy: SettingKind = createObjectSettingKind(() =>
+  createConfigObjectSchema(
     {
       string: "destination_service_name destination_service_id local_service_address",
       int: "local_service_port",
       unsupported: "mode transparent_proxy local_service_socket_path mutual_tls_mode access_logs",
     },
-    { config: OPAQUE_MAP_KIND, upstreams: listKind(upstream), mesh_gateway: meshGateway, expose },
+    {
+      config: OPAQUE_MAP_SETTING_KIND,
+      upstreams: createListSettingKind(upstream),
+      mesh_gateway: meshGateway,
+      expose,
+    },
   ),
 );
 
 /** Schema of a Consul service definition. */
-export const SERVICE_SCHEMA: KeySchema = createKeySchema(
+export const SERVICE_SCHEMA: ConfigObjectSchema = createConfigObjectSchema(
   {
     string: "kind id name address token socket_path",
     unsupported: "namespace partition locality ports",
@@ -73,15 +83,19 @@ export const SERVICE_SCHEMA: KeySchema = createKeySchema(
   },
   {
     check,
-    checks: listKind(check),
-    tagged_addresses: mapKind(
-      objectKind(() => createKeySchema({ string: "address", int: "port" })),
+    checks: createListSettingKind(check),
+    tagged_addresses: createMapSettingKind(
+      createObjectSettingKind(() => createConfigObjectSchema({ string: "address", int: "port" })),
     ),
-    ports: listKind(
-      objectKind(() => createKeySchema({ string: "name", int: "port", bool: "default" })),
+    ports: createListSettingKind(
+      createObjectSettingKind(() =>
+        createConfigObjectSchema({ string: "name", int: "port", bool: "default" }),
+      ),
     ),
-    weights: objectKind(() => createKeySchema({ int: "passing warning" })),
+    weights: createObjectSettingKind(() => createConfigObjectSchema({ int: "passing warning" })),
     proxy,
-    connect: objectKind(() => createKeySchema({ bool: "native" }, { sidecar_service: service })),
+    connect: createObjectSettingKind(() =>
+      createConfigObjectSchema({ bool: "native" }, { sidecar_service: service }),
+    ),
   },
 );

@@ -23,8 +23,8 @@ export function getDefaultRouteAddresses(all: InterfaceAddressList): InterfaceAd
 }
 
 /**
- * Returns the forwardable addresses of interfaces that are up, sorted by default route, then IPv4
- * first, then largest network first.
+ * Returns the forwardable addresses of interfaces that are up. Addresses on the default route's
+ * interface come first. Ties are broken by preferring IPv4 and then larger networks.
  */
 export function getReachableAddresses(
   all: InterfaceAddressList,
@@ -38,8 +38,8 @@ export function getReachableAddresses(
 
 /**
  * Returns the addresses of the named interface, in `GetInterfaceIP` order. The name is treated as a
- * pattern only if there is no exact match. go-sockaddr always treats it as a pattern, so that
- * `eth0` can match `veth0`.
+ * pattern only if no interface has exactly that name. This differs from go-sockaddr, which always
+ * matches by pattern and may return `veth0` for `eth0`.
  */
 export function getInterfaceAddresses(
   all: InterfaceAddressList,

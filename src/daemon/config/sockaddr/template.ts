@@ -1,15 +1,15 @@
 import {
-  type Command,
   MAX_TEMPLATE_DEPTH,
-  type Node,
-  type Operand,
-  parseNodes,
+  parseTemplateNodes,
+  type TemplateCommand,
+  type TemplateNode,
+  type TemplateOperand,
   type TemplatePipeline,
 } from "../../../lib/template/syntax.ts";
 import { TemplateSyntaxError } from "../../../lib/template/tokens.ts";
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { ConfigError } from "../decode.ts";
-import type { ListInterfaces, NetInterface } from "../interfaces.ts";
+import type { NetInterface, NetworkInterfaceLister } from "../interfaces.ts";
 import { AddressTemplateError, formatInterfaceAddress, getAddressAttribute } from "./address.ts";
 import { isAddressList, SOCKADDR_FUNCTIONS, type SockaddrValue } from "./functions.ts";
 import { isNonPublicAddress } from "./networks.ts";
@@ -19,11 +19,11 @@ import { isNonPublicAddress } from "./networks.ts";
  * GetPrivateInterfaces | exclude "type" "IPv6" | attr "address" }}`. See README.md for the syntax.
  * Text without a template is only trimmed. Throws a `ConfigError` that quotes the template.
  */
-export function expandAddressTemplate(text: string, interfaces: ListInterfaces): string {
+export function expandAddressTemplate(text: string, interfaces: NetworkInterfaceLister): string {
   if (!text.includes("{{")) return text.trim();
   const quoted = JSON.stringify(text);
   try {
-    const nodes = parseNodes(text);
+    const nodes = parseTemplateNodes(text);
     checkNames(nodes);
     return new TemplateEvaluator(interfaces()).list(nodes).trim();
   } catch (error) {
@@ -47,7 +47,7 @@ export function expandAddressTemplate(text: string, interfaces: ListInterfaces):
  * Returns the private (RFC 6890), non-loopback IPv4 addresses that an agent may advertise by
  * default. Interfaces without a carrier are used only if no other interface has such an address.
  */
-export function getPrivateAddresses(interfaces: ListInterfaces): readonly NetInterface[] {
+export function getPrivateAddresses(interfaces: NetworkInterfaceLister): readonly NetInterface[] {
   const found = interfaces().filter(
     (one) => one.family === 4 && !one.loopback && isNonPublicAddress(one.address),
   );
@@ -72,7 +72,7 @@ function describeSyntaxError({ code, message }: TemplateSyntaxError): string {
  * Validates function names before execution, as Go does, including those in branches that are not
  * taken.
  */
-function checkNames(nodes: readonly Node[]): void {
+function checkNames(nodes: readonly TemplateNode[]): void {
   for (const node of nodes) {
     if (node.kind === "text") continue;
     checkPipe(node.pipe);
@@ -110,11 +110,11 @@ class TemplateEvaluator {
     this.#dot = all;
   }
 
-  list(nodes: readonly Node[]): string {
+  list(nodes: readonly TemplateNode[]): string {
     return nodes.map((node) => this.#node(node)).join("");
   }
 
-  #node(node: Node): string {
+  #node(node: TemplateNode): string {
     switch (node.kind) {
       case "text":
         return node.text;
@@ -139,11 +139,11 @@ class TemplateEvaluator {
           : value.map((one) => this.#within(one, node.then)).join("");
       }
       default:
-        return unreachable(node);
+        return assertNever(node);
     }
   }
 
-  #within(dot: SockaddrValue, nodes: readonly Node[]): string {
+  #within(dot: SockaddrValue, nodes: readonly TemplateNode[]): string {
     const outer = this.#dot;
     this.#dot = dot;
     const text = this.list(nodes);
@@ -160,7 +160,7 @@ class TemplateEvaluator {
   }
 
   /** Evaluates a command, passing the previous command's result as the last argument. */
-  #command([head, ...operands]: Command, piped: SockaddrValue | undefined): SockaddrValue {
+  #command([head, ...operands]: TemplateCommand, piped: SockaddrValue | undefined): SockaddrValue {
     if (head === undefined) throw new AddressTemplateError("missing value for command");
     const call = head.kind === "function" ? SOCKADDR_FUNCTIONS.get(head.name) : undefined;
     if (call === undefined) {
@@ -181,7 +181,7 @@ class TemplateEvaluator {
     }
   }
 
-  #operand(operand: Operand): SockaddrValue {
+  #operand(operand: TemplateOperand): SockaddrValue {
     switch (operand.kind) {
       case "constant":
         if (operand.value === undefined)
@@ -203,7 +203,7 @@ class TemplateEvaluator {
       case "function":
         return this.#command([operand], undefined);
       default:
-        return unreachable(operand);
+        return assertNever(operand);
     }
   }
 }
@@ -214,7 +214,7 @@ function readField(value: SockaddrValue, name: string): SockaddrValue {
   return getAddressAttribute(value, name.toLowerCase());
 }
 
-function describeOperand(operand: Operand): string {
+function describeOperand(operand: TemplateOperand): string {
   switch (operand.kind) {
     case "constant":
       return JSON.stringify(operand.value) ?? "nil";
@@ -226,7 +226,7 @@ function describeOperand(operand: Operand): string {
     case "variable":
       return operand.name;
     default:
-      return unreachable(operand);
+      return assertNever(operand);
   }
 }
 

@@ -119,8 +119,8 @@ export const ACL_TOKEN_SETTINGS = {
 };
 
 /**
- * A legacy setting that needs its own definition. Legacy keys that were only renamed are declared
- * with the `formerly` option of the current setting.
+ * The legacy `acl_datacenter` setting. It needs its own definition because it is not just an old
+ * name for a current setting, which would be declared with `formerly`.
  */
 export const ACL_DATACENTER_SETTING = stringSetting(
   "acl_datacenter",

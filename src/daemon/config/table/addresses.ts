@@ -1,6 +1,6 @@
-import { intSetting, type SettingEntry, stringMapSetting, stringSetting } from "./entry.ts";
+import { intSetting, type SettingDefinition, stringMapSetting, stringSetting } from "./entry.ts";
 
-export const ADDRESS_SETTINGS: readonly SettingEntry[] = [
+export const ADDRESS_SETTINGS: readonly SettingDefinition[] = [
   stringSetting("advertise_addr", "Address that other cluster members use to reach this agent.", {
     flag: "advertise",
   }),

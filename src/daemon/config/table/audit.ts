@@ -1,12 +1,17 @@
-import { createKeySchema, type KeySchema, mapKind, objectKind } from "../schema/kinds.ts";
-import { objectSetting, type SettingEntry } from "./entry.ts";
+import {
+  type ConfigObjectSchema,
+  createConfigObjectSchema,
+  createMapSettingKind,
+  createObjectSettingKind,
+} from "../schema/kinds.ts";
+import { objectSetting, type SettingDefinition } from "./entry.ts";
 
-const KEYS: KeySchema = createKeySchema(
+const KEYS: ConfigObjectSchema = createConfigObjectSchema(
   { bool: "enabled" },
   {
-    sink: mapKind(
-      objectKind(() =>
-        createKeySchema({
+    sink: createMapSettingKind(
+      createObjectSettingKind(() =>
+        createConfigObjectSchema({
           string: "name type format path delivery_guarantee rotate_duration",
           int: "rotate_bytes rotate_max_files",
         }),
@@ -16,7 +21,7 @@ const KEYS: KeySchema = createKeySchema(
 );
 
 /** The `audit` block, which is parsed into `AuditSink` values. */
-export const AUDIT_SETTINGS: readonly SettingEntry[] = [
+export const AUDIT_SETTINGS: readonly SettingDefinition[] = [
   objectSetting(
     "audit",
     "Configures the audit log, which records who changed what. Set `enabled`, and give each `sink` a `path` and rotation options.",

@@ -2,7 +2,7 @@ import {
   boolSetting,
   durationSetting,
   intSetting,
-  type SettingEntry,
+  type SettingDefinition,
   stringListSetting,
   stringMapSetting,
   stringSetting,
@@ -122,7 +122,7 @@ export const DNS_SOA_SETTINGS = {
 };
 
 /** Settings that are converted before they are stored in `DnsConfig`. */
-export const RAW_DNS_SETTINGS: readonly SettingEntry[] = [
+export const RAW_DNS_SETTINGS: readonly SettingDefinition[] = [
   stringSetting("domain", "Domain to serve DNS queries for. Defaults to `consul.`.", {
     flag: "domain",
   }),

@@ -2,20 +2,20 @@ import { durationToMs, formatDurationMs, parseDuration } from "../../../lib/util
 import type { JsonValue } from "../../../lib/util/json.ts";
 import type { ConfigReader } from "../reader.ts";
 import {
-  BOOL_KIND,
-  FLOAT_KIND,
-  INT_KIND,
-  type KeySchema,
-  listKind,
-  OPAQUE_MAP_KIND,
-  objectKind,
+  BOOL_SETTING_KIND,
+  type ConfigObjectSchema,
+  createListSettingKind,
+  createObjectSettingKind,
+  FLOAT_SETTING_KIND,
+  INT_SETTING_KIND,
+  OPAQUE_MAP_SETTING_KIND,
   type SettingKind,
-  STRING_KIND,
-  STRING_LIST_KIND,
-  STRING_MAP_KIND,
-  UINT_KIND,
-  UINT32_KIND,
-  UINT64_KIND,
+  STRING_LIST_SETTING_KIND,
+  STRING_MAP_SETTING_KIND,
+  STRING_SETTING_KIND,
+  UINT_SETTING_KIND,
+  UINT32_SETTING_KIND,
+  UINT64_SETTING_KIND,
 } from "../schema/kinds.ts";
 import type { SettingsTree, SettingValue } from "../settings.ts";
 
@@ -40,8 +40,8 @@ export interface SettingOptions<W extends SettingValue> {
   /** Whether a change takes effect on reload, without a restart. */
   readonly reloads?: true;
   /**
-   * The field name in `agent/self`, with dots for nested objects. If absent, the setting is either
-   * reported by `debug-config.ts` or omitted.
+   * The setting's field name in `agent/self`, where dots denote nested objects. A setting without
+   * this option appears there only if `debug-config.ts` adds it explicitly.
    */
   readonly shown?: string;
   /** Redacts the value in `agent/self`. */
@@ -56,11 +56,11 @@ export interface SettingOptions<W extends SettingValue> {
 /**
  * The definition of a setting. `T` is the type of its parsed value, with durations in milliseconds.
  */
-export interface SettingEntry<T = unknown> extends SettingOptions<SettingValue> {
+export interface SettingDefinition<T = unknown> extends SettingOptions<SettingValue> {
   /** The full dotted key, such as `ports.http`. */
   readonly key: string;
   /** Description for the reference manual and the flag's help text. */
-  readonly about: string;
+  readonly description: string;
   readonly kind: SettingKind;
   /** The type name shown in the manual. */
   readonly type: string;
@@ -74,11 +74,11 @@ export interface SettingEntry<T = unknown> extends SettingOptions<SettingValue> 
 }
 
 /** The parsed values of a group of settings, keyed like the group. */
-export type SettingValues<G extends Readonly<Record<string, SettingEntry>>> = {
+export type SettingValues<G extends Readonly<Record<string, SettingDefinition>>> = {
   readonly [K in keyof G]: ReturnType<G[K]["read"]>;
 };
 
-export function readSettings<G extends Readonly<Record<string, SettingEntry>>>(
+export function readSettings<G extends Readonly<Record<string, SettingDefinition>>>(
   reader: ConfigReader,
   group: G,
 ): SettingValues<G> {
@@ -89,9 +89,9 @@ export function readSettings<G extends Readonly<Record<string, SettingEntry>>>(
 
 type SettingFactory<T, W extends SettingValue> = (
   key: string,
-  about: string,
+  description: string,
   options?: SettingOptions<W>,
-) => SettingEntry<T>;
+) => SettingDefinition<T>;
 
 interface SettingType<T, W extends SettingValue> {
   readonly kind: SettingKind;
@@ -110,7 +110,7 @@ function createSettingFactory<T, W extends SettingValue>({
   read,
   show = (value) => value as JsonValue,
 }: SettingType<T, W>): SettingFactory<T, W> {
-  return (key, about, options = {}) => {
+  return (key, description, options = {}) => {
     const { zero, formerly, secret = false, unit } = options;
     const readConfigured = (reader: ConfigReader): T =>
       read(
@@ -121,7 +121,7 @@ function createSettingFactory<T, W extends SettingValue>({
     return {
       ...options,
       key,
-      about,
+      description,
       kind,
       type: unit ?? type,
       read: (reader) => {
@@ -149,23 +149,23 @@ function createNumberFactory(kind: SettingKind, type: string): SettingFactory<nu
 }
 
 export const stringSetting: SettingFactory<string, string> = createSettingFactory({
-  kind: STRING_KIND,
+  kind: STRING_SETTING_KIND,
   type: "text",
   read: (reader, key, fallback) => reader.string(key, fallback),
 });
 export const boolSetting: SettingFactory<boolean, boolean> = createSettingFactory({
-  kind: BOOL_KIND,
+  kind: BOOL_SETTING_KIND,
   type: "true or false",
   read: (reader, key, fallback) => reader.bool(key, fallback),
 });
-export const intSetting = createNumberFactory(INT_KIND, "integer");
-export const uintSetting = createNumberFactory(UINT_KIND, "integer");
-export const uint32Setting = createNumberFactory(UINT32_KIND, "integer");
-export const uint64Setting = createNumberFactory(UINT64_KIND, "integer");
-export const floatSetting = createNumberFactory(FLOAT_KIND, "number");
+export const intSetting = createNumberFactory(INT_SETTING_KIND, "integer");
+export const uintSetting = createNumberFactory(UINT_SETTING_KIND, "integer");
+export const uint32Setting = createNumberFactory(UINT32_SETTING_KIND, "integer");
+export const uint64Setting = createNumberFactory(UINT64_SETTING_KIND, "integer");
+export const floatSetting = createNumberFactory(FLOAT_SETTING_KIND, "number");
 /** Defines a duration setting such as `1m30s`, which is parsed to milliseconds. */
 export const durationSetting: SettingFactory<number, string> = createSettingFactory({
-  kind: STRING_KIND,
+  kind: STRING_SETTING_KIND,
   type: "duration",
   read: (reader, key, fallback = "0s") =>
     reader.duration(key, durationToMs(parseDuration(fallback))),
@@ -173,7 +173,7 @@ export const durationSetting: SettingFactory<number, string> = createSettingFact
 });
 export const stringListSetting: SettingFactory<readonly string[], readonly string[]> =
   createSettingFactory({
-    kind: STRING_LIST_KIND,
+    kind: STRING_LIST_SETTING_KIND,
     type: "list of strings",
     read: (reader, key) => reader.strings(key),
   });
@@ -181,7 +181,7 @@ export const stringMapSetting: SettingFactory<
   Readonly<Record<string, string>>,
   SettingsTree
 > = createSettingFactory({
-  kind: STRING_MAP_KIND,
+  kind: STRING_MAP_SETTING_KIND,
   type: "map of strings",
   read: (reader, key) => reader.stringMap(key),
 });
@@ -192,17 +192,17 @@ export const stringMapSetting: SettingFactory<
  */
 export function objectSetting(
   key: string,
-  about: string,
+  description: string,
   options: SettingOptions<SettingsTree> & {
-    readonly of?: () => KeySchema;
+    readonly of?: () => ConfigObjectSchema;
     readonly list?: true;
   } = {},
-): SettingEntry<readonly SettingsTree[]> {
+): SettingDefinition<readonly SettingsTree[]> {
   const { of, list = false, ...others } = options;
-  const one = of === undefined ? OPAQUE_MAP_KIND : objectKind(of);
+  const one = of === undefined ? OPAQUE_MAP_SETTING_KIND : createObjectSettingKind(of);
   return createSettingFactory<readonly SettingsTree[], SettingsTree>({
-    kind: list ? listKind(one) : one,
+    kind: list ? createListSettingKind(one) : one,
     type: list ? "list" : "object",
     read: (reader, at) => reader.trees(at),
-  })(key, about, others);
+  })(key, description, others);
 }

@@ -3,7 +3,7 @@ import {
   durationSetting,
   floatSetting,
   intSetting,
-  type SettingEntry,
+  type SettingDefinition,
   stringListSetting,
   stringSetting,
 } from "./entry.ts";
@@ -153,7 +153,7 @@ export const COORDINATE_SETTINGS = {
   ),
 };
 
-export const GOSSIP_SETTINGS: readonly SettingEntry[] = [
+export const GOSSIP_SETTINGS: readonly SettingDefinition[] = [
   stringSetting("serf_lan", "Address to listen on for gossip within the datacenter.", {
     flag: "serf-lan-bind",
   }),

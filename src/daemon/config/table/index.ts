@@ -9,7 +9,7 @@ import {
 import { BACKUP_SETTINGS } from "./backup.ts";
 import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./cluster.ts";
 import { DNS_SETTINGS, DNS_SOA_SETTINGS, RAW_DNS_SETTINGS } from "./dns.ts";
-import type { SettingEntry } from "./entry.ts";
+import type { SettingDefinition } from "./entry.ts";
 import {
   COORDINATE_SETTINGS,
   GOSSIP_SETTINGS,
@@ -20,25 +20,25 @@ import {
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./http.ts";
 import {
   HTTP_CONNECTION_SETTINGS,
-  LATER_GENERAL_SETTINGS,
-  LATER_IGNORED_SETTINGS,
+  IGNORED_NEWER_CONSUL_SETTINGS,
+  NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
 } from "./later.ts";
 import { LOG_SETTINGS, RAW_LOG_SETTINGS, TELEMETRY_SETTINGS } from "./log.ts";
 import {
   AGENT_SETTINGS,
-  DEFINITION_SETTINGS,
   ENGINE_SETTINGS,
   GENERAL_SETTINGS,
   NODE_SETTINGS,
   RAW_AGENT_SETTINGS,
+  SERVICE_AND_CHECK_SETTINGS,
 } from "./node.ts";
 import { RAW_TLS_SETTINGS, TLS_SETTINGS } from "./tls.ts";
 import { IGNORED_SETTINGS } from "./unused.ts";
 
-const GROUPS: readonly { readonly [name: string]: SettingEntry }[] = [
+const GROUPS: readonly { readonly [name: string]: SettingDefinition }[] = [
   GENERAL_SETTINGS,
-  LATER_GENERAL_SETTINGS,
+  NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
   HTTP_CONNECTION_SETTINGS,
   AGENT_SETTINGS,
@@ -75,11 +75,11 @@ const NAMED = [
   ...GOSSIP_SETTINGS,
   ...ENGINE_SETTINGS,
   ...AUDIT_SETTINGS,
-  ...DEFINITION_SETTINGS,
+  ...SERVICE_AND_CHECK_SETTINGS,
   ACL_DATACENTER_SETTING,
   ...GROUPS.flatMap((group) => Object.values(group)),
   ...IGNORED_SETTINGS,
-  ...LATER_IGNORED_SETTINGS,
+  ...IGNORED_NEWER_CONSUL_SETTINGS,
 ];
 
 /**
@@ -87,17 +87,17 @@ const NAMED = [
  * drives parsing, defaults, flags, `validate`, startup warnings, reload, `agent/self` and
  * `docs/configuration.md`.
  */
-export const ALL_SETTINGS: readonly SettingEntry[] = NAMED.flatMap((entry) =>
+export const ALL_SETTINGS: readonly SettingDefinition[] = NAMED.flatMap((entry) =>
   entry.formerly === undefined ? [entry] : [entry, createLegacyEntry(entry, entry.formerly)],
 );
 
 function createLegacyEntry(
-  { key, kind, type, effect, read, show }: SettingEntry,
+  { key, kind, type, effect, read, show }: SettingDefinition,
   formerly: string,
-): SettingEntry {
+): SettingDefinition {
   return {
     key: formerly,
-    about: `Legacy name for \`${key}\`.`,
+    description: `Legacy name for \`${key}\`.`,
     kind,
     type,
     read,

@@ -1,11 +1,11 @@
-import { createKeySchema } from "../schema/kinds.ts";
+import { createConfigObjectSchema } from "../schema/kinds.ts";
 import {
   boolSetting,
   durationSetting,
   floatSetting,
   intSetting,
   objectSetting,
-  type SettingEntry,
+  type SettingDefinition,
   stringListSetting,
   stringMapSetting,
   stringSetting,
@@ -13,7 +13,7 @@ import {
 
 // Settings that Consul added after 1.8.7. A zero value keeps the behavior of 1.8.7.
 
-export const LATER_GENERAL_SETTINGS = {
+export const NEWER_CONSUL_SETTINGS = {
   autoReload: boolSetting(
     "auto_reload_config",
     "Reloads the configuration when its files, or the TLS files that it names, change.",
@@ -94,9 +94,9 @@ const ENTERPRISE = { effect: "enterprise", later: true } as const;
  * Defines settings that are accepted but ignored. `keys` is a space-separated list of their keys.
  */
 function ignore(
-  define: (key: string, about: string, options: typeof IGNORED) => SettingEntry,
+  define: (key: string, description: string, options: typeof IGNORED) => SettingDefinition,
   keys: string,
-): readonly SettingEntry[] {
+): readonly SettingDefinition[] {
   return keys
     .trim()
     .split(/\s+/)
@@ -104,10 +104,10 @@ function ignore(
 }
 
 /**
- * Ignored settings. Each one controls a feature that Kvorum either lacks or does not allow to be
- * turned on or off.
+ * Settings from later Consul versions that Kvorum ignores, because the feature is either missing or
+ * not configurable.
  */
-export const LATER_IGNORED_SETTINGS: readonly SettingEntry[] = [
+export const IGNORED_NEWER_CONSUL_SETTINGS: readonly SettingDefinition[] = [
   ...ignore(
     stringSetting,
     `addresses.grpc_tls build_date version_metadata locality.region locality.zone
@@ -142,7 +142,7 @@ export const LATER_IGNORED_SETTINGS: readonly SettingEntry[] = [
   ),
   ...ignore(stringMapSetting, "log_sublevels ui_config.dashboard_url_templates"),
   objectSetting("ui_config.metrics_proxy.add_headers", "", {
-    of: () => createKeySchema({ string: "name value" }),
+    of: () => createConfigObjectSchema({ string: "name value" }),
     list: true,
     ...IGNORED,
   }),
@@ -155,7 +155,7 @@ export const LATER_IGNORED_SETTINGS: readonly SettingEntry[] = [
     flag: "read-replica",
     ...ENTERPRISE,
   }),
-  // These settings are ignored, but `later-rules.ts` rejects any value that is meant to restrict
-  // access.
+  // These settings have no effect. If one is set to a value that would restrict access in Consul,
+  // `later-rules.ts` reports an error.
   ...ignore(stringSetting, "partition default_intention_policy"),
 ];

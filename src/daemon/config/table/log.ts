@@ -2,7 +2,7 @@ import {
   boolSetting,
   durationSetting,
   intSetting,
-  type SettingEntry,
+  type SettingDefinition,
   stringListSetting,
   stringSetting,
 } from "./entry.ts";
@@ -104,7 +104,7 @@ export const TELEMETRY_SETTINGS = {
 };
 
 /** Settings that are converted before they are stored in `LogSettings`. */
-export const RAW_LOG_SETTINGS: readonly SettingEntry[] = [
+export const RAW_LOG_SETTINGS: readonly SettingDefinition[] = [
   stringSetting("log_level", "Minimum log level: trace, debug, info, warn or err.", {
     default: "INFO",
     inDev: "DEBUG",

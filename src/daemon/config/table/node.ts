@@ -4,13 +4,13 @@ import {
   durationSetting,
   intSetting,
   objectSetting,
-  type SettingEntry,
+  type SettingDefinition,
   stringListSetting,
   stringMapSetting,
   stringSetting,
 } from "./entry.ts";
 
-export const NODE_SETTINGS: readonly SettingEntry[] = [
+export const NODE_SETTINGS: readonly SettingDefinition[] = [
   stringSetting("datacenter", "Datacenter of this agent.", { default: "dc1", flag: "datacenter" }),
   stringSetting(
     "primary_datacenter",
@@ -140,7 +140,7 @@ export const GENERAL_SETTINGS = {
   ),
 };
 
-export const DEFINITION_SETTINGS: readonly SettingEntry[] = [
+export const SERVICE_AND_CHECK_SETTINGS: readonly SettingDefinition[] = [
   objectSetting("service", "Defines a service on this agent. See [services](services.md).", {
     of: () => SERVICE_SCHEMA,
     reloads: true,
@@ -172,7 +172,7 @@ export const DEFINITION_SETTINGS: readonly SettingEntry[] = [
   objectSetting("snapshot_agent", "Configuration for Consul's separate snapshot agent. Ignored."),
 ];
 
-export const ENGINE_SETTINGS: readonly SettingEntry[] = [
+export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
   stringSetting(
     "engine",
     "Address of the Docker engine that runs containers: unix://PATH, tcp://HOST:PORT or none. Defaults to DOCKER_HOST or the standard Docker socket.",
@@ -290,7 +290,7 @@ export const AGENT_SETTINGS = {
 };
 
 /** Settings that are converted before they are stored in `AgentSettings`. */
-export const RAW_AGENT_SETTINGS: readonly SettingEntry[] = [
+export const RAW_AGENT_SETTINGS: readonly SettingDefinition[] = [
   boolSetting("enable_local_script_checks", "Allows script checks from configuration files.", {
     flag: "enable-local-script-checks",
   }),

@@ -1,4 +1,4 @@
-import { boolSetting, type SettingEntry, stringSetting } from "./entry.ts";
+import { boolSetting, type SettingDefinition, stringSetting } from "./entry.ts";
 
 export const TLS_SETTINGS = {
   certFile: stringSetting("cert_file", "Certificate file for HTTPS and for TLS between agents.", {
@@ -69,23 +69,23 @@ export const TLS_SETTINGS = {
   ),
 };
 
-/** Returns the settings that `tls.<section>` accepts for every interface. */
+/** Defines the settings under `tls.<section>` that all interfaces have in common. */
 function interfaceSettings(
   section: string,
   name: string,
   options: { readonly reloads: true; readonly effect?: "none" },
-): SettingEntry[] {
-  const about = (key: string): string => `Overrides \`${key}\` for ${name} only.`;
+): SettingDefinition[] {
+  const describeOverride = (key: string): string => `Overrides \`${key}\` for ${name} only.`;
   return [
     ...["ca_file", "ca_path", "cert_file", "key_file", "tls_min_version", "tls_cipher_suites"].map(
-      (key) => stringSetting(`tls.${section}.${key}`, about(key), options),
+      (key) => stringSetting(`tls.${section}.${key}`, describeOverride(key), options),
     ),
-    boolSetting(`tls.${section}.verify_incoming`, about("verify_incoming"), options),
+    boolSetting(`tls.${section}.verify_incoming`, describeOverride("verify_incoming"), options),
   ];
 }
 
 /** Settings that are converted before they are stored in `TlsSettings`. */
-export const RAW_TLS_SETTINGS: readonly SettingEntry[] = [
+export const RAW_TLS_SETTINGS: readonly SettingDefinition[] = [
   boolSetting(
     "verify_incoming",
     "Enables both `verify_incoming_https` and `verify_incoming_rpc`.",

@@ -1,11 +1,11 @@
-import { createKeySchema } from "../schema/kinds.ts";
+import { createConfigObjectSchema } from "../schema/kinds.ts";
 import {
   boolSetting,
   durationSetting,
   floatSetting,
   intSetting,
   objectSetting,
-  type SettingEntry,
+  type SettingDefinition,
   stringListSetting,
   stringSetting,
 } from "./entry.ts";
@@ -14,7 +14,7 @@ import {
  * Consul 1.8.7 settings that are accepted but ignored: service mesh, Enterprise features, Circonus
  * and legacy ACL replication.
  */
-export const IGNORED_SETTINGS: readonly SettingEntry[] = [
+export const IGNORED_SETTINGS: readonly SettingDefinition[] = [
   boolSetting("acl.msp_disable_bootstrap", "", { effect: "enterprise" }),
   durationSetting("acl.policy_ttl", "", { default: "30s", shown: "ACLPolicyTTL", effect: "none" }),
   durationSetting("acl.role_ttl", "", { shown: "ACLRoleTTL", effect: "none" }),
@@ -24,7 +24,7 @@ export const IGNORED_SETTINGS: readonly SettingEntry[] = [
     effect: "none",
   }),
   objectSetting("acl.tokens.managed_service_provider", "Consul Enterprise only.", {
-    of: () => createKeySchema({ string: "accessor_id secret_id" }),
+    of: () => createConfigObjectSchema({ string: "accessor_id secret_id" }),
     list: true,
     effect: "enterprise",
   }),
@@ -139,7 +139,12 @@ export const IGNORED_SETTINGS: readonly SettingEntry[] = [
     effect: "enterprise",
   }),
   objectSetting("segments", "", {
-    of: () => createKeySchema({ string: "advertise bind name", int: "port", bool: "rpc_listener" }),
+    of: () =>
+      createConfigObjectSchema({
+        string: "advertise bind name",
+        int: "port",
+        bool: "rpc_listener",
+      }),
     list: true,
     effect: "none",
   }),

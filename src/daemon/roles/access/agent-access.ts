@@ -1,5 +1,5 @@
 import type { AgentAclService } from "../../../api/consul/index.ts";
-import { type Clock, pause } from "../../../lib/platform/index.ts";
+import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   ALLOW_ALL,
@@ -9,10 +9,10 @@ import {
   DENY_ALL,
   withDenialDetail,
 } from "../../../model/acl/index.ts";
-import type { Backend } from "../../../model/index.ts";
-import type { AccessConfig, AgentTokens } from "../../config/index.ts";
+import type { RpcBackend } from "../../../model/index.ts";
+import type { AclConfig, AgentTokens } from "../../config/index.ts";
 import { AGENT_TOKEN_RESOLVE_TIMEOUT_MS, MAX_CACHED_TOKENS } from "../limits.ts";
-import type { HostAccess } from "../options.ts";
+import type { HostAccessAuthorizer } from "../options.ts";
 import type { TokenFile } from "./token-file.ts";
 import type { AgentTokenStore } from "./tokens.ts";
 
@@ -22,11 +22,11 @@ interface CachedToken {
   readonly authorizer: Authorizer;
 }
 
-export interface AgentAccessOptions {
-  readonly config: AccessConfig;
+export interface AgentAclResolverOptions {
+  readonly config: AclConfig;
   readonly tokens: AgentTokenStore;
   readonly tokenFile: TokenFile;
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly clock: Clock;
   readonly datacenter: string;
   readonly nodeName: string;
@@ -41,17 +41,17 @@ export interface AgentAccessOptions {
  * Resolves ACL tokens for this agent. Caches the servers' responses and applies the down policy
  * when no server is reachable.
  */
-export class AgentAccess implements AgentAclService, HostAccess {
-  readonly #options: AgentAccessOptions;
+export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
+  readonly #options: AgentAclResolverOptions;
   readonly #cache = new Map<string, CachedToken>();
   readonly #master: Authorizer;
   /**
-   * The fallback authorizer, used when the agent's own token cannot be resolved. It allows access
-   * to local containers without a cluster, unless the host policy is enabled.
+   * The authorizer to use when the agent's own token cannot be resolved. It keeps local containers
+   * accessible while the cluster is unreachable, unless the host policy is enabled.
    */
   readonly #ownTokenFallback: Authorizer;
 
-  constructor(options: AgentAccessOptions) {
+  constructor(options: AgentAclResolverOptions) {
     this.#options = options;
     // As in Consul, `acl.tokens.agent_master` grants write access to this agent and read access to
     // all nodes.
@@ -62,7 +62,7 @@ export class AgentAccess implements AgentAclService, HostAccess {
             { resource: "agent", name: options.nodeName, isPrefix: false, access: "write" },
             { resource: "node", name: "", isPrefix: true, access: "read" },
           ],
-          whole: {},
+          global: {},
         },
       ],
       "deny",
@@ -111,9 +111,9 @@ export class AgentAccess implements AgentAclService, HostAccess {
   ): Promise<void> {
     const authz =
       requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
-    // Allow a request without a token to manage this node if it has `host` write access. The
-    // worker's own token has only a node identity, but any user who controls the worker's Docker
-    // Engine must be able to run `docker swarm leave`.
+    // A request without a token is authorized with the agent's own token. On a worker, that token
+    // has only a node identity, so accept `host` write access too. Any user who controls the
+    // worker's Docker Engine must be able to run `docker swarm leave`.
     const managesNode =
       (requestToken === "" && authz.allowsGlobal("host", "write")) ||
       authz.allows("agent", this.#options.nodeName, "write");
@@ -147,9 +147,11 @@ export class AgentAccess implements AgentAclService, HostAccess {
     const cached = this.#cache.get(token);
     const resolved = new AbortController();
     try {
-      const timeout = pause(clock, AGENT_TOKEN_RESOLVE_TIMEOUT_MS, resolved.signal).then(() =>
-        this.#applyDownPolicy(cached, this.#ownTokenFallback),
-      );
+      const timeout = sleepUnlessAborted(
+        clock,
+        AGENT_TOKEN_RESOLVE_TIMEOUT_MS,
+        resolved.signal,
+      ).then(() => this.#applyDownPolicy(cached, this.#ownTokenFallback));
       return await Promise.race([this.authorizer(token), timeout]);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

@@ -1,11 +1,11 @@
 import { hostname } from "node:os";
-import type { CallerPolicy } from "../../../api/callers/index.ts";
+import type { CallerAuthorizationPolicy } from "../../../api/callers/index.ts";
 import { parseCidrs } from "../../../lib/util/subnet.ts";
-import type { Backend, ClusterRow } from "../../../model/index.ts";
+import type { ClusterRow, RpcBackend } from "../../../model/index.ts";
 import type { StateStore } from "../../../server/state/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { NodeOptions } from "../options.ts";
-import { aclsDenyByDefault, fetchIsClusterRestricted } from "./restriction.ts";
+import { fetchRestrictedModeStatus, isAclDefaultDeny } from "./restriction.ts";
 
 /**
  * Builds the caller access policy that the HTTP API and the Engine API share. Only servers pass
@@ -13,9 +13,9 @@ import { aclsDenyByDefault, fetchIsClusterRestricted } from "./restriction.ts";
  */
 export function buildCallerPolicy(
   { config, swarmState }: NodeOptions,
-  backend: Backend,
+  backend: RpcBackend,
   state?: StateStore,
-): CallerPolicy {
+): CallerAuthorizationPolicy {
   const corsHeader = Object.entries(config.http.responseHeaders).find(
     ([name]) => name.toLowerCase() === "access-control-allow-origin",
   );
@@ -26,13 +26,14 @@ export function buildCallerPolicy(
     allowedHosts: config.http.allowedHosts.map(normalizeName),
     corsOrigin: corsHeader?.[1] ?? "",
     adminNetworks: parseCidrs(config.http.allowAdminFrom),
-    aclsDenyByDefault: aclsDenyByDefault(config),
+    aclsDenyByDefault: isAclDefaultDeny(config),
     runsScriptChecks: config.agent.remotePrograms,
     mayBeRestricted: () => swarmState !== undefined || localCluster()?.restricted === true,
     async isRestricted() {
-      // A locked manager cannot read its state, so it assumes the stricter mode.
+      // A locked manager cannot read the cluster state, so it assumes that administrative routes
+      // are limited to administrators.
       if (swarmState === "locked" || localCluster()?.restricted === true) return true;
-      lastKnown = (await fetchIsClusterRestricted(backend)) ?? lastKnown;
+      lastKnown = (await fetchRestrictedModeStatus(backend)) ?? lastKnown;
       return lastKnown ?? localCluster() === undefined;
     },
   };

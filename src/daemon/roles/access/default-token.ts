@@ -1,9 +1,9 @@
-import type { Backend, MethodName, MethodRequest } from "../../../model/index.ts";
+import type { MethodName, MethodRequest, RpcBackend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { AgentTokenStore } from "./tokens.ts";
 
 /** Wraps a backend to add a default token to requests that have none. */
-export function withToken(backend: Backend, token: () => string): Backend {
+export function withDefaultToken(backend: RpcBackend, token: () => string): RpcBackend {
   return {
     call: (method, request, onCancel) =>
       backend.call(method, applyDefaultToken(request, token()), onCancel),
@@ -22,11 +22,11 @@ export function applyDefaultToken<
 /** Creates the agent's token store and a backend that uses the agent token by default. */
 export function createAgentTokenBackend(
   { access }: RuntimeConfig,
-  backend: Backend,
-): { readonly tokens: AgentTokenStore; readonly ownBackend: Backend } {
+  backend: RpcBackend,
+): { readonly tokens: AgentTokenStore; readonly ownBackend: RpcBackend } {
   const tokens = new AgentTokenStore(access.tokens);
   return {
     tokens,
-    ownBackend: access.enabled ? withToken(backend, () => tokens.forAgent) : backend,
+    ownBackend: access.enabled ? withDefaultToken(backend, () => tokens.forAgent) : backend,
   };
 }

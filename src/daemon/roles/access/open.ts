@@ -1,27 +1,27 @@
-import type { LocalReads } from "../../../api/dns/index.ts";
-import type { Backend } from "../../../model/index.ts";
+import type { DnsLocalStateReader } from "../../../api/dns/index.ts";
+import type { RpcBackend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { NodePlatform } from "../options.ts";
-import { AgentAccess } from "./agent-access.ts";
-import { applyDefaultToken, withToken } from "./default-token.ts";
+import { AgentAclResolver } from "./agent-access.ts";
+import { applyDefaultToken, withDefaultToken } from "./default-token.ts";
 import { TokenFile } from "./token-file.ts";
 import type { AgentTokenStore } from "./tokens.ts";
 
 /** The backends of an agent with ACLs. Each one adds a default token to requests that have none. */
 export interface AclBackends {
   /** The backend for the agent's own operations. */
-  readonly own: Backend;
+  readonly own: RpcBackend;
   /** The backend for HTTP requests. */
-  readonly api: Backend;
+  readonly api: RpcBackend;
   /** The backend for DNS queries. */
-  readonly dns: Backend;
+  readonly dns: RpcBackend;
   /** `undefined` if ACLs are disabled. */
-  readonly access: AgentAccess | undefined;
-  guardReads(reads: LocalReads): LocalReads;
+  readonly access: AgentAclResolver | undefined;
+  guardReads(reads: DnsLocalStateReader): DnsLocalStateReader;
 }
 
 export interface AclBackendsDeps {
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly tokens: AgentTokenStore;
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
@@ -52,12 +52,12 @@ export async function createAclBackends({
     ([name]) => tokens.all[name as keyof typeof tokens.all] === "",
   );
   tokens.set(Object.fromEntries(persisted));
-  const requested = withToken(backend, () => tokens.forRequests);
+  const requested = withDefaultToken(backend, () => tokens.forRequests);
   return {
-    own: withToken(backend, () => tokens.forAgent),
+    own: withDefaultToken(backend, () => tokens.forAgent),
     api: requested,
-    dns: withToken(backend, () => tokens.forDns),
-    access: new AgentAccess({
+    dns: withDefaultToken(backend, () => tokens.forDns),
+    access: new AgentAclResolver({
       config: access,
       tokens,
       tokenFile: stored,

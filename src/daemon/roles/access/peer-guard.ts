@@ -1,25 +1,29 @@
-import type { PeerGuard, Rpc, RpcPeer } from "../../../cluster/rpc/index.ts";
+import type { PeerAuthorizer, RpcPeer, RpcTransport } from "../../../cluster/rpc/index.ts";
 import { CERTIFICATE_BACKDATE_MS } from "../../../lib/pki/index.ts";
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type MaybeAsync, toAwaitable } from "../../../lib/util/later.ts";
 import {
-  type Backend,
   type ClusterRow,
+  EMPTY_ASSIGNMENTS,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
-  NO_ASSIGNMENTS,
+  type RpcBackend,
 } from "../../../model/index.ts";
 import { type StateStore, WatchSet } from "../../../server/state/index.ts";
-import { adminPeerRule, PEER_RULES, type PeerRule } from "./peer-rules.ts";
-import { fetchIsClusterRestricted } from "./restriction.ts";
+import {
+  createAdminOnlyRule,
+  PEER_AUTHORIZATION_RULES,
+  type PeerAuthorizationRule,
+} from "./peer-rules.ts";
+import { fetchRestrictedModeStatus } from "./restriction.ts";
 
 const REMOVED = "This node was removed from the swarm: let it leave, then join with a token";
 const NOT_A_MANAGER =
   "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.";
 
-export interface PeerGuardOptions {
+export interface PeerAuthorizerOptions {
   readonly state: StateStore;
   readonly aclsDenyByDefault: boolean;
   /** Whether peers must present a certificate of the swarm, whose common name is the agent ID. */
@@ -27,7 +31,10 @@ export interface PeerGuardOptions {
 }
 
 /** Enforces node roles and removals on a server's RPC port until the result is disposed. */
-export function enforcePeerRules(rpc: Rpc, options: PeerGuardOptions): Disposable {
+export function enforcePeerAuthorization(
+  rpc: RpcTransport,
+  options: PeerAuthorizerOptions,
+): Disposable {
   const guard = new SwarmPeerGuard(options);
   rpc.guard(guard);
   const { swarm } = options.state;
@@ -45,10 +52,10 @@ export function enforcePeerRules(rpc: Rpc, options: PeerGuardOptions): Disposabl
   return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
 }
 
-class SwarmPeerGuard implements PeerGuard {
-  readonly #options: PeerGuardOptions;
+class SwarmPeerGuard implements PeerAuthorizer {
+  readonly #options: PeerAuthorizerOptions;
 
-  constructor(options: PeerGuardOptions) {
+  constructor(options: PeerAuthorizerOptions) {
     this.#options = options;
   }
 
@@ -62,7 +69,7 @@ class SwarmPeerGuard implements PeerGuard {
       : undefined;
   }
 
-  restrict(backend: Backend, peer: RpcPeer): Backend {
+  restrict(backend: RpcBackend, peer: RpcPeer): RpcBackend {
     return {
       call: (method, request, onCancel) => {
         const notice =
@@ -71,7 +78,8 @@ class SwarmPeerGuard implements PeerGuard {
         // Admission requests are exempt, because the leader checks them against its up-to-date
         // state.
         if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
-        const rule: (request: MethodRequest<typeof method>) => PeerRule = PEER_RULES[method];
+        const rule: (request: MethodRequest<typeof method>) => PeerAuthorizationRule =
+          PEER_AUTHORIZATION_RULES[method];
         return this.#enforce(rule(request), { backend, peer }, () =>
           backend.call(method, request, onCancel),
         );
@@ -84,10 +92,10 @@ class SwarmPeerGuard implements PeerGuard {
   }
 
   /**
-   * Checks whether the peer's node was removed. Returns `revoked` if its certificate was issued
-   * before the removal. Returns `reissued` if it was issued afterward, which means that the node
-   * has rejoined and this server has not applied that yet. A rejoined manager must be accepted,
-   * because it may be the current leader.
+   * Checks whether the peer's node was removed. Returns `revoked` if the peer's certificate was
+   * issued before the removal. Returns `reissued` if the certificate was issued afterward, which
+   * means that the node has rejoined but this server's state is out of date. A rejoined manager
+   * must be accepted, because it may be the current leader.
    */
   getRevocation({ certificate }: RpcPeer): "revoked" | "reissued" | undefined {
     if (certificate === undefined || !this.#options.usesSwarmCertificates()) return undefined;
@@ -121,18 +129,22 @@ class SwarmPeerGuard implements PeerGuard {
     if (method === "Swarm.Report") return { known: false };
     if (method !== "Swarm.Assignments") return undefined;
     return {
-      value: NO_ASSIGNMENTS,
+      value: EMPTY_ASSIGNMENTS,
       meta: { index: this.#options.state.lastIndex, lastContactMs: 0, knownLeader: true },
     };
   }
 
   async #enforceOnStream<T>(caller: Caller, run: () => Promise<T>): Promise<T> {
     this.#rejectRemoved(caller.peer);
-    return toAwaitable(this.#enforce(adminPeerRule(), caller, run));
+    return toAwaitable(this.#enforce(createAdminOnlyRule(), caller, run));
   }
 
   /** Calls `run` if the rule allows it, and throws or rejects otherwise. */
-  #enforce<T>(rule: PeerRule, { backend, peer }: Caller, run: () => MaybeAsync<T>): MaybeAsync<T> {
+  #enforce<T>(
+    rule: PeerAuthorizationRule,
+    { backend, peer }: Caller,
+    run: () => MaybeAsync<T>,
+  ): MaybeAsync<T> {
     if (rule.kind === "open") return run();
     const isCertified = this.#options.usesSwarmCertificates();
     if (!isCertified && this.#cluster?.restricted !== true) return run();
@@ -149,12 +161,12 @@ class SwarmPeerGuard implements PeerGuard {
       case "managers":
         return this.#unlessRestricted(backend, run);
       default:
-        return unreachable(rule);
+        return assertNever(rule);
     }
   }
 
   #requireOwnNode(
-    { nodeId, taskId = "", allowsUnknown }: PeerRule & { readonly kind: "node" },
+    { nodeId, taskId = "", allowsUnknown }: PeerAuthorizationRule & { readonly kind: "node" },
     agentId: string | undefined,
   ): void {
     const { nodes, tasks } = this.#options.state.swarm.view();
@@ -168,17 +180,17 @@ class SwarmPeerGuard implements PeerGuard {
       throw otherNodeError();
   }
 
-  async #unlessRestricted<T>(backend: Backend, run: () => MaybeAsync<T>): Promise<T> {
+  async #unlessRestricted<T>(backend: RpcBackend, run: () => MaybeAsync<T>): Promise<T> {
     const isRestricted =
       this.#cluster?.restricted === true ||
-      ((await fetchIsClusterRestricted(backend)) ?? this.#cluster === undefined);
+      ((await fetchRestrictedModeStatus(backend)) ?? this.#cluster === undefined);
     if (isRestricted) throw new KvorumError("permission-denied", NOT_A_MANAGER);
     return toAwaitable(run());
   }
 }
 
 interface Caller {
-  readonly backend: Backend;
+  readonly backend: RpcBackend;
   readonly peer: RpcPeer;
 }
 

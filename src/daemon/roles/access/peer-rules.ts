@@ -1,6 +1,6 @@
 import {
+  buildControlMethodTable,
   type EngineRequest,
-  forEachControlMethod,
   type MethodName,
   type MethodRequest,
   REMOTE_EXEC_EVENT,
@@ -10,15 +10,18 @@ import {
 /**
  * The authorization rule that a server applies when a worker calls an RPC method. ACLs also apply.
  */
-export type PeerRule =
+export type PeerAuthorizationRule =
   /** Any worker may call the method, because applications on every node use it. */
   | { readonly kind: "open" }
   /**
-   * In a restricted swarm, the call is allowed only if the default ACL policy is deny, which
-   * ensures that the request's token is checked.
+   * An administrative method. If the swarm limits such methods to administrators, a worker may call
+   * it only when the default ACL policy is deny, which ensures that the request's token is checked.
    */
   | { readonly kind: "admin" }
-  /** A restricted swarm always rejects the call, because the method checks no token. */
+  /**
+   * A method that checks no ACL token. If the swarm limits administrative methods to
+   * administrators, a worker may never call it.
+   */
   | { readonly kind: "managers" }
   /** The request must refer to the calling worker's own agent ID. */
   | { readonly kind: "agent"; readonly agentId: string }
@@ -30,12 +33,13 @@ export type PeerRule =
       readonly allowsUnknown: boolean;
     };
 
-const open = (): PeerRule => ({ kind: "open" });
-export const adminPeerRule = (): PeerRule => ({ kind: "admin" });
-const adminForWorkloads = (request: { readonly workloads?: boolean | undefined }): PeerRule =>
-  request.workloads === true ? adminPeerRule() : open();
-const managers = (): PeerRule => ({ kind: "managers" });
-const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
+const open = (): PeerAuthorizationRule => ({ kind: "open" });
+export const createAdminOnlyRule = (): PeerAuthorizationRule => ({ kind: "admin" });
+const adminForWorkloads = (request: {
+  readonly workloads?: boolean | undefined;
+}): PeerAuthorizationRule => (request.workloads === true ? createAdminOnlyRule() : open());
+const managers = (): PeerAuthorizationRule => ({ kind: "managers" });
+const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerAuthorizationRule => ({
   kind: "node",
   nodeId,
   allowsUnknown: false,
@@ -44,14 +48,19 @@ const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
  * Like `ownNode`, but also allows an unknown node ID. Methods with this rule return an empty result
  * for an unknown node, which is how a node learns that it was removed.
  */
-const ownOrUnknownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
+const ownOrUnknownNode = ({ nodeId }: { readonly nodeId: string }): PeerAuthorizationRule => ({
   kind: "node",
   nodeId,
   allowsUnknown: true,
 });
 
-/** The rule for every method. A method without an entry does not compile. */
-export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M>) => PeerRule } = {
+/**
+ * The authorization rule of every RPC method. Adding a method without a rule causes a compile
+ * error.
+ */
+export const PEER_AUTHORIZATION_RULES: {
+  readonly [M in MethodName]: (request: MethodRequest<M>) => PeerAuthorizationRule;
+} = {
   "KV.Apply": open,
   "KV.Get": open,
   "KV.List": open,
@@ -100,28 +109,28 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Event.Fire": ({ name }) =>
     name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT
       ? open()
-      : adminPeerRule(),
+      : createAdminOnlyRule(),
 
   "Acl.Self": open,
   "Acl.Resolve": open,
   "Acl.Replication": open,
   "Acl.Login": open,
   "Acl.Logout": open,
-  "Acl.Read": adminPeerRule,
-  "Acl.Write": adminPeerRule,
-  "Acl.Delete": adminPeerRule,
+  "Acl.Read": createAdminOnlyRule,
+  "Acl.Write": createAdminOnlyRule,
+  "Acl.Delete": createAdminOnlyRule,
   "Acl.Bootstrap": managers,
   "Acl.Introduce": managers,
 
   "Swarm.Authorities": open,
   "Swarm.Restricted": open,
-  "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : adminPeerRule()),
-  ...forEachControlMethod(() => adminPeerRule),
-  "Workload.List": adminPeerRule,
-  "Swarm.Services": adminPeerRule,
-  "Swarm.Tasks": adminPeerRule,
-  "Swarm.Nodes": adminPeerRule,
-  "Swarm.TakeLogs": adminPeerRule,
+  "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : createAdminOnlyRule()),
+  ...buildControlMethodTable(() => createAdminOnlyRule),
+  "Workload.List": createAdminOnlyRule,
+  "Swarm.Services": createAdminOnlyRule,
+  "Swarm.Tasks": createAdminOnlyRule,
+  "Swarm.Nodes": createAdminOnlyRule,
+  "Swarm.TakeLogs": createAdminOnlyRule,
   // A worker may request admission only for itself. Requests with a join token must come from a
   // manager's join listener.
   "Swarm.Admit": ({ admission: { secret, managerAddress, agentId } }) =>
@@ -138,10 +147,10 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Swarm.Detach": ownNode,
   "Swarm.Retire": ({ nodeId, taskId }) => ({ kind: "node", nodeId, taskId, allowsUnknown: false }),
 
-  "Stream.Open": adminPeerRule,
+  "Stream.Open": createAdminOnlyRule,
   "Stream.Accept": ownNode,
-  // These calls need no peer rule, because they are authorized by the key that identifies the
-  // caller's end of the stream.
+  // Any worker may call these methods, because each request is authorized by the stream key that it
+  // carries.
   "Stream.Send": open,
   "Stream.Receive": open,
   "Stream.KeepAlive": open,
@@ -151,16 +160,16 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Usage.Backfill": ({ agentId }) => ({ kind: "agent", agentId }),
   "Usage.Nodes": open,
   "Usage.NodeHistory": open,
-  "Usage.Services": adminPeerRule,
-  "Usage.Tasks": adminPeerRule,
-  "Usage.ServiceHistory": adminPeerRule,
+  "Usage.Services": createAdminOnlyRule,
+  "Usage.Tasks": createAdminOnlyRule,
+  "Usage.ServiceHistory": createAdminOnlyRule,
 
-  "Kubernetes.Enable": adminPeerRule,
-  "Kubernetes.Allowed": adminPeerRule,
-  "Kubernetes.List": adminPeerRule,
-  "Kubernetes.Changes": adminPeerRule,
-  "Kubernetes.Write": adminPeerRule,
-  "Kubernetes.Delete": adminPeerRule,
+  "Kubernetes.Enable": createAdminOnlyRule,
+  "Kubernetes.Allowed": createAdminOnlyRule,
+  "Kubernetes.List": createAdminOnlyRule,
+  "Kubernetes.Changes": createAdminOnlyRule,
+  "Kubernetes.Write": createAdminOnlyRule,
+  "Kubernetes.Delete": createAdminOnlyRule,
 
   "Status.Leader": open,
   "Status.LogVersion": open,
@@ -172,12 +181,12 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Operator.RaftConfiguration": open,
   "Operator.AutopilotGetConfig": open,
   "Operator.AutopilotHealth": open,
-  "Operator.RaftTrace": adminPeerRule,
-  "Operator.Keyring": adminPeerRule,
-  "Operator.RaftRemovePeer": adminPeerRule,
-  "Operator.RaftAddPeer": adminPeerRule,
-  "Operator.RaftTransferLeader": adminPeerRule,
-  "Operator.AutopilotSetConfig": adminPeerRule,
+  "Operator.RaftTrace": createAdminOnlyRule,
+  "Operator.Keyring": createAdminOnlyRule,
+  "Operator.RaftRemovePeer": createAdminOnlyRule,
+  "Operator.RaftAddPeer": createAdminOnlyRule,
+  "Operator.RaftTransferLeader": createAdminOnlyRule,
+  "Operator.AutopilotSetConfig": createAdminOnlyRule,
 };
 
 /**

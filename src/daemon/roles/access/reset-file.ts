@@ -1,4 +1,4 @@
-import type { Files } from "../../../lib/platform/index.ts";
+import type { FileSystem } from "../../../lib/platform/index.ts";
 import { decodeText } from "../../../lib/util/text-file.ts";
 
 /**
@@ -6,7 +6,7 @@ import { decodeText } from "../../../lib/util/text-file.ts";
  * the reset index that allows one more bootstrap.
  */
 export function openAclResetFile(
-  files: Files,
+  files: FileSystem,
   dataDir: string,
 ): { read(): Promise<number | undefined>; remove(): Promise<void> } {
   const path = `${dataDir}/acl-bootstrap-reset`;

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { Backend } from "../../../model/index.ts";
+import type { RpcBackend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 
 const READ = {
@@ -13,21 +13,22 @@ const READ = {
 } as const;
 
 /** Returns whether ACLs reject every request that no policy allows. */
-export function aclsDenyByDefault({ access }: Pick<RuntimeConfig, "access">): boolean {
+export function isAclDefaultDeny({ access }: Pick<RuntimeConfig, "access">): boolean {
   return access.enabled && access.defaultPolicy === "deny";
 }
 
 /**
- * Asks the leader whether the cluster is restricted. A server must not allow a request based on its
- * local state alone, because that state is empty or stale after startup. Resolves with `undefined`
- * if no leader responds.
+ * Asks the leader whether the cluster limits administrative requests to administrators. The local
+ * state cannot be relied on for this, because it is empty or stale after startup. Resolves with
+ * `undefined` if no leader responds.
  */
-export async function fetchIsClusterRestricted(backend: Backend): Promise<boolean | undefined> {
+export async function fetchRestrictedModeStatus(backend: RpcBackend): Promise<boolean | undefined> {
   try {
     return (await backend.call("Swarm.Restricted", { options: READ })).value;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    // The leader is too old to have this RPC method, so the cluster cannot be restricted.
+    // A leader that lacks this RPC method runs a version that cannot limit requests to
+    // administrators.
     return error.code === "not-found" ? false : undefined;
   }
 }

@@ -1,4 +1,4 @@
-import type { Files } from "../../../lib/platform/index.ts";
+import type { FileSystem } from "../../../lib/platform/index.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { AgentTokens } from "../../config/index.ts";
@@ -19,7 +19,7 @@ const FIELDS = {
  * is set.
  */
 export class TokenFile {
-  readonly #files: Files;
+  readonly #files: FileSystem;
   /** Empty if persistence is disabled. */
   readonly #dataDir: string;
 
@@ -27,7 +27,7 @@ export class TokenFile {
     files,
     directory,
     isOn,
-  }: { readonly files: Files; readonly directory: string; readonly isOn: boolean }) {
+  }: { readonly files: FileSystem; readonly directory: string; readonly isOn: boolean }) {
     this.#files = files;
     this.#dataDir = isOn ? directory : "";
   }

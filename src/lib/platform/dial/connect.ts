@@ -35,7 +35,7 @@ class ConnectTimeoutError extends Error {
  * timeout, and races the other address family after a short delay (RFC 8305). Node's own
  * implementation allows only 250 ms per address. Rejects with the first address's error.
  */
-export async function connectTo(
+export async function connectToHost(
   host: string,
   port: number,
   { timeoutMs, signal, socket }: ConnectOptions,
@@ -49,7 +49,7 @@ export async function connectTo(
   signal?.addEventListener("abort", onAbort, { once: true });
   if (signal?.aborted === true) onAbort();
   try {
-    return await connectToAny(await systemResolver.lookUp(host, end.signal), port, {
+    return await connectToAnyAddress(await systemResolver.lookUp(host, end.signal), port, {
       deadline,
       signal: end.signal,
       socket,
@@ -68,8 +68,8 @@ interface Attempt {
   readonly socket: ConnectOptions["socket"];
 }
 
-/** Like `connectTo`, for addresses that are already resolved. */
-export function connectToAny(
+/** Like `connectToHost`, for addresses that are already resolved. */
+export function connectToAnyAddress(
   addresses: readonly string[],
   port: number,
   attempt: Attempt,

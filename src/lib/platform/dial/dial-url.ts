@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
 import { formatAddress } from "./address.ts";
-import { dial, dialSecure } from "./dial.ts";
-import { PROXY_HEAD_MAX_BYTES } from "./limits.ts";
-import { getProxyForUrl, proxyCredentials } from "./proxy.ts";
-import { DialError, type DialLimits, type TlsDialTarget } from "./target.ts";
+import { dial, dialTls } from "./dial.ts";
+import { MAX_PROXY_RESPONSE_HEADER_BYTES } from "./limits.ts";
+import { buildProxyAuthorization, getProxyForUrl } from "./proxy.ts";
+import { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
 
 /** A connection on which an HTTP request for a URL can be sent. */
 export interface UrlConnection {
@@ -24,19 +24,19 @@ export interface UrlConnection {
 export async function dialUrl(
   url: URL,
   tlsOptions: Pick<TlsDialTarget, "identity" | "skipVerify">,
-  limits: DialLimits,
+  limits: DialTimeoutOptions,
 ): Promise<UrlConnection> {
   const target: TlsDialTarget = { ...getUrlEndpoint(url), ...tlsOptions, protocols: ["http/1.1"] };
   const isSecure = url.protocol === "https:";
   const proxy = resolveProxy(url);
   if (proxy === undefined)
     return {
-      socket: await (isSecure ? dialSecure(target, limits) : dial(target, limits)),
+      socket: await (isSecure ? dialTls(target, limits) : dial(target, limits)),
       proxy: undefined,
     };
   const tls = isSecure ? await import("./secure.ts") : undefined;
   const proxySocket = await dialProxy(proxy, limits);
-  const credentials = proxyCredentials(proxy);
+  const credentials = buildProxyAuthorization(proxy);
   const headers = credentials === undefined ? [] : [["Proxy-Authorization", credentials] as const];
   if (tls === undefined) return { socket: proxySocket, proxy: { headers } };
   await tunnel(proxySocket, formatAddress(target.host, target.port), headers, limits.signal);
@@ -61,10 +61,10 @@ export function getUrlEndpoint({ hostname, port, protocol }: URL): {
   };
 }
 
-async function dialProxy(proxy: URL, limits: DialLimits): Promise<Socket> {
+async function dialProxy(proxy: URL, limits: DialTimeoutOptions): Promise<Socket> {
   try {
     if (proxy.protocol === "http:") return await dial(getUrlEndpoint(proxy), limits);
-    return await dialSecure(
+    return await dialTls(
       { ...getUrlEndpoint(proxy), identity: undefined, skipVerify: false, protocols: ["http/1.1"] },
       limits,
     );
@@ -97,7 +97,7 @@ function tunnel(
     const read = (): void => {
       for (let byte: Buffer | null = socket.read(1); byte !== null; byte = socket.read(1)) {
         head += byte.toString("latin1");
-        if (head.length > PROXY_HEAD_MAX_BYTES)
+        if (head.length > MAX_PROXY_RESPONSE_HEADER_BYTES)
           return settle("proxyconnect tcp: the proxy's response headers are too long");
         if (!/\r?\n\r?\n$/.test(head)) continue;
         const [, status, statusText = ""] = /^HTTP\/1\.\d (\d{3}) ?([^\r\n]*)/.exec(head) ?? [];

@@ -1,14 +1,22 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { formatAddress } from "./address.ts";
-import { connectTo } from "./connect.ts";
+import { connectToHost } from "./connect.ts";
 import { describeDialError } from "./go-errors.ts";
-import { DialError, type DialLimits, type DialTarget, type TlsDialTarget } from "./target.ts";
+import {
+  DialError,
+  type DialTarget,
+  type DialTimeoutOptions,
+  type TlsDialTarget,
+} from "./target.ts";
 
 /** Connects over TCP. Rejects with `DialError`. */
-export async function dial({ host, port }: DialTarget, limits: DialLimits): Promise<Socket> {
+export async function dial(
+  { host, port }: DialTarget,
+  limits: DialTimeoutOptions,
+): Promise<Socket> {
   try {
-    return await connectTo(host === "" ? "localhost" : host, port, limits);
+    return await connectToHost(host === "" ? "localhost" : host, port, limits);
   } catch (error) {
     throw new DialError("dial", describeDialError(error, formatAddress(host, port)), error);
   }
@@ -18,9 +26,9 @@ export async function dial({ host, port }: DialTarget, limits: DialLimits): Prom
  * Connects over TCP and performs a TLS handshake. Loads the TLS module lazily, because most
  * commands talk to a local agent and start faster without it.
  */
-export async function dialSecure(
+export async function dialTls(
   target: TlsDialTarget,
-  limits: DialLimits,
+  limits: DialTimeoutOptions,
   connect: typeof dial = dial,
 ): Promise<TLSSocket> {
   const { upgradeToTls: secure } = await import("./secure.ts");

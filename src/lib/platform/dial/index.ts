@@ -1,7 +1,7 @@
 export { formatAddress, type HostPort, parseAddress } from "./address.ts";
 export { checkCertificateTrust } from "./certificate-errors.ts";
-export { type ConnectOptions, connectTo } from "./connect.ts";
-export { dial, dialSecure } from "./dial.ts";
+export { type ConnectOptions, connectToHost } from "./connect.ts";
+export { dial, dialTls } from "./dial.ts";
 export { dialUrl, getUrlEndpoint, type UrlConnection } from "./dial-url.ts";
 export {
   describeDialError,
@@ -11,8 +11,8 @@ export {
   getSystemErrorCode,
 } from "./go-errors.ts";
 export { systemResolver } from "./names/resolver.ts";
-export { getProxyForUrl, proxyCredentials } from "./proxy.ts";
-export { DialError, type DialLimits, type TlsDialTarget } from "./target.ts";
+export { buildProxyAuthorization, getProxyForUrl } from "./proxy.ts";
+export { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
 export { createTimeoutSignal, Timer } from "./timer.ts";
 export type { TlsIdentity } from "./tls-identity.ts";
 export { withSecurityLevelZero } from "./trust.ts";

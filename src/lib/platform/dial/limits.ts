@@ -16,4 +16,4 @@ export const CONNECT_FALLBACK_DELAY_MS = 300;
 export const MIN_PER_ADDRESS_TIMEOUT_MS = 2_000;
 
 /** Maximum size of the headers in a proxy's CONNECT response. Only the status line is used. */
-export const PROXY_HEAD_MAX_BYTES = 64 * 1024;
+export const MAX_PROXY_RESPONSE_HEADER_BYTES = 64 * 1024;

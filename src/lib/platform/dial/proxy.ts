@@ -31,7 +31,7 @@ export function getProxyForUrl(url: URL, env: Environment = process.env): URL | 
 }
 
 /** Returns the Proxy-Authorization value, or `undefined` if the URL has no credentials. */
-export function proxyCredentials({ username, password }: URL): string | undefined {
+export function buildProxyAuthorization({ username, password }: URL): string | undefined {
   if (username === "" && password === "") return undefined;
   return `Basic ${Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString("base64")}`;
 }

@@ -25,7 +25,7 @@ export interface TlsDialTarget extends DialTarget {
 }
 
 /** Timeout and cancellation for a connection attempt. */
-export interface DialLimits {
+export interface DialTimeoutOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }

@@ -1,29 +1,29 @@
 import type { Clock, Counter, Logger, Metrics, Network } from "../interfaces.ts";
 import {
   METRICS_INTERVAL_MS,
-  TELEMETRY_FLUSH_MS,
+  TELEMETRY_FLUSH_INTERVAL_MS,
   TELEMETRY_SAMPLES_MAX,
   TELEMETRY_SERIES_MAX,
 } from "../limits.ts";
-import type { LineSender } from "./line-sender.ts";
-import { LineFormatter, type LineStyle } from "./lines.ts";
+import type { MetricLineSender } from "./line-sender.ts";
+import { type StatsdLineFormat, StatsdLineFormatter } from "./lines.ts";
 import type { TelemetrySeries, TelemetrySink } from "./sink.ts";
 import { StatsdSender } from "./statsd.ts";
 import { StatsiteSender } from "./statsite.ts";
-import { UnixSender } from "./unix-sender.ts";
+import { UnixSocketMetricSender } from "./unix-sender.ts";
 
 /**
  * Buffers metrics between flushes. Counters are summed, gauges keep their last value, and samples
  * are stored individually, as receivers expect. Values beyond the limits are dropped and counted.
  */
 class MetricsBuffer implements TelemetrySink {
-  readonly #lines: LineFormatter;
+  readonly #lines: StatsdLineFormatter;
   readonly #counters = new Map<TelemetrySeries, number>();
   readonly #gauges = new Map<TelemetrySeries, number>();
   #samples: [TelemetrySeries, number][] = [];
   #dropped = 0;
 
-  constructor(lines: LineFormatter) {
+  constructor(lines: StatsdLineFormatter) {
     this.#lines = lines;
   }
 
@@ -74,7 +74,7 @@ export interface TelemetryTargets {
 
 export interface TelemetryExporterOptions {
   readonly targets: TelemetryTargets;
-  readonly style: Pick<LineStyle, "prefix" | "hostName">;
+  readonly style: Pick<StatsdLineFormat, "prefix" | "hostName">;
   readonly network: Network;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -83,7 +83,7 @@ export interface TelemetryExporterOptions {
 
 interface Target {
   readonly buffer: MetricsBuffer;
-  readonly sender: LineSender;
+  readonly sender: MetricLineSender;
 }
 
 /** Flushes buffered metrics to external receivers ten times per second. Never blocks the caller. */
@@ -100,16 +100,16 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
     const plain = { ...style, labels: "parts" as const, tags: [] };
     const tagged = { ...style, labels: "tags" as const, tags: targets.dogstatsdTags };
     const found: Target[] = [];
-    const add = (lineStyle: LineStyle, sender: LineSender): void => {
-      found.push({ buffer: new MetricsBuffer(new LineFormatter(lineStyle)), sender });
+    const add = (lineStyle: StatsdLineFormat, sender: MetricLineSender): void => {
+      found.push({ buffer: new MetricsBuffer(new StatsdLineFormatter(lineStyle)), sender });
     };
     if (targets.statsiteAddress !== "")
       add(plain, new StatsiteSender(withDefaultPort(targets.statsiteAddress), deps));
-    const datagrams = (address: string): LineSender => {
+    const datagrams = (address: string): MetricLineSender => {
       const path = /^unix(?:gram)?:\/\/(.+)$/.exec(address)?.[1];
       return path === undefined
         ? new StatsdSender(withDefaultPort(address), deps)
-        : new UnixSender(path, logger);
+        : new UnixSocketMetricSender(path, logger);
     };
     if (targets.statsdAddress !== "") add(plain, datagrams(targets.statsdAddress));
     if (targets.dogstatsdAddress !== "") add(tagged, datagrams(targets.dogstatsdAddress));
@@ -121,7 +121,7 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
       "Metric lines dropped because the buffer was full or the receiver was unavailable",
     );
     this.#refreshedAt = clock.now();
-    this.#timer = clock.after(TELEMETRY_FLUSH_MS, () => this.#flush());
+    this.#timer = clock.after(TELEMETRY_FLUSH_INTERVAL_MS, () => this.#flush());
   }
 
   counter(series: TelemetrySeries, amount: number): void {
@@ -149,7 +149,7 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
       this.#metrics.refresh();
     }
     this.#send();
-    this.#timer = this.#clock.after(TELEMETRY_FLUSH_MS, () => this.#flush());
+    this.#timer = this.#clock.after(TELEMETRY_FLUSH_INTERVAL_MS, () => this.#flush());
   }
 
   #send(): void {

@@ -1,43 +1,49 @@
 import type { TelemetrySeries } from "./sink.ts";
 
 /** The line format that a receiver expects. */
-export interface LineStyle {
+export interface StatsdLineFormat {
   /** Prefix of all metric names. */
   readonly prefix: string;
-  /** Inserted after the prefix in gauge names, or `undefined` for `telemetry.disable_hostname`. */
+  /**
+   * The host name to insert after the prefix of gauge names, or `undefined` if
+   * `telemetry.disable_hostname` is set.
+   */
   readonly hostName: string | undefined;
-  /** `parts` appends label values to the name; `tags` sends labels as DogStatsD tags. */
+  /**
+   * How labels are sent: `parts` appends their values to the metric name, and `tags` sends them as
+   * DogStatsD tags.
+   */
   readonly labels: "parts" | "tags";
   /** `name:value` tags added to every line. Only used with the `tags` format. */
   readonly tags: readonly string[];
 }
 
-export type LineKind = "c" | "g" | "ms";
+export type StatsdMetricType = "c" | "g" | "ms";
 
 /**
  * Formats StatsD lines such as `consul.rpc.request:1.000000|c`. See docs/metric_types.md in
  * https://github.com/statsd/statsd.
  */
-export class LineFormatter {
-  readonly #style: LineStyle;
+export class StatsdLineFormatter {
+  readonly #style: StatsdLineFormat;
   /** Caches the text before and after the value of each series. */
   readonly #frames = new WeakMap<
     TelemetrySeries,
     { readonly plain: string; readonly gauge: string; readonly after: string }
   >();
 
-  constructor(style: LineStyle) {
+  constructor(style: StatsdLineFormat) {
     this.#style = style;
   }
 
   /** Formats one line, without a newline. */
-  line(series: TelemetrySeries, kind: LineKind, value: number): string {
+  line(series: TelemetrySeries, kind: StatsdMetricType, value: number): string {
     const frame = this.#getFrame(series);
     return `${kind === "g" ? frame.gauge : frame.plain}:${this.#value(kind, value)}|${kind}${frame.after}`;
   }
 
   /** Formats a value. DogStatsD expects counters as integers. */
-  #value(kind: LineKind, value: number): string {
+  #value(kind: StatsdMetricType, value: number): string {
     return this.#style.labels === "tags" && kind === "c" && Number.isInteger(value)
       ? String(value)
       : value.toFixed(6);

@@ -2,13 +2,13 @@ import { getErrorMessage } from "../../util/errors.ts";
 import { formatAddress, parseAddress } from "../dial/index.ts";
 import type { Clock, DatagramSocket, Logger, Network } from "../interfaces.ts";
 import { TELEMETRY_DATAGRAM_BYTES, TELEMETRY_RETRY_MS } from "../limits.ts";
-import type { LineSender } from "./line-sender.ts";
+import type { MetricLineSender } from "./line-sender.ts";
 
 /**
  * Sends batched lines over UDP without delivery guarantees, for `telemetry.statsd_address` and
  * `telemetry.dogstatsd_addr`.
  */
-export class StatsdSender implements LineSender {
+export class StatsdSender implements MetricLineSender {
   readonly #address: string;
   readonly #deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
   #open:

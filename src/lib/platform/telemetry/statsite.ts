@@ -5,13 +5,13 @@ import {
   TELEMETRY_CONNECT_TIMEOUT_MS,
   TELEMETRY_RETRY_MS,
 } from "../limits.ts";
-import type { LineSender } from "./line-sender.ts";
+import type { MetricLineSender } from "./line-sender.ts";
 
 /**
  * Sends lines over TCP to `telemetry.statsite_address` and reconnects on failure. Drops lines while
  * disconnected or while the receiver is not reading.
  */
-export class StatsiteSender implements LineSender {
+export class StatsiteSender implements MetricLineSender {
   readonly #address: string;
   readonly #deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
   #connection: Connection | undefined;

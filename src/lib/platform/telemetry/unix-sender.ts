@@ -2,13 +2,13 @@ import { crashOnBug } from "../../util/assert.ts";
 import { getErrorMessage } from "../../util/errors.ts";
 import type { Logger } from "../interfaces.ts";
 import { openUnixDatagramSocket, type UnixDatagramSocket } from "../unix-datagram.ts";
-import type { LineSender } from "./line-sender.ts";
+import type { MetricLineSender } from "./line-sender.ts";
 import { packDatagrams } from "./statsd.ts";
 
 /**
  * Sends metrics to a Unix datagram socket. They are dropped while the receiver is absent or slow.
  */
-export class UnixSender implements LineSender {
+export class UnixSocketMetricSender implements MetricLineSender {
   readonly #path: string;
   readonly #logger: Logger;
   readonly #opening: Promise<void>;

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import type { UsageCounters } from "./interfaces.ts";
-import { matchNumber, readKernelFile } from "./kernel-files.ts";
+import { extractNumberByPattern, readKernelFile } from "./kernel-files.ts";
 
 const NUMBER = /^(\d+)/;
 
@@ -11,7 +11,7 @@ interface CgroupLayout {
   readonly cpuUnitsPerSecond: number;
   readonly memory: { readonly controller: string; readonly file: string };
   readonly inactivePattern: RegExp;
-  /** Captures the memory cgroup in /proc/PID/cgroup. */
+  /** Regular expression that extracts the path of the memory cgroup from /proc/PID/cgroup. */
   readonly membershipPattern: RegExp;
 }
 
@@ -45,7 +45,10 @@ export class CgroupReader {
     this.#layout = existsSync(`${this.#mount}/cgroup.controllers`) ? V2 : V1;
   }
 
-  /** Finds a container's cgroup through its process, or where each cgroup driver puts it. */
+  /**
+   * Reads a container's CPU and memory usage. Looks up the cgroup by PID first, then tries the
+   * default path of each cgroup driver.
+   */
   readContainer(id: string, pid: number): UsageCounters | undefined {
     const paths = [
       this.findGroup(pid, id),
@@ -62,8 +65,9 @@ export class CgroupReader {
   }
 
   /**
-   * Returns the cgroup of a process, or the ancestor of it, whose name contains `name`. Checking the
-   * name guards against a reused PID, and against a PID from another namespace or machine.
+   * Returns the process's cgroup path, truncated after the first segment that contains `name`.
+   * Returns `undefined` if no segment does, which happens if the PID was reused or comes from
+   * another namespace or machine.
    */
   findGroup(pid: number, name: string): string | undefined {
     if (pid <= 0) return undefined;
@@ -76,21 +80,24 @@ export class CgroupReader {
   readWorkingSet(path: string): number | undefined {
     const { memory, inactivePattern } = this.#layout;
     const directory = `${this.#mount}${memory.controller}${path}`;
-    const usage = matchNumber(readKernelFile(`${directory}/${memory.file}`), NUMBER);
+    const usage = extractNumberByPattern(readKernelFile(`${directory}/${memory.file}`), NUMBER);
     if (usage === undefined) return undefined;
-    const inactive = matchNumber(readKernelFile(`${directory}/memory.stat`), inactivePattern);
-    return getWorkingSet(usage, inactive ?? 0);
+    const inactive = extractNumberByPattern(
+      readKernelFile(`${directory}/memory.stat`),
+      inactivePattern,
+    );
+    return computeWorkingSetBytes(usage, inactive ?? 0);
   }
 
   #readCpuSeconds(path: string): number | undefined {
     const { cpu, cpuPattern, cpuUnitsPerSecond } = this.#layout;
     const text = readKernelFile(`${this.#mount}${cpu.controller}${path}/${cpu.file}`);
-    const units = matchNumber(text, cpuPattern);
+    const units = extractNumberByPattern(text, cpuPattern);
     return units === undefined ? undefined : units / cpuUnitsPerSecond;
   }
 }
 
 /** Subtracts the inactive file cache from a cgroup's memory usage, as `docker stats` does. */
-export function getWorkingSet(usageBytes: number, inactiveFileBytes: number): number {
+export function computeWorkingSetBytes(usageBytes: number, inactiveFileBytes: number): number {
   return inactiveFileBytes < usageBytes ? usageBytes - inactiveFileBytes : usageBytes;
 }

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import os from "node:os";
 import type { HostCounters } from "./interfaces.ts";
-import { matchNumber, readKernelFile, TICKS_PER_SECOND } from "./kernel-files.ts";
+import { extractNumberByPattern, readKernelFile, TICKS_PER_SECOND } from "./kernel-files.ts";
 
 /** The unit of /proc/diskstats, regardless of the device's sector size. */
 const SECTOR_BYTES = 512;
@@ -30,8 +30,8 @@ function readCpu(root: string): Pick<HostCounters, "cores" | "cpuSeconds"> {
 /** Reports no usage outside Linux, where `os.freemem` counts the file cache as used. */
 function readMemory(root: string): Pick<HostCounters, "totalMemoryBytes" | "memoryBytes"> {
   const text = readKernelFile(`${root}/proc/meminfo`);
-  const total = matchNumber(text, /^MemTotal:\s+(\d+)/m);
-  const available = matchNumber(text, /^MemAvailable:\s+(\d+)/m);
+  const total = extractNumberByPattern(text, /^MemTotal:\s+(\d+)/m);
+  const available = extractNumberByPattern(text, /^MemAvailable:\s+(\d+)/m);
   if (total === undefined || available === undefined)
     return { totalMemoryBytes: os.totalmem(), memoryBytes: undefined };
   return { totalMemoryBytes: total * KIB, memoryBytes: Math.max(0, total - available) * KIB };
@@ -56,8 +56,9 @@ function readDisks(root: string): Pick<HostCounters, "diskRead" | "diskWritten">
 }
 
 /**
- * Reads physical interfaces only, because bridges and tunnels carry the same packets again. A
- * container has none, so it uses the interfaces of its default routes.
+ * Reads the network counters of physical interfaces only, because bridges and tunnels would count
+ * the same packets twice. If there are no physical interfaces, as in a container, reads the
+ * interfaces of the default routes.
  */
 function readNetwork(root: string): Pick<HostCounters, "networkReceived" | "networkTransmitted"> {
   const all = readTable(`${root}/proc/net/dev`).slice(2);

@@ -13,7 +13,10 @@ export interface HostCounters {
   readonly cpuSeconds: number;
   readonly totalMemoryBytes: number;
   readonly memoryBytes: number | undefined;
-  /** `totalBytes` excludes the space reserved for root, as the percentage of `df` does. */
+  /**
+   * File system usage. `totalBytes` excludes the space reserved for root, so the used percentage
+   * matches `df`.
+   */
   readonly disk: { readonly totalBytes: number; readonly usedBytes: number } | undefined;
   readonly diskRead: DeviceCounters;
   readonly diskWritten: DeviceCounters;
@@ -22,7 +25,7 @@ export interface HostCounters {
 }
 
 /** Reads the resource counters of this machine and its workloads. */
-export interface UsageMeter {
+export interface ResourceUsageReader {
   /** Reads the machine's counters, and the size of the file system that holds `directory`. */
   readHost(directory: string): Promise<HostCounters>;
   /**
@@ -31,9 +34,9 @@ export interface UsageMeter {
    */
   readContainer(id: string, pid: number): UsageCounters | undefined;
   /**
-   * Reads the process trees that `DetachedProcesses` started in these directories. The result is
-   * keyed by directory, and omits trees that cannot be read. CPU time is continuous only while every
-   * call includes the directory.
+   * Reads the resource usage of the process trees that `DetachedProcessRunner` started in these
+   * directories. The result is keyed by directory, and omits trees that cannot be read. If a call
+   * omits a directory, the CPU time accumulated for that tree is discarded.
    */
   readProcessTrees(directories: readonly string[]): Promise<ReadonlyMap<string, UsageCounters>>;
 }

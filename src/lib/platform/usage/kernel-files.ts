@@ -6,8 +6,9 @@ export const TICKS_PER_SECOND = 100;
 const chunk = Buffer.allocUnsafeSlow(8_192);
 
 /**
- * Reads a file of /proc or /sys, or returns an empty string if it is unreadable. These files are in
- * memory, so a synchronous read costs a fraction of a trip through the thread pool.
+ * Reads a file in /proc or /sys, or returns an empty string if it is unreadable. The read is
+ * synchronous because these files are in memory, which makes it much cheaper than using the thread
+ * pool.
  */
 export function readKernelFile(path: string): string {
   let descriptor: number | undefined;
@@ -25,7 +26,7 @@ export function readKernelFile(path: string): string {
 }
 
 /** Returns the first capture group as a number, or `undefined` if the pattern does not match. */
-export function matchNumber(text: string, pattern: RegExp): number | undefined {
+export function extractNumberByPattern(text: string, pattern: RegExp): number | undefined {
   const digits = pattern.exec(text)?.[1];
   return digits === undefined ? undefined : Number(digits);
 }

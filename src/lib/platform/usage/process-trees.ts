@@ -1,16 +1,16 @@
 import { readdir } from "node:fs/promises";
 import { basename } from "node:path";
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
-import { computeTaskMark } from "../detached.ts";
-import { PROCESS_SCAN_BATCH } from "../limits.ts";
+import { computeTaskProcessMarker } from "../detached.ts";
+import { PROCESS_SCAN_CONCURRENCY } from "../limits.ts";
 import type { CgroupReader } from "./cgroup.ts";
 import type { UsageCounters } from "./interfaces.ts";
-import { matchNumber, readKernelFile, TICKS_PER_SECOND } from "./kernel-files.ts";
+import { extractNumberByPattern, readKernelFile, TICKS_PER_SECOND } from "./kernel-files.ts";
 
-/** What a process inherited when it was first seen. */
+/** The parent PID and task marker that a process had when it was first seen. */
 interface Ancestry {
   readonly parent: number;
-  /** See `computeTaskMark`. */
+  /** The RLIMIT_LOCKS value that identifies the process's task. See `computeTaskProcessMarker`. */
   readonly mark: string;
 }
 
@@ -23,7 +23,10 @@ interface ProcessStat {
 interface Tree {
   readonly mainPid: number;
   readonly mark: string;
-  /** The task's own cgroup. It has one if it has limits, or if a cgroup is delegated. */
+  /**
+   * The task's own cgroup. A task has one only if it has resource limits or the agent has a
+   * delegated cgroup.
+   */
   readonly cgroup: string | undefined;
   members: ReadonlyMap<number, ProcessStat>;
   ticks: number;
@@ -33,7 +36,10 @@ interface Tree {
 export class ProcessTreeReader {
   readonly #proc: string;
   readonly #cgroups: CgroupReader;
-  /** Every process of the machine. With this cache, unrelated processes are read only once. */
+  /**
+   * The ancestry of every process on the machine, by PID. It is cached so that processes outside
+   * any task are read only once.
+   */
   #ancestry = new Map<number, Ancestry>();
   #trees = new Map<string, Tree>();
 
@@ -52,15 +58,21 @@ export class ProcessTreeReader {
     for (const [directory, tree] of this.#trees) {
       const measured = this.#measure(tree, members.get(tree) ?? []);
       if (measured !== undefined) counters.set(directory, measured);
-      if (counters.size % PROCESS_SCAN_BATCH === 0) await yieldToEventLoop();
+      if (counters.size % PROCESS_SCAN_CONCURRENCY === 0) await yieldToEventLoop();
     }
     return counters;
   }
 
   #createTree(directory: string): Tree {
-    const mainPid = matchNumber(readKernelFile(`${directory}/pid`), /^(\d+)/) ?? 0;
+    const mainPid = extractNumberByPattern(readKernelFile(`${directory}/pid`), /^(\d+)/) ?? 0;
     const cgroup = this.#cgroups.findGroup(mainPid, basename(directory));
-    return { mainPid, cgroup, mark: computeTaskMark(directory), members: new Map(), ticks: 0 };
+    return {
+      mainPid,
+      cgroup,
+      mark: computeTaskProcessMarker(directory),
+      members: new Map(),
+      ticks: 0,
+    };
   }
 
   async #scan(): Promise<Map<number, Ancestry>> {
@@ -70,7 +82,7 @@ export class ProcessTreeReader {
     for (const pid of names.map(Number).filter(Number.isInteger)) {
       const known = this.#ancestry.get(pid);
       ancestry.set(pid, known ?? this.#readAncestry(pid));
-      if (known === undefined && ++reads % PROCESS_SCAN_BATCH === 0) await yieldToEventLoop();
+      if (known === undefined && ++reads % PROCESS_SCAN_CONCURRENCY === 0) await yieldToEventLoop();
     }
     return ancestry;
   }
@@ -96,7 +108,10 @@ export class ProcessTreeReader {
     return { cpuSeconds: tree.ticks / TICKS_PER_SECOND, memoryBytes };
   }
 
-  /** Parses /proc/PID/stat (proc(5)). The command name before the fields can contain anything. */
+  /**
+   * Parses /proc/PID/stat (proc(5)). Parsing starts after the last `)`, because the command name
+   * can contain any character.
+   */
   #readStat(pid: number): ProcessStat | undefined {
     const text = readKernelFile(`${this.#proc}/${pid}/stat`);
     if (text === "") return undefined;
@@ -107,11 +122,14 @@ export class ProcessTreeReader {
 
   #readResident(pid: number): number {
     const status = readKernelFile(`${this.#proc}/${pid}/status`);
-    return (matchNumber(status, /^VmRSS:\s+(\d+)/m) ?? 0) * 1_024;
+    return (extractNumberByPattern(status, /^VmRSS:\s+(\d+)/m) ?? 0) * 1_024;
   }
 }
 
-/** Assigns each process to the tree whose mark it has, or else to the tree of its parent. */
+/**
+ * Groups processes by task. A process belongs to the tree that matches its task marker, or
+ * otherwise to the same tree as its parent.
+ */
 function groupByTree(
   ancestry: ReadonlyMap<number, Ancestry>,
   trees: readonly Tree[],
@@ -136,8 +154,9 @@ function groupByTree(
 }
 
 /**
- * Returns the CPU time that a tree used between two readings. When a member reaps a child, the
- * child's whole time is added to its own, although earlier readings already counted a part of it.
+ * Returns the CPU time that a process tree used between two readings. The kernel adds a reaped
+ * child's total CPU time to its parent, so the part that earlier readings already counted is
+ * subtracted.
  */
 function countNewTicks(
   before: ReadonlyMap<number, ProcessStat>,

@@ -1,12 +1,12 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
 import { canonicalizeQuantity, formatTime, parseTime } from "../index.ts";
-import { badRequest } from "./errors.ts";
-import { type Fields, isFields } from "./fields.ts";
-import type { Field, ScalarType, StructType, ValueType } from "./table.ts";
+import { createBadRequestError } from "./errors.ts";
+import { isUnstructuredObject, type UnstructuredObject } from "./fields.ts";
+import type { ScalarType, SchemaField, StructType, ValueType } from "./table.ts";
 
 export interface DecodedObject {
-  readonly value: Fields;
+  readonly value: UnstructuredObject;
   /**
    * The paths of the input fields that the schema does not define. These fields are omitted from
    * `value`.
@@ -50,8 +50,8 @@ class Decoder {
     this.#partial = partial;
   }
 
-  decodeStruct(input: unknown, type: StructType, path: string): Fields {
-    if (!isFields(input)) return this.#throwMismatch(input, type.name, path);
+  decodeStruct(input: unknown, type: StructType, path: string): UnstructuredObject {
+    if (!isUnstructuredObject(input)) return this.#throwMismatch(input, type.name, path);
     const getFieldPath = (key: string): string => (path === "" ? key : `${path}.${key}`);
     const result: Record<string, unknown> = {};
     for (const [key, raw] of Object.entries(input)) {
@@ -78,7 +78,7 @@ class Decoder {
         if (!Array.isArray(input)) return this.#throwMismatch(input, "array", path);
         return input.map((item, at) => this.#decode(item, type.item, `${path}[${at}]`));
       case "map":
-        if (!isFields(input)) return this.#throwMismatch(input, "map", path);
+        if (!isUnstructuredObject(input)) return this.#throwMismatch(input, "map", path);
         return Object.fromEntries(
           Object.entries(input).map(([key, item]) => [
             key,
@@ -108,7 +108,7 @@ class Decoder {
       case "intOrString":
         return isText || isInt32(input) ? input : undefined;
       case "opaque":
-        return isFields(input) ? input : undefined;
+        return isUnstructuredObject(input) ? input : undefined;
       case "bytes":
         return isText ? this.#decodeBytes(input, path) : undefined;
       case "quantity":
@@ -117,7 +117,7 @@ class Decoder {
       case "microTime":
         return isText ? this.#decodeTime(input, kind, path) : undefined;
       default:
-        return unreachable(kind);
+        return assertNever(kind);
     }
   }
 
@@ -152,7 +152,7 @@ class Decoder {
   }
 
   #throw(cause: string): never {
-    throw badRequest(`the request cannot be handled as a ${this.#rootName}: ${cause}`);
+    throw createBadRequestError(`the request cannot be handled as a ${this.#rootName}: ${cause}`);
   }
 }
 
@@ -165,7 +165,7 @@ function getZeroValue({ kind }: ScalarType): unknown {
   return kind === "string" || kind === "bytes" ? "" : 0;
 }
 
-function isUnset(key: string, { type }: Field, value: unknown): boolean {
+function isUnset(key: string, { type }: SchemaField, value: unknown): boolean {
   if (type.kind === "list" || type.kind === "map") return Object.keys(value as object).length === 0;
   if (value === "") return !EMPTY_IS_SET.has(key);
   return (value === 0 || value === false) && ZERO_IS_UNSET.has(key);
@@ -175,6 +175,6 @@ function isUnset(key: string, { type }: Field, value: unknown): boolean {
  * Reports whether a field has a default that must be filled in. Returns false for an optional field
  * whose default is the zero value, because such a field is omitted.
  */
-function hasDefault(field: Field): boolean {
+function hasDefault(field: SchemaField): boolean {
   return field.default !== undefined && (field.required || Boolean(field.default));
 }

@@ -1,15 +1,22 @@
 import { DEFAULT_HPA_METRIC } from "../index.ts";
 import { decodeObject } from "./decode.ts";
-import { asFields, asList, type Fields, getPath, isFields, omitFields } from "./fields.ts";
+import {
+  getNestedField,
+  isUnstructuredObject,
+  omitFields,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type UnstructuredObject,
+} from "./fields.ts";
 import { getChildType, type StructType, type ValueType } from "./table.ts";
 
 /**
  * Fills in the defaults of one struct. The defaults of nested structs are applied in a later step.
  */
-type Defaulter = (value: Fields) => Fields;
+type Defaulter = (value: UnstructuredObject) => UnstructuredObject;
 
 const withDefaults =
-  (defaults: Fields): Defaulter =>
+  (defaults: UnstructuredObject): Defaulter =>
   (value) => ({ ...defaults, ...value });
 
 const withFileMode = withDefaults({ defaultMode: 0o644 });
@@ -91,8 +98,8 @@ const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
 
     Namespace: (namespace) =>
       withLabels(namespace, {
-        ...asFields(getPath(namespace, "metadata.labels")),
-        "kubernetes.io/metadata.name": getPath(namespace, "metadata.name") ?? "",
+        ...toObjectOrEmpty(getNestedField(namespace, "metadata.labels")),
+        "kubernetes.io/metadata.name": getNestedField(namespace, "metadata.name") ?? "",
       }),
     Secret: defaultSecret,
     PersistentVolumeClaim: withDefaults({ apiVersion: "v1", kind: "PersistentVolumeClaim" }),
@@ -113,16 +120,17 @@ const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
  * Returns an object in the form in which it is stored: canonical, with all defaults and without
  * unknown fields. It is idempotent. Throws as `decodeObject` does.
  */
-export function normalizeObject(input: unknown, type: StructType): Fields {
+export function normalizeObject(input: unknown, type: StructType): UnstructuredObject {
   const defaulted = applyDefaults(decodeObject(input, type).value, type);
   // Apply defaults a second time. The first pass can add a struct whose own defaults, from the
   // schema or from `DEFAULTERS`, are still missing.
-  return asFields(applyDefaults(decodeObject(defaulted, type).value, type));
+  return toObjectOrEmpty(applyDefaults(decodeObject(defaulted, type).value, type));
 }
 
 function applyDefaults(value: unknown, type: ValueType | undefined): unknown {
-  if (type?.kind === "list") return asList(value).map((item) => applyDefaults(item, type.item));
-  if (type?.kind !== "struct" || !isFields(value)) return value;
+  if (type?.kind === "list")
+    return toArrayOrEmpty(value).map((item) => applyDefaults(item, type.item));
+  if (type?.kind !== "struct" || !isUnstructuredObject(value)) return value;
   const entries = Object.entries(DEFAULTERS.get(type.name)?.(value) ?? value);
   return Object.fromEntries(
     entries.map(([key, field]) => [key, applyDefaults(field, getChildType(type, key))]),
@@ -135,7 +143,7 @@ function isLatest(image: unknown): boolean {
   return tag === "latest" || (tag === undefined && digest === undefined);
 }
 
-function defaultPodSpec(spec: Fields): Fields {
+function defaultPodSpec(spec: UnstructuredObject): UnstructuredObject {
   const account = spec["serviceAccountName"] ?? spec["serviceAccount"];
   return {
     restartPolicy: "Always",
@@ -149,47 +157,53 @@ function defaultPodSpec(spec: Fields): Fields {
 }
 
 /** Sets the defaults that apply to pods but not to pod templates. */
-function defaultPod(pod: Fields): Fields {
-  const spec = asFields(pod["spec"]);
+function defaultPod(pod: UnstructuredObject): UnstructuredObject {
+  const spec = toObjectOrEmpty(pod["spec"]);
   const lists = ["containers", "initContainers"]
     .filter((key) => spec[key] !== undefined)
-    .map((key) => [key, asList(spec[key]).map((each) => defaultRequests(asFields(each)))]);
+    .map((key) => [
+      key,
+      toArrayOrEmpty(spec[key]).map((each) => defaultRequests(toObjectOrEmpty(each))),
+    ]);
   const defaults = { enableServiceLinks: true, serviceAccount: "default" };
   return { ...pod, spec: { ...defaults, ...spec, ...Object.fromEntries(lists) } };
 }
 
-function defaultRequests(container: Fields): Fields {
-  const resources = asFields(container["resources"]);
+function defaultRequests(container: UnstructuredObject): UnstructuredObject {
+  const resources = toObjectOrEmpty(container["resources"]);
   if (resources["limits"] === undefined) return container;
-  const requests = { ...asFields(resources["limits"]), ...asFields(resources["requests"]) };
+  const requests = {
+    ...toObjectOrEmpty(resources["limits"]),
+    ...toObjectOrEmpty(resources["requests"]),
+  };
   return { ...container, resources: { ...resources, requests } };
 }
 
-function defaultStrategy(strategy: Fields): Fields {
+function defaultStrategy(strategy: UnstructuredObject): UnstructuredObject {
   const { type = "RollingUpdate" } = strategy;
   return type === "RollingUpdate" ? { type, rollingUpdate: {}, ...strategy } : strategy;
 }
 
-function withLabels(object: Fields, labels: unknown): Fields {
-  return { ...object, metadata: { ...asFields(object["metadata"]), labels } };
+function withLabels(object: UnstructuredObject, labels: unknown): UnstructuredObject {
+  return { ...object, metadata: { ...toObjectOrEmpty(object["metadata"]), labels } };
 }
 
 /** Copies the pod template's labels to the workload if the workload has no labels. */
-function inheritTemplateLabels(object: Fields): Fields {
-  const labels = getPath(object, "spec.template.metadata.labels");
-  const hasLabels = getPath(object, "metadata.labels") !== undefined;
+function inheritTemplateLabels(object: UnstructuredObject): UnstructuredObject {
+  const labels = getNestedField(object, "spec.template.metadata.labels");
+  const hasLabels = getNestedField(object, "metadata.labels") !== undefined;
   return hasLabels || labels === undefined ? object : withLabels(object, labels);
 }
 
-function defaultReplicationController(controller: Fields): Fields {
-  const selector = getPath(controller, "spec.template.metadata.labels");
+function defaultReplicationController(controller: UnstructuredObject): UnstructuredObject {
+  const selector = getNestedField(controller, "spec.template.metadata.labels");
   const defaults = { template: {}, ...(selector !== undefined && { selector }) };
-  const spec = { ...defaults, ...asFields(controller["spec"]) };
+  const spec = { ...defaults, ...toObjectOrEmpty(controller["spec"]) };
   return inheritTemplateLabels({ ...controller, spec });
 }
 
-function defaultJob(job: Fields): Fields {
-  const spec = asFields(job["spec"]);
+function defaultJob(job: UnstructuredObject): UnstructuredObject {
+  const spec = toObjectOrEmpty(job["spec"]);
   const defaults = {
     ...(spec["parallelism"] === undefined && { parallelism: 1, completions: 1 }),
     backoffLimit: 6,
@@ -201,7 +215,7 @@ function defaultJob(job: Fields): Fields {
   return inheritTemplateLabels({ ...job, spec: { ...defaults, ...spec } });
 }
 
-function defaultServiceSpec(spec: Fields): Fields {
+function defaultServiceSpec(spec: UnstructuredObject): UnstructuredObject {
   const { type = "ClusterIP" } = spec;
   const isExposed = type === "NodePort" || type === "LoadBalancer";
   return {
@@ -218,12 +232,12 @@ function defaultServiceSpec(spec: Fields): Fields {
 }
 
 /** Moves the write-only `stringData` into `data`. */
-function defaultSecret(secret: Fields): Fields {
-  const encoded = Object.entries(asFields(secret["stringData"])).map(([key, text]) => [
+function defaultSecret(secret: UnstructuredObject): UnstructuredObject {
+  const encoded = Object.entries(toObjectOrEmpty(secret["stringData"])).map(([key, text]) => [
     key,
     Buffer.from(String(text)).toString("base64"),
   ]);
-  const data = { ...asFields(secret["data"]), ...Object.fromEntries(encoded) };
+  const data = { ...toObjectOrEmpty(secret["data"]), ...Object.fromEntries(encoded) };
   return {
     type: "Opaque",
     ...omitFields(secret, "stringData"),
@@ -231,7 +245,7 @@ function defaultSecret(secret: Fields): Fields {
   };
 }
 
-function defaultScalingBehavior({ scaleUp, scaleDown }: Fields): Fields {
+function defaultScalingBehavior({ scaleUp, scaleDown }: UnstructuredObject): UnstructuredObject {
   const percent = { type: "Percent", value: 100, periodSeconds: 15 };
   const pods = { type: "Pods", value: 4, periodSeconds: 15 };
   return {
@@ -239,8 +253,8 @@ function defaultScalingBehavior({ scaleUp, scaleDown }: Fields): Fields {
       stabilizationWindowSeconds: 0,
       selectPolicy: "Max",
       policies: [pods, percent],
-      ...asFields(scaleUp),
+      ...toObjectOrEmpty(scaleUp),
     },
-    scaleDown: { selectPolicy: "Max", policies: [percent], ...asFields(scaleDown) },
+    scaleDown: { selectPolicy: "Max", policies: [percent], ...toObjectOrEmpty(scaleDown) },
   };
 }

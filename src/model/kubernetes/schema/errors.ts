@@ -1,4 +1,4 @@
-import { type ApiFailure, isKind, KINDS } from "../index.ts";
+import { type ApiFailure, isResourceKind, RESOURCE_KINDS } from "../index.ts";
 
 /** A failure that the client receives as a Kubernetes `Status`. */
 export class StatusError extends Error {
@@ -12,7 +12,7 @@ export class StatusError extends Error {
 }
 
 /** Identifies the object that an error is about. */
-export interface ErrorSubject {
+export interface ErrorObjectRef {
   readonly kind: string;
   readonly name: string;
 }
@@ -27,38 +27,41 @@ export interface FieldError {
 /** The maximum number of invalid fields that one error lists. */
 const MAX_REPORTED_FIELDS = 100;
 
-export function badRequest(message: string): StatusError {
+export function createBadRequestError(message: string): StatusError {
   return new StatusError(400, "BadRequest", message);
 }
 
-export function tooLarge(message: string): StatusError {
+export function createRequestTooLargeError(message: string): StatusError {
   return new StatusError(413, "RequestEntityTooLarge", `Request entity too large: ${message}`);
 }
 
-export function notFound(subject: ErrorSubject): StatusError {
+export function createNotFoundError(subject: ErrorObjectRef): StatusError {
   return new StatusError(404, "NotFound", `${describe(subject)} not found`, getDetails(subject));
 }
 
-export function alreadyExists(subject: ErrorSubject): StatusError {
+export function createAlreadyExistsError(subject: ErrorObjectRef): StatusError {
   const message = `${describe(subject)} already exists`;
   return new StatusError(409, "AlreadyExists", message, getDetails(subject));
 }
 
-export function conflict(
-  subject: ErrorSubject,
+export function createConflictError(
+  subject: ErrorObjectRef,
   cause = "the object has been modified; please apply your changes to the latest version and try again",
 ): StatusError {
   const message = `Operation cannot be fulfilled on ${describe(subject)}: ${cause}`;
   return new StatusError(409, "Conflict", message, getDetails(subject));
 }
 
-export function forbidden(subject: ErrorSubject, cause: string): StatusError {
+export function createForbiddenError(subject: ErrorObjectRef, cause: string): StatusError {
   const message = `${describe(subject)} is forbidden: ${cause}`;
   return new StatusError(403, "Forbidden", message, getDetails(subject));
 }
 
-export function invalid({ kind, name }: ErrorSubject, errors: readonly FieldError[]): StatusError {
-  const group = isKind(kind) ? KINDS[kind].group : "";
+export function createInvalidObjectError(
+  { kind, name }: ErrorObjectRef,
+  errors: readonly FieldError[],
+): StatusError {
+  const group = isResourceKind(kind) ? RESOURCE_KINDS[kind].group : "";
   const causes = errors.slice(0, MAX_REPORTED_FIELDS);
   const list = causes.map(({ field, message }) => `${field}: ${message}`).join(", ");
   const summary = causes.length === 1 ? list : `[${list}]`;
@@ -66,12 +69,14 @@ export function invalid({ kind, name }: ErrorSubject, errors: readonly FieldErro
   return new StatusError(422, "Invalid", message, { name, group, kind, causes });
 }
 
-function getDetails({ kind, name }: ErrorSubject): { name: string; group: string; kind: string } {
-  const { group, plural } = isKind(kind) ? KINDS[kind] : { group: "", plural: kind };
+function getDetails({ kind, name }: ErrorObjectRef): { name: string; group: string; kind: string } {
+  const { group, plural } = isResourceKind(kind)
+    ? RESOURCE_KINDS[kind]
+    : { group: "", plural: kind };
   return { name, group, kind: plural };
 }
 
-function describe(subject: ErrorSubject): string {
+function describe(subject: ErrorObjectRef): string {
   const { name, group, kind } = getDetails(subject);
   return name === "" ? qualify(kind, group) : `${qualify(kind, group)} "${name}"`;
 }

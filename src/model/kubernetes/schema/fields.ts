@@ -1,29 +1,32 @@
 /** A JSON object whose keys may be user-chosen. */
-export type Fields = Readonly<Record<string, unknown>>;
+export type UnstructuredObject = Readonly<Record<string, unknown>>;
 
-export function isFields(value: unknown): value is Fields {
+export function isUnstructuredObject(value: unknown): value is UnstructuredObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** Returns the value if it is an object, and an empty object otherwise. */
-export function asFields(value: unknown): Fields {
-  return isFields(value) ? value : {};
+export function toObjectOrEmpty(value: unknown): UnstructuredObject {
+  return isUnstructuredObject(value) ? value : {};
 }
 
 /** Returns the value if it is an array, and an empty array otherwise. */
-export function asList(value: unknown): readonly unknown[] {
+export function toArrayOrEmpty(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
 /** Returns the value at a dotted path such as `spec.nodeName`, or `undefined`. */
-export function getPath(value: unknown, path: string): unknown {
+export function getNestedField(value: unknown, path: string): unknown {
   return path
     .split(".")
-    .reduce((at, key) => (isFields(at) && Object.hasOwn(at, key) ? at[key] : undefined), value);
+    .reduce(
+      (at, key) => (isUnstructuredObject(at) && Object.hasOwn(at, key) ? at[key] : undefined),
+      value,
+    );
 }
 
 /** Returns a copy of an object without the given keys. */
-export function omitFields(value: object, ...keys: readonly string[]): Fields {
+export function omitFields(value: object, ...keys: readonly string[]): UnstructuredObject {
   return Object.fromEntries(Object.entries(value).filter(([key]) => !keys.includes(key)));
 }
 

@@ -50,7 +50,7 @@ export interface StructType {
   readonly kind: "struct";
   /** The name without its package, such as `PodSpec`. */
   readonly name: string;
-  readonly fields: ReadonlyMap<string, Field>;
+  readonly fields: ReadonlyMap<string, SchemaField>;
   /** True if server-side apply replaces the whole value and does not merge its fields. */
   readonly atomic: boolean;
 }
@@ -76,7 +76,7 @@ export interface ListType {
   readonly patchKeys: readonly string[] | undefined;
 }
 
-export interface Field {
+export interface SchemaField {
   readonly type: ValueType;
   readonly required: boolean;
   readonly default: unknown;
@@ -111,7 +111,7 @@ export function getSchemaName(apiVersion: string, kind: string): string {
   return name;
 }
 
-export function getKindType(apiVersion: string, kind: string): StructType {
+export function getSchemaForKind(apiVersion: string, kind: string): StructType {
   return getStructType(getSchemaName(apiVersion, kind));
 }
 
@@ -138,7 +138,7 @@ function compileNamedType(fullName: string): ValueType {
   assert(schema !== undefined, "every referenced schema exists");
   const name = fullName.slice(fullName.lastIndexOf(".") + 1);
   if (schema.properties === undefined) return { kind: SPECIAL_TYPES.get(name) ?? "opaque" };
-  const fields = Object.entries(schema.properties).map(([key, property]): [string, Field] => [
+  const fields = Object.entries(schema.properties).map(([key, property]): [string, SchemaField] => [
     key,
     {
       type: compileType(property),

@@ -1,42 +1,48 @@
 import {
+  booleanSchema,
   dictionary,
-  flag,
   list,
   oneOf,
   optional,
-  plain,
   record,
-  text,
+  stringSchema,
+  unknownSchema,
 } from "../../../lib/util/schema.ts";
 import type { NodeSpec, SwarmSpec } from "../spec.ts";
-import { driver, int64, optionalInt, optionalText, optionalUint } from "./common.ts";
+import {
+  driverConfigSchema,
+  int64Schema,
+  optionalIntSchema,
+  optionalStringSchema,
+  optionalUintSchema,
+} from "./common.ts";
 
 export const nodeSpecSchema = record<NodeSpec>({
-  Name: optionalText,
-  Labels: dictionary(text),
+  Name: optionalStringSchema,
+  Labels: dictionary(stringSchema),
   Role: oneOf("worker", "manager"),
   Availability: oneOf("active", "pause", "drain"),
 });
 
 export const swarmSpecSchema = record<SwarmSpec>({
-  Name: text,
-  Labels: dictionary(text),
-  Orchestration: record({ TaskHistoryRetentionLimit: optionalInt }),
+  Name: stringSchema,
+  Labels: dictionary(stringSchema),
+  Orchestration: record({ TaskHistoryRetentionLimit: optionalIntSchema }),
   Raft: record({
-    SnapshotInterval: optionalUint,
-    KeepOldSnapshots: optionalUint,
-    LogEntriesForSlowFollowers: optionalUint,
-    ElectionTick: int64,
-    HeartbeatTick: int64,
+    SnapshotInterval: optionalUintSchema,
+    KeepOldSnapshots: optionalUintSchema,
+    LogEntriesForSlowFollowers: optionalUintSchema,
+    ElectionTick: int64Schema,
+    HeartbeatTick: int64Schema,
   }),
-  Dispatcher: record({ HeartbeatPeriod: optionalInt }),
+  Dispatcher: record({ HeartbeatPeriod: optionalIntSchema }),
   CAConfig: record({
-    NodeCertExpiry: optionalInt,
-    ExternalCAs: optional(list(plain)),
-    SigningCACert: optionalText,
-    SigningCAKey: optionalText,
-    ForceRotate: optionalUint,
+    NodeCertExpiry: optionalIntSchema,
+    ExternalCAs: optional(list(unknownSchema)),
+    SigningCACert: optionalStringSchema,
+    SigningCAKey: optionalStringSchema,
+    ForceRotate: optionalUintSchema,
   }),
-  TaskDefaults: record({ LogDriver: optional(driver) }),
-  EncryptionConfig: record({ AutoLockManagers: flag }),
+  TaskDefaults: record({ LogDriver: optional(driverConfigSchema) }),
+  EncryptionConfig: record({ AutoLockManagers: booleanSchema }),
 });

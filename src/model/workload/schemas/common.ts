@@ -1,39 +1,39 @@
 import {
+  booleanSchema,
   dictionary,
-  flag,
   list,
   oneOf,
   optional,
   record,
   type Schema,
-  text,
+  stringSchema,
   throwSchemaError,
 } from "../../../lib/util/schema.ts";
-import type { Owner } from "../ownership.ts";
+import type { ObjectOwner } from "../ownership.ts";
 import type { Labels } from "../spec.ts";
 
 /** Accepts any 64-bit integer. Values beyond 2^53 are rounded, as no field needs that precision. */
-export const int64: Schema<number> = (value, path) =>
+export const int64Schema: Schema<number> = (value, path) =>
   typeof value === "bigint" || Number.isInteger(value)
     ? Number(value)
     : throwSchemaError("a whole number", path);
 
-export const uint64: Schema<number> = (value, path) => {
-  const number = int64(value, path);
+export const uint64NumberSchema: Schema<number> = (value, path) => {
+  const number = int64Schema(value, path);
   return number >= 0 ? number : throwSchemaError("a whole number from 0", path);
 };
 
-export function between(min: number, max: number): Schema<number> {
+export function integerInRange(min: number, max: number): Schema<number> {
   return (value, path) => {
-    const number = int64(value, path);
+    const number = int64Schema(value, path);
     return number >= min && number <= max
       ? number
       : throwSchemaError(`a number from ${min} to ${max}`, path);
   };
 }
 
-export const nonEmptyText: Schema<string> = (value, path) =>
-  text(value, path) || throwSchemaError("non-empty text", path);
+export const nonEmptyStringSchema: Schema<string> = (value, path) =>
+  stringSchema(value, path) || throwSchemaError("non-empty text", path);
 
 export function withDefault<T>(schema: Schema<T>, fallback: NoInfer<T>): Schema<T> {
   return (value, path) => optional(schema)(value, path) ?? fallback;
@@ -60,33 +60,33 @@ function checkAllDecoded(input: unknown, decoded: unknown, path: string): void {
     checkAllDecoded(value, fields.get(name), `${path}.${name}`);
 }
 
-export const optionalText = optional(text);
-export const optionalTexts = optional(list(text));
-export const optionalFlag = optional(flag);
-export const optionalInt = optional(int64);
-export const optionalUint = optional(uint64);
-export const optionalLabels = optional(dictionary(text));
-export const emptyObject = record<Readonly<Record<string, never>>>({});
-export const portNumber = between(1, 65_535);
-export const protocol = oneOf("tcp", "udp", "sctp");
-export const portReference: Schema<number | string> = (value, path) =>
-  typeof value === "string" ? nonEmptyText(value, path) : portNumber(value, path);
+export const optionalStringSchema = optional(stringSchema);
+export const optionalStringListSchema = optional(list(stringSchema));
+export const optionalBooleanSchema = optional(booleanSchema);
+export const optionalIntSchema = optional(int64Schema);
+export const optionalUintSchema = optional(uint64NumberSchema);
+export const optionalLabelsSchema = optional(dictionary(stringSchema));
+export const emptyObjectSchema = record<Readonly<Record<string, never>>>({});
+export const portNumberSchema = integerInRange(1, 65_535);
+export const portProtocolSchema = oneOf("tcp", "udp", "sctp");
+export const portReferenceSchema: Schema<number | string> = (value, path) =>
+  typeof value === "string" ? nonEmptyStringSchema(value, path) : portNumberSchema(value, path);
 
-export const driver = record<{ readonly Name?: string; readonly Options?: Labels }>({
-  Name: optionalText,
-  Options: optionalLabels,
+export const driverConfigSchema = record<{ readonly Name?: string; readonly Options?: Labels }>({
+  Name: optionalStringSchema,
+  Options: optionalLabelsSchema,
 });
 
-export const owner = record<Owner>({
+export const ownerSchema = record<ObjectOwner>({
   FrontEnd: oneOf("compose", "kubernetes"),
-  Kind: nonEmptyText,
-  Name: nonEmptyText,
-  Uid: optionalText,
+  Kind: nonEmptyStringSchema,
+  Name: nonEmptyStringSchema,
+  Uid: optionalStringSchema,
 });
 
-export const annotations = {
-  Name: text,
-  Labels: withDefault(dictionary(text), {}),
-  Namespace: optionalText,
-  Owner: optional(owner),
+export const annotationFieldSchemas = {
+  Name: stringSchema,
+  Labels: withDefault(dictionary(stringSchema), {}),
+  Namespace: optionalStringSchema,
+  Owner: optional(ownerSchema),
 };

@@ -4,119 +4,135 @@ import {
   oneOf,
   optional,
   record,
-  text,
+  stringSchema,
 } from "../../../lib/util/schema.ts";
-import type { ContainerAction, DataReference, Probe, TaskField, TaskVolume } from "../container.ts";
+import type {
+  ContainerAction,
+  Probe,
+  SecretOrConfigRef,
+  TaskField,
+  TaskVolume,
+} from "../container.ts";
 import type { ContainerSpec, GenericResource, Mount, Privileges } from "../spec.ts";
 import {
-  between,
-  driver,
-  emptyObject,
-  int64,
-  nonEmptyText,
-  optionalFlag,
-  optionalInt,
-  optionalLabels,
-  optionalText,
-  optionalTexts,
-  optionalUint,
-  portNumber,
-  portReference,
-  protocol,
-  uint64,
+  driverConfigSchema,
+  emptyObjectSchema,
+  int64Schema,
+  integerInRange,
+  nonEmptyStringSchema,
+  optionalBooleanSchema,
+  optionalIntSchema,
+  optionalLabelsSchema,
+  optionalStringListSchema,
+  optionalStringSchema,
+  optionalUintSchema,
+  portNumberSchema,
+  portProtocolSchema,
+  portReferenceSchema,
+  uint64NumberSchema,
   withDefault,
 } from "./common.ts";
 
 const genericResource = record<GenericResource>({
-  NamedResourceSpec: optional(record({ Kind: text, Value: text })),
-  DiscreteResourceSpec: optional(record({ Kind: text, Value: int64 })),
+  NamedResourceSpec: optional(record({ Kind: stringSchema, Value: stringSchema })),
+  DiscreteResourceSpec: optional(record({ Kind: stringSchema, Value: int64Schema })),
 });
-export const resourceFields = {
-  NanoCPUs: optionalInt,
-  MemoryBytes: optionalInt,
+export const resourceFieldSchemas = {
+  NanoCPUs: optionalIntSchema,
+  MemoryBytes: optionalIntSchema,
   GenericResources: optional(list(genericResource)),
 };
-export const limitFields = { ...resourceFields, Pids: optionalInt };
+export const resourceLimitFieldSchemas = { ...resourceFieldSchemas, Pids: optionalIntSchema };
 
 const mount = record<Mount>({
   Type: withDefault(oneOf("bind", "volume", "tmpfs", "npipe", "task"), "bind"),
-  Source: optionalText,
-  Target: optionalText,
-  ReadOnly: optionalFlag,
-  Consistency: optionalText,
+  Source: optionalStringSchema,
+  Target: optionalStringSchema,
+  ReadOnly: optionalBooleanSchema,
+  Consistency: optionalStringSchema,
   BindOptions: optional(
     record({
       Propagation: optional(oneOf("rprivate", "private", "rshared", "shared", "rslave", "slave")),
-      NonRecursive: optionalFlag,
-      CreateMountpoint: optionalFlag,
+      NonRecursive: optionalBooleanSchema,
+      CreateMountpoint: optionalBooleanSchema,
     }),
   ),
   VolumeOptions: optional(
     record({
-      NoCopy: optionalFlag,
-      Labels: optionalLabels,
-      Subpath: optionalText,
-      DriverConfig: optional(driver),
+      NoCopy: optionalBooleanSchema,
+      Labels: optionalLabelsSchema,
+      Subpath: optionalStringSchema,
+      DriverConfig: optional(driverConfigSchema),
     }),
   ),
-  TmpfsOptions: optional(record({ SizeBytes: optionalInt, Mode: optionalUint })),
+  TmpfsOptions: optional(record({ SizeBytes: optionalIntSchema, Mode: optionalUintSchema })),
 });
 
 const privileges = record<Privileges>({
-  CredentialSpec: optional(record({ Config: text, File: text, Registry: text })),
+  CredentialSpec: optional(
+    record({ Config: stringSchema, File: stringSchema, Registry: stringSchema }),
+  ),
   SELinuxContext: optional(
     record({
-      Disable: optionalFlag,
-      User: optionalText,
-      Role: optionalText,
-      Type: optionalText,
-      Level: optionalText,
+      Disable: optionalBooleanSchema,
+      User: optionalStringSchema,
+      Role: optionalStringSchema,
+      Type: optionalStringSchema,
+      Level: optionalStringSchema,
     }),
   ),
   Seccomp: optional(
-    record({ Mode: optional(oneOf("default", "unconfined", "custom")), Profile: optionalText }),
+    record({
+      Mode: optional(oneOf("default", "unconfined", "custom")),
+      Profile: optionalStringSchema,
+    }),
   ),
   AppArmor: optional(
-    record({ Mode: optional(oneOf("default", "disabled")), Profile: optionalText }),
+    record({ Mode: optional(oneOf("default", "disabled")), Profile: optionalStringSchema }),
   ),
-  NoNewPrivileges: optionalFlag,
+  NoNewPrivileges: optionalBooleanSchema,
 });
 
-const fileTarget = { Name: text, UID: text, GID: text, Mode: uint64 };
-const dataReference = record<DataReference>({
+const fileTarget = {
+  Name: stringSchema,
+  UID: stringSchema,
+  GID: stringSchema,
+  Mode: uint64NumberSchema,
+};
+const dataReference = record<SecretOrConfigRef>({
   Kind: oneOf("secret", "config"),
-  Name: nonEmptyText,
-  Optional: optionalFlag,
+  Name: nonEmptyStringSchema,
+  Optional: optionalBooleanSchema,
 });
 const valueSource = {
-  Value: optionalText,
+  Value: optionalStringSchema,
   Field: optional(
     oneOf<TaskField>("id", "name", "ordinal", "address", "node-name", "node-address"),
   ),
   Data: optional(dataReference),
-  Key: optionalText,
+  Key: optionalStringSchema,
 };
 
 const actionFields: FieldSchemas<ContainerAction> = {
-  Exec: optional(record({ Command: list(text) })),
+  Exec: optional(record({ Command: list(stringSchema) })),
   Http: optional(
     record({
-      Port: portReference,
-      Path: text,
-      Tls: optionalFlag,
-      Headers: optional(list(record({ Name: nonEmptyText, Value: text }))),
+      Port: portReferenceSchema,
+      Path: stringSchema,
+      Tls: optionalBooleanSchema,
+      Headers: optional(list(record({ Name: nonEmptyStringSchema, Value: stringSchema }))),
     }),
   ),
-  Tcp: optional(record({ Port: portReference })),
-  Grpc: optional(record({ Port: portReference, Service: optionalText })),
-  Sleep: optionalUint,
+  Tcp: optional(record({ Port: portReferenceSchema })),
+  Grpc: optional(record({ Port: portReferenceSchema, Service: optionalStringSchema })),
+  Sleep: optionalUintSchema,
 };
 const actions = optional(list(record<ContainerAction>(actionFields)));
-const positive = between(1, Number.MAX_SAFE_INTEGER);
+const positive = integerInRange(1, Number.MAX_SAFE_INTEGER);
 const probe = optional(
   record<Probe>({
     ...actionFields,
-    InitialDelay: uint64,
+    InitialDelay: uint64NumberSchema,
     Interval: positive,
     Timeout: positive,
     SuccessThreshold: positive,
@@ -124,44 +140,48 @@ const probe = optional(
   }),
 );
 
-export const containerFields: FieldSchemas<ContainerSpec> = {
-  Image: optionalText,
-  Labels: optionalLabels,
-  Command: optionalTexts,
-  Args: optionalTexts,
-  Hostname: optionalText,
-  Env: optionalTexts,
-  Dir: optionalText,
-  User: optionalText,
-  Groups: optionalTexts,
+export const containerFieldSchemas: FieldSchemas<ContainerSpec> = {
+  Image: optionalStringSchema,
+  Labels: optionalLabelsSchema,
+  Command: optionalStringListSchema,
+  Args: optionalStringListSchema,
+  Hostname: optionalStringSchema,
+  Env: optionalStringListSchema,
+  Dir: optionalStringSchema,
+  User: optionalStringSchema,
+  Groups: optionalStringListSchema,
   Privileges: optional(privileges),
-  Init: optionalFlag,
-  StopSignal: optionalText,
-  TTY: optionalFlag,
-  OpenStdin: optionalFlag,
-  ReadOnly: optionalFlag,
+  Init: optionalBooleanSchema,
+  StopSignal: optionalStringSchema,
+  TTY: optionalBooleanSchema,
+  OpenStdin: optionalBooleanSchema,
+  ReadOnly: optionalBooleanSchema,
   Mounts: optional(list(mount)),
-  StopGracePeriod: optionalInt,
+  StopGracePeriod: optionalIntSchema,
   Healthcheck: optional(
     record({
-      Test: optionalTexts,
-      Interval: optionalInt,
-      Timeout: optionalInt,
-      StartPeriod: optionalInt,
-      StartInterval: optionalInt,
-      Retries: optionalInt,
+      Test: optionalStringListSchema,
+      Interval: optionalIntSchema,
+      Timeout: optionalIntSchema,
+      StartPeriod: optionalIntSchema,
+      StartInterval: optionalIntSchema,
+      Retries: optionalIntSchema,
     }),
   ),
-  Hosts: optionalTexts,
+  Hosts: optionalStringListSchema,
   DNSConfig: optional(
-    record({ Nameservers: optionalTexts, Search: optionalTexts, Options: optionalTexts }),
+    record({
+      Nameservers: optionalStringListSchema,
+      Search: optionalStringListSchema,
+      Options: optionalStringListSchema,
+    }),
   ),
   Secrets: optional(
     list(
       record({
         File: optional(record(fileTarget)),
-        SecretID: withDefault(text, ""),
-        SecretName: text,
+        SecretID: withDefault(stringSchema, ""),
+        SecretName: stringSchema,
       }),
     ),
   ),
@@ -169,43 +189,55 @@ export const containerFields: FieldSchemas<ContainerSpec> = {
     list(
       record({
         File: optional(record(fileTarget)),
-        Runtime: optional(emptyObject),
-        ConfigID: withDefault(text, ""),
-        ConfigName: text,
+        Runtime: optional(emptyObjectSchema),
+        ConfigID: withDefault(stringSchema, ""),
+        ConfigName: stringSchema,
       }),
     ),
   ),
   Isolation: withDefault(oneOf("default", "process", "hyperv"), "default"),
-  Sysctls: optionalLabels,
-  CapabilityAdd: optionalTexts,
-  CapabilityDrop: optionalTexts,
-  Ulimits: optional(list(record({ Name: text, Hard: int64, Soft: int64 }))),
-  OomScoreAdj: optionalInt,
-  PullOptions: optional(record({ RegistryAuth: text })),
-  Name: optionalText,
-  Limits: optional(record(limitFields)),
+  Sysctls: optionalLabelsSchema,
+  CapabilityAdd: optionalStringListSchema,
+  CapabilityDrop: optionalStringListSchema,
+  Ulimits: optional(list(record({ Name: stringSchema, Hard: int64Schema, Soft: int64Schema }))),
+  OomScoreAdj: optionalIntSchema,
+  PullOptions: optional(record({ RegistryAuth: stringSchema })),
+  Name: optionalStringSchema,
+  Limits: optional(record(resourceLimitFieldSchemas)),
   PullPolicy: optional(oneOf("always", "missing", "never")),
-  Platform: optionalText,
+  Platform: optionalStringSchema,
   PullSecrets: optional(list(dataReference)),
   Expansion: optional(oneOf("templates", "variables", "none")),
-  EnvSources: optional(list(record({ Name: text, ...valueSource }))),
-  Ports: optional(list(record({ Name: optionalText, Port: portNumber, Protocol: protocol }))),
+  EnvSources: optional(list(record({ Name: stringSchema, ...valueSource }))),
+  Ports: optional(
+    list(
+      record({ Name: optionalStringSchema, Port: portNumberSchema, Protocol: portProtocolSchema }),
+    ),
+  ),
   Probes: optional(record({ Startup: probe, Readiness: probe, Liveness: probe })),
   Hooks: optional(record({ PostStart: actions, PreStop: actions })),
-  StdinOnce: optionalFlag,
-  RunAsNonRoot: optionalFlag,
-  Privileged: optionalFlag,
+  StdinOnce: optionalBooleanSchema,
+  RunAsNonRoot: optionalBooleanSchema,
+  Privileged: optionalBooleanSchema,
   Devices: optional(
-    list(record({ Source: nonEmptyText, Target: nonEmptyText, Permissions: text })),
+    list(
+      record({
+        Source: nonEmptyStringSchema,
+        Target: nonEmptyStringSchema,
+        Permissions: stringSchema,
+      }),
+    ),
   ),
-  ShmSize: optionalUint,
-  CpuShares: optionalUint,
-  CpuSet: optionalText,
+  ShmSize: optionalUintSchema,
+  CpuShares: optionalUintSchema,
+  CpuSet: optionalStringSchema,
 };
 
-export const taskVolume = record<TaskVolume>({
-  Name: nonEmptyText,
-  Scratch: optional(record({ InMemory: optionalFlag, SizeBytes: optionalUint })),
-  Files: optional(list(record({ Path: text, Mode: between(0, 0o777), ...valueSource }))),
-  Persistent: optional(record({ Name: nonEmptyText, PerSlot: optionalFlag })),
+export const taskVolumeSchema = record<TaskVolume>({
+  Name: nonEmptyStringSchema,
+  Scratch: optional(record({ InMemory: optionalBooleanSchema, SizeBytes: optionalUintSchema })),
+  Files: optional(
+    list(record({ Path: stringSchema, Mode: integerInRange(0, 0o777), ...valueSource })),
+  ),
+  Persistent: optional(record({ Name: nonEmptyStringSchema, PerSlot: optionalBooleanSchema })),
 });

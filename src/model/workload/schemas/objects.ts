@@ -1,90 +1,98 @@
-import { dictionary, flag, list, oneOf, optional, record, text } from "../../../lib/util/schema.ts";
+import {
+  booleanSchema,
+  dictionary,
+  list,
+  oneOf,
+  optional,
+  record,
+  stringSchema,
+} from "../../../lib/util/schema.ts";
 import { type ApplyRequest, OBJECT_KINDS } from "../apply.ts";
 import type { RouteSpec } from "../routing.ts";
 import type { NetworkIpam, NetworkSpec } from "../rows.ts";
 import type { ConfigSpec, Labels, SecretSpec, VolumeSpec } from "../spec.ts";
 import {
-  annotations,
-  driver,
-  nonEmptyText,
-  optionalFlag,
-  optionalLabels,
-  optionalText,
-  owner,
-  portReference,
+  annotationFieldSchemas,
+  driverConfigSchema,
+  nonEmptyStringSchema,
+  optionalBooleanSchema,
+  optionalLabelsSchema,
+  optionalStringSchema,
+  ownerSchema,
+  portReferenceSchema,
   rejectUnknownFields,
   withDefault,
 } from "./common.ts";
 import { serviceSpecSchema } from "./service.ts";
 
 const ipam = record<NetworkIpam>({
-  Driver: withDefault(text, "default"),
-  Options: optionalLabels,
+  Driver: withDefault(stringSchema, "default"),
+  Options: optionalLabelsSchema,
   Config: list(
     record({
-      Subnet: optionalText,
-      IPRange: optionalText,
-      Gateway: optionalText,
-      AuxiliaryAddresses: optionalLabels,
+      Subnet: optionalStringSchema,
+      IPRange: optionalStringSchema,
+      Gateway: optionalStringSchema,
+      AuxiliaryAddresses: optionalLabelsSchema,
     }),
   ),
 });
 
 export const networkSpecSchema = record<NetworkSpec>({
-  ...annotations,
-  Driver: withDefault(text, "overlay"),
-  Options: withDefault(dictionary(text), {}),
-  Internal: withDefault(flag, false),
-  Attachable: withDefault(flag, false),
-  Ingress: withDefault(flag, false),
-  EnableIPv6: withDefault(flag, false),
+  ...annotationFieldSchemas,
+  Driver: withDefault(stringSchema, "overlay"),
+  Options: withDefault(dictionary(stringSchema), {}),
+  Internal: withDefault(booleanSchema, false),
+  Attachable: withDefault(booleanSchema, false),
+  Ingress: withDefault(booleanSchema, false),
+  EnableIPv6: withDefault(booleanSchema, false),
   IPAM: optional(ipam),
-  ConfigFrom: optionalText,
-  Scope: optionalText,
+  ConfigFrom: optionalStringSchema,
+  Scope: optionalStringSchema,
 });
 
 const namedDriver = optional(
   record<{ readonly Name: string; readonly Options?: Labels }>({
-    Name: text,
-    Options: optionalLabels,
+    Name: stringSchema,
+    Options: optionalLabelsSchema,
   }),
 );
 const dataFields = {
-  ...annotations,
-  Data: optionalText,
-  Entries: optionalLabels,
+  ...annotationFieldSchemas,
+  Data: optionalStringSchema,
+  Entries: optionalLabelsSchema,
   Templating: namedDriver,
 };
 export const secretSpecSchema = record<SecretSpec>({ ...dataFields, Driver: namedDriver });
 export const configSpecSchema = record<ConfigSpec>(dataFields);
 
 const volumeSpec = record<VolumeSpec>({
-  ...annotations,
-  LocalName: optionalText,
-  Driver: optional(driver),
+  ...annotationFieldSchemas,
+  LocalName: optionalStringSchema,
+  Driver: optional(driverConfigSchema),
 });
 
 const routeSpec = record<RouteSpec>({
-  ...annotations,
+  ...annotationFieldSchemas,
   Rules: list(
     record({
-      Host: text,
-      Path: text,
+      Host: stringSchema,
+      Path: stringSchema,
       Match: oneOf("exact", "prefix", "default"),
       Backend: record({
         Kind: oneOf("endpoint", "service"),
-        Name: nonEmptyText,
-        Port: portReference,
+        Name: nonEmptyStringSchema,
+        Port: portReferenceSchema,
       }),
     }),
   ),
-  Tls: optional(list(record({ Hosts: list(text), Secret: nonEmptyText }))),
+  Tls: optional(list(record({ Hosts: list(stringSchema), Secret: nonEmptyStringSchema }))),
 });
 
 export const applyRequestSchema = rejectUnknownFields(
   record<ApplyRequest>({
-    namespace: optional(nonEmptyText),
-    owner: optional(owner),
+    namespace: optional(nonEmptyStringSchema),
+    owner: optional(ownerSchema),
     networks: optional(list(networkSpecSchema)),
     secrets: optional(list(secretSpecSchema)),
     configs: optional(list(configSpecSchema)),
@@ -92,8 +100,14 @@ export const applyRequestSchema = rejectUnknownFields(
     services: optional(list(serviceSpecSchema)),
     routes: optional(list(routeSpec)),
     remove: optional(
-      list(record({ kind: oneOf(...OBJECT_KINDS), name: text, ifUnused: optionalFlag })),
+      list(
+        record({
+          kind: oneOf(...OBJECT_KINDS),
+          name: stringSchema,
+          ifUnused: optionalBooleanSchema,
+        }),
+      ),
     ),
-    dryRun: optionalFlag,
+    dryRun: optionalBooleanSchema,
   }),
 );

@@ -1,4 +1,12 @@
-import { finite, flag, list, oneOf, optional, record, text } from "../../../lib/util/schema.ts";
+import {
+  booleanSchema,
+  finiteNumberSchema,
+  list,
+  oneOf,
+  optional,
+  record,
+  stringSchema,
+} from "../../../lib/util/schema.ts";
 import type {
   EndpointSpec,
   LabelSelector,
@@ -10,120 +18,133 @@ import type {
   UpdateConfig,
 } from "../spec.ts";
 import {
-  annotations,
-  driver,
-  emptyObject,
-  nonEmptyText,
-  optionalFlag,
-  optionalInt,
-  optionalLabels,
-  optionalText,
-  optionalTexts,
-  optionalUint,
-  protocol,
-  uint64,
+  annotationFieldSchemas,
+  driverConfigSchema,
+  emptyObjectSchema,
+  nonEmptyStringSchema,
+  optionalBooleanSchema,
+  optionalIntSchema,
+  optionalLabelsSchema,
+  optionalStringListSchema,
+  optionalStringSchema,
+  optionalUintSchema,
+  portProtocolSchema,
+  uint64NumberSchema,
   withDefault,
 } from "./common.ts";
-import { containerFields, limitFields, resourceFields, taskVolume } from "./container.ts";
+import {
+  containerFieldSchemas,
+  resourceFieldSchemas,
+  resourceLimitFieldSchemas,
+  taskVolumeSchema,
+} from "./container.ts";
 
 export const labelSelectorSchema = list(
   record<LabelSelector[number]>({
-    Key: nonEmptyText,
+    Key: nonEmptyStringSchema,
     Operator: oneOf("in", "not-in", "exists", "absent", "greater", "less"),
-    Values: optionalTexts,
+    Values: optionalStringListSchema,
   }),
 );
 
 const placement = record<Placement>({
-  Constraints: optionalTexts,
-  Preferences: optional(list(record({ Spread: optional(record({ SpreadDescriptor: text })) }))),
-  MaxReplicas: optionalUint,
-  Platforms: optional(list(record({ Architecture: optionalText, OS: optionalText }))),
+  Constraints: optionalStringListSchema,
+  Preferences: optional(
+    list(record({ Spread: optional(record({ SpreadDescriptor: stringSchema })) })),
+  ),
+  MaxReplicas: optionalUintSchema,
+  Platforms: optional(
+    list(record({ Architecture: optionalStringSchema, OS: optionalStringSchema })),
+  ),
   NodeSelectors: optional(list(labelSelectorSchema)),
   Affinities: optional(
     list(
       record({
         Selector: labelSelectorSchema,
-        TopologyKey: nonEmptyText,
+        TopologyKey: nonEmptyStringSchema,
         Effect: oneOf("attract", "repel"),
-        Required: flag,
+        Required: booleanSchema,
       }),
     ),
   ),
-  AllowPaused: optionalFlag,
+  AllowPaused: optionalBooleanSchema,
 });
 
 const attachments = list(
   record<NetworkAttachmentConfig>({
-    Target: optionalText,
-    Aliases: optionalTexts,
-    DriverOpts: optionalLabels,
+    Target: optionalStringSchema,
+    Aliases: optionalStringListSchema,
+    DriverOpts: optionalLabelsSchema,
   }),
 );
 
 const taskSpec = record<TaskSpec>({
-  ContainerSpec: optional(record(containerFields)),
-  NetworkAttachmentSpec: optional(record({ ContainerID: text })),
+  ContainerSpec: optional(record(containerFieldSchemas)),
+  NetworkAttachmentSpec: optional(record({ ContainerID: stringSchema })),
   Resources: optional(
     record({
-      Limits: optional(record(limitFields)),
-      Reservations: optional(record(resourceFields)),
-      SwapBytes: optionalInt,
-      MemorySwappiness: optionalInt,
+      Limits: optional(record(resourceLimitFieldSchemas)),
+      Reservations: optional(record(resourceFieldSchemas)),
+      SwapBytes: optionalIntSchema,
+      MemorySwappiness: optionalIntSchema,
     }),
   ),
   RestartPolicy: optional(
     record({
       Condition: withDefault(oneOf("none", "on-failure", "any"), "any"),
-      Delay: optionalInt,
-      MaxAttempts: withDefault(uint64, 0),
-      Window: optionalInt,
+      Delay: optionalIntSchema,
+      MaxAttempts: withDefault(uint64NumberSchema, 0),
+      Window: optionalIntSchema,
     }),
   ),
   Placement: optional(placement),
   Networks: optional(attachments),
-  LogDriver: optional(driver),
-  ForceUpdate: withDefault(uint64, 0),
+  LogDriver: optional(driverConfigSchema),
+  ForceUpdate: withDefault(uint64NumberSchema, 0),
   Runtime: withDefault(oneOf("container"), "container"),
-  Namespace: optionalText,
-  Labels: optionalLabels,
-  InitContainers: optional(list(record({ ...containerFields, Background: optionalFlag }))),
-  Sidecars: optional(list(record(containerFields))),
-  Volumes: optional(list(taskVolume)),
+  Namespace: optionalStringSchema,
+  Labels: optionalLabelsSchema,
+  InitContainers: optional(
+    list(record({ ...containerFieldSchemas, Background: optionalBooleanSchema })),
+  ),
+  Sidecars: optional(list(record(containerFieldSchemas))),
+  Volumes: optional(list(taskVolumeSchema)),
   ContainerRestart: optional(oneOf("always", "on-failure", "never")),
-  Instance: optional(record({ Prefix: nonEmptyText, Suffix: oneOf("id", "ordinal", "none") })),
-  Domain: optionalText,
-  VolumeGroup: optionalUint,
+  Instance: optional(
+    record({ Prefix: nonEmptyStringSchema, Suffix: oneOf("id", "ordinal", "none") }),
+  ),
+  Domain: optionalStringSchema,
+  VolumeGroup: optionalUintSchema,
   PidMode: optional(oneOf("host", "task")),
   IpcMode: optional(oneOf("host")),
   NetworkMode: optional(oneOf("none")),
 });
 
 const mode = record<ServiceMode>({
-  Replicated: optional(record({ Replicas: withDefault(uint64, 1) })),
-  Global: optional(emptyObject),
+  Replicated: optional(record({ Replicas: withDefault(uint64NumberSchema, 1) })),
+  Global: optional(emptyObjectSchema),
   ReplicatedJob: optional(
     record({
-      MaxConcurrent: optionalUint,
-      TotalCompletions: optionalUint,
-      MaxFailures: optionalUint,
+      MaxConcurrent: optionalUintSchema,
+      TotalCompletions: optionalUintSchema,
+      MaxFailures: optionalUintSchema,
     }),
   ),
-  GlobalJob: optional(emptyObject),
+  GlobalJob: optional(emptyObjectSchema),
 });
 
 const updateConfig = record<UpdateConfig>({
-  Parallelism: uint64,
-  Delay: optionalInt,
+  Parallelism: uint64NumberSchema,
+  Delay: optionalIntSchema,
   FailureAction: withDefault(oneOf("pause", "continue", "rollback"), "pause"),
-  Monitor: optionalInt,
-  MaxFailureRatio: withDefault(finite, 0),
+  Monitor: optionalIntSchema,
+  MaxFailureRatio: withDefault(finiteNumberSchema, 0),
   Order: withDefault(oneOf("stop-first", "start-first"), "stop-first"),
-  Budget: optional(record({ MaxSurge: uint64, MaxUnavailable: uint64 })),
-  Recreate: optionalFlag,
-  Manual: optionalFlag,
-  MinReady: optionalUint,
-  Partition: optionalUint,
+  Budget: optional(record({ MaxSurge: uint64NumberSchema, MaxUnavailable: uint64NumberSchema })),
+  Recreate: optionalBooleanSchema,
+  Manual: optionalBooleanSchema,
+  MinReady: optionalUintSchema,
+  Partition: optionalUintSchema,
 });
 
 const endpointSpec = record<EndpointSpec>({
@@ -131,12 +152,12 @@ const endpointSpec = record<EndpointSpec>({
   Ports: optional(
     list(
       record({
-        Name: optionalText,
-        Protocol: withDefault(protocol, "tcp"),
-        TargetPort: optionalUint,
-        PublishedPort: optionalUint,
+        Name: optionalStringSchema,
+        Protocol: withDefault(portProtocolSchema, "tcp"),
+        TargetPort: optionalUintSchema,
+        PublishedPort: optionalUintSchema,
         PublishMode: withDefault(oneOf("ingress", "host"), "ingress"),
-        HostIp: optionalText,
+        HostIp: optionalStringSchema,
       }),
     ),
   ),
@@ -144,7 +165,7 @@ const endpointSpec = record<EndpointSpec>({
 
 /** Decodes a service spec and fills in the defaults that every stored spec has. */
 export const serviceSpecSchema = record<ServiceSpec>({
-  ...annotations,
+  ...annotationFieldSchemas,
   TaskTemplate: taskSpec,
   Mode: withDefault(mode, { Replicated: { Replicas: 1 } }),
   UpdateConfig: optional(updateConfig),
@@ -154,12 +175,12 @@ export const serviceSpecSchema = record<ServiceSpec>({
   DependsOn: optional(
     list(
       record({
-        Service: nonEmptyText,
+        Service: nonEmptyStringSchema,
         Condition: oneOf("started", "ready", "completed"),
-        Optional: optionalFlag,
+        Optional: optionalBooleanSchema,
       }),
     ),
   ),
   Identity: optional(oneOf("ordered", "parallel")),
-  Suspended: optionalFlag,
+  Suspended: optionalBooleanSchema,
 });

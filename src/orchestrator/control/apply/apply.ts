@@ -4,15 +4,21 @@ import {
   type ApplyResult,
   OBJECT_KINDS,
   type ObjectKind,
-  type Ownership,
+  type OwnershipMetadata,
   type SwarmRows,
 } from "../../../model/index.ts";
-import { attributeErrors, badRequest } from "../errors.ts";
+import { createBadRequestError, wrapErrorsWithObjectRef } from "../errors.ts";
 import { MAX_APPLY_OBJECTS } from "../limits.ts";
 import { checkOwner, withOwnership } from "../ownership.ts";
 import { findByName } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
-import { applyData, applyNetwork, applyRoute, applyVolume, type Outcome } from "./objects.ts";
+import {
+  applyNetwork,
+  applyRoute,
+  applyVolume,
+  createSecretOrConfigApplier,
+  type ObjectApplyOutcome,
+} from "./objects.ts";
 import { removeObject } from "./remove.ts";
 import { applyService, checkAppliedServices } from "./services.ts";
 
@@ -23,17 +29,17 @@ export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResu
   checkRequest(request);
   tx.isDryRun = request.dryRun === true;
   const { namespace, owner, remove = [] } = request;
-  const ownership: Ownership = {
+  const ownership: OwnershipMetadata = {
     ...(namespace !== undefined && { Namespace: namespace }),
     ...(owner !== undefined && { Owner: owner }),
   };
   const applyAll = <Kind extends ObjectKind>(
     kind: Kind,
     specs: readonly RowOf<Kind>["spec"][] | undefined,
-    apply: (tx: Transaction, spec: RowOf<Kind>["spec"], stored?: RowOf<Kind>) => Outcome,
+    apply: (tx: Transaction, spec: RowOf<Kind>["spec"], stored?: RowOf<Kind>) => ObjectApplyOutcome,
   ): readonly AppliedObject[] =>
     (specs ?? []).map((spec) =>
-      attributeErrors({ kind, name: spec.Name }, () => {
+      wrapErrorsWithObjectRef({ kind, name: spec.Name }, () => {
         const stored = findByName(tx.view, kind, spec.Name);
         if (stored !== undefined) checkOwner(kind, stored.spec, owner);
         const outcome = apply(tx, withOwnership(spec, ownership, stored?.spec), stored);
@@ -43,15 +49,15 @@ export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResu
   const removeAll = (...kinds: readonly ObjectKind[]): readonly AppliedObject[] =>
     remove
       .filter(({ kind }) => kinds.includes(kind))
-      .map((removal) => attributeErrors(removal, () => removeObject(tx, removal, owner)));
+      .map((removal) => wrapErrorsWithObjectRef(removal, () => removeObject(tx, removal, owner)));
 
   // Services are removed first, to free their ports. Networks and other objects that services
   // depend on are removed last.
   const objects = [
     ...removeAll("route", "service"),
     ...applyAll("network", request.networks, applyNetwork),
-    ...applyAll("secret", request.secrets, applyData("secret")),
-    ...applyAll("config", request.configs, applyData("config")),
+    ...applyAll("secret", request.secrets, createSecretOrConfigApplier("secret")),
+    ...applyAll("config", request.configs, createSecretOrConfigApplier("config")),
     ...applyAll("volume", request.volumes, applyVolume),
     ...applyAll("service", request.services, applyService),
     ...applyAll("route", request.routes, applyRoute),
@@ -65,7 +71,9 @@ export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResu
 
 function checkRequest(request: ApplyRequest): void {
   if (request.owner?.FrontEnd === "kubernetes")
-    throw badRequest("Kubernetes objects can only be changed through the Kubernetes API");
+    throw createBadRequestError(
+      "Kubernetes objects can only be changed through the Kubernetes API",
+    );
   const objects = [
     ...OBJECT_KINDS.flatMap((kind) =>
       (request[`${kind}s`] ?? []).map(({ Name }) => ({ kind, name: Name })),
@@ -73,14 +81,15 @@ function checkRequest(request: ApplyRequest): void {
     ...(request.remove ?? []),
   ];
   if (objects.length > MAX_APPLY_OBJECTS)
-    throw badRequest(
+    throw createBadRequestError(
       `the request has ${objects.length} objects, but at most ${MAX_APPLY_OBJECTS} are allowed`,
     );
   const seen = new Set<string>();
   for (const object of objects) {
     const key = `${object.kind} ${object.name.toLowerCase()}`;
-    attributeErrors(object, () => {
-      if (seen.has(key)) throw badRequest(`${key} appears more than once in the request`);
+    wrapErrorsWithObjectRef(object, () => {
+      if (seen.has(key))
+        throw createBadRequestError(`${key} appears more than once in the request`);
     });
     seen.add(key);
   }

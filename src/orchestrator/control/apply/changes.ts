@@ -1,7 +1,7 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { type FieldChange, omitCredentials, type ServiceSpec } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { MAX_CHANGE_VALUE_LENGTH } from "../limits.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { MAX_DIFF_VALUE_LENGTH } from "../limits.ts";
 
 /**
  * Matches secret and config ID fields. They are omitted from diffs, because the corresponding name
@@ -11,7 +11,7 @@ const DERIVED_FIELDS = /\.(Secrets\.\d+\.SecretID|Configs\.\d+\.ConfigID)$/;
 
 /** Lists the fields in which two specs differ, without registry credentials. */
 export function listSpecChanges(
-  view: SwarmView,
+  view: SwarmStateView,
   before: ServiceSpec,
   after: ServiceSpec,
 ): readonly FieldChange[] {
@@ -19,7 +19,7 @@ export function listSpecChanges(
   return changes.filter(({ path }) => !DERIVED_FIELDS.test(path));
 }
 
-function toReadableSpec(view: SwarmView, spec: ServiceSpec): ServiceSpec {
+function toReadableSpec(view: SwarmStateView, spec: ServiceSpec): ServiceSpec {
   const task = omitCredentials(spec.TaskTemplate);
   const Networks = (task.Networks ?? []).map(({ Target = "", ...attachment }) => ({
     ...attachment,
@@ -74,7 +74,5 @@ function formatValue(value: unknown): string {
     : typeof value === "object"
       ? JSON.stringify(value)
       : String(value);
-  return text.length > MAX_CHANGE_VALUE_LENGTH
-    ? `${text.slice(0, MAX_CHANGE_VALUE_LENGTH)}…`
-    : text;
+  return text.length > MAX_DIFF_VALUE_LENGTH ? `${text.slice(0, MAX_DIFF_VALUE_LENGTH)}…` : text;
 }

@@ -2,10 +2,10 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type AppliedObject,
   ControlError,
+  generateSwarmId,
   isPredefinedNetwork,
   type NetworkRow,
   type NetworkSpec,
-  newSwarmId,
   OVERLAY_OPTIONS,
   type RouteRow,
   type RouteSpec,
@@ -17,31 +17,35 @@ import {
   type VolumeSpec,
 } from "../../../model/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
-import { checkDataSpec, type DataKind, insertData } from "../data.ts";
-import { invalidSpecError, preconditionError } from "../errors.ts";
+import { checkSecretOrConfigSpec, insertSecretOrConfig, type SecretOrConfigKind } from "../data.ts";
+import { createInvalidSpecError, createPreconditionError } from "../errors.ts";
 import { insertNetwork } from "../networks/create.ts";
 import { withOwnership } from "../ownership.ts";
 import { findByName } from "../references.ts";
-import { ensure } from "../services/container-checks.ts";
-import { checkEntryReference } from "../services/dependencies.ts";
+import { assertSpecCondition } from "../services/container-checks.ts";
+import { checkKeyValueReference } from "../services/dependencies.ts";
 import { isHostName } from "../services/model-checks.ts";
 import type { Transaction } from "../transaction.ts";
 
-export type Outcome = Pick<AppliedObject, "id" | "action"> &
+export type ObjectApplyOutcome = Pick<AppliedObject, "id" | "action"> &
   Partial<Pick<AppliedObject, "warnings" | "changes">>;
 
 const NAME = /^[a-zA-Z0-9][\w.-]{0,252}$/;
 const NETWORK_SETTINGS = ["Driver", "Options", "Internal", "Attachable", "EnableIPv6"] as const;
 
 /** Creates a network, or updates its labels and owner. Its other settings cannot change. */
-export function applyNetwork(tx: Transaction, spec: NetworkSpec, stored?: NetworkRow): Outcome {
+export function applyNetwork(
+  tx: Transaction,
+  spec: NetworkSpec,
+  stored?: NetworkRow,
+): ObjectApplyOutcome {
   if (stored === undefined) return { ...insertNetwork(tx, spec), action: "create" };
   const current = stored.spec;
   if (current.Ingress || isPredefinedNetwork(stored))
     throw new ControlError("reserved", `${spec.Name} is a pre-defined network`);
   const isEncrypted = ({ Options }: NetworkSpec): boolean => OVERLAY_OPTIONS.encrypted in Options;
   if ((spec.Internal && !current.Internal) || (isEncrypted(spec) && !isEncrypted(current)))
-    throw preconditionError(
+    throw createPreconditionError(
       `network ${spec.Name} exists and cannot be made internal or encrypted: remove it first`,
     );
   const changed = [
@@ -56,46 +60,62 @@ export function applyNetwork(tx: Transaction, spec: NetworkSpec, stored?: Networ
 }
 
 /** Returns the function that creates a secret or config, or updates its labels and entries. */
-export function applyData(kind: DataKind) {
-  return (tx: Transaction, spec: SecretSpec, stored?: SecretRow): Outcome => {
-    if (stored === undefined) return { id: insertData(tx, kind, spec), action: "create" };
-    checkDataSpec(kind, spec);
+export function createSecretOrConfigApplier(kind: SecretOrConfigKind) {
+  return (tx: Transaction, spec: SecretSpec, stored?: SecretRow): ObjectApplyOutcome => {
+    if (stored === undefined) return { id: insertSecretOrConfig(tx, kind, spec), action: "create" };
+    checkSecretOrConfigSpec(kind, spec);
     if (spec.Data !== stored.spec.Data || !deepEqual(spec.Templating, stored.spec.Templating))
-      throw invalidSpecError(
+      throw createInvalidSpecError(
         `the data of ${kind} ${spec.Name} cannot change: give the new version another name`,
       );
     return updateSpec(tx, `${kind}s`, stored, spec);
   };
 }
 
-export function applyVolume(tx: Transaction, spec: VolumeSpec, stored?: VolumeRow): Outcome {
+export function applyVolume(
+  tx: Transaction,
+  spec: VolumeSpec,
+  stored?: VolumeRow,
+): ObjectApplyOutcome {
   for (const name of [spec.Name, spec.LocalName ?? spec.Name])
-    ensure(NAME.test(name), `invalid volume name "${name}"`);
+    assertSpecCondition(NAME.test(name), `invalid volume name "${name}"`);
   if (stored === undefined) return insert(tx, "volumes", spec);
   if (stored.removing === true)
-    throw preconditionError(`volume ${spec.Name} is being removed: try again when it is gone`);
-  ensure(
+    throw createPreconditionError(
+      `volume ${spec.Name} is being removed: try again when it is gone`,
+    );
+  assertSpecCondition(
     spec.LocalName === stored.spec.LocalName && deepEqual(spec.Driver, stored.spec.Driver),
     `the driver and local name of volume ${spec.Name} cannot change: remove the volume first`,
   );
   return updateSpec(tx, "volumes", stored, spec);
 }
 
-export function applyRoute(tx: Transaction, spec: RouteSpec, stored?: RouteRow): Outcome {
+export function applyRoute(
+  tx: Transaction,
+  spec: RouteSpec,
+  stored?: RouteRow,
+): ObjectApplyOutcome {
   const { Name, Rules, Tls = [] } = spec;
-  ensure(NAME.test(Name), `invalid route name "${Name}"`);
+  assertSpecCondition(NAME.test(Name), `invalid route name "${Name}"`);
   for (const host of [...Rules.map(({ Host }) => Host), ...Tls.flatMap(({ Hosts }) => Hosts)])
-    ensure(host === "" || isHostName(host.replace(/^\*\./, "")), `invalid host "${host}"`);
+    assertSpecCondition(
+      host === "" || isHostName(host.replace(/^\*\./, "")),
+      `invalid host "${host}"`,
+    );
   for (const { Path, Match, Backend } of Rules) {
-    ensure(Match === "default" || Path.startsWith("/"), `path "${Path}" must start with a slash`);
+    assertSpecCondition(
+      Match === "default" || Path.startsWith("/"),
+      `path "${Path}" must start with a slash`,
+    );
     const exists =
       Backend.Kind === "service"
         ? findByName(tx.view, "service", Backend.Name) !== undefined
         : tx.view.idOf("endpoints", Backend.Name) !== undefined;
-    ensure(exists, `${Backend.Kind} not found: ${Backend.Name}`);
+    assertSpecCondition(exists, `${Backend.Kind} not found: ${Backend.Name}`);
   }
   for (const { Secret } of Tls)
-    checkEntryReference(tx.view, spec, { Kind: "secret", Name: Secret });
+    checkKeyValueReference(tx.view, spec, { Kind: "secret", Name: Secret });
   return stored === undefined ? insert(tx, "routes", spec) : updateSpec(tx, "routes", stored, spec);
 }
 
@@ -103,10 +123,10 @@ function insert(
   tx: Transaction,
   table: "volumes" | "routes",
   spec: VolumeSpec | RouteSpec,
-): Outcome {
+): ObjectApplyOutcome {
   if (tx.view.idOf(table, spec.Name) !== undefined)
     throw new ControlError("already-exists", `${spec.Name} exists with different letter case`);
-  const id = newSwarmId(tx.context.platform.random);
+  const id = generateSwarmId(tx.context.platform.random);
   tx.put(table, { id, spec });
   return { id, action: "create" };
 }
@@ -116,7 +136,7 @@ function updateSpec<T extends "networks" | "secrets" | "configs" | "volumes" | "
   table: T,
   stored: SwarmRows[T],
   spec: SwarmRows[T]["spec"],
-): Outcome {
+): ObjectApplyOutcome {
   if (deepEqual(stored.spec, spec)) return { id: stored.id, action: "unchanged" };
   const row: RowInput<SwarmRows[T]> = { ...omitStoreMetadata(stored), spec };
   tx.put(table, row);

@@ -1,16 +1,16 @@
 import type {
   AppliedObject,
   ObjectKind,
-  ObjectRemoval,
-  Owner,
+  ObjectOwner,
+  ObjectRemovalRequest,
   SwarmRows,
   VolumeRow,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
-import { describeDataUse } from "../data.ts";
-import { preconditionError } from "../errors.ts";
-import { deleteNetwork, describeNetworkUse } from "../networks/remove.ts";
+import { describeSecretOrConfigUsage } from "../data.ts";
+import { createPreconditionError } from "../errors.ts";
+import { deleteNetwork, getNetworkInUseMessage } from "../networks/remove.ts";
 import { checkOwner } from "../ownership.ts";
 import { findByName, listRows } from "../references.ts";
 import { usesVolume } from "../services/dependencies.ts";
@@ -22,18 +22,18 @@ interface Remover<Row> {
    * Returns a message that describes what still uses the object and prevents its removal, or
    * `undefined` if the object is unused.
    */
-  readonly describeUse?: (view: SwarmView, row: Row) => string | undefined;
+  readonly describeUse?: (view: SwarmStateView, row: Row) => string | undefined;
   readonly remove: (tx: Transaction, row: Row) => void;
 }
 
 const REMOVERS: { readonly [Kind in ObjectKind]: Remover<SwarmRows[`${Kind}s`]> } = {
-  network: { describeUse: describeNetworkUse, remove: deleteNetwork },
+  network: { describeUse: getNetworkInUseMessage, remove: deleteNetwork },
   secret: {
-    describeUse: (view, row) => describeDataUse(view, "secret", row),
+    describeUse: (view, row) => describeSecretOrConfigUsage(view, "secret", row),
     remove: (tx, { id }) => tx.remove("secrets", id),
   },
   config: {
-    describeUse: (view, row) => describeDataUse(view, "config", row),
+    describeUse: (view, row) => describeSecretOrConfigUsage(view, "config", row),
     remove: (tx, { id }) => tx.remove("configs", id),
   },
   volume: { describeUse: describeVolumeUse, remove: deleteVolume },
@@ -43,8 +43,8 @@ const REMOVERS: { readonly [Kind in ObjectKind]: Remover<SwarmRows[`${Kind}s`]> 
 
 export function removeObject<Kind extends ObjectKind>(
   tx: Transaction,
-  { kind, name, ifUnused }: Omit<ObjectRemoval, "kind"> & { readonly kind: Kind },
-  owner: Owner | undefined,
+  { kind, name, ifUnused }: Omit<ObjectRemovalRequest, "kind"> & { readonly kind: Kind },
+  owner: ObjectOwner | undefined,
 ): AppliedObject {
   const row = findByName(tx.view, kind, name);
   if (row === undefined) return { kind, name, id: "", action: "unchanged", warnings: [] };
@@ -55,11 +55,14 @@ export function removeObject<Kind extends ObjectKind>(
     remover.remove(tx, row);
     return { kind, name, id: row.id, action: "remove", warnings: [] };
   }
-  if (ifUnused !== true) throw preconditionError(use);
+  if (ifUnused !== true) throw createPreconditionError(use);
   return { kind, name, id: row.id, action: "unchanged", warnings: [use] };
 }
 
-function describeVolumeUse(view: SwarmView, { spec: { Name } }: VolumeRow): string | undefined {
+function describeVolumeUse(
+  view: SwarmStateView,
+  { spec: { Name } }: VolumeRow,
+): string | undefined {
   const user = listRows(view.services).find(({ spec }) => usesVolume(spec.TaskTemplate, Name));
   return user && `volume ${Name} is in use by service ${user.spec.Name}`;
 }

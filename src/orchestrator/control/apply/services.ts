@@ -6,24 +6,28 @@ import {
   serviceSpecSchema,
 } from "../../../model/index.ts";
 import { applyServiceSpecUpdate } from "../../plan/index.ts";
-import { attributeErrors } from "../errors.ts";
+import { wrapErrorsWithObjectRef } from "../errors.ts";
 import { retainAutoscaledReplicas } from "../services/autoscaling.ts";
-import { resolveFiles, resolveNetworks } from "../services/dependencies.ts";
+import { resolveNetworks, resolveSecretAndConfigIds } from "../services/dependencies.ts";
 import {
+  applyServiceUpdate,
   checkServiceReferences,
   deleteService,
   hasSameMode,
   inheritCredentials,
   insertService,
-  reviseService,
   validateService,
 } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";
 import { listSpecChanges } from "./changes.ts";
-import type { Outcome } from "./objects.ts";
+import type { ObjectApplyOutcome } from "./objects.ts";
 
-export function applyService(tx: Transaction, input: ServiceSpec, stored?: ServiceRow): Outcome {
-  const resolved = resolveFiles(tx.view, resolveNetworks(tx.view, input));
+export function applyService(
+  tx: Transaction,
+  input: ServiceSpec,
+  stored?: ServiceRow,
+): ObjectApplyOutcome {
+  const resolved = resolveSecretAndConfigIds(tx.view, resolveNetworks(tx.view, input));
   const scaled = retainAutoscaledReplicas(resolved, stored?.spec);
   const spec = stored === undefined ? scaled.spec : inheritState(scaled.spec, stored.spec);
   const warnings = [...validateService(tx, spec, stored), ...scaled.warnings];
@@ -36,7 +40,7 @@ export function applyService(tx: Transaction, input: ServiceSpec, stored?: Servi
     // Decode the stored spec before comparing, so that both specs have the same defaults.
     const isUnchanged = deepEqual(serviceSpecSchema(stored.spec, "spec"), spec);
     if (!isUnchanged)
-      reviseService(tx, stored, (revision) => applyServiceSpecUpdate(stored, spec, revision));
+      applyServiceUpdate(tx, stored, (revision) => applyServiceSpecUpdate(stored, spec, revision));
     return { id: stored.id, action: isUnchanged ? "unchanged" : "update", warnings, ...details };
   }
   if (stored !== undefined) deleteService(tx, stored);
@@ -58,7 +62,7 @@ export function checkAppliedServices(tx: Transaction, objects: readonly AppliedO
     const row = object.kind === "service" ? tx.view.services.get(object.id) : undefined;
     if (row === undefined || object.action === "unchanged") continue;
     const previous = tx.base.services.get(row.id)?.spec;
-    attributeErrors(object, () =>
+    wrapErrorsWithObjectRef(object, () =>
       checkServiceReferences(tx.view, row.spec, { id: row.id, previous }),
     );
   }

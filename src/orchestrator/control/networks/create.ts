@@ -2,14 +2,14 @@ import { isIP } from "node:net";
 import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
 import {
   ControlError,
+  generateSwarmId,
   type NetworkIpam,
   type NetworkRow,
   type NetworkSpec,
-  newSwarmId,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
-import { invalidSpecError } from "../errors.ts";
+import { createInvalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
 import { findByName, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
@@ -47,16 +47,16 @@ export function insertNetwork(
   checkNetworkOptions(spec);
   if (view.idOf("networks", Name) !== undefined)
     throw new ControlError("unusable-spec", "name conflicts with an existing object");
-  const id = newSwarmId(tx.context.platform.random);
-  const network = newNetwork(id, { ...spec, ...(IPAM && { IPAM: normalizeIpam(IPAM) }) });
+  const id = generateSwarmId(tx.context.platform.random);
+  const network = createNetworkRow(id, { ...spec, ...(IPAM && { IPAM: normalizeIpam(IPAM) }) });
   tx.put("networks", network);
   return { id, warnings: [...listAllocationWarnings(view, network), ...listIgnoredOptions(spec)] };
 }
 
 /** Warns if the network cannot get its subnets, or if one of them contains a node's address. */
 function listAllocationWarnings(
-  view: SwarmView,
-  network: ReturnType<typeof newNetwork>,
+  view: SwarmStateView,
+  network: ReturnType<typeof createNetworkRow>,
 ): readonly string[] {
   const { cluster, nodes } = view;
   const allocated =
@@ -76,7 +76,7 @@ function listAllocationWarnings(
 }
 
 /** Creates a network row with no addresses allocated yet. */
-export function newNetwork(
+export function createNetworkRow(
   id: string,
   spec: NetworkSpec,
 ): Omit<NetworkRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt"> {
@@ -103,30 +103,30 @@ function normalizeIpam({ Driver, Options = {}, Config }: NetworkIpam): NetworkIp
 function checkIpam(ipam: NetworkIpam | undefined): void {
   if (ipam === undefined) return;
   if (ipam.Driver !== "" && ipam.Driver !== "default")
-    throw invalidSpecError(`error during lookup of plugin ${ipam.Driver}`);
+    throw createInvalidSpecError(`error during lookup of plugin ${ipam.Driver}`);
   for (const { Subnet = "", IPRange = "", Gateway = "" } of ipam.Config) {
     const subnet = parseCidr(Subnet);
     if (subnet === undefined)
-      throw invalidSpecError(`ipam configuration: invalid subnet ${Subnet}`);
+      throw createInvalidSpecError(`ipam configuration: invalid subnet ${Subnet}`);
     if (IPRange !== "" && parseCidr(IPRange) === undefined)
-      throw invalidSpecError(`ipam configuration: invalid range ${IPRange}`);
+      throw createInvalidSpecError(`ipam configuration: invalid range ${IPRange}`);
     if (IPRange !== "" && !containsAddress(subnet, IPRange.slice(0, IPRange.indexOf("/"))))
-      throw invalidSpecError(
+      throw createInvalidSpecError(
         `ipam configuration: subnet ${Subnet} does not contain range ${IPRange}`,
       );
     if (Gateway !== "" && isIP(Gateway) === 0)
-      throw invalidSpecError(`ipam configuration: invalid gateway ${Gateway}`);
+      throw createInvalidSpecError(`ipam configuration: invalid gateway ${Gateway}`);
     if (Gateway !== "" && !containsAddress(subnet, Gateway))
-      throw invalidSpecError(
+      throw createInvalidSpecError(
         `ipam configuration: subnet ${Subnet} does not contain gateway ${Gateway}`,
       );
   }
 }
 
 /** Checks that there is at most one ingress network and that it is not attachable. */
-function checkIngress(view: SwarmView, { Ingress, Attachable }: NetworkSpec): void {
+function checkIngress(view: SwarmStateView, { Ingress, Attachable }: NetworkSpec): void {
   if (!Ingress) return;
-  if (Attachable) throw invalidSpecError("ingress network cannot be attachable");
+  if (Attachable) throw createInvalidSpecError("ingress network cannot be attachable");
   const ingress = listRows(view.networks).find(({ spec }) => spec.Ingress);
   if (ingress !== undefined)
     throw new ControlError("already-exists", `ingress network (${ingress.id}) is already present`);

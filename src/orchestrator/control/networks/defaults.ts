@@ -1,6 +1,6 @@
-import type { Random } from "../../../lib/platform/index.ts";
-import { type NetworkSpec, newSwarmId, type SwarmChange } from "../../../model/index.ts";
-import { newNetwork } from "./create.ts";
+import type { RandomSource } from "../../../lib/platform/index.ts";
+import { generateSwarmId, type NetworkSpec, type SwarmChange } from "../../../model/index.ts";
+import { createNetworkRow } from "./create.ts";
 
 const PLAIN = {
   Options: {},
@@ -27,10 +27,10 @@ const DEFAULT_NETWORKS: readonly NetworkSpec[] = [
  * Creates the initial networks of a swarm: `ingress`, and placeholders that let services refer to
  * each engine's `bridge` and `host` networks.
  */
-export function createDefaultNetworks(random: Random): readonly SwarmChange[] {
+export function createDefaultNetworks(random: RandomSource): readonly SwarmChange[] {
   return DEFAULT_NETWORKS.map((spec) => ({
     table: "networks",
     seen: 0,
-    put: newNetwork(newSwarmId(random), spec),
+    put: createNetworkRow(generateSwarmId(random), spec),
   }));
 }

@@ -4,7 +4,7 @@ import {
   OVERLAY_OPTIONS,
   parseMtuOption,
 } from "../../../model/index.ts";
-import { invalidSpecError } from "../errors.ts";
+import { createInvalidSpecError } from "../errors.ts";
 
 /** IPv6 needs an MTU of 1280 inside the network; VXLAN and WireGuard add at most 150 bytes. */
 const MIN_IPV6_MTU = { plain: 1_350, encrypted: 1_430 };
@@ -17,7 +17,7 @@ export function checkNetworkOptions({ Driver, Options, EnableIPv6 }: NetworkSpec
     OVERLAY_OPTIONS.encrypted in Options ? MIN_IPV6_MTU.encrypted : MIN_IPV6_MTU.plain;
   const min = EnableIPv6 ? minForIpv6 : MTU_RANGE.min;
   if (mtu === "invalid" || (mtu !== undefined && mtu < min))
-    throw invalidSpecError(
+    throw createInvalidSpecError(
       `invalid ${OVERLAY_OPTIONS.mtu} ${JSON.stringify(Options[OVERLAY_OPTIONS.mtu])}: use a number from ${min} to ${MTU_RANGE.max}`,
     );
 }

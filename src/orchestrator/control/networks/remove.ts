@@ -1,12 +1,12 @@
-import { matchesRequirements } from "../../../lib/util/label-selector.ts";
+import { matchesLabelRequirements } from "../../../lib/util/label-selector.ts";
 import {
   ControlError,
   type ControlRequest,
   isPredefinedNetwork,
   type NetworkRow,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { preconditionError } from "../errors.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { createPreconditionError } from "../errors.ts";
 import { checkOwner } from "../ownership.ts";
 import { listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
@@ -19,16 +19,16 @@ export function deleteNetwork(tx: Transaction, network: NetworkRow): void {
       `${spec.Name} is a pre-defined network and cannot be removed`,
     );
   checkOwner("network", spec);
-  const use = describeNetworkUse(tx.view, network);
-  if (use !== undefined) throw preconditionError(use);
+  const use = getNetworkInUseMessage(tx.view, network);
+  if (use !== undefined) throw createPreconditionError(use);
   tx.remove("networks", id);
 }
 
 /**
  * Returns SwarmKit's error message for a network that is in use, or `undefined` if it is unused.
  */
-export function describeNetworkUse(
-  view: SwarmView,
+export function getNetworkInUseMessage(
+  view: SwarmStateView,
   { id, spec, containers = [] }: NetworkRow,
 ): string | undefined {
   if (spec.Ingress) {
@@ -61,9 +61,9 @@ export function pruneNetworks(
       !network.spec.Ingress &&
       !isPredefinedNetwork(network) &&
       network.spec.Owner?.FrontEnd !== "kubernetes" &&
-      matchesRequirements(selector, network.spec.Labels) &&
+      matchesLabelRequirements(selector, network.spec.Labels) &&
       network.createdAt <= until &&
-      describeNetworkUse(tx.base, network) === undefined,
+      getNetworkInUseMessage(tx.base, network) === undefined,
   );
   for (const { id } of unused) tx.remove("networks", id);
   return unused.map(({ spec }) => spec.Name);

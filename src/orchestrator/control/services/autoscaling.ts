@@ -1,42 +1,46 @@
 import {
   DEFAULT_SCALING_TOLERANCE,
-  findUsageBase,
+  findUtilizationBaseline,
   getResourceAmount,
   getServiceOptions,
   SERVICE_OPTION_LABELS as LABELS,
-  resolveUsageTarget,
+  resolveAutoscalingTarget,
   type ScalingResource,
   type ServiceSpec,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { badRequest } from "../errors.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { createBadRequestError } from "../errors.ts";
 
 const TARGET_OPTIONS = { cpu: "autoscaleCpu", memory: "autoscaleMemory" } as const;
 const RESOURCES: readonly ScalingResource[] = ["cpu", "memory"];
 
 /** Rejects an invalid combination of autoscaling labels, and returns warnings. */
-export function checkAutoscaling(view: SwarmView, spec: ServiceSpec): readonly string[] {
+export function checkAutoscaling(view: SwarmStateView, spec: ServiceSpec): readonly string[] {
   const options = getServiceOptions(spec.Labels);
   const { autoscaleMin, autoscaleMax, autoscaleCpu, autoscaleMemory, autoscaleWindowMs } = options;
   const hasTarget = (autoscaleCpu ?? autoscaleMemory) !== undefined;
   if (!hasTarget && (autoscaleMin ?? autoscaleMax ?? autoscaleWindowMs) === undefined) return [];
   if (spec.Mode.Replicated === undefined)
-    throw badRequest("only replicated services can autoscale, not global services or jobs");
+    throw createBadRequestError(
+      "only replicated services can autoscale, not global services or jobs",
+    );
   if (autoscaleMax === undefined)
-    throw badRequest(
+    throw createBadRequestError(
       `autoscaling needs the maximum number of replicas: set ${LABELS.autoscaleMax}`,
     );
   if ((autoscaleMin ?? 1) > autoscaleMax)
-    throw badRequest(`${LABELS.autoscaleMin} must not be greater than ${LABELS.autoscaleMax}`);
+    throw createBadRequestError(
+      `${LABELS.autoscaleMin} must not be greater than ${LABELS.autoscaleMax}`,
+    );
   if (!hasTarget)
-    throw badRequest(
+    throw createBadRequestError(
       `autoscaling needs a target: set ${LABELS.autoscaleCpu} or ${LABELS.autoscaleMemory}`,
     );
   return RESOURCES.flatMap((resource) => checkTarget(view, spec, resource));
 }
 
 function checkTarget(
-  view: SwarmView,
+  view: SwarmStateView,
   { Labels, TaskTemplate }: ServiceSpec,
   resource: ScalingResource,
 ): readonly string[] {
@@ -44,9 +48,12 @@ function checkTarget(
   if (target === undefined) return [];
   const name = LABELS[TARGET_OPTIONS[resource]];
   const label = `${name}=${Labels[name]}`;
-  const amount = resolveUsageTarget(target, findUsageBase(TaskTemplate, resource)?.amount);
+  const amount = resolveAutoscalingTarget(
+    target,
+    findUtilizationBaseline(TaskTemplate, resource)?.amount,
+  );
   if (amount === undefined)
-    throw badRequest(
+    throw createBadRequestError(
       `${label} is a percentage, but the service has no ${resource} reservation or limit; set one, or use an absolute amount`,
     );
   const limit = getResourceAmount(TaskTemplate.Resources?.Limits, resource);
@@ -56,7 +63,7 @@ function checkTarget(
   return [`Label ${label} never adds replicas: ${cause} keeps a task from exceeding it by 10%`];
 }
 
-function findLargestCapacity({ nodes }: SwarmView, resource: ScalingResource): number {
+function findLargestCapacity({ nodes }: SwarmStateView, resource: ScalingResource): number {
   let largest = 0;
   for (const [, { description }] of nodes.entries())
     largest = Math.max(largest, getResourceAmount(description?.Resources, resource) ?? 0);

@@ -1,11 +1,10 @@
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { goQuote } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { isImageReference } from "../../../lib/util/image-reference.ts";
 import {
   type ContainerSpec,
   ControlError,
   type EndpointSpec,
-  type ExpansionContext,
   expandContainerSpec,
   type Healthcheck,
   listContainers,
@@ -13,13 +12,14 @@ import {
   type Resources,
   type RestartPolicy,
   type ServiceSpec,
+  type SpecTemplateContext,
   type TaskSpec,
   type UpdateConfig,
 } from "../../../model/index.ts";
 import { isJob, parseConstraint } from "../../plan/index.ts";
-import { invalidSpecError } from "../errors.ts";
+import { createInvalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
-import { checkModelFields } from "./model-checks.ts";
+import { checkExtendedServiceFields } from "./model-checks.ts";
 
 const MIN_NANO_CPUS = 1e6;
 const MIN_MEMORY = 4 * 1024 * 1024;
@@ -37,12 +37,12 @@ export function checkServiceSpec(spec: ServiceSpec): void {
   checkMode(spec);
   if (isJob(spec)) {
     if (spec.UpdateConfig !== undefined)
-      throw invalidSpecError("Jobs may not have an update config");
+      throw createInvalidSpecError("Jobs may not have an update config");
   } else if (spec.UpdateConfig !== undefined) {
     checkUpdate(spec.UpdateConfig);
   }
   if (spec.EndpointSpec !== undefined) checkEndpoint(spec.EndpointSpec);
-  checkModelFields(spec);
+  checkExtendedServiceFields(spec);
 }
 
 function checkTask(task: TaskSpec): void {
@@ -54,7 +54,7 @@ function checkTask(task: TaskSpec): void {
     const constraint = parseConstraint(text);
     if ("error" in constraint) throw new ControlError("unusable-spec", constraint.error);
   }
-  if (ContainerSpec === undefined) throw invalidSpecError("TaskSpec: missing runtime");
+  if (ContainerSpec === undefined) throw createInvalidSpecError("TaskSpec: missing runtime");
   for (const container of listContainers(task)) {
     if (container.Limits !== undefined) checkResources(container.Limits);
     checkFileReferences(container);
@@ -84,11 +84,11 @@ function checkFileReferences({ Secrets = [], Configs = [] }: ContainerSpec): voi
 
 function checkResources({ NanoCPUs = 0, MemoryBytes = 0 }: Resources): void {
   if (NanoCPUs !== 0 && NanoCPUs < MIN_NANO_CPUS)
-    throw invalidSpecError(
+    throw createInvalidSpecError(
       `invalid cpu value ${formatGoFloat(NanoCPUs / 1e9)}: Must be at least 0.001`,
     );
   if (MemoryBytes !== 0 && MemoryBytes < MIN_MEMORY)
-    throw invalidSpecError(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
+    throw createInvalidSpecError(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
 }
 
 /** Formats a number like Go's `%g`: values below 1e-4 use an exponent of at least two digits. */
@@ -98,8 +98,8 @@ function formatGoFloat(value: number): string {
 }
 
 function checkRestart({ Delay = 0, Window = 0 }: RestartPolicy): void {
-  if (Delay < 0) throw invalidSpecError("TaskSpec: restart-delay cannot be negative");
-  if (Window < 0) throw invalidSpecError("TaskSpec: restart-window cannot be negative");
+  if (Delay < 0) throw createInvalidSpecError("TaskSpec: restart-delay cannot be negative");
+  if (Window < 0) throw createInvalidSpecError("TaskSpec: restart-window cannot be negative");
 }
 
 interface Reference {
@@ -113,15 +113,17 @@ interface Reference {
 function checkReferences(kind: "secret" | "config", references: readonly Reference[]): void {
   const targets = new Map<string, string>();
   for (const { id, name, target, runtime } of references) {
-    if (id === "" || name === "") throw invalidSpecError(`malformed ${kind} reference`);
+    if (id === "" || name === "") throw createInvalidSpecError(`malformed ${kind} reference`);
     if (runtime === true) continue;
     if (target === undefined)
-      throw invalidSpecError(`malformed ${kind} reference, no target provided`);
+      throw createInvalidSpecError(`malformed ${kind} reference, no target provided`);
     if (target === "")
-      throw invalidSpecError(`malformed file ${kind} reference, invalid target file name provided`);
+      throw createInvalidSpecError(
+        `malformed file ${kind} reference, invalid target file name provided`,
+      );
     const other = targets.get(target);
     if (other !== undefined)
-      throw invalidSpecError(
+      throw createInvalidSpecError(
         `${kind} references '${other}' and '${name}' have a conflicting target: '${target}'`,
       );
     targets.set(target, name);
@@ -129,7 +131,7 @@ function checkReferences(kind: "secret" | "config", references: readonly Referen
 }
 
 /** Placeholder values for validating templates, since the node and task are not known yet. */
-const PLACEHOLDER_CONTEXT: ExpansionContext = {
+const PLACEHOLDER_CONTEXT: SpecTemplateContext = {
   service: { id: "serviceid", name: "name", labels: {} },
   node: { id: "nodeid", hostname: "nodeHostname", architecture: "x86_64", os: "linux" },
   task: { id: "taskid", slot: 1 },
@@ -138,9 +140,11 @@ const PLACEHOLDER_CONTEXT: ExpansionContext = {
 function checkContainer(spec: ContainerSpec): void {
   const { Image, Mounts, Healthcheck } = expandTemplates(spec);
   if (Image === undefined)
-    throw invalidSpecError("ContainerSpec: image reference must be provided");
+    throw createInvalidSpecError("ContainerSpec: image reference must be provided");
   if (!isImageReference(Image))
-    throw invalidSpecError(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
+    throw createInvalidSpecError(
+      `ContainerSpec: ${quoteGoString(Image)} is not a valid repository/tag`,
+    );
   checkMounts(Mounts ?? []);
   if (Healthcheck !== undefined) checkHealth(Healthcheck);
 }
@@ -150,7 +154,7 @@ function expandTemplates(spec: ContainerSpec): ContainerSpec {
   try {
     return expandContainerSpec(spec, PLACEHOLDER_CONTEXT);
   } catch (error) {
-    throw invalidSpecError(getErrorMessage(error));
+    throw createInvalidSpecError(getErrorMessage(error));
   }
 }
 
@@ -158,7 +162,7 @@ function checkMounts(mounts: readonly Mount[]): void {
   const targets = new Set<string>();
   for (const { Target = "" } of mounts) {
     if (targets.has(Target))
-      throw invalidSpecError(`ContainerSpec: duplicate mount point: ${Target}`);
+      throw createInvalidSpecError(`ContainerSpec: duplicate mount point: ${Target}`);
     targets.add(Target);
   }
 }
@@ -167,26 +171,28 @@ function checkHealth(health: Healthcheck): void {
   for (const member of ["Interval", "Timeout", "StartPeriod", "StartInterval"] as const) {
     const value = health[member] ?? 0;
     if (value !== 0 && value < MIN_HEALTH_NS)
-      throw invalidSpecError(`ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`);
+      throw createInvalidSpecError(
+        `ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`,
+      );
   }
   if ((health.Retries ?? 0) < 0)
-    throw invalidSpecError("ContainerSpec: Retries in HealthConfig cannot be negative");
+    throw createInvalidSpecError("ContainerSpec: Retries in HealthConfig cannot be negative");
 }
 
 function checkMode({ Mode: { Replicated, ReplicatedJob } }: ServiceSpec): void {
   if ((Replicated?.Replicas ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalidSpecError("Number of replicas must be non-negative");
+    throw createInvalidSpecError("Number of replicas must be non-negative");
   if ((ReplicatedJob?.MaxConcurrent ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalidSpecError("Maximum concurrent jobs must not be negative");
+    throw createInvalidSpecError("Maximum concurrent jobs must not be negative");
   if ((ReplicatedJob?.TotalCompletions ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalidSpecError("Total completed jobs must not be negative");
+    throw createInvalidSpecError("Total completed jobs must not be negative");
 }
 
 function checkUpdate({ Delay = 0, Monitor = 0, MaxFailureRatio }: UpdateConfig): void {
-  if (Delay < 0) throw invalidSpecError("TaskSpec: update-delay cannot be negative");
-  if (Monitor < 0) throw invalidSpecError("TaskSpec: update-monitor cannot be negative");
+  if (Delay < 0) throw createInvalidSpecError("TaskSpec: update-delay cannot be negative");
+  if (Monitor < 0) throw createInvalidSpecError("TaskSpec: update-monitor cannot be negative");
   if (MaxFailureRatio < 0 || MaxFailureRatio > 1)
-    throw invalidSpecError(
+    throw createInvalidSpecError(
       "TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1",
     );
 }
@@ -195,13 +201,13 @@ function checkEndpoint({ Mode, Ports }: EndpointSpec): void {
   const published = new Set<string>();
   for (const { Protocol, PublishedPort = 0, PublishMode, HostIp = "" } of Ports ?? []) {
     if (Mode === "dnsrr" && PublishMode === "ingress")
-      throw invalidSpecError(
+      throw createInvalidSpecError(
         "EndpointSpec: port published with ingress mode can't be used with dnsrr mode",
       );
     if (PublishedPort === 0) continue;
     const key = `${HostIp}:${PublishedPort}/${Protocol}`;
     if (published.has(key))
-      throw invalidSpecError("EndpointSpec: duplicate published ports provided");
+      throw createInvalidSpecError("EndpointSpec: duplicate published ports provided");
     published.add(key);
   }
 }

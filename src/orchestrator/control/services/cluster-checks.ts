@@ -1,14 +1,18 @@
 import { writeJson } from "../../../lib/util/json.ts";
 import { type ContainerAction, listContainers, type ServiceSpec } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { badRequest, invalidSpecError, preconditionError } from "../errors.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import {
+  createBadRequestError,
+  createInvalidSpecError,
+  createPreconditionError,
+} from "../errors.ts";
 import { MAX_REPLICAS_PER_NODE, MAX_SPEC_BYTES } from "../limits.ts";
 
 /** Rejects a spec whose size or task count is large enough to slow down the whole cluster. */
-export function checkServiceSizeLimits(view: SwarmView, spec: ServiceSpec): void {
+export function checkServiceSizeLimits(view: SwarmStateView, spec: ServiceSpec): void {
   const size = Buffer.byteLength(writeJson(spec as never));
   if (size > MAX_SPEC_BYTES)
-    throw badRequest(
+    throw createBadRequestError(
       `Specification of service ${spec.Name} has ${size} bytes, at most ${MAX_SPEC_BYTES} are allowed; put files into configs`,
     );
   const { Replicated, ReplicatedJob } = spec.Mode;
@@ -19,7 +23,7 @@ export function checkServiceSizeLimits(view: SwarmView, spec: ServiceSpec): void
   );
   const maxTasks = MAX_REPLICAS_PER_NODE * Math.max(1, view.nodes.size);
   if (requested > maxTasks)
-    throw badRequest(
+    throw createBadRequestError(
       `Service ${spec.Name} asks for ${requested} tasks, at most ${maxTasks} are allowed on ${view.nodes.size === 1 ? "one node" : `${view.nodes.size} nodes`}`,
     );
 }
@@ -28,15 +32,15 @@ export function checkServiceSizeLimits(view: SwarmView, spec: ServiceSpec): void
  * Rejects an explicit attachment to the ingress network, as SwarmKit does, and any use of the
  * network by a task that has none.
  */
-export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
+export function rejectIngressNetworkAttachment(view: SwarmStateView, spec: ServiceSpec): void {
   if (spec.TaskTemplate.NetworkMode === "none" && needsNetwork(spec))
-    throw invalidSpecError(
+    throw createInvalidSpecError(
       'a service with the network mode "none" cannot have networks, ports, or HTTP, TCP or gRPC probes and hooks',
     );
   for (const { Target = "" } of spec.TaskTemplate.Networks ?? []) {
     const network = view.networks.get(Target);
     if (network?.spec.Ingress === true)
-      throw invalidSpecError(
+      throw createInvalidSpecError(
         `Service cannot be explicitly attached to the ingress network "${network.spec.Name}"`,
       );
   }
@@ -54,9 +58,9 @@ function needsNetwork({ TaskTemplate: task, EndpointSpec }: ServiceSpec): boolea
   );
 }
 
-export function checkIngress(view: SwarmView, spec: ServiceSpec): void {
+export function checkIngressNetworkExists(view: SwarmStateView, spec: ServiceSpec): void {
   if (!(spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress"))
     return;
   for (const [, network] of view.networks.entries()) if (network.spec.Ingress) return;
-  throw preconditionError("service needs ingress network, but no ingress network is present");
+  throw createPreconditionError("service needs ingress network, but no ingress network is present");
 }

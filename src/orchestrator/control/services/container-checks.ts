@@ -9,23 +9,23 @@ import type {
   Privileges,
   TaskSpec,
 } from "../../../model/index.ts";
-import { invalidSpecError } from "../errors.ts";
+import { createInvalidSpecError } from "../errors.ts";
 
 const MAX_OOM_SCORE = 1_000;
 
 /** Throws `invalid-spec` unless the condition holds. */
-export function ensure(condition: boolean, message: string): void {
-  if (!condition) throw invalidSpecError(message);
+export function assertSpecCondition(condition: boolean, message: string): void {
+  if (!condition) throw createInvalidSpecError(message);
 }
 
 export function countDefined(...values: readonly unknown[]): number {
   return values.filter((value) => value !== undefined).length;
 }
 
-export function checkUnique(what: string, names: readonly string[]): void {
+export function checkUniqueNames(what: string, names: readonly string[]): void {
   const seen = new Set<string>();
   for (const name of names) {
-    ensure(!seen.has(name), `duplicate ${what} "${name}"`);
+    assertSpecCondition(!seen.has(name), `duplicate ${what} "${name}"`);
     seen.add(name);
   }
 }
@@ -33,31 +33,31 @@ export function checkUnique(what: string, names: readonly string[]): void {
 /** Validates the container options that are not part of Docker API version 1.41. */
 export function checkContainerOptions(container: ContainerSpec, task: TaskSpec): void {
   const { OomScoreAdj = 0, CpuSet = "0", Platform = "linux", Ports = [] } = container;
-  ensure(
+  assertSpecCondition(
     Math.abs(OomScoreAdj) <= MAX_OOM_SCORE,
     `OomScoreAdj must be between -${MAX_OOM_SCORE} and ${MAX_OOM_SCORE}`,
   );
-  ensure(
+  assertSpecCondition(
     /^\d+(-\d+)?(,\d+(-\d+)?)*$/.test(CpuSet),
     `invalid CpuSet "${CpuSet}": expected CPU numbers, such as 0-3 or 0,2`,
   );
-  ensure(
+  assertSpecCondition(
     /^[\w.-]+(\/[\w.-]+){0,2}$/.test(Platform),
     `invalid Platform "${Platform}": expected OS/ARCHITECTURE, such as linux/arm64`,
   );
-  checkUnique(
+  checkUniqueNames(
     "port name",
     Ports.flatMap(({ Name }) => Name ?? []),
   );
   for (const { Source, Target, Permissions } of container.Devices ?? [])
-    ensure(
+    assertSpecCondition(
       Target.startsWith("/") && /^[rwm]{1,3}$/.test(Permissions),
       `invalid device ${Source}: the target must be absolute, and the permissions made of r, w and m`,
     );
   for (const source of container.EnvSources ?? []) checkEnvSource(source);
   for (const mount of container.Mounts ?? []) checkMount(mount, task);
   for (const { Kind, Name } of container.PullSecrets ?? [])
-    ensure(Kind === "secret", `pull secret ${Name} must be a secret, not a config`);
+    assertSpecCondition(Kind === "secret", `pull secret ${Name} must be a secret, not a config`);
   checkSeccomp(container.Privileges?.Seccomp ?? {});
   checkActions(container);
 }
@@ -66,13 +66,16 @@ function checkActions({ Probes = {}, Hooks = {}, Ports = [] }: ContainerSpec): v
   const isKnownPort = (port: PortReference | undefined): boolean =>
     typeof port !== "string" || Ports.some(({ Name }) => Name === port);
   const check = (what: string, { Exec, Http, Tcp, Grpc, Sleep }: ContainerAction): void => {
-    ensure(countDefined(Exec, Http, Tcp, Grpc, Sleep) === 1, `${what} needs exactly one action`);
-    ensure(Exec?.Command.length !== 0, `${what} has an empty command`);
+    assertSpecCondition(
+      countDefined(Exec, Http, Tcp, Grpc, Sleep) === 1,
+      `${what} needs exactly one action`,
+    );
+    assertSpecCondition(Exec?.Command.length !== 0, `${what} has an empty command`);
     const port = (Http ?? Tcp ?? Grpc)?.Port;
-    ensure(isKnownPort(port), `${what} refers to the unknown port "${port}"`);
+    assertSpecCondition(isKnownPort(port), `${what} refers to the unknown port "${port}"`);
   };
   for (const [name, probe] of Object.entries(Probes)) {
-    ensure(probe.Sleep === undefined, `${name} probe cannot use Sleep`);
+    assertSpecCondition(probe.Sleep === undefined, `${name} probe cannot use Sleep`);
     check(`${name} probe`, probe);
   }
   for (const [name, actions] of Object.entries(Hooks))
@@ -81,7 +84,7 @@ function checkActions({ Probes = {}, Hooks = {}, Ports = [] }: ContainerSpec): v
 
 function checkEnvSource(source: EnvSource): void {
   const isPrefix = checkValueSource(`variable "${source.Name}"`, source);
-  ensure(
+  assertSpecCondition(
     !source.Name.includes("=") && (isPrefix || source.Name !== ""),
     `invalid variable name "${source.Name}"`,
   );
@@ -90,7 +93,7 @@ function checkEnvSource(source: EnvSource): void {
 export function checkFileSource(source: FileSource): void {
   const { Path } = source;
   const isDirectory = checkValueSource(`file "${Path}"`, source);
-  ensure(
+  assertSpecCondition(
     isDirectory ? Path === "" : isRelativePath(Path),
     `invalid file path "${Path}": it must be relative and without "..", or empty for all entries`,
   );
@@ -104,27 +107,33 @@ function checkValueSource(
   what: string,
   { Value, Field, Data, Key }: EnvSource | FileSource,
 ): boolean {
-  ensure(countDefined(Value, Field, Data) === 1, `${what} needs one of Value, Field and Data`);
-  ensure(Key === undefined || Data !== undefined, `${what} has a Key but no Data`);
+  assertSpecCondition(
+    countDefined(Value, Field, Data) === 1,
+    `${what} needs one of Value, Field and Data`,
+  );
+  assertSpecCondition(Key === undefined || Data !== undefined, `${what} has a Key but no Data`);
   return Data !== undefined && Key === undefined;
 }
 
 function checkMount({ Type, Source, Target, VolumeOptions }: Mount, task: TaskSpec): void {
-  ensure(
+  assertSpecCondition(
     Type !== "task" || (task.Volumes ?? []).some(({ Name }) => Name === Source),
     `mount ${Target} refers to the unknown task volume "${Source}"`,
   );
   const subpath = VolumeOptions?.Subpath ?? "";
   if (subpath === "") return;
-  ensure(
+  assertSpecCondition(
     (Type === "volume" || Type === "task") && Boolean(Source),
     `mount ${Target} has a subpath, which requires a named volume`,
   );
-  ensure(isRelativePath(subpath), `subpath "${subpath}" must be a relative path within the volume`);
+  assertSpecCondition(
+    isRelativePath(subpath),
+    `subpath "${subpath}" must be a relative path within the volume`,
+  );
 }
 
 function checkSeccomp({ Mode, Profile = "" }: NonNullable<Privileges["Seccomp"]>): void {
-  ensure(
+  assertSpecCondition(
     (Mode === "custom") === (Profile !== "") && findInvalidBase64Offset(Profile) === undefined,
     'a seccomp profile must be base64-encoded, and is required by the mode "custom" only',
   );

@@ -1,15 +1,15 @@
 import {
   type ContainerSpec,
   ControlError,
-  type DataReference,
   listContainers,
   mapTaskContainers,
   type NetworkAttachmentConfig,
+  type SecretOrConfigRef,
   type ServiceSpec,
   type TaskSpec,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { invalidSpecError } from "../errors.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { createInvalidSpecError } from "../errors.ts";
 import { isSameOwner } from "../ownership.ts";
 import { findByName, findNetwork, listRows } from "../references.ts";
 
@@ -25,7 +25,7 @@ export function mapContainers(
  * Replaces network names in a service spec with IDs. The service's `Networks` list is used only if
  * the task template lists no networks.
  */
-export function resolveNetworks(view: SwarmView, spec: ServiceSpec): ServiceSpec {
+export function resolveNetworks(view: SwarmStateView, spec: ServiceSpec): ServiceSpec {
   const resolve = (attachment: NetworkAttachmentConfig): NetworkAttachmentConfig => {
     const name = attachment.Target ?? "";
     const network = findNetwork(view, name);
@@ -39,10 +39,10 @@ export function resolveNetworks(view: SwarmView, spec: ServiceSpec): ServiceSpec
 }
 
 /** Fills in the IDs of the secrets and configs that a spec refers to by name only. */
-export function resolveFiles(view: SwarmView, spec: ServiceSpec): ServiceSpec {
+export function resolveSecretAndConfigIds(view: SwarmStateView, spec: ServiceSpec): ServiceSpec {
   const findId = (kind: "secret" | "config", name: string): string => {
     const row = findByName(view, kind, name);
-    if (row === undefined) throw invalidSpecError(`${kind} not found: ${name}`);
+    if (row === undefined) throw createInvalidSpecError(`${kind} not found: ${name}`);
     return row.id;
   };
   return mapContainers(spec, (container) => {
@@ -77,7 +77,7 @@ export function listFileReferences(
 /**
  * Lists a task's references to key-value secrets and configs, which are those that have `Entries`.
  */
-export function listEntryReferences(task: TaskSpec): readonly DataReference[] {
+export function listKeyValueReferences(task: TaskSpec): readonly SecretOrConfigRef[] {
   const containers = listContainers(task);
   const sources = [
     ...containers.flatMap(({ EnvSources = [] }) => EnvSources),
@@ -99,7 +99,7 @@ export function usesVolume({ Volumes = [] }: TaskSpec, name: string): boolean {
 }
 
 /** Checks that the secrets, configs and volumes of a service exist and that it may use them. */
-export function checkDataReferences(view: SwarmView, spec: ServiceSpec): void {
+export function checkReferencedObjectsExist(view: SwarmStateView, spec: ServiceSpec): void {
   const task = spec.TaskTemplate;
   for (const kind of ["secret", "config"] as const) {
     const missing = listFileReferences(task, kind).filter(({ id, name }) => {
@@ -108,17 +108,18 @@ export function checkDataReferences(view: SwarmView, spec: ServiceSpec): void {
     });
     const names = missing.map(({ name }) => name).join(", ");
     if (missing.length > 0)
-      throw invalidSpecError(`${kind}${missing.length === 1 ? "" : "s"} not found: ${names}`);
+      throw createInvalidSpecError(`${kind}${missing.length === 1 ? "" : "s"} not found: ${names}`);
   }
-  for (const reference of listEntryReferences(task)) checkEntryReference(view, spec, reference);
+  for (const reference of listKeyValueReferences(task))
+    checkKeyValueReference(view, spec, reference);
   if (task.Volumes === undefined) return;
   const volumes = listRows(view.volumes).filter((row) => usesVolume(task, row.spec.Name));
   const foreign = volumes.find((row) => row.spec.Owner?.FrontEnd === "kubernetes");
   if (foreign !== undefined)
-    throw invalidSpecError(`volume ${foreign.spec.Name} is managed by Kubernetes`);
+    throw createInvalidSpecError(`volume ${foreign.spec.Name} is managed by Kubernetes`);
   for (const { Persistent: volume } of task.Volumes)
     if (volume && volume.PerSlot !== true && !findByName(view, "volume", volume.Name))
-      throw invalidSpecError(`volume not found: ${volume.Name}`);
+      throw createInvalidSpecError(`volume not found: ${volume.Name}`);
 }
 
 /**
@@ -126,26 +127,26 @@ export function checkDataReferences(view: SwarmView, spec: ServiceSpec): void {
  * spec that refers to it. The object must exist even for an optional reference, because a different
  * owner could otherwise create it later.
  */
-export function checkEntryReference(
-  view: SwarmView,
+export function checkKeyValueReference(
+  view: SwarmStateView,
   { Owner }: Pick<ServiceSpec, "Owner">,
-  { Kind, Name }: DataReference,
+  { Kind, Name }: SecretOrConfigRef,
 ): void {
   const found = findByName(view, Kind, Name)?.spec;
   if (found?.Entries === undefined || !isSameOwner(found.Owner, Owner))
-    throw invalidSpecError(`${Kind} not found: ${Name}`);
+    throw createInvalidSpecError(`${Kind} not found: ${Name}`);
 }
 
 /**
  * Rejects a dependency cycle that includes this service, because the service's tasks could never
  * start.
  */
-export function checkDependencyCycle(view: SwarmView, spec: ServiceSpec): void {
+export function checkDependencyCycle(view: SwarmStateView, spec: ServiceSpec): void {
   const paths = new Map([[spec, [spec.Name]]]);
   for (const [current, path] of paths) {
     for (const { Service } of current.DependsOn ?? []) {
       if (Service === spec.Name)
-        throw invalidSpecError(`dependency cycle: ${[...path, Service].join(" -> ")}`);
+        throw createInvalidSpecError(`dependency cycle: ${[...path, Service].join(" -> ")}`);
       const next = findByName(view, "service", Service)?.spec;
       if (next !== undefined && !paths.has(next)) paths.set(next, [...path, Service]);
     }

@@ -1,4 +1,4 @@
-import { nextCronTime } from "../../../lib/platform/index.ts";
+import { getNextCronTime } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   getServiceOptions,
@@ -8,7 +8,7 @@ import {
   type ServiceSpec,
 } from "../../../model/index.ts";
 import { getJobSchedule, isJob } from "../../plan/index.ts";
-import { badRequest } from "../errors.ts";
+import { createBadRequestError } from "../errors.ts";
 
 const LABEL_PREFIX = "kvorum.";
 
@@ -27,14 +27,14 @@ export function checkLabels(
     if (parsed === undefined) return [`Unknown label ${name} has no effect`];
     const error = "error" in parsed ? parsed.error : findScheduleError(name, spec.Labels);
     if (error !== undefined)
-      throw badRequest(`invalid value "${value}" of label ${name}: ${error}`);
+      throw createBadRequestError(`invalid value "${value}" of label ${name}: ${error}`);
     const { routes, routeSecret } = SERVICE_OPTION_LABELS;
     if (name === routeSecret && !(routes in spec.Labels))
       return [`Label ${name} has no effect without ${routes}`];
     if (name !== SERVICE_OPTION_LABELS.schedule) return [];
     if (!isJob(spec))
       return [`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`];
-    const isNeverDue = nextCronTime(getJobSchedule({ spec }), now) === undefined;
+    const isNeverDue = getNextCronTime(getJobSchedule({ spec }), now) === undefined;
     return isNeverDue ? [`Schedule "${value}" is never due: the job runs only with --force`] : [];
   });
 }
@@ -48,7 +48,7 @@ function findScheduleError(label: string, labels: Labels): string | undefined {
     return undefined;
   const { schedule = "@daily", timeZone = "" } = getServiceOptions(labels);
   try {
-    nextCronTime({ expression: schedule, timeZone }, 0);
+    getNextCronTime({ expression: schedule, timeZone }, 0);
     return undefined;
   } catch (error) {
     if (error instanceof BadRequestError) return error.message;

@@ -7,11 +7,11 @@ import {
   type UpdateConfig,
 } from "../../../model/index.ts";
 import {
+  assertSpecCondition,
   checkContainerOptions,
   checkFileSource,
-  checkUnique,
+  checkUniqueNames,
   countDefined,
-  ensure,
 } from "./container-checks.ts";
 
 /** Container and volume names become parts of file and engine object names. */
@@ -24,29 +24,38 @@ export function isHostName(text: string): boolean {
 }
 
 /** Validates the service fields that are not part of Docker API version 1.41. */
-export function checkModelFields(spec: ServiceSpec): void {
+export function checkExtendedServiceFields(spec: ServiceSpec): void {
   const { Mode, Identity, DependsOn = [], TaskTemplate: task } = spec;
-  ensure(countDefined(...Object.values(Mode)) === 1, "must specify exactly one service mode");
-  ensure(
+  assertSpecCondition(
+    countDefined(...Object.values(Mode)) === 1,
+    "must specify exactly one service mode",
+  );
+  assertSpecCondition(
     Identity === undefined || Mode.Replicated !== undefined,
     "Identity requires the replicated mode",
   );
-  ensure(
+  assertSpecCondition(
     task.ContainerRestart !== "always" || (Mode.ReplicatedJob ?? Mode.GlobalJob) === undefined,
     'a job would never complete with ContainerRestart "always"',
   );
-  checkUnique(
+  checkUniqueNames(
     "dependency",
     DependsOn.map(({ Service }) => Service),
   );
   for (const config of [spec.UpdateConfig, spec.RollbackConfig]) if (config) checkStrategy(config);
   for (const { HostIp } of spec.EndpointSpec?.Ports ?? [])
-    ensure(HostIp === undefined || isIP(HostIp) !== 0, `invalid host address "${HostIp}"`);
+    assertSpecCondition(
+      HostIp === undefined || isIP(HostIp) !== 0,
+      `invalid host address "${HostIp}"`,
+    );
   checkContainers(task);
   checkVolumes(task);
   checkSwap(task);
   for (const name of [task.Instance?.Prefix, task.Domain])
-    ensure(name === undefined || isHostName(name), `"${name}" is not a valid DNS name`);
+    assertSpecCondition(
+      name === undefined || isHostName(name),
+      `"${name}" is not a valid DNS name`,
+    );
   const { NodeSelectors = [], Affinities = [] } = task.Placement ?? {};
   for (const selector of [...NodeSelectors, ...Affinities.map(({ Selector }) => Selector)])
     checkSelector(selector);
@@ -54,8 +63,8 @@ export function checkModelFields(spec: ServiceSpec): void {
 
 function checkStrategy({ Budget, Recreate }: UpdateConfig): void {
   if (Budget === undefined) return;
-  ensure(Recreate !== true, "an update cannot have both Budget and Recreate");
-  ensure(
+  assertSpecCondition(Recreate !== true, "an update cannot have both Budget and Recreate");
+  assertSpecCondition(
     Budget.MaxSurge + Budget.MaxUnavailable > 0,
     "MaxSurge and MaxUnavailable cannot both be 0",
   );
@@ -65,29 +74,32 @@ function checkContainers(task: TaskSpec): void {
   const containers = listContainers(task);
   for (const container of containers) {
     const { Name } = container;
-    ensure(Name !== undefined || containers.length === 1, "each container of a task needs a name");
-    ensure(Name === undefined || NAME.test(Name), `invalid container name "${Name}"`);
+    assertSpecCondition(
+      Name !== undefined || containers.length === 1,
+      "each container of a task needs a name",
+    );
+    assertSpecCondition(Name === undefined || NAME.test(Name), `invalid container name "${Name}"`);
     checkContainerOptions(container, task);
   }
-  checkUnique(
+  checkUniqueNames(
     "container name",
     containers.map(({ Name = "" }) => Name),
   );
   for (const { Name, Background, Probes = {} } of task.InitContainers ?? [])
-    ensure(
+    assertSpecCondition(
       Background === true || Object.keys(Probes).length === 0,
       `init container ${Name} runs to completion, so it cannot have probes`,
     );
 }
 
 function checkVolumes({ Volumes = [] }: TaskSpec): void {
-  checkUnique(
+  checkUniqueNames(
     "task volume",
     Volumes.map(({ Name }) => Name),
   );
   for (const { Name, Scratch, Files, Persistent } of Volumes) {
-    ensure(NAME.test(Name), `invalid task volume name "${Name}"`);
-    ensure(
+    assertSpecCondition(NAME.test(Name), `invalid task volume name "${Name}"`);
+    assertSpecCondition(
       countDefined(Scratch, Files, Persistent) === 1,
       `task volume ${Name} needs one of Scratch, Files and Persistent`,
     );
@@ -97,12 +109,12 @@ function checkVolumes({ Volumes = [] }: TaskSpec): void {
 
 function checkSwap({ Resources = {} }: TaskSpec): void {
   const { SwapBytes, MemorySwappiness = 0, Limits } = Resources;
-  ensure((SwapBytes ?? 0) >= -1, "SwapBytes must be a size, or -1 for unlimited swap");
-  ensure(
+  assertSpecCondition((SwapBytes ?? 0) >= -1, "SwapBytes must be a size, or -1 for unlimited swap");
+  assertSpecCondition(
     SwapBytes === undefined || (Limits?.MemoryBytes ?? 0) > 0,
     "SwapBytes requires a memory limit",
   );
-  ensure(
+  assertSpecCondition(
     MemorySwappiness >= -1 && MemorySwappiness <= MAX_SWAPPINESS,
     `MemorySwappiness must be between 0 and ${MAX_SWAPPINESS}, or -1 for the default`,
   );
@@ -112,9 +124,9 @@ function checkSelector(selector: LabelSelector): void {
   for (const { Key, Operator, Values = [] } of selector) {
     const what = `selector "${Key} ${Operator}"`;
     if (Operator === "in" || Operator === "not-in")
-      ensure(Values.length > 0, `${what} needs values`);
+      assertSpecCondition(Values.length > 0, `${what} needs values`);
     else if (Operator === "exists" || Operator === "absent")
-      ensure(Values.length === 0, `${what} takes no values`);
-    else ensure(/^-?\d+$/.test(Values.join()), `${what} needs one integer`);
+      assertSpecCondition(Values.length === 0, `${what} takes no values`);
+    else assertSpecCondition(/^-?\d+$/.test(Values.join()), `${what} needs one integer`);
   }
 }

@@ -1,6 +1,6 @@
 import type { PortConfig, ServiceRow, ServiceSpec } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { invalidSpecError } from "../errors.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { createInvalidSpecError } from "../errors.ts";
 
 const MAX_PORT = 65_535;
 
@@ -11,11 +11,11 @@ const portKey = ({ PublishedPort, Protocol }: PortConfig): string => `${Publishe
  * reserved on all nodes; conflicts between two host-mode ports are left to the scheduler.
  * `serviceId` is the service being updated, which cannot conflict with itself.
  */
-export function checkPorts(view: SwarmView, spec: ServiceSpec, serviceId: string): void {
+export function checkPorts(view: SwarmStateView, spec: ServiceSpec, serviceId: string): void {
   for (const { TargetPort = 0, PublishedPort = 0 } of spec.EndpointSpec?.Ports ?? []) {
     const highest = Math.max(TargetPort, PublishedPort);
     if (highest > MAX_PORT)
-      throw invalidSpecError(
+      throw createInvalidSpecError(
         `EndpointSpec: port ${highest} is out of range: the maximum is ${MAX_PORT}`,
       );
   }
@@ -30,7 +30,7 @@ export function checkPorts(view: SwarmView, spec: ServiceSpec, serviceId: string
       if (mine === undefined || (port.PublishMode === "host" && mine.PublishMode === "host"))
         continue;
       const how = port.PublishMode === "host" ? "a host-published" : "an ingress";
-      throw invalidSpecError(
+      throw createInvalidSpecError(
         `port '${port.PublishedPort}' is already in use by service '${service.spec.Name}' (${id}) as ${how} port`,
       );
     }

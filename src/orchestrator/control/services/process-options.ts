@@ -5,8 +5,8 @@ import {
   type NetworkRow,
   type ServiceSpec,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { invalidSpecError } from "../errors.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { createInvalidSpecError } from "../errors.ts";
 
 /**
  * Rejects container-only options on a service that runs plain processes, and returns warnings.
@@ -16,7 +16,7 @@ import { invalidSpecError } from "../errors.ts";
  * produce only a warning, because a stack attaches every service to a network.
  */
 export function checkProcessOptions(
-  view: SwarmView,
+  view: SwarmStateView,
   spec: ServiceSpec,
   previous?: ServiceSpec,
 ): readonly string[] {
@@ -24,7 +24,7 @@ export function checkProcessOptions(
   const existing = previous === undefined ? [] : unsupportedOptions(view, previous);
   const added = options.filter((option) => !existing.includes(option));
   if (added.length > 0)
-    throw invalidSpecError(
+    throw createInvalidSpecError(
       `the image "process" does not support ${added.join("; ")}: remove the option, or use a container image`,
     );
   const networks = processNetworks(view, spec).filter((network) => !isolates(network));
@@ -39,7 +39,7 @@ export function checkProcessOptions(
   ];
 }
 
-function unsupportedOptions(view: SwarmView, spec: ServiceSpec): readonly string[] {
+function unsupportedOptions(view: SwarmStateView, spec: ServiceSpec): readonly string[] {
   const isolating = processNetworks(view, spec).filter(isolates);
   return [
     ...getUnsupportedProcessOptions(spec.TaskTemplate),
@@ -48,7 +48,7 @@ function unsupportedOptions(view: SwarmView, spec: ServiceSpec): readonly string
 }
 
 function processNetworks(
-  view: SwarmView,
+  view: SwarmStateView,
   { TaskTemplate: task }: ServiceSpec,
 ): readonly NetworkRow[] {
   if (!isProcessImage(task.ContainerSpec?.Image ?? "")) return [];

@@ -1,24 +1,24 @@
 import {
   ControlError,
   type ControlRequest,
-  isOnLostNode,
+  isTaskNodeUnreachable,
   type NodeRow,
   type ServiceRow,
   type TaskRow,
   type VolumeBinding,
-  type VolumeRelease,
+  type VolumeReleaseResponse,
 } from "../../../model/index.ts";
 import {
-  describeNode,
-  findDataNode,
+  findSlotVolumeNode,
   groupBySlot,
   isRunning,
   isStateful,
-  isUnplaced,
+  needsScheduling,
   omitStoreMetadata,
   shouldTaskRun,
+  toVolumeNodeRef,
 } from "../../plan/index.ts";
-import { preconditionError } from "../errors.ts";
+import { createPreconditionError } from "../errors.ts";
 import { checkOwner } from "../ownership.ts";
 import { findNode, findService } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
@@ -29,24 +29,27 @@ const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
  * Unbinds a service's slots from the nodes that hold their local volumes. If the request names a
  * node to which the operator has copied the data, the slots are bound to that node instead.
  */
-export function releaseSlots(
+export function releaseSlotVolumeBindings(
   tx: Transaction,
   request: ControlRequest<"Service.Release">,
-): VolumeRelease {
+): VolumeReleaseResponse {
   const { view, now } = tx;
   const service = findService(view, request.target);
   checkOwner("service", service.spec);
   const { Name, Mode } = service.spec;
   if (Mode.Global !== undefined || Mode.GlobalJob !== undefined || !isStateful(service)) {
-    throw preconditionError(`service ${Name} has no slots that are bound to nodes`);
+    throw createPreconditionError(`service ${Name} has no slots that are bound to nodes`);
   }
   const target = request.node === undefined ? undefined : findNode(view, request.node);
   const slots = groupBySlot(view.tasksOfService(service.id));
   const bindings: Record<string, VolumeBinding> = { ...service.volumeBindings };
-  const released: VolumeRelease["released"][number][] = [];
+  const released: VolumeReleaseResponse["released"][number][] = [];
   for (const number of selectSlots(tx, request.slot, service, slots)) {
     const slot = slots.get(number) ?? [];
-    const from = findDataNode(service, number, slot, { findNode: (id) => view.nodes.get(id), now });
+    const from = findSlotVolumeNode(service, number, slot, {
+      findNode: (id) => view.nodes.get(id),
+      now,
+    });
     if (from === undefined && target === undefined) continue;
     bindings[number] = { ...describeDestination(target), index: view.index };
     // Stop the slot's tasks, so that the planner creates a new one that is not bound to the old
@@ -76,7 +79,7 @@ export function releaseSlots(
 }
 
 function describeDestination(node: NodeRow | undefined): Omit<VolumeBinding, "index"> {
-  return node === undefined ? NO_NODE : describeNode(node.id, node);
+  return node === undefined ? NO_NODE : toVolumeNodeRef(node.id, node);
 }
 
 /** Returns the slot numbers to release. Rejects a slot whose task is running normally. */
@@ -89,10 +92,10 @@ function selectSlots(
   const isBlocked = (slot: readonly TaskRow[]): boolean =>
     slot.some(
       (task) =>
-        isUnplaced(task) ||
+        needsScheduling(task) ||
         (shouldTaskRun(task) &&
           task.status.state !== "complete" &&
-          isOnLostNode(task, view.nodes.get(task.nodeId))),
+          isTaskNodeUnreachable(task, view.nodes.get(task.nodeId))),
     );
   if (number === undefined)
     return [...slots]
@@ -103,7 +106,7 @@ function selectSlots(
   if (slot.length === 0 && service.volumeBindings?.[number] === undefined)
     throw new ControlError("slot-not-found", `slot ${name} not found`);
   if (!isBlocked(slot) && slot.some((task) => shouldTaskRun(task) && isRunning(task))) {
-    throw preconditionError(
+    throw createPreconditionError(
       `${name} is running with its volumes; drain its node or scale the service down before you release it`,
     );
   }
@@ -115,5 +118,5 @@ function nothingToRelease(slot: number | undefined, name: string): Error {
     slot === undefined
       ? `no slot of service ${name} is waiting for its node; specify a slot, such as ${name}.1`
       : `${name}.${slot} is not bound to a node`;
-  return preconditionError(message);
+  return createPreconditionError(message);
 }

@@ -13,20 +13,20 @@ import {
   promoteService,
   rollBackService,
 } from "../../plan/index.ts";
-import { outOfSequenceError, preconditionError } from "../errors.ts";
+import { createOutOfSequenceError, createPreconditionError } from "../errors.ts";
 import { generateServiceName } from "../names.ts";
 import { checkOwner, withOwnership } from "../ownership.ts";
 import { findService, isCurrentVersion } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import { retainAutoscaledReplicas } from "./autoscaling.ts";
-import { checkIngress } from "./cluster-checks.ts";
+import { checkIngressNetworkExists } from "./cluster-checks.ts";
 import { resolveNetworks } from "./dependencies.ts";
 import {
+  applyServiceUpdate,
   checkServiceReferences,
   hasSameMode,
   inheritCredentials,
   insertService,
-  reviseService,
   validateService,
 } from "./write.ts";
 
@@ -66,15 +66,15 @@ export function updateService(
   const warnings = [...validateService(tx, spec, row), ...scaled.warnings];
   checkServiceReferences(view, spec, { id: row.id, previous: row.spec });
   checkImmutableFields(row, spec);
-  if (!isCurrentVersion(row, version)) throw outOfSequenceError();
-  reviseService(tx, row, (revision) => {
+  if (!isCurrentVersion(row, version)) throw createOutOfSequenceError();
+  applyServiceUpdate(tx, row, (revision) => {
     if (rollback === undefined) return applyServiceSpecUpdate(row, spec, revision);
     const number = rollback === "previous" ? undefined : rollback;
     const restored = rollBackService(row, revision, number);
     const wanted = number === undefined ? "previous spec" : `version ${number}`;
     if (restored === undefined)
-      throw preconditionError(`service ${row.id} does not have a ${wanted}`);
-    checkIngress(view, restored.spec);
+      throw createPreconditionError(`service ${row.id} does not have a ${wanted}`);
+    checkIngressNetworkExists(view, restored.spec);
     return { ...restored, spec: retainAutoscaledReplicas(restored.spec, row.spec).spec };
   });
   return { warnings };
@@ -87,7 +87,9 @@ export function promoteUpdate(
   const row = findService(tx.view, target);
   checkOwner("service", row.spec);
   if (row.updateStatus?.state !== "paused")
-    throw preconditionError(`service ${row.spec.Name} has no update that waits to be promoted`);
+    throw createPreconditionError(
+      `service ${row.spec.Name} has no update that waits to be promoted`,
+    );
   tx.put("services", omitStoreMetadata(promoteService(row, tx.now)));
 }
 

@@ -4,14 +4,14 @@ import type {
   ServiceSpec,
   VolumeBinding,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
 import {
   compileConstraints,
   isStateful,
   listLocalVolumes,
   omitStoreMetadata,
 } from "../../plan/index.ts";
-import { MAX_RETAINED_BINDINGS } from "../limits.ts";
+import { MAX_RETAINED_VOLUME_BINDINGS } from "../limits.ts";
 import type { Transaction } from "../transaction.ts";
 
 /** Saves a removed service's volume bindings, so that a recreated service can find its data. */
@@ -25,7 +25,7 @@ export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void
     bindings: service.volumeBindings,
   };
   const retainedBindings: RetainedVolumeBindings[] = [];
-  let capacity = MAX_RETAINED_BINDINGS;
+  let capacity = MAX_RETAINED_VOLUME_BINDINGS;
   for (const entry of [
     newest,
     ...(cluster.retainedBindings ?? []).filter(({ serviceName }) => serviceName !== Name),
@@ -44,7 +44,7 @@ export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void
  * eligible, the slot starts unbound and the result includes a warning.
  */
 export function inheritVolumeBindings(
-  view: SwarmView,
+  view: SwarmStateView,
   spec: ServiceSpec,
 ): { readonly row: Pick<ServiceRow, "volumeBindings">; readonly warnings: readonly string[] } {
   const retained = view.cluster?.retainedBindings?.find(

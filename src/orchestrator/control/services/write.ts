@@ -1,19 +1,27 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   ControlError,
+  generateSwarmId,
   listContainers,
-  newSwarmId,
   type ServiceRow,
   type ServiceSpec,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
 import { buildNewService, omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
 import { checkOwner } from "../ownership.ts";
 import type { Transaction } from "../transaction.ts";
 import { checkAutoscaling } from "./autoscaling.ts";
 import { checkServiceSpec } from "./checks.ts";
-import { checkIngress, checkNetworks, checkServiceSizeLimits } from "./cluster-checks.ts";
-import { checkDataReferences, checkDependencyCycle, mapContainers } from "./dependencies.ts";
+import {
+  checkIngressNetworkExists,
+  checkServiceSizeLimits,
+  rejectIngressNetworkAttachment,
+} from "./cluster-checks.ts";
+import {
+  checkDependencyCycle,
+  checkReferencedObjectsExist,
+  mapContainers,
+} from "./dependencies.ts";
 import { checkLabels } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 import { checkProcessOptions } from "./process-options.ts";
@@ -36,19 +44,19 @@ export function validateService(
     ...checkProcessOptions(view, spec, stored?.spec),
   ];
   checkServiceSizeLimits(view, spec);
-  checkNetworks(view, spec);
+  rejectIngressNetworkAttachment(view, spec);
   return warnings;
 }
 
 /** Checks a spec against the other services, and against the objects that it refers to. */
 export function checkServiceReferences(
-  view: SwarmView,
+  view: SwarmStateView,
   spec: ServiceSpec,
   { id, previous }: { readonly id: string; readonly previous?: ServiceSpec | undefined },
 ): void {
   if (!deepEqual(spec.EndpointSpec, previous?.EndpointSpec)) checkPorts(view, spec, id);
-  checkIngress(view, spec);
-  checkDataReferences(view, spec);
+  checkIngressNetworkExists(view, spec);
+  checkReferencedObjectsExist(view, spec);
   checkDependencyCycle(view, spec);
 }
 
@@ -63,7 +71,7 @@ export function insertService(
       `name conflicts with an existing object: service ${spec.Name} already exists`,
     );
   const inherited = inheritVolumeBindings(tx.view, spec);
-  const id = newSwarmId(tx.context.platform.random);
+  const id = generateSwarmId(tx.context.platform.random);
   tx.put("services", { ...buildNewService(id, spec, tx.now), ...inherited.row });
   return { id, warnings: inherited.warnings };
 }
@@ -72,7 +80,7 @@ export function insertService(
  * Applies a user's change to a service and adds the result to the transaction. Version numbers from
  * before the change become stale.
  */
-export function reviseService(
+export function applyServiceUpdate(
   tx: Transaction,
   row: ServiceRow,
   revise: (revision: RevisionContext) => ServiceRow,

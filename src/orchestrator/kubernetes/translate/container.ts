@@ -8,15 +8,15 @@ import type {
 import type {
   Container,
   EnvVar,
-  Handler,
   Probe,
+  ProbeHandler,
   Protocol,
 } from "../../../model/kubernetes/index.ts";
-import { MAX_GRACE_SECONDS } from "../limits.ts";
-import { type PodContext, resolveField, resolveResource } from "./downward-api.ts";
-import { translateSecurity } from "./security.ts";
+import { MAX_TERMINATION_GRACE_SECONDS } from "../limits.ts";
+import { type PodContext, resolveFieldRef, resolveResourceFieldRef } from "./downward-api.ts";
+import { translateSecurityContext } from "./security.ts";
 import { secondsToNanos, toResources } from "./units.ts";
-import { toDataReference, translateMount } from "./volumes.ts";
+import { toSecretOrConfigRef, translateMount } from "./volumes.ts";
 
 const PULL_POLICIES = { Always: "always", IfNotPresent: "missing", Never: "never" } as const;
 const PROTOCOLS = { TCP: "tcp", UDP: "udp", SCTP: "sctp" } as const;
@@ -45,7 +45,7 @@ export function translateContainer(pod: PodContext, container: Container): Conta
     EnvSources: translateEnvironment(pod, container),
     Limits: toResources(container.resources?.limits),
     StopGracePeriod: secondsToNanos(
-      Math.min(pod.spec.terminationGracePeriodSeconds, MAX_GRACE_SECONDS),
+      Math.min(pod.spec.terminationGracePeriodSeconds, MAX_TERMINATION_GRACE_SECONDS),
     ),
     // Kubernetes ignores the health check of an image.
     Healthcheck: { Test: ["NONE"] },
@@ -71,7 +71,7 @@ export function translateContainer(pod: PodContext, container: Container): Conta
       ...(lifecycle?.postStart && { PostStart: [translateHandler(lifecycle.postStart)] }),
       ...(lifecycle?.preStop && { PreStop: [translateHandler(lifecycle.preStop)] }),
     },
-    ...translateSecurity(pod.spec, container),
+    ...translateSecurityContext(pod.spec, container),
   };
 }
 
@@ -80,8 +80,10 @@ function translateEnvironment(
   { name, env = [], envFrom = [] }: Container,
 ): readonly EnvSource[] {
   const imported = envFrom.flatMap(({ prefix = "", configMapRef, secretRef }) => [
-    ...(configMapRef ? [{ Name: prefix, Data: toDataReference(pod, "config", configMapRef) }] : []),
-    ...(secretRef ? [{ Name: prefix, Data: toDataReference(pod, "secret", secretRef) }] : []),
+    ...(configMapRef
+      ? [{ Name: prefix, Data: toSecretOrConfigRef(pod, "config", configMapRef) }]
+      : []),
+    ...(secretRef ? [{ Name: prefix, Data: toSecretOrConfigRef(pod, "secret", secretRef) }] : []),
   ]);
   return [
     ...imported,
@@ -95,12 +97,13 @@ function translateValue(
   containerName: string,
 ): Omit<EnvSource, "Name"> {
   const { fieldRef, resourceFieldRef, configMapKeyRef, secretKeyRef } = valueFrom;
-  if (fieldRef) return resolveField(pod, fieldRef);
-  if (resourceFieldRef) return { Value: resolveResource(pod, resourceFieldRef, containerName) };
+  if (fieldRef) return resolveFieldRef(pod, fieldRef);
+  if (resourceFieldRef)
+    return { Value: resolveResourceFieldRef(pod, resourceFieldRef, containerName) };
   if (configMapKeyRef)
-    return { Data: toDataReference(pod, "config", configMapKeyRef), Key: configMapKeyRef.key };
+    return { Data: toSecretOrConfigRef(pod, "config", configMapKeyRef), Key: configMapKeyRef.key };
   if (secretKeyRef)
-    return { Data: toDataReference(pod, "secret", secretKeyRef), Key: secretKeyRef.key };
+    return { Data: toSecretOrConfigRef(pod, "secret", secretKeyRef), Key: secretKeyRef.key };
   return { Value: value };
 }
 
@@ -115,7 +118,13 @@ function translateProbe(probe: Probe): TaskProbe {
   };
 }
 
-function translateHandler({ exec, httpGet, tcpSocket, grpc, sleep }: Handler): ContainerAction {
+function translateHandler({
+  exec,
+  httpGet,
+  tcpSocket,
+  grpc,
+  sleep,
+}: ProbeHandler): ContainerAction {
   if (exec) return { Exec: { Command: exec.command ?? [] } };
   if (tcpSocket) return { Tcp: { Port: tcpSocket.port } };
   if (grpc) return { Grpc: { Port: grpc.port, ...(grpc.service && { Service: grpc.service }) } };

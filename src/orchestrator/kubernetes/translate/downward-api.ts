@@ -1,7 +1,7 @@
 import type { EnvSource, TaskField } from "../../../model/index.ts";
 import {
   type FieldSelector,
-  getOwn,
+  getOwnEntry,
   listContainers,
   type PodTemplateSpec,
   parseQuantity,
@@ -28,25 +28,25 @@ const TASK_FIELDS: Readonly<Record<string, TaskField>> = {
 };
 
 /** Resolves a `fieldRef` to a value, or to a task field if only the node knows it. */
-export function resolveField(
+export function resolveFieldRef(
   pod: PodContext,
   { fieldPath }: FieldSelector,
 ): Pick<EnvSource, "Value" | "Field"> {
-  const field = getOwn(TASK_FIELDS, fieldPath);
+  const field = getOwnEntry(TASK_FIELDS, fieldPath);
   if (field !== undefined) return { Field: field };
   if (fieldPath === "metadata.namespace") return { Value: pod.namespace };
   if (fieldPath === "spec.serviceAccountName")
     return { Value: pod.spec.serviceAccountName ?? "default" };
   const [, mapName, key] = /^metadata\.(labels|annotations)(?:\['(.*)'\])?$/.exec(fieldPath) ?? [];
   const map = (mapName === "labels" ? pod.metadata?.labels : pod.metadata?.annotations) ?? {};
-  return { Value: key === undefined ? formatMap(map) : (getOwn(map, key) ?? "") };
+  return { Value: key === undefined ? formatMap(map) : (getOwnEntry(map, key) ?? "") };
 }
 
 /**
  * Returns the value of a `resourceFieldRef`, rounded up. Returns 0 if the referenced request or
  * limit is not set.
  */
-export function resolveResource(
+export function resolveResourceFieldRef(
   pod: PodContext,
   selector: ResourceFieldSelector,
   defaultContainer = "",
@@ -56,7 +56,9 @@ export function resolveResource(
   const [kind, name = ""] = resource.split(".");
   const amounts = { ...resources?.limits, ...(kind === "requests" && resources?.requests) };
   const toMillis = (quantity: string): number => Math.round((parseQuantity(quantity) ?? 0) * 1000);
-  return String(Math.ceil(toMillis(getOwn(amounts, name) ?? "0") / (toMillis(divisor) || 1000)));
+  return String(
+    Math.ceil(toMillis(getOwnEntry(amounts, name) ?? "0") / (toMillis(divisor) || 1000)),
+  );
 }
 
 function formatMap(map: StringMap): string {

@@ -1,10 +1,10 @@
 import type { LabelSelector, Placement, TaskAffinity } from "../../../model/index.ts";
 import {
-  listRequirements,
   type NodeSelector,
   type PodAffinity,
   type PodAffinityTerm,
   type PodSpec,
+  toLabelRequirements,
 } from "../../../model/kubernetes/index.ts";
 
 const HOSTNAME_LABEL = "kubernetes.io/hostname";
@@ -16,7 +16,7 @@ export function translatePlacement({
   topologySpreadConstraints = [],
 }: PodSpec): Placement {
   const matchLabels = { ...nodeSelector, ...(nodeName && { [HOSTNAME_LABEL]: nodeName }) };
-  const common = listRequirements({ matchLabels });
+  const common = toLabelRequirements({ matchLabels });
   const required = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   const alternatives = required === undefined ? [[]] : translateNodeSelector(required);
   const selectors = alternatives.map((selector) => [...common, ...selector]);
@@ -39,7 +39,7 @@ export function translateNodeSelector({
 }: NodeSelector): readonly LabelSelector[] {
   // The only field that a term can match is the node's name.
   return nodeSelectorTerms.map(({ matchExpressions = [], matchFields = [] }) =>
-    listRequirements({
+    toLabelRequirements({
       matchExpressions: [
         ...matchExpressions,
         ...matchFields.map((field) => ({ ...field, key: HOSTNAME_LABEL })),
@@ -66,6 +66,6 @@ function translateTerm(
   isRequired: boolean,
 ): readonly TaskAffinity[] {
   if (labelSelector === undefined) return [];
-  const selector = listRequirements(labelSelector);
+  const selector = toLabelRequirements(labelSelector);
   return [{ Selector: selector, TopologyKey: topologyKey, Effect: effect, Required: isRequired }];
 }

@@ -2,7 +2,7 @@ import type { ContainerSpec, Privileges } from "../../../model/index.ts";
 import type { Container, PodSpec, SecurityContext } from "../../../model/kubernetes/index.ts";
 
 /** Translates a container's security context, with the pod's settings as defaults. */
-export function translateSecurity(
+export function translateSecurityContext(
   { securityContext: pod = {} }: PodSpec,
   container: Container,
 ): ContainerSpec {

@@ -14,12 +14,12 @@ import {
   type StringMap,
 } from "../../../model/kubernetes/index.ts";
 import { ensurePodNetwork } from "../cluster.ts";
-import type { Pass } from "../pass.ts";
+import type { ReconcileContext } from "../pass.ts";
 import { toProtocol, translateContainer } from "./container.ts";
 import type { PodContext } from "./downward-api.ts";
 import { translatePlacement } from "./placement.ts";
 import { toResources } from "./units.ts";
-import { toDataReference, translateVolumes } from "./volumes.ts";
+import { toSecretOrConfigRef, translateVolumes } from "./volumes.ts";
 
 /** The container label that records which pod template a task was translated from. */
 const REVISION_LABEL = "io.kvorum.revision";
@@ -51,7 +51,7 @@ export function withTemplateLabels(template: PodTemplateSpec, labels: StringMap)
 
 /** Translates a pod template. Returns `undefined` until the pod network exists. */
 export function translatePod(
-  pass: Pass,
+  pass: ReconcileContext,
   { template, revision, instance }: PodSource,
 ): Pick<ServiceSpec, "TaskTemplate" | "EndpointSpec"> | undefined {
   const pod = { ...template, namespace: pass.namespace };
@@ -97,12 +97,16 @@ export function translatePod(
   return { TaskTemplate: task, EndpointSpec: { Mode: "dnsrr", Ports: listHostPorts(spec) } };
 }
 
-function findNetwork(pass: Pass, { hostNetwork }: PodSpec): string | undefined {
+function findNetwork(pass: ReconcileContext, { hostNetwork }: PodSpec): string | undefined {
   return hostNetwork === true ? pass.view.idOf("networks", "host") : ensurePodNetwork(pass);
 }
 
 /** Returns the options that all containers of a pod have in common. */
-function buildSharedOptions(pass: Pass, pod: PodContext, isProcess: boolean): ContainerSpec {
+function buildSharedOptions(
+  pass: ReconcileContext,
+  pod: PodContext,
+  isProcess: boolean,
+): ContainerSpec {
   const {
     hostname,
     hostAliases,
@@ -115,7 +119,7 @@ function buildSharedOptions(pass: Pass, pod: PodContext, isProcess: boolean): Co
   return {
     Env: enableServiceLinks === false ? [] : listServiceLinks(pass),
     PullSecrets: pullSecrets.map(({ name = "" }) =>
-      toDataReference(pod, "secret", { name, optional: true }),
+      toSecretOrConfigRef(pod, "secret", { name, optional: true }),
     ),
     ...(hostname && { Hostname: hostname }),
     ...(hostAliases && {
@@ -129,7 +133,7 @@ function buildSharedOptions(pass: Pass, pod: PodContext, isProcess: boolean): Co
  * Returns the `NAME_SERVICE_HOST` and `NAME_SERVICE_PORT` environment variables for each existing
  * Service, including variables for named ports.
  */
-function listServiceLinks(pass: Pass): readonly string[] {
+function listServiceLinks(pass: ReconcileContext): readonly string[] {
   const toVariable = (name: string): string => name.toUpperCase().replaceAll("-", "_");
   return pass.list("Service").flatMap(({ metadata, spec: { clusterIP = "None", ports = [] } }) => {
     const [first] = ports;

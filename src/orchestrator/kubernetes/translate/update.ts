@@ -8,7 +8,7 @@ type Budget = NonNullable<UpdateConfig["Budget"]>;
  * Converts `maxSurge` and `maxUnavailable` to pod counts, resolving percentages against the replica
  * count. The result always allows at least one pod to be replaced.
  */
-export function resolveBudget(
+export function resolveSurgeAndUnavailable(
   update: RollingUpdate | undefined,
   replicas: number,
   roundUnavailable: "up" | "down",

@@ -1,4 +1,4 @@
-import type { DataReference, FileSource, Mount, TaskVolume } from "../../../model/index.ts";
+import type { FileSource, Mount, SecretOrConfigRef, TaskVolume } from "../../../model/index.ts";
 import {
   type DownwardApiProjection,
   type KeyProjection,
@@ -8,18 +8,18 @@ import {
   type VolumeMount,
 } from "../../../model/kubernetes/index.ts";
 import { qualifyName } from "../objects.ts";
-import { type PodContext, resolveField, resolveResource } from "./downward-api.ts";
+import { type PodContext, resolveFieldRef, resolveResourceFieldRef } from "./downward-api.ts";
 
 const PROPAGATIONS: Readonly<Record<string, string>> = {
   HostToContainer: "rslave",
   Bidirectional: "rshared",
 };
 
-export function toDataReference(
+export function toSecretOrConfigRef(
   pod: PodContext,
-  kind: DataReference["Kind"],
+  kind: SecretOrConfigRef["Kind"],
   { name, optional }: OptionalReference,
-): DataReference {
+): SecretOrConfigRef {
   return {
     Kind: kind,
     Name: qualifyName(pod.namespace, name),
@@ -83,12 +83,12 @@ function listFiles(
 
 function listDataFiles(
   pod: PodContext,
-  kind: DataReference["Kind"],
+  kind: SecretOrConfigRef["Kind"],
   source: KeyProjection | undefined,
   defaultMode: number,
 ): readonly FileSource[] {
   if (source === undefined) return [];
-  const data = toDataReference(pod, kind, source);
+  const data = toSecretOrConfigRef(pod, kind, source);
   if (source.items === undefined) return [{ Path: "", Mode: defaultMode, Data: data }];
   return source.items.map(({ key, path, mode = defaultMode }) => ({
     Path: path,
@@ -106,7 +106,7 @@ function listFieldFiles(
   return (source?.items ?? []).map(({ path, mode = defaultMode, fieldRef, resourceFieldRef }) => ({
     Path: path,
     Mode: mode,
-    ...(fieldRef && resolveField(pod, fieldRef)),
-    ...(resourceFieldRef && { Value: resolveResource(pod, resourceFieldRef) }),
+    ...(fieldRef && resolveFieldRef(pod, fieldRef)),
+    ...(resourceFieldRef && { Value: resolveResourceFieldRef(pod, resourceFieldRef) }),
   }));
 }

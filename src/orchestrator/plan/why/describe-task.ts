@@ -1,11 +1,11 @@
 import {
-  isOnLostEngine,
+  isTaskEngineUnreachable,
   type NodeRow,
-  type TaskReasonBy,
+  type TaskDecisionSource,
   type TaskRow,
 } from "../../../model/index.ts";
-import { isUnplaced } from "../place.ts";
-import { hasEnded, shouldTaskRun } from "../states.ts";
+import { needsScheduling } from "../place.ts";
+import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { describeContainers } from "./containers.ts";
 
 /**
@@ -14,20 +14,20 @@ import { describeContainers } from "./containers.ts";
  */
 export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: number): string {
   const name = node?.description?.Hostname || task.nodeId;
-  if (hasEnded(task)) return describeEnded(task, name);
+  if (isTaskTerminal(task)) return describeEnded(task, name);
   if (!shouldTaskRun(task)) {
     if (task.nodeId === "") return `Was cancelled before it was scheduled${formatReason(task)}`;
     if (node === undefined || node.status.state === "down")
       return `Is waiting to stop on ${name}, which cannot be reached${formatReason(task)}`;
-    if (isOnLostEngine(task, node))
+    if (isTaskEngineUnreachable(task, node))
       return `Is waiting to stop on ${name}, whose Docker Engine is unavailable${formatReason(task)}`;
     return `Is stopping on ${name}${formatReason(task)}`;
   }
-  if (isUnplaced(task))
+  if (needsScheduling(task))
     return `Waits for a node: ${task.status.error || "the next plan places it"}${formatReason(task)}`;
   if (node === undefined) return `Was on node ${name}, which has left the cluster`;
   if (node.status.state === "down") return `Was last seen on ${name}, which is down`;
-  if (isOnLostEngine(task, node))
+  if (isTaskEngineUnreachable(task, node))
     return `Was last seen on ${name}, whose Docker Engine is unavailable`;
   const progress = [describeProgress(task, name), ...describeContainers(task)].join("; ");
   return `${progress}${formatReason(task)}${nodes === 1 ? "" : describeCandidates(task)}`;
@@ -67,7 +67,7 @@ function describeEnded({ status, reason }: TaskRow, name: string): string {
  * Maps each cause of a task stop to a description. The description is prepended to a stop message
  * that does not already state the cause.
  */
-const CAUSES: Readonly<Partial<Record<TaskReasonBy, string>>> = {
+const CAUSES: Readonly<Partial<Record<TaskDecisionSource, string>>> = {
   update: "the service is updated",
   rollback: "the service is rolled back",
   "node-down": "its node is down",

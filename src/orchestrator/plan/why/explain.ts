@@ -1,22 +1,22 @@
 import {
-  CAPABILITY_TITLES,
-  type ExplainedTask,
-  isOnLostNode,
+  CAPABILITY_DISPLAY_NAMES,
+  isTaskNodeUnreachable,
   listMissingCapabilities,
   type NodeRow,
   type ServiceRow,
-  type SwarmExplanation,
+  type SwarmExplainResponse,
+  type TaskPlacementExplanation,
   type TaskRow,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { MAX_EXPLAINED_TASKS } from "../limits.ts";
-import { NodeLoads } from "../node-loads.ts";
-import { isUnplaced } from "../place.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
+import { NodeLoadTracker } from "../node-loads.ts";
+import { needsScheduling } from "../place.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { VolumeBindingExplainer } from "./bound-slots.ts";
 import { describeTask } from "./describe-task.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
-import { listServiceObstacles, suggestIdentityFix } from "./waiting.ts";
+import { listServiceBlockers, suggestBlockedSlotFix } from "./waiting.ts";
 
 export type ExplanationSubject =
   | { readonly kind: "service"; readonly row: ServiceRow }
@@ -28,24 +28,26 @@ export type ExplanationSubject =
  * work, since there may be many.
  */
 export function* explainPlacement(
-  view: SwarmView,
+  view: SwarmStateView,
   subject: ExplanationSubject,
   now: number,
-): Generator<void, SwarmExplanation> {
+): Generator<void, SwarmExplainResponse> {
   const { kind, row } = subject;
   const tasks = listSubjectTasks(view, subject);
   // When truncating, list unscheduled tasks first.
   const shown =
-    tasks.length <= MAX_EXPLAINED_TASKS
+    tasks.length <= MAX_TASKS_IN_EXPLANATION
       ? tasks
-      : [...tasks.filter(isUnplaced), ...tasks.filter((task) => !isUnplaced(task))].slice(
+      : [...tasks.filter(needsScheduling), ...tasks.filter((task) => !needsScheduling(task))].slice(
           0,
-          MAX_EXPLAINED_TASKS,
+          MAX_TASKS_IN_EXPLANATION,
         );
-  const nodeLoads = shown.some(isUnplaced) ? yield* buildNodeLoads(view) : new NodeLoads();
+  const nodeLoads = shown.some(needsScheduling)
+    ? yield* buildNodeLoads(view)
+    : new NodeLoadTracker();
   /** Cached, because tasks with the same spec have the same remedies. */
   const remedies = new Map<string, readonly string[]>();
-  const explained: ExplainedTask[] = [];
+  const explained: TaskPlacementExplanation[] = [];
   const boundSlots = new VolumeBindingExplainer(view, now);
   for (const task of shown) {
     const bound = boundSlots.remediesFor(task, nodeLoads);
@@ -55,7 +57,7 @@ export function* explainPlacement(
       continue;
     }
     const key = `${task.serviceId} ${task.specIndex} ${task.nodeId}`;
-    if (isUnplaced(task) && !remedies.has(key))
+    if (needsScheduling(task) && !remedies.has(key))
       remedies.set(
         key,
         suggestSchedulingFixes(task, hostsFor(task, nodeLoads), {
@@ -67,7 +69,7 @@ export function* explainPlacement(
       explainTask(
         view,
         task,
-        isUnplaced(task) ? (remedies.get(key) ?? []) : suggestIdentityFix(view, task),
+        needsScheduling(task) ? (remedies.get(key) ?? []) : suggestBlockedSlotFix(view, task),
       ),
     );
     yield;
@@ -88,7 +90,10 @@ export function* explainPlacement(
   };
 }
 
-function listSubjectTasks(view: SwarmView, { kind, row }: ExplanationSubject): readonly TaskRow[] {
+function listSubjectTasks(
+  view: SwarmStateView,
+  { kind, row }: ExplanationSubject,
+): readonly TaskRow[] {
   switch (kind) {
     case "service":
       return [...view.tasksOfService(row.id)].sort(bySlot);
@@ -101,7 +106,7 @@ function listSubjectTasks(view: SwarmView, { kind, row }: ExplanationSubject): r
 
 /** Returns the summary of a service or node, or `undefined` for a single task. */
 function summarize(
-  view: SwarmView,
+  view: SwarmStateView,
   { kind, row }: ExplanationSubject,
   tasks: readonly TaskRow[],
 ): string | undefined {
@@ -116,11 +121,12 @@ function summarize(
 }
 
 /** Computes the load on every node. */
-function* buildNodeLoads(view: SwarmView): Generator<void, NodeLoads> {
-  const nodeLoads = new NodeLoads();
+function* buildNodeLoads(view: SwarmStateView): Generator<void, NodeLoadTracker> {
+  const nodeLoads = new NodeLoadTracker();
   for (const [id, node] of view.nodes.entries()) {
     nodeLoads.putNode(node);
-    for (const task of view.tasksOfNode(id)) if (!hasEnded(task)) nodeLoads.change(undefined, task);
+    for (const task of view.tasksOfNode(id))
+      if (!isTaskTerminal(task)) nodeLoads.change(undefined, task);
     yield;
   }
   return nodeLoads;
@@ -128,14 +134,18 @@ function* buildNodeLoads(view: SwarmView): Generator<void, NodeLoads> {
 
 function hostsFor(
   { nodeId }: TaskRow,
-  nodeLoads: NodeLoads,
-): Iterable<ReturnType<NodeLoads["hosts"]> extends Iterable<infer H> ? H : never> {
+  nodeLoads: NodeLoadTracker,
+): Iterable<ReturnType<NodeLoadTracker["hosts"]> extends Iterable<infer H> ? H : never> {
   if (nodeId === "") return nodeLoads.hosts();
   const own = nodeLoads.host(nodeId);
   return own === undefined ? [] : [own];
 }
 
-function explainTask(view: SwarmView, task: TaskRow, remedies: readonly string[]): ExplainedTask {
+function explainTask(
+  view: SwarmStateView,
+  task: TaskRow,
+  remedies: readonly string[],
+): TaskPlacementExplanation {
   const { id, nodeId, status, desiredState, reason } = task;
   const node = view.nodes.get(nodeId);
   return {
@@ -148,7 +158,7 @@ function explainTask(view: SwarmView, task: TaskRow, remedies: readonly string[]
     error: status.error,
     ...(reason === undefined ? {} : { by: reason.by, at: reason.at }),
     ...(reason?.index === undefined ? {} : { index: reason.index }),
-    excluded: isUnplaced(task) ? (reason?.excluded ?? {}) : {},
+    excluded: needsScheduling(task) ? (reason?.excluded ?? {}) : {},
     remedies,
   };
 }
@@ -159,16 +169,23 @@ function getSubjectName(subject: ExplanationSubject): string {
   return `${subject.row.serviceName}.${subject.row.slot || subject.row.nodeId}`;
 }
 
-function shortName(view: SwarmView, { serviceId, serviceName, slot, nodeId }: TaskRow): string {
+function shortName(
+  view: SwarmStateView,
+  { serviceId, serviceName, slot, nodeId }: TaskRow,
+): string {
   return `${view.services.get(serviceId)?.spec.Name ?? serviceName}.${slot || nodeId}`;
 }
 
-function summarizeService(view: SwarmView, service: ServiceRow, tasks: readonly TaskRow[]): string {
+function summarizeService(
+  view: SwarmStateView,
+  service: ServiceRow,
+  tasks: readonly TaskRow[],
+): string {
   const { spec, updateStatus, job } = service;
-  const obstacles = listServiceObstacles(view, service, tasks);
+  const obstacles = listServiceBlockers(view, service, tasks);
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode;
   const isLost = (task: TaskRow): boolean =>
-    !hasEnded(task) && isOnLostNode(task, view.nodes.get(task.nodeId));
+    !isTaskTerminal(task) && isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   const wanted = tasks.filter((task) => shouldTaskRun(task) && !isLost(task));
   const running = wanted.filter(isRunning).length;
   const lost = tasks.filter(
@@ -178,7 +195,7 @@ function summarizeService(view: SwarmView, service: ServiceRow, tasks: readonly 
     ({ jobIteration, status }) => jobIteration === job?.iteration && status.state === "complete",
   ).length;
   const waiting = wanted.filter(
-    (task) => isUnplaced(task) && !obstacles.includes(task.status.error),
+    (task) => needsScheduling(task) && !obstacles.includes(task.status.error),
   );
   const counts =
     ReplicatedJob !== undefined || GlobalJob !== undefined
@@ -201,7 +218,7 @@ function summarizeService(view: SwarmView, service: ServiceRow, tasks: readonly 
 }
 
 function summarizeNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): string {
-  const count = tasks.filter((task) => shouldTaskRun(task) && !hasEnded(task)).length;
+  const count = tasks.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task)).length;
   const has = `${count} ${count === 1 ? "task is" : "tasks are"} here`;
   if (status.state !== "ready")
     return `The node is ${status.state}${status.message === "" ? "" : ` (${status.message})`}: it gets no tasks; ${has}`;
@@ -213,7 +230,7 @@ function summarizeNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): st
 
 function describeMissingCapabilities(node: NodeRow): readonly string[] {
   return listMissingCapabilities(node).map(
-    ([name, { reason }]) => `${CAPABILITY_TITLES[name]} are unavailable (${reason})`,
+    ([name, { reason }]) => `${CAPABILITY_DISPLAY_NAMES[name]} are unavailable (${reason})`,
   );
 }
 

@@ -1,20 +1,20 @@
 import type {
-  ExplainedTask,
   NodeRow,
   PortConfig,
   ServiceRow,
-  SwarmExplanation,
+  SwarmExplainResponse,
+  TaskPlacementExplanation,
   TaskRow,
 } from "../../../model/index.ts";
 import { getServiceOptions, SERVICE_OPTION_LABELS } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
-import { MAX_NAMED_NODES } from "../limits.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
+import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { explainPlacement } from "./explain.ts";
 
 /** Label of a service whose ports are open only on nodes with a task. */
 
-export interface PortQuery {
+export interface PortRoutingQuery {
   readonly service: ServiceRow;
   /** The published port, or else the target port. */
   readonly port: number;
@@ -33,23 +33,26 @@ export interface PortQuery {
  * Explains where a connection to a service's port is routed, or why it is not. Yields after each
  * unit of work.
  */
-export function* explainPort(view: SwarmView, query: PortQuery): Generator<void, SwarmExplanation> {
+export function* explainPortRouting(
+  view: SwarmStateView,
+  query: PortRoutingQuery,
+): Generator<void, SwarmExplainResponse> {
   const { service, port: requested } = query;
   const { name, id, tasks, omitted } = yield* explainPlacement(
     view,
     { kind: "service", row: service },
     query.now,
   );
-  const about = { kind: "port", id, name: `${name}:${requested}` } as const;
+  const subject = { kind: "port", id, name: `${name}:${requested}` } as const;
   const port = findPort(service, requested);
   if (port === undefined)
-    return { ...about, summary: describeUnpublished(view, service), tasks: [], omitted: 0 };
+    return { ...subject, summary: describeUnpublished(view, service), tasks: [], omitted: 0 };
   const shown = tasks.flatMap((task) =>
     explainTaskPort(view, view.tasks.get(task.id), { task, port }),
   );
   const backends = shown.filter(({ takes }) => takes).map(({ task }) => task);
   return {
-    ...about,
+    ...subject,
     summary: summarizePort(port, backends, query),
     tasks: shown.map(({ task }) => task),
     omitted,
@@ -63,7 +66,7 @@ function findPort({ endpoint }: ServiceRow, requested: number): PortConfig | und
   );
 }
 
-function describeUnpublished(view: SwarmView, { endpoint, spec }: ServiceRow): string {
+function describeUnpublished(view: SwarmStateView, { endpoint, spec }: ServiceRow): string {
   const published = endpoint.ports.map(
     ({ PublishedPort, TargetPort }) =>
       `${PublishedPort ?? "a port of each node"} for port ${TargetPort}`,
@@ -79,17 +82,17 @@ function describeUnpublished(view: SwarmView, { endpoint, spec }: ServiceRow): s
 }
 
 interface Explained {
-  readonly task: ExplainedTask;
+  readonly task: TaskPlacementExplanation;
   readonly takes: boolean;
 }
 
 /** Explains whether a task accepts connections on the port. Finished tasks are omitted. */
 function explainTaskPort(
-  view: SwarmView,
+  view: SwarmStateView,
   row: TaskRow | undefined,
-  { task, port }: { readonly task: ExplainedTask; readonly port: PortConfig },
+  { task, port }: { readonly task: TaskPlacementExplanation; readonly port: PortConfig },
 ): readonly Explained[] {
-  if (row === undefined || hasEnded(row)) return [];
+  if (row === undefined || isTaskTerminal(row)) return [];
   const node = view.nodes.get(row.nodeId);
   const own = row.status.ports.find(
     ({ TargetPort, Protocol }) =>
@@ -119,8 +122,8 @@ function formatNodeAddress({ status }: NodeRow): string {
 
 function summarizePort(
   port: PortConfig,
-  backends: readonly ExplainedTask[],
-  { node, getPortError, service }: PortQuery,
+  backends: readonly TaskPlacementExplanation[],
+  { node, getPortError, service }: PortRoutingQuery,
 ): string {
   const { PublishedPort, Protocol = "tcp" } = port;
   const here = node?.description?.Hostname || node?.id;
@@ -136,7 +139,7 @@ function summarizePort(
     const elsewhere =
       nodes.length === 0
         ? "and no task takes connections"
-        : `such as ${nodes.slice(0, MAX_NAMED_NODES).join(", ")}`;
+        : `such as ${nodes.slice(0, MAX_NODES_IN_EXPLANATION).join(", ")}`;
     return `${at} is ${here === undefined ? "open" : `closed on ${here}: since ${why}, it is open`} only on nodes with a task, ${elsewhere}`;
   }
   const closed = getPortError(`${PublishedPort}/${Protocol}`);
@@ -145,7 +148,7 @@ function summarizePort(
   return `${at} of ${here ?? "every node"} ${describeBackends(backends)}`;
 }
 
-function describeBackends(backends: readonly ExplainedTask[]): string {
+function describeBackends(backends: readonly TaskPlacementExplanation[]): string {
   const [first] = backends;
   if (first === undefined)
     return "leads nowhere: no task takes connections, and clients wait up to ten seconds for one";

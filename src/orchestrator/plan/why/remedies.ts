@@ -1,15 +1,19 @@
-import { CAPABILITY_TITLES, type LabelSelector, type TaskRow } from "../../../model/index.ts";
+import {
+  CAPABILITY_DISPLAY_NAMES,
+  type LabelSelector,
+  type TaskRow,
+} from "../../../model/index.ts";
 import { satisfiesAffinity } from "../affinity.ts";
 import { findMissingCapability } from "../capabilities.ts";
 import { parseConstraint } from "../constraint.ts";
 import { compileConstraints } from "../constraint-match.ts";
-import { type FilterName, listFailingFilters } from "../filters.ts";
+import { listFailingFilters, type SchedulerFilterName } from "../filters.ts";
 import { getFreeGenericResources } from "../generic-resources.ts";
-import { MAX_NAMED_NODES } from "../limits.ts";
-import type { Host } from "../node-loads.ts";
+import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
+import type { SchedulerNodeInfo } from "../node-loads.ts";
 import {
-  type ClusterLoad,
   getTaskRequirements,
+  type SchedulingClusterState,
   type TaskRequirements,
 } from "../task-requirements.ts";
 
@@ -17,7 +21,7 @@ interface UnmetRequirement {
   readonly task: TaskRow;
   readonly needs: TaskRequirements;
   /** Nodes that fail exactly the same filters. */
-  readonly hosts: readonly Host[];
+  readonly hosts: readonly SchedulerNodeInfo[];
   /** The names of some of these nodes. */
   readonly names: string;
 }
@@ -28,13 +32,13 @@ interface UnmetRequirement {
  */
 export function suggestSchedulingFixes(
   task: TaskRow,
-  hosts: Iterable<Host>,
-  cluster: ClusterLoad,
+  hosts: Iterable<SchedulerNodeInfo>,
+  cluster: SchedulingClusterState,
 ): readonly string[] {
   const needs = getTaskRequirements(task, cluster);
   const groups = new Map<
     string,
-    { readonly filters: readonly FilterName[]; readonly hosts: Host[] }
+    { readonly filters: readonly SchedulerFilterName[]; readonly hosts: SchedulerNodeInfo[] }
   >();
   for (const host of hosts) {
     const filters = listFailingFilters(host, needs);
@@ -62,7 +66,9 @@ export function suggestSchedulingFixes(
   );
 }
 
-const REMEDIES: Readonly<Record<FilterName, (lack: UnmetRequirement) => readonly string[]>> = {
+const REMEDIES: Readonly<
+  Record<SchedulerFilterName, (lack: UnmetRequirement) => readonly string[]>
+> = {
   ready: ({ hosts }) => {
     const [idle, unready] = [
       hosts.filter(({ node }) => node.status.state === "ready"),
@@ -109,19 +115,19 @@ const REMEDIES: Readonly<Record<FilterName, (lack: UnmetRequirement) => readonly
 
 /**
  * Returns one suggested fix for each distinct missing capability and reason, up to
- * `MAX_NAMED_NODES` suggestions.
+ * `MAX_NODES_IN_EXPLANATION` suggestions.
  */
 function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
   const groups = new Map<
     string,
-    { readonly title: string; readonly reason: string; readonly hosts: Host[] }
+    { readonly title: string; readonly reason: string; readonly hosts: SchedulerNodeInfo[] }
   >();
   for (const host of hosts) {
     const unmet = findMissingCapability(host.node, needs.capabilities);
     if (unmet === undefined) continue;
     const key = `${unmet.capability} ${unmet.reason}`;
     const group = groups.get(key) ?? {
-      title: CAPABILITY_TITLES[unmet.capability],
+      title: CAPABILITY_DISPLAY_NAMES[unmet.capability],
       reason: unmet.reason,
       hosts: [],
     };
@@ -129,7 +135,7 @@ function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string
     groups.set(key, group);
   }
   return [...groups.values()]
-    .slice(0, MAX_NAMED_NODES)
+    .slice(0, MAX_NODES_IN_EXPLANATION)
     .map((group) => `Enable ${group.title} on ${formatHostNames(group.hosts)}: ${group.reason}`);
 }
 
@@ -164,11 +170,11 @@ function constraintRemedy(text: string, names: string): string {
 }
 
 function resourceRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
-  const memory = (host: Host): Amount => ({
+  const memory = (host: SchedulerNodeInfo): Amount => ({
     total: host.node.description?.Resources.MemoryBytes ?? 0,
     taken: host.memoryBytes,
   });
-  const cpus = (host: Host): Amount => ({
+  const cpus = (host: SchedulerNodeInfo): Amount => ({
     total: host.node.description?.Resources.NanoCPUs ?? 0,
     taken: host.nanoCpus,
   });
@@ -196,12 +202,12 @@ interface Amount {
 }
 
 interface Resource {
-  amountOf(host: Host): Amount;
+  amountOf(host: SchedulerNodeInfo): Amount;
   text(amount: number): string;
 }
 
 function resourceRemedy(
-  hosts: readonly Host[],
+  hosts: readonly SchedulerNodeInfo[],
   wanted: number,
   { amountOf, text }: Resource,
 ): readonly string[] {
@@ -219,13 +225,13 @@ function resourceRemedy(
   ];
 }
 
-export function getHostName({ node }: Host): string {
+export function getHostName({ node }: SchedulerNodeInfo): string {
   return node.description?.Hostname || node.id;
 }
 
-function formatHostNames(hosts: readonly Host[]): string {
-  const names = hosts.slice(0, MAX_NAMED_NODES).map(getHostName);
-  if (hosts.length > MAX_NAMED_NODES)
-    return `${names.join(", ")} or one of ${hosts.length - MAX_NAMED_NODES} others`;
+function formatHostNames(hosts: readonly SchedulerNodeInfo[]): string {
+  const names = hosts.slice(0, MAX_NODES_IN_EXPLANATION).map(getHostName);
+  if (hosts.length > MAX_NODES_IN_EXPLANATION)
+    return `${names.join(", ")} or one of ${hosts.length - MAX_NODES_IN_EXPLANATION} others`;
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} or ${names.at(-1)}`;
 }

@@ -1,14 +1,14 @@
 import type { ServiceRow, TaskRow } from "../../../model/index.ts";
-import type { SwarmView } from "../../../server/state/index.ts";
+import type { SwarmStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
-import { isPlaced } from "../node-loads.ts";
+import { isTaskScheduled } from "../node-loads.ts";
 import { groupBySlot } from "../service-tasks.ts";
-import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { describeContainers } from "./containers.ts";
 
 /** Lists the reasons why a service cannot make progress, other than the lack of a suitable node. */
-export function listServiceObstacles(
-  view: SwarmView,
+export function listServiceBlockers(
+  view: SwarmStateView,
   service: ServiceRow,
   tasks: readonly TaskRow[],
 ): readonly string[] {
@@ -16,7 +16,7 @@ export function listServiceObstacles(
   if (spec.Suspended === true) return ["the service is suspended"];
   if (job?.failedAt !== undefined) return ["the job has failed too often and starts no more tasks"];
   const slots = groupBySlot(tasks);
-  const active = tasks.filter((task) => shouldTaskRun(task) && !hasEnded(task));
+  const active = tasks.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task));
   const unready = active.filter((task) => isRunning(task) && task.status.ready === false);
   const troubled = [...unready, ...active.filter((task) => !isRunning(task))];
   const isShortOfReplicas = active.length < (spec.Mode.Replicated?.Replicas ?? 0);
@@ -31,9 +31,9 @@ export function listServiceObstacles(
 }
 
 /** Suggests how to unblock a slot with a stable identity whose previous task is on a down node. */
-export function suggestIdentityFix(view: SwarmView, task: TaskRow): readonly string[] {
+export function suggestBlockedSlotFix(view: SwarmStateView, task: TaskRow): readonly string[] {
   const node = view.nodes.get(task.nodeId);
-  if (node?.status.state !== "down" || !isPlaced(task) || hasEnded(task)) return [];
+  if (node?.status.state !== "down" || !isTaskScheduled(task) || isTaskTerminal(task)) return [];
   if (view.services.get(task.serviceId)?.spec.Identity === undefined) return [];
   const name = node.description?.Hostname || node.id;
   return [

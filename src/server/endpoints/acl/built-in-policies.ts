@@ -5,7 +5,7 @@ import {
   READ_ONLY_POLICY_ID,
   type RowInput,
 } from "../../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../../context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
 
 /** Returns rules that grant `access` to everything. Clients compare the text with Consul's. */
 function formatGlobalRules(access: "read" | "write", extraResources: readonly string[]): string {
@@ -49,7 +49,7 @@ export async function createMissingBuiltInPolicies(context: ServerContext): Prom
   const changes = listMissingBuiltInPolicies(context);
   if (changes.length === 0) return;
   const at = context.platform.clock.wall();
-  unwrapOutcome(await propose(context, "acl.write", { changes, whole: false, at }));
+  unwrapWriteOutcome(await propose(context, "acl.write", { changes, whole: false, at }));
 }
 
 /** Returns a change that creates each built-in policy that does not exist. */

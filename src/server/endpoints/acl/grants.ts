@@ -2,8 +2,8 @@ import { getTemplatedPolicyError, isValidIdentityName } from "../../../model/acl
 import type {
   AclLink,
   AclLinkInput,
-  Grants,
-  GrantsInput,
+  AclPermissions,
+  AclPermissionsInput,
   TemplatedPolicy,
 } from "../../../model/index.ts";
 import type { StateStore } from "../../state/index.ts";
@@ -13,12 +13,12 @@ import { rejectAclRequest } from "./write.ts";
  * Validates the grants of a token or role and resolves names to IDs. `owner` is used in error
  * messages. Throws `internal` with Consul's messages.
  */
-export function checkGrants(
+export function validateAclPermissions(
   state: StateStore,
-  input: GrantsInput,
+  input: AclPermissionsInput,
   owner: "token" | "role",
   isLocal: boolean,
-): Grants {
+): AclPermissions {
   const policies = resolveAclLinks(state, "aclPolicies", input.policies);
   for (const { serviceName, datacenters } of input.serviceIdentities) {
     if (serviceName === "")
@@ -61,7 +61,7 @@ export function checkGrants(
 export function checkTemplatedPolicies(
   policies: readonly TemplatedPolicy[],
   isLocal: boolean,
-): Pick<Grants, "templatedPolicies"> {
+): Pick<AclPermissions, "templatedPolicies"> {
   for (const policy of policies) {
     const error = getTemplatedPolicyError(policy);
     if (error !== undefined) rejectAclRequest(error);

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { parseRules } from "../../../model/acl/index.ts";
+import { parseAclRules } from "../../../model/acl/index.ts";
 import type {
   AclQueryResult,
   AclTokenRow,
@@ -20,7 +20,7 @@ export async function writeLegacyToken(
   { id, name, type, rules }: LegacyTokenInput,
 ): Promise<AclQueryResult> {
   if (type !== "client" && type !== "management") rejectAclRequest("Invalid ACL Type");
-  parseRules(rules);
+  parseAclRules(rules);
   const found = id === "" ? undefined : context.state.acl.getByName("aclTokens", id).value;
   if (id === "anonymous" && found === undefined)
     throw new BadRequestError("The anonymous token does not exist yet");

@@ -1,11 +1,11 @@
 import { isValidIdentityName } from "../../../model/acl/index.ts";
 import type {
   AclBindingRuleRow,
+  AclPermissions,
   AclQueryResult,
-  Grants,
   MethodRequest,
 } from "../../../model/index.ts";
-import { throwPermissionDenied, unknownTokenError } from "../../access/gate.ts";
+import { createUnknownTokenError, throwPermissionDenied } from "../../access/gate.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
@@ -23,7 +23,7 @@ export async function login(
 ): Promise<AclQueryResult> {
   const { acl } = context.state;
   const method = acl.get("aclAuthMethods", authMethod).value;
-  if (method === undefined) throw unknownTokenError();
+  if (method === undefined) throw createUnknownTokenError();
   const identity = await context.logins.authenticate(method, bearerToken);
   const rules = acl
     .linkedTo("aclBindingRules", "method", authMethod)
@@ -56,7 +56,7 @@ export async function logout(
     options.token === ""
       ? undefined
       : context.state.acl.getByName("aclTokens", options.token).value;
-  if (token === undefined) throw unknownTokenError();
+  if (token === undefined) throw createUnknownTokenError();
   if (token.authMethod === "" && token.swarmNode === undefined) throwPermissionDenied();
   await deleteAclRow(context, "aclTokens", token.id);
 }
@@ -69,7 +69,7 @@ function applyBindingRules(
   { state, settings }: ServerContext,
   rules: readonly AclBindingRuleRow[],
   identity: LoginIdentity,
-): Grants & { readonly roles: Grants["policies"] } {
+): AclPermissions & { readonly roles: AclPermissions["policies"] } {
   const variables = Object.fromEntries(
     Object.entries(identity.variables).map(([name, value]) => [name, value.toLowerCase()]),
   );

@@ -9,8 +9,8 @@ import {
 } from "../../../model/index.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
-import { upgradeRequiredError } from "../../state/index.ts";
-import { newUuid } from "../../uuid.ts";
+import { createUpgradeRequiredError } from "../../state/index.ts";
+import { generateUuid } from "../../uuid.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
 const METHOD_NAME = /^[A-Za-z0-9\-_]{1,128}$/;
@@ -97,8 +97,13 @@ export async function writeBindingRule(
   checkBindTarget(input, context.logins.variables(method));
   const bindsPolicy = bindType === "policy" || bindType === "templated-policy";
   if (bindsPolicy && context.logVersions.common < POLICY_BINDING_VERSION)
-    throw upgradeRequiredError(`the bind type "${bindType}"`);
-  const put = { ...input, authMethod, bindType, id: found?.id ?? newUuid(context.platform.random) };
+    throw createUpgradeRequiredError(`the bind type "${bindType}"`);
+  const put = {
+    ...input,
+    authMethod,
+    bindType,
+    id: found?.id ?? generateUuid(context.platform.random),
+  };
   return writeAclRow(context, { table: "aclBindingRules", seen: found?.modifyIndex ?? 0, put });
 }
 

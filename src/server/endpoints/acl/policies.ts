@@ -1,9 +1,9 @@
-import { parseRules } from "../../../model/acl/index.ts";
+import { parseAclRules } from "../../../model/acl/index.ts";
 import type { AclPolicyRow, AclQueryResult, AclRoleInput, RowInput } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
-import { newUuid } from "../../uuid.ts";
+import { generateUuid } from "../../uuid.ts";
 import { BUILT_IN_POLICIES } from "./built-in-policies.ts";
-import { checkGrants } from "./grants.ts";
+import { validateAclPermissions } from "./grants.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
 /** Up to 128 characters, with at most one slash. */
@@ -33,8 +33,8 @@ export async function writePolicy(
       );
   } else if (policy.name.startsWith(RESERVED_PREFIX))
     rejectAclRequest(`Invalid Policy: names that start with "${RESERVED_PREFIX}" are reserved`);
-  parseRules(policy.rules);
-  const id = found?.id ?? newUuid(context.platform.random);
+  parseAclRules(policy.rules);
+  const id = found?.id ?? generateUuid(context.platform.random);
   return writeAclRow(context, {
     table: "aclPolicies",
     seen: found?.modifyIndex ?? 0,
@@ -47,9 +47,9 @@ export async function writeRole(
   role: AclRoleInput,
 ): Promise<AclQueryResult> {
   const found = validateAndFindExisting(context, "aclRoles", role, ROLE_NAME);
-  const grants = checkGrants(context.state, role, "role", false);
+  const grants = validateAclPermissions(context.state, role, "role", false);
   const put = {
-    id: found?.id ?? newUuid(context.platform.random),
+    id: found?.id ?? generateUuid(context.platform.random),
     name: role.name,
     description: role.description,
     ...grants,

@@ -7,10 +7,10 @@ import type {
   AclTable,
   MethodRequest,
 } from "../../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
+import type { IndexedResult, StateStore, WatchSet } from "../../state/index.ts";
 
 /** The name of each row type in Consul's lookup errors. */
-export const ACL_LOOKUP_NAMES = {
+export const ACL_TABLE_DISPLAY_NAMES = {
   aclTokens: "token",
   aclPolicies: "policy",
   aclRoles: "role",
@@ -32,11 +32,14 @@ export function readAcl(
   state: StateStore,
   query: AclQuery,
   watch?: WatchSet,
-): Indexed<AclQueryResult> {
+): IndexedResult<AclQueryResult> {
   const { acl } = state;
   const { table, by, of } = query;
-  if (by === "id" && table !== "aclAuthMethods") checkAclId(ACL_LOOKUP_NAMES[table], of);
-  const toList = <T>({ index, value }: Indexed<T | undefined>): Indexed<readonly T[]> => ({
+  if (by === "id" && table !== "aclAuthMethods") checkAclId(ACL_TABLE_DISPLAY_NAMES[table], of);
+  const toList = <T>({
+    index,
+    value,
+  }: IndexedResult<T | undefined>): IndexedResult<readonly T[]> => ({
     index,
     value: value === undefined ? [] : [value],
   });
@@ -55,11 +58,11 @@ export function readAcl(
 }
 
 /** Reads the caller's own token. An empty secret does not resolve to the anonymous token. */
-export function readOwnToken(
+export function readSelfToken(
   state: StateStore,
   { options }: MethodRequest<"Acl.Self">,
   watch?: WatchSet,
-): Indexed<AclQueryResult> {
+): IndexedResult<AclQueryResult> {
   return readAcl(state, { table: "aclTokens", by: "name", of: options.token }, watch);
 }
 
@@ -71,8 +74,8 @@ export function readAclRow(state: StateStore, table: AclTable, id: string): AclQ
 function withLinkNames<T extends AclTable>(
   state: StateStore,
   table: T,
-  { index, value }: Indexed<readonly AclRows[T][]>,
-): Indexed<AclQueryResult> {
+  { index, value }: IndexedResult<readonly AclRows[T][]>,
+): IndexedResult<AclQueryResult> {
   const names: Record<string, string> = {};
   const addNames = (linked: "aclPolicies" | "aclRoles", links: readonly AclLink[]): void => {
     for (const { id } of links) names[id] ??= state.acl.get(linked, id).value?.name ?? "";

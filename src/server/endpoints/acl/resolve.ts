@@ -1,22 +1,29 @@
-import { ANONYMOUS_SECRET, type MethodRequest, type TokenGrants } from "../../../model/index.ts";
-import { unknownTokenError } from "../../access/gate.ts";
-import { NO_GRANTS, resolveTokenGrants } from "../../access/grants.ts";
-import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
+import {
+  ANONYMOUS_SECRET,
+  type MethodRequest,
+  type ResolvedTokenPermissions,
+} from "../../../model/index.ts";
+import { createUnknownTokenError } from "../../access/gate.ts";
+import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "../../access/grants.ts";
+import type { IndexedResult, StateStore, WatchSet } from "../../state/index.ts";
 
 /**
  * Returns the permissions of the caller's token in the given datacenter. Throws `permission-denied`
  * if the token does not exist.
  */
-export function readGrants(
+export function readTokenPermissions(
   state: StateStore,
   { datacenter, options }: MethodRequest<"Acl.Resolve">,
   watch?: WatchSet,
-): Indexed<TokenGrants> {
+): IndexedResult<ResolvedTokenPermissions> {
   const secret = options.token === "" ? ANONYMOUS_SECRET : options.token;
   const { index, value } = state.acl.getByName("aclTokens", secret, watch);
-  if (value === undefined && secret !== ANONYMOUS_SECRET) throw unknownTokenError();
+  if (value === undefined && secret !== ANONYMOUS_SECRET) throw createUnknownTokenError();
   return {
     index,
-    value: value === undefined ? NO_GRANTS : resolveTokenGrants(state, value, datacenter),
+    value:
+      value === undefined
+        ? EMPTY_TOKEN_PERMISSIONS
+        : resolveTokenPermissions(state, value, datacenter),
   };
 }

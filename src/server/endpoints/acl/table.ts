@@ -1,10 +1,10 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import type { AclQueryResult, MethodRequest } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { cloneLegacyToken, writeLegacyToken } from "./legacy.ts";
 import { deleteAuthMethod, writeAuthMethod, writeBindingRule } from "./methods.ts";
 import { deletePolicy, deleteRole, writePolicy, writeRole } from "./policies.ts";
-import { ACL_LOOKUP_NAMES, checkAclId } from "./read.ts";
+import { ACL_TABLE_DISPLAY_NAMES, checkAclId } from "./read.ts";
 import { cloneToken, deleteToken, writeToken } from "./tokens.ts";
 import { deleteAclRow } from "./write.ts";
 
@@ -30,7 +30,7 @@ export async function writeAcl(
     case "legacy-clone":
       return cloneLegacyToken(context, input.secretId);
     default:
-      return unreachable(input);
+      return assertNever(input);
   }
 }
 
@@ -40,7 +40,7 @@ export async function deleteAcl(
 ): Promise<void> {
   const { table, id } = request;
   if (table === "aclPolicies" || table === "aclRoles" || table === "aclBindingRules")
-    checkAclId(ACL_LOOKUP_NAMES[table], id);
+    checkAclId(ACL_TABLE_DISPLAY_NAMES[table], id);
   switch (table) {
     case "aclTokens":
       return deleteToken(context, request);
@@ -55,6 +55,6 @@ export async function deleteAcl(
         ? undefined
         : deleteAclRow(context, table, id);
     default:
-      return unreachable(table);
+      return assertNever(table);
   }
 }

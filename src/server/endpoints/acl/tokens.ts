@@ -6,10 +6,10 @@ import {
   ANONYMOUS_TOKEN_ID,
   type MethodRequest,
 } from "../../../model/index.ts";
-import { unknownTokenError } from "../../access/gate.ts";
+import { createUnknownTokenError } from "../../access/gate.ts";
 import type { ServerContext } from "../../context.ts";
-import { newUuid } from "../../uuid.ts";
-import { checkGrants, resolveAclLinks } from "./grants.ts";
+import { generateUuid } from "../../uuid.ts";
+import { resolveAclLinks, validateAclPermissions } from "./grants.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
 /** Consul's minimum TTL of a token. */
@@ -29,7 +29,7 @@ export async function writeToken(
   const found = isNew || input.accessorId === "" ? undefined : getTokenForUpdate(context, input);
   const ids = found ?? allocateTokenIds(context, input);
   const expiresAt = found === undefined ? computeExpiry(context, input) : found.expiresAt;
-  const grants = checkGrants(state, input, "token", input.local);
+  const grants = validateAclPermissions(state, input, "token", input.local);
   const put = {
     id: ids.id,
     secretId: ids.secretId,
@@ -53,7 +53,7 @@ export async function cloneToken(
   description: string,
 ): Promise<AclQueryResult> {
   const source = context.state.acl.get("aclTokens", accessorId).value;
-  if (source === undefined) throw unknownTokenError();
+  if (source === undefined) throw createUnknownTokenError();
   if (source.authMethod !== "")
     rejectAclRequest("Cannot clone a token created from an auth method");
   if (source.legacyRules !== "") rejectAclRequest("Cannot clone a legacy ACL with this endpoint");
@@ -89,8 +89,8 @@ export function allocateTokenIds(
   input = { accessorId: "", secretId: "" },
 ): { readonly id: string; readonly secretId: string } {
   const generateId = (isTaken: (id: string) => boolean): string => {
-    let id = newUuid(platform.random);
-    while (isTaken(id)) id = newUuid(platform.random);
+    let id = generateUuid(platform.random);
+    while (isTaken(id)) id = generateUuid(platform.random);
     return id;
   };
   const hasAccessor = (id: string): boolean => state.acl.get("aclTokens", id).value !== undefined;

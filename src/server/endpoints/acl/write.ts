@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { AclChange, AclQueryResult, AclTable } from "../../../model/index.ts";
-import { propose, type ServerContext, unwrapOutcome } from "../../context.ts";
+import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
 import { readAclRow } from "./read.ts";
 
 /** Applies the changes atomically. Throws `conflict` if a row was modified concurrently. */
@@ -8,7 +8,7 @@ export async function writeAcl(
   context: ServerContext,
   changes: readonly AclChange[],
 ): Promise<void> {
-  const { conflicts } = unwrapOutcome(
+  const { conflicts } = unwrapWriteOutcome(
     await propose(context, "acl.write", {
       changes,
       whole: true,

@@ -2,11 +2,11 @@ import {
   type HorizontalPodAutoscaler,
   type HpaMetric,
   type HpaResourceSource,
-  type HpaRules,
+  type HpaScalingRules,
   parseQuantity,
 } from "../../../model/kubernetes/index.ts";
 import { MAX_HPA_PERIOD_SECONDS, MAX_HPA_WINDOW_SECONDS } from "../limits.ts";
-import type { FieldChecker } from "./checker.ts";
+import type { FieldErrorCollector } from "./checker.ts";
 
 /** Maps each type of metric to the field that holds its source. */
 const SOURCE_FIELDS: ReadonlyMap<string, string> = new Map([
@@ -20,7 +20,7 @@ const SOURCE_FIELDS: ReadonlyMap<string, string> = new Map([
 export function validateAutoscaler(
   { spec }: HorizontalPodAutoscaler,
   _before: HorizontalPodAutoscaler | undefined,
-  root: FieldChecker,
+  root: FieldErrorCollector,
 ): void {
   const check = root.at("spec");
   if (spec === undefined) return check.required();
@@ -33,7 +33,7 @@ export function validateAutoscaler(
   validateRules(behavior?.scaleDown, check.at("behavior.scaleDown"));
 }
 
-function validateMetric(metric: HpaMetric, check: FieldChecker): void {
+function validateMetric(metric: HpaMetric, check: FieldErrorCollector): void {
   check.at("type").oneOf(metric.type, [...SOURCE_FIELDS.keys()]);
   for (const [type, field] of SOURCE_FIELDS) {
     const isSet = Object.hasOwn(metric, field);
@@ -44,7 +44,7 @@ function validateMetric(metric: HpaMetric, check: FieldChecker): void {
   validateTarget(metric.containerResource, check.at("containerResource.target"));
 }
 
-function validateTarget(source: HpaResourceSource | undefined, check: FieldChecker): void {
+function validateTarget(source: HpaResourceSource | undefined, check: FieldErrorCollector): void {
   if (source?.target === undefined) return;
   const { type, averageUtilization, averageValue } = source.target;
   check.at("type").oneOf(type, ["Utilization", "Value", "AverageValue"]);
@@ -54,7 +54,7 @@ function validateTarget(source: HpaResourceSource | undefined, check: FieldCheck
     check.at("averageValue").invalid(averageValue, "must be positive");
 }
 
-function validateRules(rules: HpaRules | undefined, check: FieldChecker): void {
+function validateRules(rules: HpaScalingRules | undefined, check: FieldErrorCollector): void {
   const { stabilizationWindowSeconds, selectPolicy, policies, tolerance = "0" } = rules ?? {};
   check
     .at("stabilizationWindowSeconds")

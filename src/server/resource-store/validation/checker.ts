@@ -2,12 +2,12 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { FieldError } from "../../../model/kubernetes/schema/index.ts";
 
 /** Returns why a string is invalid, or `undefined` if it is valid. */
-export type TextRule = (text: string) => string | undefined;
+export type StringValidator = (text: string) => string | undefined;
 
 const MAX_SHOWN_VALUE_LENGTH = 300;
 
 /** Collects validation errors for one field path. The messages match those of Kubernetes. */
-export class FieldChecker {
+export class FieldErrorCollector {
   readonly errors: FieldError[];
   readonly #path: string;
 
@@ -16,19 +16,19 @@ export class FieldChecker {
     this.errors = errors;
   }
 
-  at(name: string): FieldChecker {
-    return new FieldChecker(this.#path === "" ? name : `${this.#path}.${name}`, this.errors);
+  at(name: string): FieldErrorCollector {
+    return new FieldErrorCollector(this.#path === "" ? name : `${this.#path}.${name}`, this.errors);
   }
 
-  item(key: number | string): FieldChecker {
-    return new FieldChecker(`${this.#path}[${key}]`, this.errors);
+  item(key: number | string): FieldErrorCollector {
+    return new FieldErrorCollector(`${this.#path}[${key}]`, this.errors);
   }
 
   /** Validates each item of the list in the field `name`. */
   each<T>(
     name: string,
     items: readonly T[] | undefined,
-    validate: (item: T, check: FieldChecker) => void,
+    validate: (item: T, check: FieldErrorCollector) => void,
   ): void {
     for (const [at, item] of (items ?? []).entries()) validate(item, this.at(name).item(at));
   }
@@ -67,12 +67,12 @@ export class FieldChecker {
   }
 
   /** Checks an optional string. */
-  matches(value: string | undefined, rule: TextRule): void {
+  matches(value: string | undefined, rule: StringValidator): void {
     const problem = value === undefined ? undefined : rule(value);
     if (problem !== undefined) this.invalid(value, problem);
   }
 
-  requiredText(value: string | undefined, rule?: TextRule): void {
+  requiredText(value: string | undefined, rule?: StringValidator): void {
     if (value === undefined || value === "") this.required();
     else if (rule !== undefined) this.matches(value, rule);
   }

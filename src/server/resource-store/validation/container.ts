@@ -2,24 +2,24 @@ import {
   type Container,
   type EnvVar,
   type FieldSelector,
-  getOwn,
-  type Handler,
+  getOwnEntry,
   type Probe,
+  type ProbeHandler,
   parseQuantity,
   type ResourceFieldSelector,
   type ResourceRequirements,
 } from "../../../model/kubernetes/index.ts";
-import type { FieldChecker } from "./checker.ts";
+import type { FieldErrorCollector } from "./checker.ts";
 import { validatePort } from "./common.ts";
 import {
-  dataKey,
-  dnsLabel,
-  dnsSubdomain,
-  headerName,
-  ipAddress,
-  portName,
-  relativePath,
-  variableName,
+  validateConfigMapKey,
+  validateDnsLabel,
+  validateDnsSubdomain,
+  validateEnvVarName,
+  validateHttpHeaderName,
+  validateIpAddress,
+  validatePortName,
+  validateRelativePath,
 } from "./names.ts";
 import { validateContainerSecurity } from "./security.ts";
 
@@ -33,7 +33,11 @@ const ENV_FIELD_PATHS = [
   "status.podIP",
   "status.podIPs",
 ];
-export const FILE_FIELD_PATHS = [...META_FIELD_PATHS, "metadata.annotations", "metadata.labels"];
+export const DOWNWARD_API_VOLUME_FIELD_PATHS = [
+  ...META_FIELD_PATHS,
+  "metadata.annotations",
+  "metadata.labels",
+];
 const RESOURCE_FIELDS = ["limits", "requests"].flatMap((list) =>
   ["cpu", "ephemeral-storage", "memory"].map((name) => `${list}.${name}`),
 );
@@ -42,9 +46,9 @@ const PROBES = ["livenessProbe", "readinessProbe", "startupProbe"] as const;
 export function validateContainer(
   container: Container,
   volumeNames: ReadonlySet<unknown>,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
-  check.at("name").requiredText(container.name, dnsLabel);
+  check.at("name").requiredText(container.name, validateDnsLabel);
   check
     .at("image")
     .requiredText(container.image, (image) =>
@@ -54,9 +58,10 @@ export function validateContainer(
   check.each("env", container.env, validateVariable);
   check.each("envFrom", container.envFrom, (source, item) => {
     item.exactlyOne(source, ["configMapRef", "secretRef"], "source");
-    item.at("prefix").matches(source.prefix, variableName);
+    item.at("prefix").matches(source.prefix, validateEnvVarName);
     for (const field of ["configMapRef", "secretRef"] as const)
-      if (source[field]) item.at(`${field}.name`).requiredText(source[field].name, dnsSubdomain);
+      if (source[field])
+        item.at(`${field}.name`).requiredText(source[field].name, validateDnsSubdomain);
   });
   validateResources(container.resources, check.at("resources"));
   validateMounts(container, volumeNames, check);
@@ -67,10 +72,10 @@ export function validateContainer(
 }
 
 /** Checks a reference to a field of the pod or to a resource of one of its containers. */
-export function validateDownwardReference(
+export function validateDownwardApiRef(
   source: { readonly fieldRef?: FieldSelector; readonly resourceFieldRef?: ResourceFieldSelector },
   fieldPaths: readonly string[],
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   const fieldPath = source.fieldRef?.fieldPath;
   if (!/^metadata\.(labels|annotations)\['.+'\]$/.test(fieldPath ?? ""))
@@ -78,35 +83,38 @@ export function validateDownwardReference(
   check.at("resourceFieldRef.resource").oneOf(source.resourceFieldRef?.resource, RESOURCE_FIELDS);
 }
 
-function validatePorts({ ports }: Container, check: FieldChecker): void {
+function validatePorts({ ports }: Container, check: FieldErrorCollector): void {
   const names = new Set();
   check.each("ports", ports, (port, item) => {
-    item.at("name").matches(port.name, portName);
+    item.at("name").matches(port.name, validatePortName);
     item.at("name").unique(port.name, names);
     if (port.containerPort === 0) item.at("containerPort").required();
     else validatePort(port.containerPort, item.at("containerPort"));
     validatePort(port.hostPort, item.at("hostPort"));
-    item.at("hostIP").matches(port.hostIP, ipAddress);
+    item.at("hostIP").matches(port.hostIP, validateIpAddress);
   });
 }
 
-function validateVariable({ name, value, valueFrom }: EnvVar, check: FieldChecker): void {
-  check.at("name").requiredText(name, variableName);
+function validateVariable({ name, value, valueFrom }: EnvVar, check: FieldErrorCollector): void {
+  check.at("name").requiredText(name, validateEnvVarName);
   if (valueFrom === undefined) return;
   const source = check.at("valueFrom");
   if (value !== undefined) source.invalid("", "may not be specified when `value` is not empty");
   const references = ["configMapKeyRef", "secretKeyRef"] as const;
   source.exactlyOne(valueFrom, ["fieldRef", "resourceFieldRef", ...references], "source");
-  validateDownwardReference(valueFrom, ENV_FIELD_PATHS, source);
+  validateDownwardApiRef(valueFrom, ENV_FIELD_PATHS, source);
   for (const field of references) {
     const reference = valueFrom[field];
     if (reference === undefined) continue;
-    source.at(`${field}.name`).requiredText(reference.name, dnsSubdomain);
-    source.at(`${field}.key`).requiredText(reference.key, dataKey);
+    source.at(`${field}.name`).requiredText(reference.name, validateDnsSubdomain);
+    source.at(`${field}.key`).requiredText(reference.key, validateConfigMapKey);
   }
 }
 
-function validateResources(resources: ResourceRequirements | undefined, check: FieldChecker): void {
+function validateResources(
+  resources: ResourceRequirements | undefined,
+  check: FieldErrorCollector,
+): void {
   for (const list of ["limits", "requests"] as const) {
     for (const [name, quantity] of Object.entries(resources?.[list] ?? {})) {
       const item = check.at(list).item(name);
@@ -116,7 +124,7 @@ function validateResources(resources: ResourceRequirements | undefined, check: F
     }
   }
   for (const [name, request] of Object.entries(resources?.requests ?? {})) {
-    const limit = getOwn(resources?.limits, name);
+    const limit = getOwnEntry(resources?.limits, name);
     if (limit !== undefined && (parseQuantity(request) ?? 0) > (parseQuantity(limit) ?? 0))
       check
         .at("requests")
@@ -127,15 +135,15 @@ function validateResources(resources: ResourceRequirements | undefined, check: F
 function validateMounts(
   { volumeMounts }: Container,
   volumeNames: ReadonlySet<unknown>,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   const paths = new Set<string>();
   check.each("volumeMounts", volumeMounts, (mount, item) => {
     if (!volumeNames.has(mount.name)) item.at("name").notFound(mount.name);
     if (paths.has(mount.mountPath)) item.at("mountPath").invalid(mount.mountPath, "must be unique");
     paths.add(mount.mountPath);
-    item.at("subPath").matches(mount.subPath, relativePath);
-    item.at("subPathExpr").matches(mount.subPathExpr, relativePath);
+    item.at("subPath").matches(mount.subPath, validateRelativePath);
+    item.at("subPathExpr").matches(mount.subPathExpr, validateRelativePath);
     if (mount.subPath !== undefined && mount.subPathExpr !== undefined)
       item
         .at("subPathExpr")
@@ -143,7 +151,7 @@ function validateMounts(
   });
 }
 
-function validateProbe(probe: Probe | undefined, name: string, check: FieldChecker): void {
+function validateProbe(probe: Probe | undefined, name: string, check: FieldErrorCollector): void {
   if (probe === undefined) return;
   validateHandler(probe, check);
   for (const [field, value] of Object.entries(probe))
@@ -152,7 +160,7 @@ function validateProbe(probe: Probe | undefined, name: string, check: FieldCheck
     check.at("successThreshold").invalid(probe.successThreshold, "must be 1");
 }
 
-function validateHandler(handler: Handler | undefined, check: FieldChecker): void {
+function validateHandler(handler: ProbeHandler | undefined, check: FieldErrorCollector): void {
   if (handler === undefined) return;
   check.exactlyOne(handler, ["exec", "httpGet", "tcpSocket", "grpc", "sleep"], "handler type");
   if (handler.exec !== undefined && handler.exec.command === undefined)
@@ -160,7 +168,7 @@ function validateHandler(handler: Handler | undefined, check: FieldChecker): voi
   for (const name of ["httpGet", "tcpSocket", "grpc"] as const)
     validatePort(handler[name]?.port, check.at(`${name}.port`));
   check.each("httpGet.httpHeaders", handler.httpGet?.httpHeaders, ({ name }, item) =>
-    item.at("name").matches(name, headerName),
+    item.at("name").matches(name, validateHttpHeaderName),
   );
   check.at("sleep.seconds").atLeast(handler.sleep?.seconds, 0);
 }

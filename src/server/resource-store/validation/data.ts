@@ -1,17 +1,17 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type ConfigMap,
-  getOwn,
+  getOwnEntry,
   type PersistentVolumeClaim,
   type PersistentVolumeClaimSpec,
   parseQuantity,
   type Secret,
   type StringMap,
 } from "../../../model/kubernetes/index.ts";
-import { getPath, omitFields } from "../../../model/kubernetes/schema/index.ts";
+import { getNestedField, omitFields } from "../../../model/kubernetes/schema/index.ts";
 import { MAX_DATA_BYTES } from "../limits.ts";
-import type { FieldChecker } from "./checker.ts";
-import { dataKey } from "./names.ts";
+import type { FieldErrorCollector } from "./checker.ts";
+import { validateConfigMapKey } from "./names.ts";
 
 const REQUIRED_SECRET_KEYS: Readonly<Record<string, readonly string[]>> = {
   "kubernetes.io/dockercfg": [".dockercfg"],
@@ -24,7 +24,7 @@ const ACCESS_MODES = ["ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWri
 export function validateConfigMap(
   configMap: ConfigMap,
   before: ConfigMap | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   const { data, binaryData } = configMap;
   const bytes =
@@ -32,7 +32,7 @@ export function validateConfigMap(
     validateEntries(binaryData, "base64", check.at("binaryData"));
   if (bytes > MAX_DATA_BYTES) check.at("data").tooLong(MAX_DATA_BYTES);
   for (const key of Object.keys(binaryData ?? {}))
-    if (getOwn(data, key) !== undefined)
+    if (getOwnEntry(data, key) !== undefined)
       check.at("data").item(key).invalid(key, "duplicate of key present in binaryData");
   validateImmutableData(configMap, before, check);
 }
@@ -40,12 +40,12 @@ export function validateConfigMap(
 export function validateSecret(
   secret: Secret,
   before: Secret | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   const field = check.at("data");
   if (validateEntries(secret.data, "base64", field) > MAX_DATA_BYTES) field.tooLong(MAX_DATA_BYTES);
-  for (const key of getOwn(REQUIRED_SECRET_KEYS, secret.type) ?? [])
-    if (getOwn(secret.data, key) === undefined) field.item(key).required();
+  for (const key of getOwnEntry(REQUIRED_SECRET_KEYS, secret.type) ?? [])
+    if (getOwnEntry(secret.data, key) === undefined) field.item(key).required();
   if (before !== undefined) check.at("type").immutable(secret.type, before.type);
   validateImmutableData(secret, before, check);
 }
@@ -53,7 +53,7 @@ export function validateSecret(
 export function validateClaim(
   { spec }: PersistentVolumeClaim,
   before: PersistentVolumeClaim | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   validateClaimSpec(spec, check.at("spec"));
   if (before === undefined) return;
@@ -69,31 +69,34 @@ export function validateClaim(
       .forbidden("field can not be less than previous value");
 }
 
-export function validateClaimSpec(spec: PersistentVolumeClaimSpec, check: FieldChecker): void {
+export function validateClaimSpec(
+  spec: PersistentVolumeClaimSpec,
+  check: FieldErrorCollector,
+): void {
   if (spec.accessModes === undefined)
     check.at("accessModes").required("at least 1 access mode is required");
   check.each("accessModes", spec.accessModes, (mode, item) => item.oneOf(mode, ACCESS_MODES));
   check
     .at("resources")
     .item("storage")
-    .requiredText(getOwn(spec.resources?.requests, "storage"), () =>
+    .requiredText(getOwnEntry(spec.resources?.requests, "storage"), () =>
       getRequestedBytes(spec) > 0 ? undefined : "must be greater than zero",
     );
 }
 
 function getRequestedBytes({ resources }: PersistentVolumeClaimSpec): number {
-  return parseQuantity(getOwn(resources?.requests, "storage") ?? "0") ?? 0;
+  return parseQuantity(getOwnEntry(resources?.requests, "storage") ?? "0") ?? 0;
 }
 
 /** Checks the keys, and returns the total size of the values in bytes. */
 function validateEntries(
   entries: StringMap | undefined,
   encoding: "utf8" | "base64",
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): number {
   let bytes = 0;
   for (const [key, value] of Object.entries(entries ?? {})) {
-    check.item(key).matches(key, dataKey);
+    check.item(key).matches(key, validateConfigMapKey);
     bytes += Buffer.byteLength(value, encoding);
   }
   return bytes;
@@ -102,10 +105,10 @@ function validateEntries(
 function validateImmutableData(
   object: ConfigMap | Secret,
   before: ConfigMap | Secret | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   if (before?.immutable !== true) return;
   for (const name of ["immutable", "data", "binaryData"])
-    if (!deepEqual(getPath(object, name), getPath(before, name)))
+    if (!deepEqual(getNestedField(object, name), getNestedField(before, name)))
       check.at(name).forbidden("field is immutable when `immutable` is set");
 }

@@ -1,7 +1,11 @@
-import type { AnyObject, Kind, ObjectOf } from "../../../model/kubernetes/index.ts";
-import { type FieldError, getKindType, getPath } from "../../../model/kubernetes/schema/index.ts";
+import type { AnyKubeObject, Kind, KubeObjectOfKind } from "../../../model/kubernetes/index.ts";
+import {
+  type FieldError,
+  getNestedField,
+  getSchemaForKind,
+} from "../../../model/kubernetes/schema/index.ts";
 import { validateAutoscaler } from "./autoscaling.ts";
-import { FieldChecker } from "./checker.ts";
+import { FieldErrorCollector } from "./checker.ts";
 import { validateMetadata, validateSchema } from "./common.ts";
 import { validateClaim, validateConfigMap, validateSecret } from "./data.ts";
 import { validateIngress, validateService } from "./networking.ts";
@@ -21,17 +25,17 @@ import {
  * Validates an object whose defaults have been applied. Required fields that have no default may
  * still be missing.
  */
-type Validator<T> = (object: T, before: T | undefined, check: FieldChecker) => void;
+type Validator<T> = (object: T, before: T | undefined, check: FieldErrorCollector) => void;
 
 const withImmutable =
-  (...paths: readonly string[]): Validator<AnyObject> =>
+  (...paths: readonly string[]): Validator<AnyKubeObject> =>
   (object, before, check) => {
     if (before === undefined) return;
     for (const path of paths)
-      check.at(path).immutable(getPath(object, path), getPath(before, path));
+      check.at(path).immutable(getNestedField(object, path), getNestedField(before, path));
   };
 
-const VALIDATORS: { readonly [K in Kind]?: Validator<ObjectOf<K>> } = {
+const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   ClusterRoleBinding: withImmutable("roleRef"),
   ConfigMap: validateConfigMap,
   ControllerRevision: withImmutable("data"),
@@ -59,15 +63,15 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<ObjectOf<K>> } = {
 
 /** Returns the errors of a normalized object. `before` is the stored version for an update. */
 export function validateObject(
-  object: AnyObject,
-  before: AnyObject | undefined,
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
 ): readonly FieldError[] {
-  const specific = new FieldChecker();
+  const specific = new FieldErrorCollector();
   validateMetadata(object, before, specific.at("metadata"));
-  const validate = VALIDATORS[object.kind] as Validator<AnyObject> | undefined;
+  const validate = VALIDATORS[object.kind] as Validator<AnyKubeObject> | undefined;
   validate?.(object, before, specific);
-  const generic = new FieldChecker();
-  validateSchema(object, getKindType(object.apiVersion, object.kind), generic);
+  const generic = new FieldErrorCollector();
+  validateSchema(object, getSchemaForKind(object.apiVersion, object.kind), generic);
   const reported = new Set(specific.errors.map(({ field }) => field));
   return [...specific.errors, ...generic.errors.filter(({ field }) => !reported.has(field))];
 }

@@ -1,18 +1,26 @@
 import type { Ingress, IngressBackend, Service } from "../../../model/kubernetes/index.ts";
-import { asList, getPath } from "../../../model/kubernetes/schema/index.ts";
-import type { FieldChecker } from "./checker.ts";
+import { getNestedField, toArrayOrEmpty } from "../../../model/kubernetes/schema/index.ts";
+import type { FieldErrorCollector } from "./checker.ts";
 import { validateLabels, validatePort } from "./common.ts";
-import { dnsLabel, dnsSubdomain, hostPattern, ipAddress, serviceName } from "./names.ts";
+import {
+  validateDnsLabel,
+  validateDnsSubdomain,
+  validateIpAddress,
+  validateServiceName,
+  validateWildcardHostname,
+} from "./names.ts";
 
 export function validateService(
   { spec }: Service,
   before: Service | undefined,
-  root: FieldChecker,
+  root: FieldErrorCollector,
 ): void {
   const check = root.at("spec");
   const isHeadless = spec.clusterIP === "None";
   if (spec.type === "ExternalName") {
-    check.at("externalName").requiredText(spec.externalName?.replace(/\.$/, ""), dnsSubdomain);
+    check
+      .at("externalName")
+      .requiredText(spec.externalName?.replace(/\.$/, ""), validateDnsSubdomain);
     if (spec.clusterIP !== undefined)
       check.at("clusterIP").forbidden("may not be set for ExternalName services");
   } else if (spec.ports === undefined && !isHeadless) check.at("ports").required();
@@ -21,26 +29,30 @@ export function validateService(
   const previousIp = before?.spec.clusterIP;
   if (previousIp !== undefined && (spec.clusterIP ?? previousIp) !== previousIp)
     check.at("clusterIPs[0]").invalid([spec.clusterIP], "may not change once set");
-  check.each("ipFamilies", asList(getPath(spec, "ipFamilies")), (family, item) =>
+  check.each("ipFamilies", toArrayOrEmpty(getNestedField(spec, "ipFamilies")), (family, item) =>
     item.oneOf(family, ["IPv4"]),
   );
   validateServicePorts(spec, check);
   validateLabels(spec.selector, check.at("selector"));
-  check.each("externalIPs", spec.externalIPs, (ip, item) => item.matches(ip, ipAddress));
+  check.each("externalIPs", spec.externalIPs, (ip, item) => item.matches(ip, validateIpAddress));
 }
 
-export function validateIngress({ spec }: Ingress, _before: unknown, root: FieldChecker): void {
+export function validateIngress(
+  { spec }: Ingress,
+  _before: unknown,
+  root: FieldErrorCollector,
+): void {
   const check = root.at("spec");
   if (spec.rules === undefined && spec.defaultBackend === undefined)
     check.invalid(spec, "either `defaultBackend` or `rules` must be specified");
   if (spec.defaultBackend !== undefined)
     validateBackend(spec.defaultBackend, check.at("defaultBackend"));
   check.each("tls", spec.tls, ({ hosts, secretName }, tls) => {
-    tls.each("hosts", hosts, (host, item) => item.matches(host, hostPattern));
-    tls.at("secretName").matches(secretName, dnsSubdomain);
+    tls.each("hosts", hosts, (host, item) => item.matches(host, validateWildcardHostname));
+    tls.at("secretName").matches(secretName, validateDnsSubdomain);
   });
   check.each("rules", spec.rules, ({ host, http }, rule) => {
-    rule.at("host").matches(host, hostPattern);
+    rule.at("host").matches(host, validateWildcardHostname);
     rule.each("http.paths", http?.paths, ({ path = "", pathType, backend }, item) => {
       const mayBeEmpty = path === "" && pathType === "ImplementationSpecific";
       if (!path.startsWith("/") && !mayBeEmpty)
@@ -50,10 +62,14 @@ export function validateIngress({ spec }: Ingress, _before: unknown, root: Field
   });
 }
 
-function validateServicePorts({ type, ports = [] }: Service["spec"], check: FieldChecker): void {
+function validateServicePorts(
+  { type, ports = [] }: Service["spec"],
+  check: FieldErrorCollector,
+): void {
   const [names, numbers, nodePorts] = [new Set(), new Set(), new Set()];
   check.each("ports", ports, ({ name, port, protocol, targetPort, nodePort }, item) => {
-    if (ports.length > 1 || name !== undefined) item.at("name").requiredText(name, dnsLabel);
+    if (ports.length > 1 || name !== undefined)
+      item.at("name").requiredText(name, validateDnsLabel);
     item.at("name").unique(name, names);
     validatePort(port, item.at("port"));
     validatePort(targetPort, item.at("targetPort"));
@@ -65,13 +81,13 @@ function validateServicePorts({ type, ports = [] }: Service["spec"], check: Fiel
   });
 }
 
-function validateBackend({ service }: IngressBackend, check: FieldChecker): void {
+function validateBackend({ service }: IngressBackend, check: FieldErrorCollector): void {
   if (service === undefined) {
     check.at("service").required("Kvorum routes only to services");
     return;
   }
   const { name, port = {} } = service;
-  check.at("service.name").requiredText(name, serviceName);
+  check.at("service.name").requiredText(name, validateServiceName);
   check.at("service.port").exactlyOne(port, ["name", "number"], "port name or number");
   validatePort(port.name, check.at("service.port.name"));
   validatePort(port.number, check.at("service.port.number"));

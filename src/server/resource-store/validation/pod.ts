@@ -7,16 +7,26 @@ import type {
   PodTemplateSpec,
   Volume,
 } from "../../../model/kubernetes/index.ts";
-import { getPath, omitFields } from "../../../model/kubernetes/schema/index.ts";
-import type { FieldChecker } from "./checker.ts";
+import { getNestedField, omitFields } from "../../../model/kubernetes/schema/index.ts";
+import type { FieldErrorCollector } from "./checker.ts";
 import {
   validateLabels,
   validateRequirement,
   validateSelector,
   validateTemplateMeta,
 } from "./common.ts";
-import { FILE_FIELD_PATHS, validateContainer, validateDownwardReference } from "./container.ts";
-import { absolutePath, dnsLabel, dnsSubdomain, ipAddress, relativePath } from "./names.ts";
+import {
+  DOWNWARD_API_VOLUME_FIELD_PATHS,
+  validateContainer,
+  validateDownwardApiRef,
+} from "./container.ts";
+import {
+  validateAbsolutePath,
+  validateDnsLabel,
+  validateDnsSubdomain,
+  validateIpAddress,
+  validateRelativePath,
+} from "./names.ts";
 import { validatePodSecurity, validateSecurityAnnotations } from "./security.ts";
 
 const VOLUME_SOURCES = [
@@ -36,7 +46,7 @@ const MUTABLE_POD_FIELDS = [
 const REQUIRED_TERMS = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED_TERMS = "preferredDuringSchedulingIgnoredDuringExecution";
 
-export function validatePod(pod: Pod, before: Pod | undefined, check: FieldChecker): void {
+export function validatePod(pod: Pod, before: Pod | undefined, check: FieldErrorCollector): void {
   validateSecurityAnnotations(pod.metadata, check.at("metadata"));
   // Skip validation if the spec is unchanged, so that users can relabel a controller-created pod
   // even if its spec would fail validation.
@@ -58,7 +68,7 @@ export function validatePod(pod: Pod, before: Pod | undefined, check: FieldCheck
 export function validatePodTemplate(
   { metadata, spec }: PodTemplateSpec,
   restartPolicies: readonly string[],
-  check: FieldChecker,
+  check: FieldErrorCollector,
   claimNames: readonly string[] = [],
 ): void {
   validateTemplateMeta(metadata, check.at("metadata"));
@@ -77,7 +87,7 @@ function getImmutablePart(spec: PodSpec): object {
 
 function validatePodSpec(
   spec: PodSpec,
-  check: FieldChecker,
+  check: FieldErrorCollector,
   claimNames: readonly string[] = [],
 ): void {
   const volumeNames = new Set();
@@ -95,32 +105,34 @@ function validatePodSpec(
       validateContainer(container, volumeNames, item);
     });
   }
-  if (getPath(spec, "ephemeralContainers") !== undefined)
+  if (getNestedField(spec, "ephemeralContainers") !== undefined)
     check.at("ephemeralContainers").forbidden("Kvorum does not support ephemeral containers");
   check.at("terminationGracePeriodSeconds").atLeast(spec.terminationGracePeriodSeconds, 0);
   check.at("activeDeadlineSeconds").atLeast(spec.activeDeadlineSeconds, 1);
-  check.at("serviceAccountName").matches(spec.serviceAccountName, dnsSubdomain);
+  check.at("serviceAccountName").matches(spec.serviceAccountName, validateDnsSubdomain);
   validateNetworking(spec, check);
   validateScheduling(spec, check);
   validatePodSecurity(spec, check);
 }
 
-function validateNetworking(spec: PodSpec, check: FieldChecker): void {
-  check.at("hostname").matches(spec.hostname, dnsLabel);
-  check.at("subdomain").matches(spec.subdomain, dnsLabel);
+function validateNetworking(spec: PodSpec, check: FieldErrorCollector): void {
+  check.at("hostname").matches(spec.hostname, validateDnsLabel);
+  check.at("subdomain").matches(spec.subdomain, validateDnsLabel);
   check.each("hostAliases", spec.hostAliases, ({ ip, hostnames }, alias) => {
-    alias.at("ip").matches(ip, ipAddress);
-    alias.each("hostnames", hostnames, (name, item) => item.matches(name, dnsSubdomain));
+    alias.at("ip").matches(ip, validateIpAddress);
+    alias.each("hostnames", hostnames, (name, item) => item.matches(name, validateDnsSubdomain));
   });
   const nameservers = spec.dnsConfig?.nameservers;
-  check.each("dnsConfig.nameservers", nameservers, (ip, item) => item.matches(ip, ipAddress));
+  check.each("dnsConfig.nameservers", nameservers, (ip, item) =>
+    item.matches(ip, validateIpAddress),
+  );
   if (spec.dnsPolicy === "None" && nameservers === undefined)
     check
       .at("dnsConfig.nameservers")
       .required("must provide a nameserver when `dnsPolicy` is None");
 }
 
-function validateScheduling(spec: PodSpec, check: FieldChecker): void {
+function validateScheduling(spec: PodSpec, check: FieldErrorCollector): void {
   validateLabels(spec.nodeSelector, check.at("nodeSelector"));
   const nodeTerms = spec.affinity?.nodeAffinity?.[REQUIRED_TERMS]?.nodeSelectorTerms;
   check.each(`affinity.nodeAffinity.${REQUIRED_TERMS}.nodeSelectorTerms`, nodeTerms, (term, item) =>
@@ -145,15 +157,15 @@ function validateScheduling(spec: PodSpec, check: FieldChecker): void {
   });
 }
 
-function validateVolume(volume: Volume, check: FieldChecker): void {
-  check.at("name").requiredText(volume.name, dnsLabel);
+function validateVolume(volume: Volume, check: FieldErrorCollector): void {
+  check.at("name").requiredText(volume.name, validateDnsLabel);
   const sources = Object.keys(omitFields(volume, "name"));
   check.exactlyOne(volume, sources, "volume type");
   for (const source of sources.filter((name) => !VOLUME_SOURCES.includes(name)))
     check
       .at(source)
       .forbidden(`Kvorum supports only the volume types ${VOLUME_SOURCES.join(", ")}`);
-  check.at("hostPath.path").matches(volume.hostPath?.path, absolutePath);
+  check.at("hostPath.path").matches(volume.hostPath?.path, validateAbsolutePath);
   const { configMap, secret, downwardAPI, projected } = volume;
   for (const name of ["configMap", "secret", "downwardAPI", "projected"] as const)
     check.at(`${name}.defaultMode`).between(volume[name]?.defaultMode, 0, 0o777);
@@ -168,27 +180,30 @@ function validateVolume(volume: Volume, check: FieldChecker): void {
   });
 }
 
-function validateKeyProjection(source: KeyProjection | undefined, check: FieldChecker): void {
+function validateKeyProjection(
+  source: KeyProjection | undefined,
+  check: FieldErrorCollector,
+): void {
   if (source !== undefined) check.at("name").requiredText(source.name);
   check.each("items", source?.items, validateFile);
 }
 
 function validateDownwardProjection(
   source: DownwardApiProjection | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   check.each("items", source?.items, (file, item) => {
     validateFile(file, item);
     item.exactlyOne(file, ["fieldRef", "resourceFieldRef"], "source");
-    validateDownwardReference(file, FILE_FIELD_PATHS, item);
+    validateDownwardApiRef(file, DOWNWARD_API_VOLUME_FIELD_PATHS, item);
   });
 }
 
 function validateFile(
   { path, mode }: { readonly path: string; readonly mode?: number },
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
-  check.at("path").requiredText(path, relativePath);
+  check.at("path").requiredText(path, validateRelativePath);
   if (path.startsWith("..")) check.at("path").invalid(path, "must not start with '..'");
   check.at("mode").between(mode, 0, 0o777);
 }

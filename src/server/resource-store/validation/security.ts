@@ -6,14 +6,14 @@ import type {
   SecurityContext,
   TemplateMeta,
 } from "../../../model/kubernetes/index.ts";
-import { getPath } from "../../../model/kubernetes/schema/index.ts";
-import type { FieldChecker } from "./checker.ts";
+import { getNestedField } from "../../../model/kubernetes/schema/index.ts";
+import type { FieldErrorCollector } from "./checker.ts";
 
 const UNENFORCEABLE = "Kvorum cannot enforce this setting";
 const MAX_ID = 2_147_483_647;
 const APPARMOR_ANNOTATION = "container.apparmor.security.beta.kubernetes.io/";
 
-export function validatePodSecurity(spec: PodSpec, check: FieldChecker): void {
+export function validatePodSecurity(spec: PodSpec, check: FieldErrorCollector): void {
   if (spec.hostUsers === false) check.at("hostUsers").forbidden(UNENFORCEABLE);
   if (spec.runtimeClassName !== undefined) check.at("runtimeClassName").forbidden(UNENFORCEABLE);
   if (spec.hostPID && spec.shareProcessNamespace)
@@ -31,7 +31,7 @@ export function validatePodSecurity(spec: PodSpec, check: FieldChecker): void {
 
 export function validateContainerSecurity(
   context: SecurityContext | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   if (context === undefined) return;
   validateCommonSecurity(context, check);
@@ -46,7 +46,7 @@ export function validateContainerSecurity(
 /** Rejects legacy AppArmor annotations unless they specify `runtime/default`. */
 export function validateSecurityAnnotations(
   metadata: TemplateMeta | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   for (const [key, profile] of Object.entries(metadata?.annotations ?? {})) {
     if (key.startsWith(APPARMOR_ANNOTATION) && profile !== "runtime/default")
@@ -54,7 +54,7 @@ export function validateSecurityAnnotations(
   }
 }
 
-function validateCommonSecurity(context: CommonSecurityContext, check: FieldChecker): void {
+function validateCommonSecurity(context: CommonSecurityContext, check: FieldErrorCollector): void {
   check.at("runAsUser").between(context.runAsUser, 0, MAX_ID);
   check.at("runAsGroup").between(context.runAsGroup, 0, MAX_ID);
   for (const name of ["seccompProfile", "appArmorProfile"] as const)
@@ -62,6 +62,6 @@ function validateCommonSecurity(context: CommonSecurityContext, check: FieldChec
   // Accept an empty `seLinuxOptions`, because many Helm charts send one.
   if (Object.keys(context.seLinuxOptions ?? {}).length > 0)
     check.at("seLinuxOptions").forbidden(UNENFORCEABLE);
-  if (getPath(context, "windowsOptions.hostProcess") === true)
+  if (getNestedField(context, "windowsOptions.hostProcess") === true)
     check.at("windowsOptions.hostProcess").forbidden(UNENFORCEABLE);
 }

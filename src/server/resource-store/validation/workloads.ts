@@ -1,4 +1,4 @@
-import { nextCronTime } from "../../../lib/platform/index.ts";
+import { getNextCronTime } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type CronJob,
@@ -7,19 +7,19 @@ import {
   type Job,
   type JobSpec,
   type LabelSelector,
-  listRequirements,
   matchesSelector,
   type PodDisruptionBudget,
   type PodTemplateSpec,
   type ReplicaSet,
   type ReplicationController,
   type StatefulSet,
+  toLabelRequirements,
 } from "../../../model/kubernetes/index.ts";
-import { getPath, omitFields } from "../../../model/kubernetes/schema/index.ts";
-import type { FieldChecker } from "./checker.ts";
+import { getNestedField, omitFields } from "../../../model/kubernetes/schema/index.ts";
+import type { FieldErrorCollector } from "./checker.ts";
 import { validateCountOrPercentage, validateSelector } from "./common.ts";
 import { validateClaimSpec } from "./data.ts";
-import { dnsLabel } from "./names.ts";
+import { validateDnsLabel } from "./names.ts";
 import { validatePodTemplate } from "./pod.ts";
 
 const MUTABLE_STATEFUL_SET_FIELDS = [
@@ -40,7 +40,7 @@ const MAX_CRON_JOB_NAME_LENGTH = 52;
 export function validateReplicationController(
   { spec }: ReplicationController,
   _before: unknown,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   if (spec.selector === undefined) check.at("spec.selector").required();
   validateController({ ...spec, selector: spec.selector && { matchLabels: spec.selector } }, check);
@@ -49,7 +49,7 @@ export function validateReplicationController(
 export function validateReplicaSet<T extends ReplicaSet | Deployment | DaemonSet>(
   { spec }: T,
   before: T | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   validateController(spec, check);
   if (before !== undefined)
@@ -59,7 +59,7 @@ export function validateReplicaSet<T extends ReplicaSet | Deployment | DaemonSet
 export function validateDeployment(
   deployment: Deployment,
   before: Deployment | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   validateReplicaSet(deployment, before, check);
   const { strategy, progressDeadlineSeconds, minReadySeconds = 0 } = deployment.spec;
@@ -73,7 +73,7 @@ export function validateDeployment(
 export function validateDaemonSet(
   daemonSet: DaemonSet,
   before: DaemonSet | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   validateReplicaSet(daemonSet, before, check);
   validateStrategy(daemonSet.spec.updateStrategy, check.at("spec.updateStrategy"));
@@ -82,7 +82,7 @@ export function validateDaemonSet(
 export function validateStatefulSet(
   { spec }: StatefulSet,
   before: StatefulSet | undefined,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   const claims = spec.volumeClaimTemplates ?? [];
   validateController(
@@ -91,14 +91,14 @@ export function validateStatefulSet(
     claims.map(({ metadata }) => metadata.name),
   );
   const field = check.at("spec");
-  field.at("serviceName").matches(spec.serviceName || undefined, dnsLabel);
+  field.at("serviceName").matches(spec.serviceName || undefined, validateDnsLabel);
   field.at("ordinals.start").atLeast(spec.ordinals?.start, 0);
   const partition = spec.updateStrategy.rollingUpdate?.partition;
   field.at("updateStrategy.rollingUpdate.partition").atLeast(partition, 0);
   for (const [name, policy] of Object.entries(spec.persistentVolumeClaimRetentionPolicy))
     field.at(`persistentVolumeClaimRetentionPolicy.${name}`).oneOf(policy, ["Retain", "Delete"]);
   field.each("volumeClaimTemplates", claims, (claim, item) => {
-    item.at("metadata.name").requiredText(claim.metadata.name, dnsLabel);
+    item.at("metadata.name").requiredText(claim.metadata.name, validateDnsLabel);
     validateClaimSpec(claim.spec, item.at("spec"));
   });
   const getFixed = (of: object): object => omitFields(of, ...MUTABLE_STATEFUL_SET_FIELDS);
@@ -107,7 +107,11 @@ export function validateStatefulSet(
     field.forbidden(`updates to statefulset spec for fields other than ${mutable} are forbidden`);
 }
 
-export function validateJob({ spec }: Job, before: Job | undefined, check: FieldChecker): void {
+export function validateJob(
+  { spec }: Job,
+  before: Job | undefined,
+  check: FieldErrorCollector,
+): void {
   const field = check.at("spec");
   validateJobSpec(spec, field);
   if (spec.manualSelector) validateTemplateSelector(spec, field);
@@ -119,7 +123,7 @@ export function validateJob({ spec }: Job, before: Job | undefined, check: Field
 export function validateCronJob(
   { metadata, spec }: CronJob,
   _before: unknown,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   if (metadata.name?.length > MAX_CRON_JOB_NAME_LENGTH)
     check
@@ -139,7 +143,7 @@ export function validateCronJob(
 export function validateDisruptionBudget(
   { spec }: PodDisruptionBudget,
   _before: unknown,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   if (spec.minAvailable !== undefined && spec.maxUnavailable !== undefined)
     check.at("spec").invalid(spec, "minAvailable and maxUnavailable cannot be both set");
@@ -155,32 +159,32 @@ interface SelectedTemplate {
 
 function validateController(
   spec: SelectedTemplate,
-  check: FieldChecker,
+  check: FieldErrorCollector,
   claimNames: readonly string[] = [],
 ): void {
   const field = check.at("spec");
   validateCounts(spec, field);
   validateTemplateSelector(spec, field);
   validatePodTemplate(spec.template, ["Always"], field.at("template"), claimNames);
-  if (getPath(spec, "template.spec.activeDeadlineSeconds") !== undefined)
+  if (getNestedField(spec, "template.spec.activeDeadlineSeconds") !== undefined)
     field
       .at("template.spec.activeDeadlineSeconds")
       .forbidden("is supported only for jobs and pods");
 }
 
 /** Checks that no top-level numeric field of the spec is negative. */
-function validateCounts(spec: object, check: FieldChecker): void {
+function validateCounts(spec: object, check: FieldErrorCollector): void {
   for (const [name, value] of Object.entries(spec))
     if (typeof value === "number") check.at(name).atLeast(value, 0);
 }
 
 function validateTemplateSelector(
   { selector, template }: SelectedTemplate,
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   const errorCount = check.errors.length;
   if (selector === undefined) check.at("selector").required();
-  else if (listRequirements(selector).length === 0)
+  else if (toLabelRequirements(selector).length === 0)
     check.at("selector").invalid(selector, "empty selector is invalid");
   validateSelector(selector, check.at("selector"));
   const labels = template.metadata?.labels;
@@ -193,7 +197,7 @@ function validateTemplateSelector(
 
 function validateStrategy(
   { type, rollingUpdate }: Deployment["spec"]["strategy"] | DaemonSet["spec"]["updateStrategy"],
-  check: FieldChecker,
+  check: FieldErrorCollector,
 ): void {
   if (rollingUpdate === undefined) return;
   const field = check.at("rollingUpdate");
@@ -211,7 +215,7 @@ function validateStrategy(
     field.at("maxUnavailable").invalid(maxUnavailable, "must not be greater than 100%");
 }
 
-function validateJobSpec(spec: JobSpec, check: FieldChecker): void {
+function validateJobSpec(spec: JobSpec, check: FieldErrorCollector): void {
   validateCounts(spec, check);
   if (spec.completionMode === "Indexed" && spec.completions === undefined)
     check.at("completions").required("when completion mode is Indexed");
@@ -229,7 +233,7 @@ function findScheduleProblem(schedule: string): string | undefined {
 
 function isValidSchedule(schedule: string, timeZone: string): boolean {
   try {
-    nextCronTime({ expression: schedule, timeZone }, 0);
+    getNextCronTime({ expression: schedule, timeZone }, 0);
     return true;
   } catch {
     return false;

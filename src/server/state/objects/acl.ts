@@ -3,31 +3,31 @@ import {
   list,
   oneOf,
   optional,
-  plain,
   record,
-  text,
+  stringSchema,
+  unknownSchema,
 } from "../../../lib/util/schema.ts";
 import type { AclRows, AclTable } from "../../../model/index.ts";
-import { TOPIC } from "../topics.ts";
+import { WATCH_TOPICS } from "../topics.ts";
 import type { ObjectTable } from "./table.ts";
 
-const links = list(record<{ readonly id: string }>({ id: text }));
+const links = list(record<{ readonly id: string }>({ id: stringSchema }));
 /** Returns a validator that checks the listed fields and ignores all others. */
 const validateFields =
   (members: Readonly<Record<string, (value: unknown, path: string) => unknown>>) =>
   (value: unknown, path: string) => {
-    const row = dictionary(plain)(value, path);
-    for (const [name, shape] of Object.entries(members)) shape(row[name], `${path}.${name}`);
+    const row = dictionary(unknownSchema)(value, path);
+    for (const [name, schema] of Object.entries(members)) schema(row[name], `${path}.${name}`);
   };
 
 /** The ACL tables. Tokens are unique by secret, and policies and roles by name. */
 export const ACL_TABLES: { readonly [T in AclTable]: ObjectTable<AclRows[T]> } = {
   aclTokens: {
-    shape: validateFields({
-      secretId: text,
+    schema: validateFields({
+      secretId: stringSchema,
       policies: links,
       roles: links,
-      authMethod: text,
+      authMethod: stringSchema,
       legacyType: oneOf("", "client", "management"),
     }),
     unique: ({ secretId }) => [secretId],
@@ -41,20 +41,26 @@ export const ACL_TABLES: { readonly [T in AclTable]: ObjectTable<AclRows[T]> } =
       ...(authMethod === "" ? [] : [["method", authMethod] as const]),
     ],
     topics: (before, after) =>
-      before === undefined && after?.legacyType === "management" ? [TOPIC.aclBootstrap] : [],
+      before === undefined && after?.legacyType === "management" ? [WATCH_TOPICS.aclBootstrap] : [],
   },
   aclPolicies: {
-    shape: validateFields({ name: text, rules: text, datacenters: list(text) }),
+    schema: validateFields({
+      name: stringSchema,
+      rules: stringSchema,
+      datacenters: list(stringSchema),
+    }),
     unique: ({ name }) => [name],
   },
   aclRoles: {
-    shape: validateFields({ name: text, policies: links }),
+    schema: validateFields({ name: stringSchema, policies: links }),
     unique: ({ name }) => [name],
     groups: ({ policies }) => policies.map(({ id }) => ["policy", id]),
   },
-  aclAuthMethods: { shape: validateFields({ type: text, config: optional(dictionary(plain)) }) },
+  aclAuthMethods: {
+    schema: validateFields({ type: stringSchema, config: optional(dictionary(unknownSchema)) }),
+  },
   aclBindingRules: {
-    shape: validateFields({ authMethod: text, bindName: text }),
+    schema: validateFields({ authMethod: stringSchema, bindName: stringSchema }),
     groups: ({ authMethod }) => [["method", authMethod]],
   },
 };

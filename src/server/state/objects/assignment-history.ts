@@ -1,10 +1,10 @@
 import type { TreeView } from "../../../lib/util/cow-tree.ts";
 import {
-  ASSIGNMENT_LOAD_DECAY_MS,
-  ASSIGNMENT_LOAD_THRESHOLD,
-  ASSIGNMENT_PAUSE_PER_NODE_MS,
+  ASSIGNMENT_POLL_DELAY_PER_NODE_MS,
+  ASSIGNMENT_THROTTLE_DECAY_MS,
+  ASSIGNMENT_THROTTLE_THRESHOLD,
   MAX_ASSIGNMENT_HISTORY,
-  MAX_ASSIGNMENT_PAUSE_MS,
+  MAX_ASSIGNMENT_POLL_DELAY_MS,
 } from "../limits.ts";
 
 interface Changes {
@@ -33,9 +33,9 @@ export class AssignmentHistory {
       Math.max(
         0,
         Math.min(
-          this.#load - ASSIGNMENT_LOAD_THRESHOLD,
-          this.#nodes.size * ASSIGNMENT_PAUSE_PER_NODE_MS,
-          MAX_ASSIGNMENT_PAUSE_MS,
+          this.#load - ASSIGNMENT_THROTTLE_THRESHOLD,
+          this.#nodes.size * ASSIGNMENT_POLL_DELAY_PER_NODE_MS,
+          MAX_ASSIGNMENT_POLL_DELAY_MS,
         ),
       ),
     );
@@ -46,7 +46,7 @@ export class AssignmentHistory {
    * clock.
    */
   advance(at: number): void {
-    this.#load *= Math.exp(-Math.abs(at - this.#loadAt) / ASSIGNMENT_LOAD_DECAY_MS);
+    this.#load *= Math.exp(-Math.abs(at - this.#loadAt) / ASSIGNMENT_THROTTLE_DECAY_MS);
     this.#loadAt = at;
   }
 

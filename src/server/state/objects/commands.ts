@@ -1,11 +1,11 @@
 import {
-  flag,
-  integer,
+  booleanSchema,
+  integerSchema,
   list,
   record,
   type Schema,
-  text,
-  withFields,
+  stringSchema,
+  validateListedFields,
 } from "../../../lib/util/schema.ts";
 import {
   type AclTable,
@@ -19,7 +19,12 @@ import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { CommandOutcome } from "../outcome.ts";
 import { packSharedFields, unpackSharedFields } from "./shared.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
-import { applyObjects, applyReports, createChangeSchema, type ObjectBatch } from "./write.ts";
+import {
+  applyObjectBatch,
+  applyTaskStatusReports,
+  createChangeSchema,
+  type ObjectBatch,
+} from "./write.ts";
 
 /**
  * A batch of changes to object tables. `at` is a Unix time in milliseconds, and `whole` makes the
@@ -32,9 +37,9 @@ interface Batch<T extends ObjectTableName> {
 }
 
 const reportSchema = record<TaskReport>({
-  taskId: text,
-  seen: integer,
-  status: withFields({ state: text as Schema<never> }),
+  taskId: stringSchema,
+  seen: integerSchema,
+  status: validateListedFields({ state: stringSchema as Schema<never> }),
 });
 
 const swarmWrite = defineWriteCommand<SwarmTable>(17, SWARM_TABLES);
@@ -64,11 +69,11 @@ export const OBJECT_COMMANDS = {
     neverHalfDone: true,
     body: record<{ readonly reports: readonly TaskReport[]; readonly at: number }>({
       reports: list(reportSchema),
-      at: integer,
+      at: integerSchema,
     }),
     apply: (tx, body): CommandOutcome<BatchWriteResult> => ({
       kind: "done",
-      value: applyReports(tx, body),
+      value: applyTaskStatusReports(tx, body),
     }),
   }),
 };
@@ -79,14 +84,14 @@ function defineWriteCommand<T extends ObjectTableName>(
 ): CommandDefinition<Batch<T>, CommandOutcome<BatchWriteResult>> {
   const body = record<Batch<T>>({
     changes: list(createChangeSchema<T>(...tables)),
-    whole: flag,
-    at: integer,
+    whole: booleanSchema,
+    at: integerSchema,
   });
   return defineCommand({
     number,
     since: 1,
     neverHalfDone: true,
     body,
-    apply: (tx, batch) => ({ kind: "done", value: applyObjects(tx, batch as ObjectBatch) }),
+    apply: (tx, batch) => ({ kind: "done", value: applyObjectBatch(tx, batch as ObjectBatch) }),
   });
 }

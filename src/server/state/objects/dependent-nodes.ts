@@ -1,14 +1,14 @@
-import { getDataKey, type SecretRow, type VolumeRow } from "../../../model/index.ts";
-import { isAssigned } from "./swarm.ts";
+import { getSecretOrConfigKey, type SecretRow, type VolumeRow } from "../../../model/index.ts";
+import { isTaskAssigned } from "./swarm.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
-import { listGroupRows, type ObjectTrees } from "./trees.ts";
+import { listRowsByIndexGroup, type ObjectTableStore } from "./trees.ts";
 
 /**
  * Returns the IDs of the nodes whose assignments include this row. A volume affects the node to
  * which it is bound. A secret or config affects the nodes whose tasks refer to it by name.
  */
 export function listDependentNodeIds(
-  { rows, groups }: ObjectTrees,
+  { rows, groups }: ObjectTableStore,
   table: ObjectTableName,
   row: ObjectRows[ObjectTableName] | undefined,
 ): readonly string[] {
@@ -19,8 +19,8 @@ export function listDependentNodeIds(
   }
   if (table !== "secrets" && table !== "configs") return [];
   const Kind = table === "secrets" ? "secret" : "config";
-  const key = getDataKey({ Kind, Name: (row as SecretRow).spec.Name });
-  return listGroupRows({ rows: rows.tasks, groups }, "tasks", "data", key)
-    .filter(isAssigned)
+  const key = getSecretOrConfigKey({ Kind, Name: (row as SecretRow).spec.Name });
+  return listRowsByIndexGroup({ rows: rows.tasks, groups }, "tasks", "data", key)
+    .filter(isTaskAssigned)
     .map(({ nodeId }) => nodeId);
 }

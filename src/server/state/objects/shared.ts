@@ -1,5 +1,11 @@
-import { list, object, optional, plain, throwSchemaError } from "../../../lib/util/schema.ts";
-import { shareEqualValues } from "../../../lib/util/share-equal.ts";
+import {
+  expectObject,
+  list,
+  optional,
+  throwSchemaError,
+  unknownSchema,
+} from "../../../lib/util/schema.ts";
+import { dedupeEqualValues } from "../../../lib/util/share-equal.ts";
 
 /**
  * Large fields that the tasks of a service have in common. Their values are never numbers, so a
@@ -31,8 +37,8 @@ export function packSharedFields<Batch extends { readonly changes: readonly obje
  * same object.
  */
 export function unpackSharedFields(batch: unknown, path: string): unknown {
-  const { shared, ...rest } = object(batch, path);
-  const values = optional(list(plain))(shared, `${path}.shared`);
+  const { shared, ...rest } = expectObject(batch, path);
+  const values = optional(list(unknownSchema))(shared, `${path}.shared`);
   if (values === undefined) return batch;
   const valueAt = (index: unknown): unknown =>
     typeof index === "number"
@@ -40,7 +46,7 @@ export function unpackSharedFields(batch: unknown, path: string): unknown {
       : index;
   let previous: unknown;
   for (const change of list((item) => item)(rest["changes"], `${path}.changes`)) {
-    if (isTask(change)) previous = shareEqualValues(mapShared(change.put, valueAt), previous);
+    if (isTask(change)) previous = dedupeEqualValues(mapShared(change.put, valueAt), previous);
   }
   return rest;
 }

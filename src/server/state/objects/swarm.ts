@@ -1,4 +1,4 @@
-import { object, type Schema, text } from "../../../lib/util/schema.ts";
+import { expectObject, type Schema, stringSchema } from "../../../lib/util/schema.ts";
 import type {
   NetworkRow,
   NodeRow,
@@ -7,17 +7,20 @@ import type {
   TaskRow,
   TaskState,
 } from "../../../model/index.ts";
-import { getDataKey, listDataReferences } from "../../../model/index.ts";
-import { TOPIC } from "../topics.ts";
+import { getSecretOrConfigKey, listSecretAndConfigRefs } from "../../../model/index.ts";
+import { WATCH_TOPICS } from "../topics.ts";
 import { listServiceEvents, listTaskEvents } from "./journal-events.ts";
 import { RESOURCE_TABLE } from "./resources.ts";
 import type { ObjectTable } from "./table.ts";
 
 const named: Schema<unknown> = (value, path) =>
-  text(object(object(value, path)["spec"], `${path}.spec`)["Name"], `${path}.spec.Name`);
+  stringSchema(
+    expectObject(expectObject(value, path)["spec"], `${path}.spec`)["Name"],
+    `${path}.spec.Name`,
+  );
 /** Names are used in DNS, so they must be unique regardless of case. */
 const byName = {
-  shape: named,
+  schema: named,
   unique: ({ spec }: { readonly spec: { readonly Name: string } }) => [spec.Name.toLowerCase()],
 };
 
@@ -27,17 +30,19 @@ const NONE: readonly string[] = [];
 export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[T]> } = {
   clusters: byName,
   nodes: {
-    shape: (value, path) => object(object(value, path)["spec"], `${path}.spec`),
+    schema: (value, path) => expectObject(expectObject(value, path)["spec"], `${path}.spec`),
     topics: nodeTopics,
   },
   services: { ...byName, toJournalEvents: listServiceEvents },
   tasks: {
-    shape: validateTask,
+    schema: validateTask,
     groups: ({ serviceId, nodeId, networks, spec }) => [
       ["service", serviceId],
       ...(nodeId === "" ? [] : [["node", nodeId] as const]),
       ...networks.map(({ networkId }) => ["network", networkId] as const),
-      ...listDataReferences(spec).map((reference) => ["data", getDataKey(reference)] as const),
+      ...listSecretAndConfigRefs(spec).map(
+        (reference) => ["data", getSecretOrConfigKey(reference)] as const,
+      ),
     ],
     topics: taskTopics,
     toJournalEvents: listTaskEvents,
@@ -55,22 +60,23 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
 };
 
 function validateTask(value: unknown, path: string): void {
-  const row = object(value, path);
-  for (const field of ["serviceId", "nodeId", "desiredState"]) text(row[field], `${path}.${field}`);
-  for (const field of ["spec", "status"]) object(row[field], `${path}.${field}`);
+  const row = expectObject(value, path);
+  for (const field of ["serviceId", "nodeId", "desiredState"])
+    stringSchema(row[field], `${path}.${field}`);
+  for (const field of ["spec", "status"]) expectObject(row[field], `${path}.${field}`);
 }
 
 function nodeTopics(before: NodeRow | undefined, after: NodeRow | undefined): readonly string[] {
   const moved =
     before?.status.address === after?.status.address && before?.tunnelKey === after?.tunnelKey
       ? []
-      : [TOPIC.nodePlaces];
+      : [WATCH_TOPICS.nodePlaces];
   const same =
     before !== undefined &&
     after !== undefined &&
     before.spec.Role === after.spec.Role &&
     before.spec.Availability === after.spec.Availability;
-  return same ? moved : [...moved, TOPIC.assignments((before ?? after)?.id ?? "")];
+  return same ? moved : [...moved, WATCH_TOPICS.assignments((before ?? after)?.id ?? "")];
 }
 
 function networkRowTopics(
@@ -83,9 +89,9 @@ function networkRowTopics(
   );
   const isSame = before?.ipam.Config.length === after?.ipam.Config.length;
   return [
-    TOPIC.network(one?.id ?? ""),
-    ...[...nodes].map(TOPIC.assignments),
-    ...(one?.spec.Attachable === true && !isSame ? [TOPIC.attachable] : []),
+    WATCH_TOPICS.network(one?.id ?? ""),
+    ...[...nodes].map(WATCH_TOPICS.assignments),
+    ...(one?.spec.Attachable === true && !isSame ? [WATCH_TOPICS.attachable] : []),
   ];
 }
 
@@ -96,7 +102,7 @@ const UNASSIGNED: ReadonlySet<TaskState> = new Set<TaskState>(["new", "allocated
  * Returns true if the scheduler has assigned the task to its node. A node ID alone is not enough,
  * because a global service's task has one before it is scheduled.
  */
-export function isAssigned({ nodeId, status }: TaskRow): boolean {
+export function isTaskAssigned({ nodeId, status }: TaskRow): boolean {
   return nodeId !== "" && !UNASSIGNED.has(status.state);
 }
 
@@ -111,13 +117,13 @@ const ENDED: ReadonlySet<TaskState> = new Set<TaskState>([
 ]);
 
 /** Returns true if the task is, or is about to be, reachable on its networks. */
-export function isOnNetworks(task: TaskRow): boolean {
-  return isAssigned(task) && !ENDED.has(task.status.state);
+export function isTaskNetworkReachable(task: TaskRow): boolean {
+  return isTaskAssigned(task) && !ENDED.has(task.status.state);
 }
 
 function taskTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
   const forNetworks = networkTopics(before, after);
-  const forNodes = getReassignedNodeIds(before, after).map(TOPIC.assignments);
+  const forNodes = getReassignedNodeIds(before, after).map(WATCH_TOPICS.assignments);
   return forNetworks.length === 0 ? forNodes : [...forNodes, ...forNetworks];
 }
 
@@ -128,7 +134,7 @@ function taskTopics(before: TaskRow | undefined, after: TaskRow | undefined): re
 function networkTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
   if ((before?.networks.length ?? 0) + (after?.networks.length ?? 0) === 0) return NONE;
   const present = [before, after].flatMap((task) =>
-    task !== undefined && isOnNetworks(task) ? [task] : [],
+    task !== undefined && isTaskNetworkReachable(task) ? [task] : [],
   );
   const [first, second] = present;
   if (
@@ -140,7 +146,7 @@ function networkTopics(before: TaskRow | undefined, after: TaskRow | undefined):
     return NONE;
   return [
     ...new Set(present.flatMap(({ networks }) => networks.map(({ networkId }) => networkId))),
-  ].map(TOPIC.network);
+  ].map(WATCH_TOPICS.network);
 }
 
 /**
@@ -151,8 +157,8 @@ export function getReassignedNodeIds(
   before: TaskRow | undefined,
   after: TaskRow | undefined,
 ): readonly string[] {
-  const previous = before !== undefined && isAssigned(before) ? before : undefined;
-  const current = after !== undefined && isAssigned(after) ? after : undefined;
+  const previous = before !== undefined && isTaskAssigned(before) ? before : undefined;
+  const current = after !== undefined && isTaskAssigned(after) ? after : undefined;
   if (previous !== undefined && current !== undefined && isSameAssignment(previous, current))
     return NONE;
   if (previous === undefined) return current === undefined ? NONE : [current.nodeId];

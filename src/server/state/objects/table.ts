@@ -13,7 +13,7 @@ export interface ObjectTable<Row> {
   /** The log version that introduced the table. Defaults to 1. */
   readonly since?: number;
   /** Validates only the fields that indexes depend on. The leader has validated the rest. */
-  readonly shape: Schema<unknown>;
+  readonly schema: Schema<unknown>;
   /**
    * Returns the values that must be unique in the table, such as a name or secret. The first is the
    * row's display name.

@@ -1,4 +1,4 @@
-import { text, withFields } from "../../../lib/util/schema.ts";
+import { stringSchema, validateListedFields } from "../../../lib/util/schema.ts";
 import type { ConfigEntryRow } from "../../../model/index.ts";
 import { ACL_TABLES } from "./acl.ts";
 import { SWARM_TABLE_DEFINITIONS } from "./swarm.ts";
@@ -10,7 +10,11 @@ export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<Objec
   ...ACL_TABLES,
   configEntries: {
     since: 3,
-    shape: withFields<ConfigEntryRow>({ kind: text, name: text, fields: text }),
+    schema: validateListedFields<ConfigEntryRow>({
+      kind: stringSchema,
+      name: stringSchema,
+      fields: stringSchema,
+    }),
   },
 };
 export const OBJECT_TABLE_NAMES = Object.keys(OBJECT_TABLES) as readonly ObjectTableName[];

@@ -1,7 +1,7 @@
 import { CowTree } from "../../../lib/util/cow-tree.ts";
 import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
-import { shareEqualValues } from "../../../lib/util/share-equal.ts";
-import type { ChunkWriter } from "../snapshot-writer.ts";
+import { dedupeEqualValues } from "../../../lib/util/share-equal.ts";
+import type { SnapshotChunkWriter } from "../snapshot-writer.ts";
 import { createRowWriter, type SnapshotTable } from "../tables/table.ts";
 import { AssignmentHistory } from "./assignment-history.ts";
 import { decodeObjectRecord } from "./record.ts";
@@ -18,7 +18,7 @@ const NOTHING = { names: [], keys: [] } as const;
 const joinKey = (...parts: readonly string[]): string => parts.join(SEPARATOR);
 
 /** Stores the rows of the object tables and their secondary indexes. */
-export class ObjectTrees implements SnapshotTable {
+export class ObjectTableStore implements SnapshotTable {
   readonly record = 14;
   readonly rows = Object.fromEntries(
     OBJECT_TABLE_NAMES.map((table) => [table, new CowTree<Row>()]),
@@ -45,7 +45,7 @@ export class ObjectTrees implements SnapshotTable {
   }
 
   /** Freezes the tables and returns a writer that emits each row with its table name. */
-  freeze(): (to: ChunkWriter) => Iterable<unknown> {
+  freeze(): (to: SnapshotChunkWriter) => Iterable<unknown> {
     const tables = OBJECT_TABLE_NAMES.map((table) => {
       const encoder = new RowEncoder(table);
       return createRowWriter((this.rows[table] as CowTree<Row>).freeze(), (to, _, row) =>
@@ -59,7 +59,7 @@ export class ObjectTrees implements SnapshotTable {
 
   load(body: Uint8Array): void {
     const [table, row] = decodeObjectRecord(decodeMsgpack(body));
-    if (table === "tasks") this.#loaded = shareEqualValues(row, this.#loaded);
+    if (table === "tasks") this.#loaded = dedupeEqualValues(row, this.#loaded);
     this.put(table, row);
   }
 
@@ -138,7 +138,7 @@ interface Grouped<T extends ObjectTableName> {
 }
 
 /** Returns the rows in a group, ordered by ID. */
-export function listGroupRows<T extends ObjectTableName>(
+export function listRowsByIndexGroup<T extends ObjectTableName>(
   { rows, groups }: Grouped<T>,
   ...[table, group, of]: readonly [table: T, group: string, of: string]
 ): readonly ObjectRows[T][] {

@@ -1,6 +1,13 @@
-import { integer, object, oneOf, optional, type Schema, text } from "../../../lib/util/schema.ts";
-import { shareEqualValues } from "../../../lib/util/share-equal.ts";
-import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
+import {
+  expectObject,
+  integerSchema,
+  oneOf,
+  optional,
+  type Schema,
+  stringSchema,
+} from "../../../lib/util/schema.ts";
+import { dedupeEqualValues } from "../../../lib/util/share-equal.ts";
+import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type {
   BatchWriteConflict,
   BatchWriteResult,
@@ -12,13 +19,13 @@ import type {
   TaskRow,
   TaskStatus,
 } from "../../../model/index.ts";
-import { TOPIC } from "../topics.ts";
+import { WATCH_TOPICS } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
 import { listDependentNodeIds } from "./dependent-nodes.ts";
 import { decodeObjectRow } from "./record.ts";
 import { getReassignedNodeIds } from "./swarm.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
-import { getObjectTable, type ObjectTrees } from "./trees.ts";
+import { getObjectTable, type ObjectTableStore } from "./trees.ts";
 
 export type ObjectChange = TableChange<ObjectRows>;
 type Row = ObjectRows[ObjectTableName];
@@ -35,7 +42,10 @@ export interface ObjectBatch {
  * Applies a batch. Changes based on an outdated row are skipped and reported as conflicts. In an
  * atomic batch, any conflict skips all changes.
  */
-export function applyObjects(tx: WriteTx, { changes, whole, at }: ObjectBatch): BatchWriteResult {
+export function applyObjectBatch(
+  tx: WriteTx,
+  { changes, whole, at }: ObjectBatch,
+): BatchWriteResult {
   const { objects } = tx.tables;
   objects.history.advance(at);
   const conflicts = whole ? findBatchConflicts(objects, changes) : [];
@@ -56,7 +66,7 @@ export function applyObjects(tx: WriteTx, { changes, whole, at }: ObjectBatch): 
  * Applies task status reports. Reports based on an outdated row are skipped and reported as
  * conflicts.
  */
-export function applyReports(
+export function applyTaskStatusReports(
   tx: WriteTx,
   { reports, at }: { readonly reports: readonly TaskReport[]; readonly at: number },
 ): BatchWriteResult {
@@ -67,9 +77,9 @@ export function applyReports(
   reports.forEach(({ taskId, seen, status }, position) => {
     const task = tasks.get(taskId);
     if (task?.modifyIndex === seen) {
-      previous = shareEqualValues(status, previous);
+      previous = dedupeEqualValues(status, previous);
       const row: TaskRow = {
-        ...STABLE_SHAPE,
+        ...V8_SPREAD_WORKAROUND,
         ...task,
         status: previous,
         modifyIndex: tx.index,
@@ -85,7 +95,7 @@ export function applyReports(
 function putRow(tx: WriteTx, table: ObjectTableName, input: RowInput<ObjectRow>, at: number): void {
   const before: ObjectRow | undefined = tx.tables.objects.rows[table].get(input.id);
   const row = {
-    ...STABLE_SHAPE,
+    ...V8_SPREAD_WORKAROUND,
     ...input,
     createIndex: before?.createIndex ?? tx.index,
     modifyIndex: tx.index,
@@ -107,7 +117,10 @@ function recordChange(
   after: Row | undefined,
 ): void {
   const definition = getObjectTable(table);
-  for (const topic of [TOPIC.objects(table), ...(definition.topics?.(before, after) ?? [])]) {
+  for (const topic of [
+    WATCH_TOPICS.objects(table),
+    ...(definition.topics?.(before, after) ?? []),
+  ]) {
     if (tx.changedTopic(topic)) tx.tables.indexes.rows.set(topic, tx.index);
   }
   const { history, resourceHistory } = tx.tables.objects;
@@ -129,7 +142,7 @@ function recordChange(
 function notifyDependentNodes(tx: WriteTx, table: ObjectTableName, row: Row | undefined): void {
   const { objects, indexes } = tx.tables;
   for (const nodeId of listDependentNodeIds(objects, table, row)) {
-    const topic = TOPIC.assignments(nodeId);
+    const topic = WATCH_TOPICS.assignments(nodeId);
     if (tx.changedTopic(topic)) indexes.rows.set(topic, tx.index);
     // Clear the node's task history to force a full sync, because a delta can describe only task
     // changes.
@@ -142,7 +155,7 @@ function notifyDependentNodes(tx: WriteTx, table: ObjectTableName, row: Row | un
  * two changes may not take the same name.
  */
 function findBatchConflicts(
-  objects: ObjectTrees,
+  objects: ObjectTableStore,
   changes: readonly ObjectChange[],
 ): BatchWriteConflict[] {
   const deleted = new Set(
@@ -163,7 +176,7 @@ function findBatchConflicts(
 }
 
 function findConflict(
-  objects: ObjectTrees,
+  objects: ObjectTableStore,
   change: ObjectChange,
   deleted?: ReadonlySet<string>,
 ): BatchWriteConflict["why"] | undefined {
@@ -193,13 +206,13 @@ export function createChangeSchema<T extends ObjectTableName>(
 ): Schema<TableChange<Pick<ObjectRows, T>>> {
   const oneTable = oneOf<T>(...tables);
   return (value, path) => {
-    const input = object(value, path);
+    const input = expectObject(value, path);
     const table = oneTable(input["table"], `${path}.table`);
-    const seen = optional(integer)(input["seen"], `${path}.seen`);
+    const seen = optional(integerSchema)(input["seen"], `${path}.seen`);
     const change =
       input["delete"] === undefined
         ? { table, seen, put: decodeObjectRow(table, input["put"], `${path}.put`) }
-        : { table, seen, delete: text(input["delete"], path) };
+        : { table, seen, delete: stringSchema(input["delete"], path) };
     return change as unknown as TableChange<Pick<ObjectRows, T>>;
   };
 }

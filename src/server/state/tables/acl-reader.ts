@@ -1,25 +1,34 @@
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import type { AclPolicyRow, AclRows, AclTable } from "../../../model/index.ts";
-import { type Indexed, indexed } from "../indexed.ts";
-import { listGroupRows } from "../objects/trees.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { listRowsByIndexGroup } from "../objects/trees.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 
 /** Reads tokens, policies, roles, auth methods and binding rules. */
 export class AclReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(source: ReadSource) {
+  constructor(source: TableReadContext) {
     this.#source = source;
   }
 
   /** Returns the row with this ID. UUIDs are matched case-insensitively. */
-  get<T extends AclTable>(table: T, id: string, watch?: WatchSet): Indexed<AclRows[T] | undefined> {
+  get<T extends AclTable>(
+    table: T,
+    id: string,
+    watch?: WatchSet,
+  ): IndexedResult<AclRows[T] | undefined> {
     const { rows, groups } = this.#source.tables.objects;
     const row =
       rows[table].get(id) ??
       rows[table].get(normalizeUuid(id)) ??
-      listGroupRows<T>({ rows: rows[table], groups }, table, "accessor", normalizeUuid(id))[0];
+      listRowsByIndexGroup<T>(
+        { rows: rows[table], groups },
+        table,
+        "accessor",
+        normalizeUuid(id),
+      )[0];
     return this.#indexed(table, watch, row as AclRows[T] | undefined);
   }
 
@@ -28,13 +37,13 @@ export class AclReader {
     table: T,
     name: string,
     watch?: WatchSet,
-  ): Indexed<AclRows[T] | undefined> {
+  ): IndexedResult<AclRows[T] | undefined> {
     const id = this.#source.tables.objects.findId(table, name);
     return id === undefined ? this.#indexed(table, watch, undefined) : this.get(table, id, watch);
   }
 
   /** Returns all rows of a table, ordered by ID. */
-  list<T extends AclTable>(table: T, watch?: WatchSet): Indexed<readonly AclRows[T][]> {
+  list<T extends AclTable>(table: T, watch?: WatchSet): IndexedResult<readonly AclRows[T][]> {
     return this.#indexed(
       table,
       watch,
@@ -49,7 +58,7 @@ export class AclReader {
     id: string,
   ): readonly AclRows[T][] {
     const { rows, groups } = this.#source.tables.objects;
-    return listGroupRows<T>({ rows: rows[table], groups }, table, group, id);
+    return listRowsByIndexGroup<T>({ rows: rows[table], groups }, table, group, id);
   }
 
   policies(ids: readonly { readonly id: string }[]): readonly AclPolicyRow[] {
@@ -66,15 +75,15 @@ export class AclReader {
 
   /** Index of the last ACL bootstrap, or 0 if no management token was ever created. */
   get bootstrapIndex(): number {
-    return this.#source.tables.indexes.rows.get(TOPIC.aclBootstrap) ?? 0;
+    return this.#source.tables.indexes.rows.get(WATCH_TOPICS.aclBootstrap) ?? 0;
   }
 
   #indexOf(table: AclTable): number {
-    return this.#source.tables.indexes.rows.get(TOPIC.objects(table)) ?? 0;
+    return this.#source.tables.indexes.rows.get(WATCH_TOPICS.objects(table)) ?? 0;
   }
 
-  #indexed<T>(table: AclTable, watch: WatchSet | undefined, value: T): Indexed<T> {
-    watchTopics(this.#source, watch, TOPIC.objects(table));
-    return indexed(this.#indexOf(table), value);
+  #indexed<T>(table: AclTable, watch: WatchSet | undefined, value: T): IndexedResult<T> {
+    watchTopics(this.#source, watch, WATCH_TOPICS.objects(table));
+    return createIndexedResult(this.#indexOf(table), value);
   }
 }

@@ -1,9 +1,9 @@
-import { integer, optional, record } from "../../../lib/util/schema.ts";
+import { integerSchema, optional, record } from "../../../lib/util/schema.ts";
 import { type AutopilotConfig, autopilotInputSchema } from "../../../model/index.ts";
 import { defineCommand } from "../command.ts";
-import { type Indexed, indexed } from "../indexed.ts";
-import { FALSE_OUTCOME, TRUE_OUTCOME } from "../outcome.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { COMMAND_RESULT_FALSE, COMMAND_RESULT_TRUE } from "../outcome.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { AUTOPILOT_KEY } from "./definitions.ts";
@@ -18,10 +18,10 @@ export const AUTOPILOT_COMMANDS = {
       readonly cas: number | undefined;
     }>({
       config: autopilotInputSchema,
-      cas: optional(integer),
+      cas: optional(integerSchema),
     }),
     apply: (tx, { config, cas }) =>
-      applyAutopilotSet(tx, config, cas) ? TRUE_OUTCOME : FALSE_OUTCOME,
+      applyAutopilotSet(tx, config, cas) ? COMMAND_RESULT_TRUE : COMMAND_RESULT_FALSE,
   }),
 };
 
@@ -42,16 +42,16 @@ export function applyAutopilotSet(
     modifyIndex: tx.index,
   });
   tx.bump("autopilot-config");
-  tx.changedTopic(TOPIC.autopilot);
+  tx.changedTopic(WATCH_TOPICS.autopilot);
   return true;
 }
 
 export function readAutopilot(
-  from: ReadSource,
+  from: TableReadContext,
   watch?: WatchSet,
-): Indexed<AutopilotConfig | undefined> {
-  watchTopics(from, watch, TOPIC.autopilot);
-  return indexed(
+): IndexedResult<AutopilotConfig | undefined> {
+  watchTopics(from, watch, WATCH_TOPICS.autopilot);
+  return createIndexedResult(
     from.tables.indexOf("autopilot-config"),
     from.tables.autopilot.rows.get(AUTOPILOT_KEY),
   );

@@ -1,12 +1,12 @@
 import type { CatalogNode, ServiceInstance, ServiceWithNode } from "../../../model/index.ts";
-import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
-import { compoundKeyPrefix, foldName } from "./keys.ts";
+import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeIndex } from "./node-index.ts";
 import { findNode, findNodeById } from "./nodes.ts";
 import { getServiceIndex, getServiceInstancesIndex, getServiceListIndex } from "./service-index.ts";
-import type { Tables } from "./tables.ts";
+import type { StateTables } from "./tables.ts";
 
 export type NodeMetaFilter = Readonly<Record<string, string>>;
 
@@ -25,40 +25,48 @@ export interface ServiceQuery {
 
 /** Reads nodes and services from the catalog. */
 export class CatalogReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(source: ReadSource) {
+  constructor(source: TableReadContext) {
     this.#source = source;
   }
 
   /** Returns the name of the node with this ID, matched case-insensitively. */
   nameOfNodeId(id: string): string | undefined {
-    return this.#source.tables.nodes.by.id.get(foldName(id))?.node;
+    return this.#source.tables.nodes.by.id.get(normalizeNameCase(id))?.node;
   }
 
-  nodes(nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly CatalogNode[]> {
+  nodes(nodeMeta: NodeMetaFilter, watch?: WatchSet): IndexedResult<readonly CatalogNode[]> {
     const { tables } = this.#source;
-    watchTopics(this.#source, watch, TOPIC.nodes);
-    return indexed(
+    watchTopics(this.#source, watch, WATCH_TOPICS.nodes);
+    return createIndexedResult(
       tables.indexOf("nodes"),
       tables.nodes.rows.valuesUnder("").filter((node) => matchesNodeMeta(node, nodeMeta)),
     );
   }
 
   /** Looks up a node by name. */
-  node(name: string, watch?: WatchSet): Indexed<CatalogNode | undefined> {
-    watchTopics(this.#source, watch, TOPIC.node(foldName(name)));
-    return indexed(this.#source.tables.indexOf("nodes"), findNode(this.#source.tables, name));
+  node(name: string, watch?: WatchSet): IndexedResult<CatalogNode | undefined> {
+    watchTopics(this.#source, watch, WATCH_TOPICS.node(normalizeNameCase(name)));
+    return createIndexedResult(
+      this.#source.tables.indexOf("nodes"),
+      findNode(this.#source.tables, name),
+    );
   }
 
   /** Maps each service name to the tags of all its instances, in order of first appearance. */
   services(
     nodeMeta: NodeMetaFilter,
     watch?: WatchSet,
-  ): Indexed<Readonly<Record<string, readonly string[]>>> {
+  ): IndexedResult<Readonly<Record<string, readonly string[]>>> {
     const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
-    watchTopics(this.#source, watch, TOPIC.serviceNames, ...(filtered ? [TOPIC.nodes] : []));
+    watchTopics(
+      this.#source,
+      watch,
+      WATCH_TOPICS.serviceNames,
+      ...(filtered ? [WATCH_TOPICS.nodes] : []),
+    );
     const tags = new Map<string, Set<string>>();
     tables.services.rows.scan("", (_, instance) => {
       if (filtered && !matchesNodeMeta(findNode(tables, instance.node), nodeMeta)) return true;
@@ -71,7 +79,7 @@ export class CatalogReader {
     const index = filtered
       ? Math.max(getServiceListIndex(tables), tables.indexOf("nodes"))
       : getServiceListIndex(tables);
-    return indexedWithTableIndex(
+    return createResultWithTableIndex(
       index,
       filtered ? tables.indexOf("services", "nodes") : tables.indexOf("services"),
       value,
@@ -83,17 +91,22 @@ export class CatalogReader {
    * the index of the requested service itself, so changes to the service's proxies do not advance
    * the index.
    */
-  serviceNodes(query: ServiceQuery, watch?: WatchSet): Indexed<readonly ServiceWithNode[]> {
+  serviceNodes(query: ServiceQuery, watch?: WatchSet): IndexedResult<readonly ServiceWithNode[]> {
     const { tables } = this.#source;
     const { service, connect } = query;
-    if (!connect) watchTopics(this.#source, watch, TOPIC.instances(foldName(service)));
+    if (!connect)
+      watchTopics(this.#source, watch, WATCH_TOPICS.instances(normalizeNameCase(service)));
     const instances = listServiceInstances(this.#source, query, connect ? watch : undefined);
     const wholeCatalog = ["nodes", "services"] as const;
     const shown = getServiceIndex(tables, service, instances.length > 0, wholeCatalog);
     const index = connect
       ? shown
       : getServiceInstancesIndex(tables, service, instances.length > 0, wholeCatalog);
-    return indexedWithTableIndex(index, shown, filterInstancesWithNodes(tables, instances, query));
+    return createResultWithTableIndex(
+      index,
+      shown,
+      filterInstancesWithNodes(tables, instances, query),
+    );
   }
 
   /**
@@ -102,7 +115,7 @@ export class CatalogReader {
   nodeServices(
     nameOrId: string,
     watch?: WatchSet,
-  ): Indexed<
+  ): IndexedResult<
     { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
   > {
     const { tables } = this.#source;
@@ -110,21 +123,23 @@ export class CatalogReader {
     watchTopics(
       this.#source,
       watch,
-      node === undefined ? TOPIC.nodes : TOPIC.node(foldName(node.node)),
+      node === undefined ? WATCH_TOPICS.nodes : WATCH_TOPICS.node(normalizeNameCase(node.node)),
     );
-    if (node === undefined) return indexed(0, undefined);
+    if (node === undefined) return createIndexedResult(0, undefined);
     const tableNames = ["nodes", "services"] as const;
     const index = getNodeIndex(tables, "node", node.node, tableNames);
-    return indexedWithTableIndex(index, tables.indexOf(...tableNames), {
+    return createResultWithTableIndex(index, tables.indexOf(...tableNames), {
       node,
-      services: tables.services.rows.valuesUnder(compoundKeyPrefix(foldName(node.node))),
+      services: tables.services.rows.valuesUnder(
+        buildCompoundKeyPrefix(normalizeNameCase(node.node)),
+      ),
     });
   }
 }
 
 /** Returns the query's instances before filtering by tags and metadata. */
 export function listServiceInstances(
-  source: ReadSource,
+  source: TableReadContext,
   { service, connect }: ServiceQuery,
   watch: WatchSet | undefined,
 ): readonly ServiceInstance[] {
@@ -132,24 +147,26 @@ export function listServiceInstances(
   watchTopics(
     source,
     watch,
-    connect ? TOPIC.connect(foldName(service)) : TOPIC.service(foldName(service)),
+    connect
+      ? WATCH_TOPICS.connect(normalizeNameCase(service))
+      : WATCH_TOPICS.service(normalizeNameCase(service)),
   );
   return (connect ? tables.services.by.connect : tables.services.by.name).valuesUnder(
-    compoundKeyPrefix(foldName(service)),
+    buildCompoundKeyPrefix(normalizeNameCase(service)),
   );
 }
 
 /** Filters instances by tags and node metadata, and joins them with their nodes. */
 export function filterInstancesWithNodes(
-  tables: Tables,
+  tables: StateTables,
   instances: readonly ServiceInstance[],
   { tags, nodeMeta }: ServiceQuery,
 ): ServiceWithNode[] {
-  const wanted = tags.map(foldName);
+  const wanted = tags.map(normalizeNameCase);
   const found: ServiceWithNode[] = [];
   for (const service of instances) {
     const node = findNode(tables, service.node);
-    const own = (service.tags ?? []).map(foldName);
+    const own = (service.tags ?? []).map(normalizeNameCase);
     if (
       node !== undefined &&
       matchesNodeMeta(node, nodeMeta) &&

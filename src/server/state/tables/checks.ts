@@ -1,16 +1,16 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
+import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { Check, JournalPayload } from "../../../model/index.ts";
 import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
 import { CommandRejectedError } from "../outcome.ts";
-import { TOPIC } from "../read-source.ts";
+import { WATCH_TOPICS } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
-import { compoundKey, foldName } from "./keys.ts";
+import { buildCompoundKey, normalizeNameCase } from "./keys.ts";
 import { bumpNodeIndex } from "./node-index.ts";
-import { clearRemoval } from "./removals.ts";
+import { clearCatalogTombstone } from "./removals.ts";
 import { bumpNodeServiceIndexes, bumpServiceIndex } from "./service-index.ts";
-import { endSessionsOfCheck } from "./sessions.ts";
-import type { Tables } from "./tables.ts";
+import { invalidateCheckSessions } from "./sessions.ts";
+import type { StateTables } from "./tables.ts";
 
 /**
  * The check statuses that have their own blocking query index. Custom statuses get no index, so
@@ -21,8 +21,10 @@ const stateIndexName = (status: string): string => `checks.${status}`;
 
 export type CatalogCheckInput = Omit<Check, "createIndex" | "modifyIndex">;
 
-export function findCheck(tables: Tables, node: string, checkId: string): Check | undefined {
-  return tables.checks.rows.get(compoundKey(foldName(node), foldName(checkId)));
+export function findCheck(tables: StateTables, node: string, checkId: string): Check | undefined {
+  return tables.checks.rows.get(
+    buildCompoundKey(normalizeNameCase(node), normalizeNameCase(checkId)),
+  );
 }
 
 /**
@@ -33,20 +35,22 @@ export function findCheck(tables: Tables, node: string, checkId: string): Check 
 export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   const { tables } = tx;
   const old = findCheck(tables, input.node, input.checkId);
-  if (tables.nodes.rows.get(foldName(input.node)) === undefined)
+  if (tables.nodes.rows.get(normalizeNameCase(input.node)) === undefined)
     throw new CommandRejectedError("Missing node registration");
   const service =
     input.serviceId === ""
       ? undefined
-      : tables.services.rows.get(compoundKey(foldName(input.node), foldName(input.serviceId)));
+      : tables.services.rows.get(
+          buildCompoundKey(normalizeNameCase(input.node), normalizeNameCase(input.serviceId)),
+        );
   if (input.serviceId !== "" && service === undefined)
     throw new CommandRejectedError("Missing service registration", "unknown-service");
   if (input.checkId === "")
     throw new CommandRejectedError("failed inserting check: object missing primary index");
-  clearRemoval(tx, { node: input.node, serviceId: "", checkId: input.checkId });
+  clearCatalogTombstone(tx, { node: input.node, serviceId: "", checkId: input.checkId });
 
   const check: Check = {
-    ...STABLE_SHAPE,
+    ...V8_SPREAD_WORKAROUND,
     ...input,
     status: input.status === "" ? "critical" : input.status,
     serviceName: service === undefined ? input.serviceName : service.service,
@@ -57,7 +61,7 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   const modified = old === undefined || !sameCheck(old, check);
   if (modified && service !== undefined) bumpServiceIndex(tx, service, "checks");
   if (modified && service === undefined) bumpNodeServiceIndexes(tx, input.node, "checks");
-  if (check.status === "critical") endSessionsOfCheck(tx, input.node, input.checkId);
+  if (check.status === "critical") invalidateCheckSessions(tx, input.node, input.checkId);
   if (!modified) {
     // Advance the table's index without waking watchers. This matches Consul, which rewrites a
     // check even if it is unchanged.
@@ -98,22 +102,24 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   const service =
     check.serviceId === ""
       ? undefined
-      : tables.services.rows.get(compoundKey(foldName(node), foldName(check.serviceId)));
+      : tables.services.rows.get(
+          buildCompoundKey(normalizeNameCase(node), normalizeNameCase(check.serviceId)),
+        );
   if (service !== undefined) bumpServiceIndex(tx, service, "checks");
   else if (check.serviceId === "") {
     bumpNodeServiceIndexes(tx, node, "checks");
     tx.bump("services"); // Consul advances this index even though no service changed.
   }
-  tables.checks.remove(compoundKey(foldName(node), foldName(checkId)));
+  tables.checks.remove(buildCompoundKey(normalizeNameCase(node), normalizeNameCase(checkId)));
   recordChange(tx, check);
-  endSessionsOfCheck(tx, node, checkId);
+  invalidateCheckSessions(tx, node, checkId);
 }
 
 /**
  * Returns the blocking query index for the checks with this status. Unlike in Consul, changes to
  * checks with another status do not advance the index.
  */
-export function getCheckStatusIndex(tables: Tables, status: string): number {
+export function getCheckStatusIndex(tables: StateTables, status: string): number {
   return tables.indexes.rows.get(stateIndexName(status)) ?? tables.indexOf("checks");
 }
 
@@ -122,10 +128,11 @@ function recordChange(tx: WriteTx, check: Check): void {
   bumpNodeIndex(tx, "node-checks", check.node);
   if (STATUSES.has(check.status))
     tx.tables.indexes.rows.set(stateIndexName(check.status), tx.index);
-  tx.changedTopic(TOPIC.checks);
-  tx.changedTopic(TOPIC.checksOfNode(foldName(check.node)));
-  tx.changedTopic(TOPIC.checksInState(check.status));
-  if (check.serviceName !== "") tx.changedTopic(TOPIC.checksOfService(foldName(check.serviceName)));
+  tx.changedTopic(WATCH_TOPICS.checks);
+  tx.changedTopic(WATCH_TOPICS.checksOfNode(normalizeNameCase(check.node)));
+  tx.changedTopic(WATCH_TOPICS.checksInState(check.status));
+  if (check.serviceName !== "")
+    tx.changedTopic(WATCH_TOPICS.checksOfService(normalizeNameCase(check.serviceName)));
 }
 
 /** Compares two checks, ignoring their indexes and, as Consul does, their type. */

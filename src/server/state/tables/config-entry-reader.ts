@@ -1,13 +1,13 @@
 import { type ConfigEntryRow, getConfigEntryId } from "../../../model/index.ts";
-import { type Indexed, indexed } from "../indexed.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 
 /** Reads config entries. */
 export class ConfigEntryReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(source: ReadSource) {
+  constructor(source: TableReadContext) {
     this.#source = source;
   }
 
@@ -16,15 +16,15 @@ export class ConfigEntryReader {
     kind: string,
     name: string | undefined,
     watch?: WatchSet,
-  ): Indexed<readonly ConfigEntryRow[]> {
+  ): IndexedResult<readonly ConfigEntryRow[]> {
     const { objects, indexes } = this.#source.tables;
-    const topic = TOPIC.objects("configEntries");
+    const topic = WATCH_TOPICS.objects("configEntries");
     watchTopics(this.#source, watch, topic);
     const { configEntries } = objects.rows;
     const rows =
       name === undefined
         ? configEntries.valuesUnder(kind === "" ? "" : getConfigEntryId(kind, ""))
         : [configEntries.get(getConfigEntryId(kind, name))].filter((row) => row !== undefined);
-    return indexed(indexes.rows.get(topic) ?? 0, rows);
+    return createIndexedResult(indexes.rows.get(topic) ?? 0, rows);
   }
 }

@@ -1,11 +1,11 @@
 import { list, record } from "../../../lib/util/schema.ts";
 import { coordinateSchema, type NodeCoordinate } from "../../../model/index.ts";
-import { defineCommand, withoutResult } from "../command.ts";
-import { type Indexed, indexed } from "../indexed.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { defineCommand, wrapVoidCommand } from "../command.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
-import { compoundKeyPrefix, foldName } from "./keys.ts";
+import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 
 export const COORDINATE_COMMANDS = {
   "coordinates.update": defineCommand({
@@ -14,7 +14,7 @@ export const COORDINATE_COMMANDS = {
     body: record<{ readonly updates: readonly NodeCoordinate[] }>({
       updates: list(coordinateSchema),
     }),
-    apply: withoutResult((tx, { updates }) => applyCoordinates(tx, updates)),
+    apply: wrapVoidCommand((tx, { updates }) => applyCoordinates(tx, updates)),
   }),
 };
 
@@ -24,7 +24,7 @@ export const COORDINATE_COMMANDS = {
  */
 export function applyCoordinates(tx: WriteTx, updates: readonly NodeCoordinate[]): void {
   for (const update of updates) {
-    if (tx.tables.nodes.rows.get(foldName(update.node)) === undefined) continue;
+    if (tx.tables.nodes.rows.get(normalizeNameCase(update.node)) === undefined) continue;
     tx.tables.coordinates.put(update);
     recordChange(tx, update.node);
   }
@@ -32,37 +32,39 @@ export function applyCoordinates(tx: WriteTx, updates: readonly NodeCoordinate[]
 }
 
 export function deleteCoordinates(tx: WriteTx, node: string): void {
-  if (tx.tables.coordinates.rows.deletePrefix(compoundKeyPrefix(foldName(node))) > 0)
+  if (tx.tables.coordinates.rows.deletePrefix(buildCompoundKeyPrefix(normalizeNameCase(node))) > 0)
     recordChange(tx, node);
 }
 
 function recordChange(tx: WriteTx, node: string): void {
   tx.bump("coordinates");
-  tx.changedTopic(TOPIC.coordinates);
-  tx.changedTopic(TOPIC.coordinatesOfNode(foldName(node)));
+  tx.changedTopic(WATCH_TOPICS.coordinates);
+  tx.changedTopic(WATCH_TOPICS.coordinatesOfNode(normalizeNameCase(node)));
 }
 
 /** Reads network coordinates. All reads use the table's index. */
 export class CoordinateReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(source: ReadSource) {
+  constructor(source: TableReadContext) {
     this.#source = source;
   }
 
-  node(node: string, watch?: WatchSet): Indexed<readonly NodeCoordinate[]> {
-    watchTopics(this.#source, watch, TOPIC.coordinatesOfNode(foldName(node)));
+  node(node: string, watch?: WatchSet): IndexedResult<readonly NodeCoordinate[]> {
+    watchTopics(this.#source, watch, WATCH_TOPICS.coordinatesOfNode(normalizeNameCase(node)));
     return this.#indexed(
-      this.#source.tables.coordinates.rows.valuesUnder(compoundKeyPrefix(foldName(node))),
+      this.#source.tables.coordinates.rows.valuesUnder(
+        buildCompoundKeyPrefix(normalizeNameCase(node)),
+      ),
     );
   }
 
-  list(watch?: WatchSet): Indexed<readonly NodeCoordinate[]> {
-    watchTopics(this.#source, watch, TOPIC.coordinates);
+  list(watch?: WatchSet): IndexedResult<readonly NodeCoordinate[]> {
+    watchTopics(this.#source, watch, WATCH_TOPICS.coordinates);
     return this.#indexed(this.#source.tables.coordinates.rows.valuesUnder(""));
   }
 
-  #indexed<T>(value: T): Indexed<T> {
-    return indexed(this.#source.tables.indexOf("coordinates"), value);
+  #indexed<T>(value: T): IndexedResult<T> {
+    return createIndexedResult(this.#source.tables.indexOf("coordinates"), value);
   }
 }

@@ -5,21 +5,21 @@ import {
   type Check,
   checkSchema,
   coordinateSchema,
+  type DeregistrationTombstone,
+  deregistrationTombstoneSchema,
   type KvEntry,
   type NodeCoordinate,
   nodeSchema,
   type PreparedQuery,
   querySchema,
-  type RemovalTombstone,
-  removalSchema,
   type ServiceInstance,
   type Session,
   serviceSchema,
   sessionSchema,
 } from "../../../model/index.ts";
-import { compoundKey, foldName } from "./keys.ts";
-import { decodeKv } from "./kv-record.ts";
-import { foldSessionId } from "./session-id.ts";
+import { buildCompoundKey, normalizeNameCase } from "./keys.ts";
+import { decodeKvRecord } from "./kv-record.ts";
+import { normalizeSessionId } from "./session-id.ts";
 import type { TableDefinition } from "./table.ts";
 
 const NONE: readonly string[] = [];
@@ -27,22 +27,30 @@ const NONE: readonly string[] = [];
 export const NODES_TABLE: TableDefinition<CatalogNode, "id"> = {
   record: 3,
   stored: nodeSchema,
-  key: ({ node }) => foldName(node),
-  by: { id: ({ id }) => (id === "" ? NONE : [foldName(id)]) },
+  key: ({ node }) => normalizeNameCase(node),
+  by: { id: ({ id }) => (id === "" ? NONE : [normalizeNameCase(id)]) },
 };
 
 export const SERVICES_TABLE: TableDefinition<ServiceInstance, "name" | "connect"> = {
   record: 4,
   stored: serviceSchema,
-  key: ({ node, id }) => compoundKey(foldName(node), foldName(id)),
+  key: ({ node, id }) => buildCompoundKey(normalizeNameCase(node), normalizeNameCase(id)),
   by: {
-    name: ({ service, node, id }) => [compoundKey(foldName(service), foldName(node), foldName(id))],
+    name: ({ service, node, id }) => [
+      buildCompoundKey(normalizeNameCase(service), normalizeNameCase(node), normalizeNameCase(id)),
+    ],
     /** Indexed by the service that the instance serves over Connect. */
     connect: (instance) => {
       const name = getConnectServiceName(instance);
       return name === undefined
         ? NONE
-        : [compoundKey(foldName(name), foldName(instance.node), foldName(instance.id))];
+        : [
+            buildCompoundKey(
+              normalizeNameCase(name),
+              normalizeNameCase(instance.node),
+              normalizeNameCase(instance.id),
+            ),
+          ];
     },
   },
 };
@@ -71,31 +79,47 @@ function getField(value: unknown, name: string): unknown {
 export const CHECKS_TABLE: TableDefinition<Check, "service" | "instance" | "trouble"> = {
   record: 5,
   stored: checkSchema,
-  key: ({ node, checkId }) => compoundKey(foldName(node), foldName(checkId)),
+  key: ({ node, checkId }) => buildCompoundKey(normalizeNameCase(node), normalizeNameCase(checkId)),
   by: {
     service: ({ serviceName, node, checkId }) =>
       serviceName === ""
         ? NONE
-        : [compoundKey(foldName(serviceName), foldName(node), foldName(checkId))],
+        : [
+            buildCompoundKey(
+              normalizeNameCase(serviceName),
+              normalizeNameCase(node),
+              normalizeNameCase(checkId),
+            ),
+          ],
     /** Indexed by node and service ID, which is empty for node checks. */
     instance: ({ node, serviceId, checkId }) => [
-      compoundKey(foldName(node), foldName(serviceId), foldName(checkId)),
+      buildCompoundKey(
+        normalizeNameCase(node),
+        normalizeNameCase(serviceId),
+        normalizeNameCase(checkId),
+      ),
     ],
     /** Indexed by status. Passing checks, the vast majority, are not indexed. */
     trouble: ({ status, node, checkId }) =>
-      status === "passing" ? NONE : [compoundKey(status, foldName(node), foldName(checkId))],
+      status === "passing"
+        ? NONE
+        : [buildCompoundKey(status, normalizeNameCase(node), normalizeNameCase(checkId))],
   },
 };
 
 export const SESSIONS_TABLE: TableDefinition<Session, "node" | "check"> = {
   record: 6,
   stored: sessionSchema,
-  key: ({ id }) => foldSessionId(id),
+  key: ({ id }) => normalizeSessionId(id),
   by: {
-    node: ({ node, id }) => [compoundKey(foldName(node), foldSessionId(id))],
+    node: ({ node, id }) => [buildCompoundKey(normalizeNameCase(node), normalizeSessionId(id))],
     check: (session) =>
       getSessionCheckIds(session).map((checkId) =>
-        compoundKey(foldName(session.node), foldName(checkId), foldSessionId(session.id)),
+        buildCompoundKey(
+          normalizeNameCase(session.node),
+          normalizeNameCase(checkId),
+          normalizeSessionId(session.id),
+        ),
       ),
   },
 };
@@ -116,9 +140,9 @@ export const QUERIES_TABLE: TableDefinition<PreparedQuery, "name" | "session"> =
   stored: querySchema,
   key: ({ id }) => id,
   by: {
-    name: (query) => (isNamedQuery(query) ? [foldName(query.name)] : NONE),
+    name: (query) => (isNamedQuery(query) ? [normalizeNameCase(query.name)] : NONE),
     session: ({ session, id }) =>
-      session === "" ? NONE : [compoundKey(foldSessionId(session), id)],
+      session === "" ? NONE : [buildCompoundKey(normalizeSessionId(session), id)],
   },
 };
 
@@ -137,7 +161,7 @@ export function isNamedQuery({
 export const COORDINATES_TABLE: TableDefinition<NodeCoordinate> = {
   record: 8,
   stored: coordinateSchema,
-  key: ({ node, segment }) => compoundKey(foldName(node), segment),
+  key: ({ node, segment }) => buildCompoundKey(normalizeNameCase(node), segment),
 };
 
 /** The key of the table's only row. */
@@ -151,26 +175,26 @@ export const AUTOPILOT_TABLE: TableDefinition<AutopilotConfig> = {
 const KV_RECORD = 11;
 export const KV_TABLE: TableDefinition<KvEntry, "session"> = {
   record: KV_RECORD,
-  stored: { write: (to, entry) => to.addKv(KV_RECORD, entry), read: decodeKv },
+  stored: { write: (to, entry) => to.addKv(KV_RECORD, entry), read: decodeKvRecord },
   key: ({ key }) => key,
   /** Indexed by the session that holds the lock. */
-  by: { session: ({ session, key }) => (session === "" ? NONE : [compoundKey(session, key)]) },
+  by: { session: ({ session, key }) => (session === "" ? NONE : [buildCompoundKey(session, key)]) },
   weigh: ({ modifyIndex }) => modifyIndex,
 };
 
 /** Records of catalog removals, keyed by node, kind and ID. */
-export const REMOVALS_TABLE: TableDefinition<RemovalTombstone> = {
+export const CATALOG_TOMBSTONES_TABLE: TableDefinition<DeregistrationTombstone> = {
   record: 13,
-  stored: removalSchema,
-  key: removalKey,
+  stored: deregistrationTombstoneSchema,
+  key: buildCatalogTombstoneKey,
 };
 
-export function removalKey({
+export function buildCatalogTombstoneKey({
   node,
   serviceId,
   checkId,
-}: Pick<RemovalTombstone, "node" | "serviceId" | "checkId">): string {
+}: Pick<DeregistrationTombstone, "node" | "serviceId" | "checkId">): string {
   return serviceId === ""
-    ? compoundKey(foldName(node), "check", foldName(checkId))
-    : compoundKey(foldName(node), "service", foldName(serviceId));
+    ? buildCompoundKey(normalizeNameCase(node), "check", normalizeNameCase(checkId))
+    : buildCompoundKey(normalizeNameCase(node), "service", normalizeNameCase(serviceId));
 }

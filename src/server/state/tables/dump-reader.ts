@@ -1,58 +1,61 @@
 import type { CatalogNodeDetails, InstanceWithChecks } from "../../../model/index.ts";
-import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 import { matchesNodeMeta, type NodeMetaFilter } from "./catalog-reader.ts";
 import { listInstanceChecks } from "./health-reader.ts";
-import { compoundKeyPrefix, foldName } from "./keys.ts";
+import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
 import { getAllInstancesIndex } from "./service-index.ts";
-import type { Tables } from "./tables.ts";
+import type { StateTables } from "./tables.ts";
 
 const ALL_TABLES = ["nodes", "services", "checks"] as const;
-const ALL_TOPICS = [TOPIC.nodes, TOPIC.services, TOPIC.checks] as const;
+const ALL_TOPICS = [WATCH_TOPICS.nodes, WATCH_TOPICS.services, WATCH_TOPICS.checks] as const;
 
 /** Reads across the whole catalog, using the catalog-wide index. */
 export class CatalogDumpReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(source: ReadSource) {
+  constructor(source: TableReadContext) {
     this.#source = source;
   }
 
-  nodes(watch?: WatchSet): Indexed<readonly CatalogNodeDetails[]> {
+  nodes(watch?: WatchSet): IndexedResult<readonly CatalogNodeDetails[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, ...ALL_TOPICS);
-    return indexed(
+    return createIndexedResult(
       tables.indexOf(...ALL_TABLES),
       tables.nodes.rows.valuesUnder("").flatMap((node) => dumpNode(tables, node.node) ?? []),
     );
   }
 
   /** Returns a node with its services and checks, by name. */
-  node(name: string, watch?: WatchSet): Indexed<CatalogNodeDetails | undefined> {
+  node(name: string, watch?: WatchSet): IndexedResult<CatalogNodeDetails | undefined> {
     const { tables } = this.#source;
     watchTopics(
       this.#source,
       watch,
-      TOPIC.node(foldName(name)),
-      TOPIC.checksOfNode(foldName(name)),
+      WATCH_TOPICS.node(normalizeNameCase(name)),
+      WATCH_TOPICS.checksOfNode(normalizeNameCase(name)),
     );
     const index = Math.max(
       getNodeIndex(tables, "node", name, ["nodes", "services"]),
       getNodeIndex(tables, "node-checks", name, ["checks"]),
     );
-    return indexedWithTableIndex(index, tables.indexOf(...ALL_TABLES), dumpNode(tables, name));
+    return createResultWithTableIndex(index, tables.indexOf(...ALL_TABLES), dumpNode(tables, name));
   }
 
   /**
    * Returns the instances of all services on nodes that match the metadata, ordered by service
    * name, node and ID.
    */
-  instances(nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly InstanceWithChecks[]> {
+  instances(
+    nodeMeta: NodeMetaFilter,
+    watch?: WatchSet,
+  ): IndexedResult<readonly InstanceWithChecks[]> {
     const { tables } = this.#source;
-    watchTopics(this.#source, watch, TOPIC.allInstances);
+    watchTopics(this.#source, watch, WATCH_TOPICS.allInstances);
     const value: InstanceWithChecks[] = [];
     tables.services.by.name.scan("", (_, service) => {
       const node = findNode(tables, service.node);
@@ -60,7 +63,7 @@ export class CatalogDumpReader {
         value.push({ service, node, checks: listInstanceChecks(tables, service) });
       return true;
     });
-    return indexedWithTableIndex(
+    return createResultWithTableIndex(
       getAllInstancesIndex(tables),
       tables.indexOf(...ALL_TABLES),
       value,
@@ -68,10 +71,10 @@ export class CatalogDumpReader {
   }
 }
 
-function dumpNode(tables: Tables, name: string): CatalogNodeDetails | undefined {
+function dumpNode(tables: StateTables, name: string): CatalogNodeDetails | undefined {
   const node = findNode(tables, name);
   if (node === undefined) return undefined;
-  const prefix = compoundKeyPrefix(foldName(name));
+  const prefix = buildCompoundKeyPrefix(normalizeNameCase(name));
   return {
     node,
     services: tables.services.rows.valuesUnder(prefix),

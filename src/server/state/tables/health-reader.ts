@@ -1,6 +1,6 @@
 import type { Check, InstanceWithChecks, ServiceInstance } from "../../../model/index.ts";
-import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 import {
   filterInstancesWithNodes,
@@ -10,29 +10,29 @@ import {
   type ServiceQuery,
 } from "./catalog-reader.ts";
 import { getCheckStatusIndex } from "./checks.ts";
-import { compoundKeyPrefix, foldName } from "./keys.ts";
+import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeChecksIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
 import { getConnectServiceIndex, getServiceChecksIndex, getServiceIndex } from "./service-index.ts";
-import type { Tables } from "./tables.ts";
+import type { StateTables } from "./tables.ts";
 
 const ALL_TABLES = ["nodes", "services", "checks"] as const;
 
 /** Reads health checks. */
 export class HealthReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(from: ReadSource) {
+  constructor(from: TableReadContext) {
     this.#source = from;
   }
 
-  node(node: string, watch?: WatchSet): Indexed<readonly Check[]> {
+  node(node: string, watch?: WatchSet): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
-    watchTopics(this.#source, watch, TOPIC.checksOfNode(foldName(node)));
-    return indexedWithTableIndex(
+    watchTopics(this.#source, watch, WATCH_TOPICS.checksOfNode(normalizeNameCase(node)));
+    return createResultWithTableIndex(
       getNodeChecksIndex(tables, node),
       tables.indexOf("checks"),
-      tables.checks.rows.valuesUnder(compoundKeyPrefix(foldName(node))),
+      tables.checks.rows.valuesUnder(buildCompoundKeyPrefix(normalizeNameCase(node))),
     );
   }
 
@@ -40,39 +40,49 @@ export class HealthReader {
    * Returns a service's checks. With a metadata filter, reports the service's own index, as Consul
    * does.
    */
-  checks(service: string, nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly Check[]> {
+  checks(
+    service: string,
+    nodeMeta: NodeMetaFilter,
+    watch?: WatchSet,
+  ): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
-    const checks = tables.checks.by.service.valuesUnder(compoundKeyPrefix(foldName(service)));
-    watchTopics(this.#source, watch, TOPIC.checksOfService(foldName(service)));
+    const checks = tables.checks.by.service.valuesUnder(
+      buildCompoundKeyPrefix(normalizeNameCase(service)),
+    );
+    watchTopics(this.#source, watch, WATCH_TOPICS.checksOfService(normalizeNameCase(service)));
     const index = getServiceChecksIndex(tables, service);
     // Cap the index at the checks table's index, so that registering a service without checks does
     // not advance the result's index.
     if (Object.keys(nodeMeta).length === 0)
-      return indexedWithTableIndex(
+      return createResultWithTableIndex(
         Math.min(index, tables.indexOf("checks")),
         tables.indexOf("checks"),
         checks,
       );
-    watchTopics(this.#source, watch, TOPIC.service(foldName(service)));
-    return indexed(index, this.#filterByNodeMeta(checks, nodeMeta));
+    watchTopics(this.#source, watch, WATCH_TOPICS.service(normalizeNameCase(service)));
+    return createIndexedResult(index, this.#filterByNodeMeta(checks, nodeMeta));
   }
 
   /** Returns the checks with this status, or all checks for `any`. */
-  state(state: string, nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly Check[]> {
+  state(
+    state: string,
+    nodeMeta: NodeMetaFilter,
+    watch?: WatchSet,
+  ): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
     watchTopics(
       this.#source,
       watch,
-      state === "any" ? TOPIC.checks : TOPIC.checksInState(state),
-      ...(filtered ? [TOPIC.nodes] : []),
+      state === "any" ? WATCH_TOPICS.checks : WATCH_TOPICS.checksInState(state),
+      ...(filtered ? [WATCH_TOPICS.nodes] : []),
     );
     const checks = listChecksByStatus(tables, state);
     // With a node metadata filter, the result also depends on the nodes table, so that table's
     // index is included below.
     const index = state === "any" ? tables.indexOf("checks") : getCheckStatusIndex(tables, state);
-    if (!filtered) return indexedWithTableIndex(index, tables.indexOf("checks"), checks);
-    return indexedWithTableIndex(
+    if (!filtered) return createResultWithTableIndex(index, tables.indexOf("checks"), checks);
+    return createResultWithTableIndex(
       Math.max(index, tables.indexOf("nodes")),
       tables.indexOf("checks"),
       this.#filterByNodeMeta(checks, nodeMeta),
@@ -80,7 +90,10 @@ export class HealthReader {
   }
 
   /** Returns a service's instances, each with its node, its service checks and its node checks. */
-  serviceNodes(query: ServiceQuery, watch?: WatchSet): Indexed<readonly InstanceWithChecks[]> {
+  serviceNodes(
+    query: ServiceQuery,
+    watch?: WatchSet,
+  ): IndexedResult<readonly InstanceWithChecks[]> {
     const { tables } = this.#source;
     const instances = listServiceInstances(this.#source, query, watch);
     const { service: name, connect } = query;
@@ -90,8 +103,11 @@ export class HealthReader {
       checks: listInstanceChecks(tables, service),
     }));
     if (!connect)
-      return indexed(getServiceIndex(tables, name, instances.length > 0, ALL_TABLES), found);
-    return indexedWithTableIndex(
+      return createIndexedResult(
+        getServiceIndex(tables, name, instances.length > 0, ALL_TABLES),
+        found,
+      );
+    return createResultWithTableIndex(
       getConnectServiceIndex(tables, name, ALL_TABLES),
       reportedConnectIndex(tables, name, instances),
       found,
@@ -111,7 +127,7 @@ export class HealthReader {
  * nonexistent services.
  */
 function reportedConnectIndex(
-  tables: Tables,
+  tables: StateTables,
   name: string,
   instances: readonly ServiceInstance[],
 ): number {
@@ -121,21 +137,23 @@ function reportedConnectIndex(
   );
 }
 
-function listChecksByStatus({ checks }: Tables, state: string): readonly Check[] {
+function listChecksByStatus({ checks }: StateTables, state: string): readonly Check[] {
   if (state === "any") return checks.rows.valuesUnder("");
   return state === "passing"
     ? checks.rows.valuesUnder("").filter(({ status }) => status === state)
-    : checks.by.trouble.valuesUnder(compoundKeyPrefix(state));
+    : checks.by.trouble.valuesUnder(buildCompoundKeyPrefix(state));
 }
 
 /** Returns the checks of the instance's node, followed by the instance's service checks. */
 export function listInstanceChecks(
-  tables: Tables,
+  tables: StateTables,
   { node, id }: ServiceInstance,
 ): readonly Check[] {
-  const ofNode = tables.checks.by.instance.valuesUnder(compoundKeyPrefix(foldName(node), ""));
+  const ofNode = tables.checks.by.instance.valuesUnder(
+    buildCompoundKeyPrefix(normalizeNameCase(node), ""),
+  );
   const own = tables.checks.by.instance.valuesUnder(
-    compoundKeyPrefix(foldName(node), foldName(id)),
+    buildCompoundKeyPrefix(normalizeNameCase(node), normalizeNameCase(id)),
   );
   return ofNode.length === 0 ? own : [...ofNode, ...own];
 }

@@ -4,16 +4,16 @@
  */
 const SEPARATOR = "\0";
 
-export function compoundKey(...parts: readonly string[]): string {
+export function buildCompoundKey(...parts: readonly string[]): string {
   return parts.join(SEPARATOR);
 }
 
 /** Returns the prefix of all compound keys that start with these parts. */
-export function compoundKeyPrefix(...parts: readonly string[]): string {
-  return compoundKey(...parts) + SEPARATOR;
+export function buildCompoundKeyPrefix(...parts: readonly string[]): string {
+  return buildCompoundKey(...parts) + SEPARATOR;
 }
 
 /** Normalizes a node, service or check name for case-insensitive lookup. */
-export function foldName(name: string): string {
+export function normalizeNameCase(name: string): string {
   return name.toLowerCase();
 }

@@ -1,8 +1,8 @@
 import type { ByteString } from "../../../lib/util/byte-string.ts";
-import { prefixEnd } from "../../../lib/util/cow-tree.ts";
-import type { KeyRange, KvEntry, KvWrite } from "../../../model/index.ts";
-import { type Indexed, indexed } from "../indexed.ts";
-import type { ReadSource } from "../read-source.ts";
+import { getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
+import type { KeyRange, KvEntry, KvWriteOp } from "../../../model/index.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import type { TableReadContext } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 import { failsKvCondition } from "./kv.ts";
 
@@ -25,24 +25,24 @@ const EVERYTHING: AclFilteredKeyRange = {
  * key.
  */
 export class KvReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(from: ReadSource) {
+  constructor(from: TableReadContext) {
     this.#source = from;
   }
 
-  get(key: ByteString, watch?: WatchSet): Indexed<KvEntry | undefined> {
+  get(key: ByteString, watch?: WatchSet): IndexedResult<KvEntry | undefined> {
     const entry = this.#source.tables.kv.rows.get(key);
     if (entry === undefined) {
       this.#watchMissing(key, watch);
-      return indexed(this.#tableIndex(), undefined);
+      return createIndexedResult(this.#tableIndex(), undefined);
     }
     watch?.add(this.#source.hub, "key", key);
-    return indexed(entry.modifyIndex, entry);
+    return createIndexedResult(entry.modifyIndex, entry);
   }
 
   /** Returns true if the write's condition fails against the current state. */
-  wouldFailCondition(write: KvWrite): boolean {
+  wouldFailCondition(write: KvWriteOp): boolean {
     return failsKvCondition(this.#source.tables, write);
   }
 
@@ -51,8 +51,8 @@ export class KvReader {
     prefix: ByteString,
     watch?: WatchSet,
     range?: AclFilteredKeyRange,
-  ): Indexed<readonly KvEntry[]> {
-    return indexed(this.#prefixIndex(prefix, watch), this.#entries(prefix, range));
+  ): IndexedResult<readonly KvEntry[]> {
+    return createIndexedResult(this.#prefixIndex(prefix, watch), this.#entries(prefix, range));
   }
 
   /**
@@ -64,12 +64,12 @@ export class KvReader {
     separator: ByteString,
     watch?: WatchSet,
     range?: AclFilteredKeyRange,
-  ): Indexed<readonly ByteString[]> {
+  ): IndexedResult<readonly ByteString[]> {
     const keys =
       separator === ""
         ? this.#entries(prefix, range).map(({ key }) => key)
         : this.#listDirectories(prefix, separator, range ?? EVERYTHING);
-    return indexed(this.#prefixIndex(prefix, watch), keys);
+    return createIndexedResult(this.#prefixIndex(prefix, watch), keys);
   }
 
   #entries(prefix: ByteString, range: AclFilteredKeyRange | undefined): KvEntry[] {
@@ -105,7 +105,7 @@ export class KvReader {
         names.push(name) === range.limit
       )
         break;
-      from = at < 0 ? `${key}\0` : prefixEnd(name);
+      from = at < 0 ? `${key}\0` : getPrefixRangeEnd(name);
     }
     return names;
   }

@@ -1,6 +1,6 @@
 import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { integer } from "../../../lib/util/schema.ts";
+import { integerSchema } from "../../../lib/util/schema.ts";
 import type { KvEntry } from "../../../model/index.ts";
 
 /**
@@ -13,7 +13,7 @@ export const KV_HEADER_BYTES = 44;
  * Decodes a KV record. The key, value and session follow the header in that order. Throws
  * `KvorumError` with code `corrupt`.
  */
-export function decodeKv(body: Uint8Array): KvEntry {
+export function decodeKvRecord(body: Uint8Array): KvEntry {
   const row = Buffer.from(body.buffer, body.byteOffset, body.byteLength);
   if (row.length < KV_HEADER_BYTES)
     throw new KvorumError("corrupt", "Cannot read snapshot: a key is cut short");
@@ -40,7 +40,7 @@ export function decodeKv(body: Uint8Array): KvEntry {
  * an index as a double, V8 would box that field in every entry.
  */
 function readInteger(row: Buffer, at: number): number {
-  const number = integer(row.readDoubleBE(at), "kv index");
+  const number = integerSchema(row.readDoubleBE(at), "kv index");
   const small = number | 0;
   return small === number ? small : number;
 }

@@ -1,16 +1,16 @@
-import { unreachable } from "../../../lib/util/assert.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
 import { type ByteString, bytesToByteString } from "../../../lib/util/byte-string.ts";
-import { goQuote } from "../../../lib/util/go-quote.ts";
-import { integer, record } from "../../../lib/util/schema.ts";
-import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import type { KvEntry, KvWrite } from "../../../model/index.ts";
-import { defineCommand, withoutResult } from "../command.ts";
-import { CommandRejectedError, FALSE_OUTCOME, TRUE_OUTCOME } from "../outcome.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { integerSchema, record } from "../../../lib/util/schema.ts";
+import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
+import type { KvEntry, KvWriteOp } from "../../../model/index.ts";
+import { defineCommand, wrapVoidCommand } from "../command.ts";
+import { COMMAND_RESULT_FALSE, COMMAND_RESULT_TRUE, CommandRejectedError } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
-import { compoundKey, compoundKeyPrefix } from "./keys.ts";
+import { buildCompoundKey, buildCompoundKeyPrefix } from "./keys.ts";
 import { packKvWrite, unpackKvWrite } from "./kv-write.ts";
-import { foldSessionId, validateSessionId } from "./session-id.ts";
-import type { Tables } from "./tables.ts";
+import { normalizeSessionId, validateSessionId } from "./session-id.ts";
+import type { StateTables } from "./tables.ts";
 
 export const KV_COMMANDS = {
   "kv.write": defineCommand({
@@ -20,25 +20,26 @@ export const KV_COMMANDS = {
     body: unpackKvWrite,
     pack: packKvWrite,
     unchecked: true,
-    apply: (tx, write: KvWrite) => (applyKvWrite(tx, write) ? TRUE_OUTCOME : FALSE_OUTCOME),
+    apply: (tx, write: KvWriteOp) =>
+      applyKvWrite(tx, write) ? COMMAND_RESULT_TRUE : COMMAND_RESULT_FALSE,
   }),
   /** Deletes tombstones up to this index, so that they do not accumulate. */
   "kv.reap": defineCommand({
     number: 2,
     since: 0,
     neverHalfDone: true,
-    body: record<{ readonly upTo: number }>({ upTo: integer }),
-    apply: withoutResult((tx, { upTo }) => applyKvReap(tx, upTo)),
+    body: record<{ readonly upTo: number }>({ upTo: integerSchema }),
+    apply: wrapVoidCommand((tx, { upTo }) => applyKvTombstoneReap(tx, upTo)),
   }),
 };
 
-type Put = Extract<KvWrite, { readonly value: Uint8Array }>;
+type Put = Extract<KvWriteOp, { readonly value: Uint8Array }>;
 
 /**
  * Applies one KV write. Returns false if its condition fails. Throws `CommandRejectedError` before
  * changing anything.
  */
-export function applyKvWrite(tx: WriteTx, write: KvWrite): boolean {
+export function applyKvWrite(tx: WriteTx, write: KvWriteOp): boolean {
   switch (write.verb) {
     case "set":
       return set(tx, write);
@@ -57,7 +58,7 @@ export function applyKvWrite(tx: WriteTx, write: KvWrite): boolean {
       deleteTree(tx, write.prefix);
       return true;
     default:
-      return unreachable(write);
+      return assertNever(write);
   }
 }
 
@@ -65,7 +66,7 @@ export function applyKvWrite(tx: WriteTx, write: KvWrite): boolean {
  * Returns true if the write's check-and-set or lock condition fails, which makes the write a no-op.
  * An invalid write does not count as a failed condition.
  */
-export function failsKvCondition({ kv, sessions }: Tables, write: KvWrite): boolean {
+export function failsKvCondition({ kv, sessions }: StateTables, write: KvWriteOp): boolean {
   switch (write.verb) {
     case "cas":
       return (kv.rows.get(write.key)?.modifyIndex ?? 0) !== write.index;
@@ -76,7 +77,7 @@ export function failsKvCondition({ kv, sessions }: Tables, write: KvWrite): bool
     case "lock": {
       const holder = kv.rows.get(write.key)?.session ?? "";
       if (holder === "" || validateSessionId(write.session) !== undefined) return false;
-      const session = sessions.rows.get(foldSessionId(write.session))?.id;
+      const session = sessions.rows.get(normalizeSessionId(write.session))?.id;
       return session !== undefined && holder !== session;
     }
     case "unlock":
@@ -90,7 +91,7 @@ export function failsKvCondition({ kv, sessions }: Tables, write: KvWrite): bool
  * Deletes the tombstones whose index is at most `upTo`. Prefix reads then derive their index from
  * the remaining keys.
  */
-export function applyKvReap(tx: WriteTx, upTo: number): void {
+export function applyKvTombstoneReap(tx: WriteTx, upTo: number): void {
   const old: string[] = [];
   tx.tables.tombstones.rows.scan("", (key, index) => {
     if (index <= upTo) old.push(key);
@@ -100,10 +101,10 @@ export function applyKvReap(tx: WriteTx, upTo: number): void {
 }
 
 /** Releases the lock on a key whose session has ended. */
-export function releaseKey(tx: WriteTx, key: ByteString): void {
+export function releaseKeyLock(tx: WriteTx, key: ByteString): void {
   const entry = tx.tables.kv.rows.get(key);
   if (entry !== undefined)
-    put(tx, entry, { ...STABLE_SHAPE, ...entry, session: "", modifyIndex: tx.index });
+    put(tx, entry, { ...V8_SPREAD_WORKAROUND, ...entry, session: "", modifyIndex: tx.index });
 }
 
 export function deleteKey(tx: WriteTx, key: ByteString): void {
@@ -140,9 +141,9 @@ function lock(tx: WriteTx, write: Put & { readonly session: string }): boolean {
   requireSession(write.session);
   const problem = validateSessionId(write.session);
   if (problem !== undefined) throw new CommandRejectedError(problem);
-  const session = tx.tables.sessions.rows.get(foldSessionId(write.session))?.id;
+  const session = tx.tables.sessions.rows.get(normalizeSessionId(write.session))?.id;
   if (session === undefined)
-    throw new CommandRejectedError(`invalid session ${goQuote(write.session)}`);
+    throw new CommandRejectedError(`invalid session ${quoteGoString(write.session)}`);
   if (failsKvCondition(tx.tables, write)) return false;
   const old = tx.tables.kv.rows.get(write.key);
   const lockIndex = (old?.lockIndex ?? 0) + (old?.session === session ? 0 : 1);
@@ -163,7 +164,10 @@ function requireSession(session: string): void {
 }
 
 /** Deletes a key with check-and-set. Returns true if the key does not exist. */
-function deleteCas(tx: WriteTx, write: Extract<KvWrite, { readonly verb: "delete-cas" }>): boolean {
+function deleteCas(
+  tx: WriteTx,
+  write: Extract<KvWriteOp, { readonly verb: "delete-cas" }>,
+): boolean {
   if (failsKvCondition(tx.tables, write)) return false;
   deleteKey(tx, write.key);
   return true;
@@ -198,13 +202,13 @@ function deleteTree(tx: WriteTx, prefix: ByteString): void {
  * Returns the session index keys of the locked entries under the prefix. Scans the entries or the
  * session index, whichever is smaller.
  */
-function findLocksUnder({ rows, by }: Tables["kv"], prefix: ByteString): readonly string[] {
+function findLocksUnder({ rows, by }: StateTables["kv"], prefix: ByteString): readonly string[] {
   const found: string[] = [];
   let left = by.session.size;
   if (left === 0) return found;
   rows.scan(prefix, (at, { key, session }) => {
     if (!at.startsWith(prefix)) return false;
-    if (session !== "") found.push(compoundKey(session, key));
+    if (session !== "") found.push(buildCompoundKey(session, key));
     left -= 1;
     return left >= 0;
   });
@@ -276,5 +280,5 @@ function isSameEntry(a: KvEntry, b: KvEntry): boolean {
 
 /** Returns the keys that a session has locked. */
 export function listKeysLockedBySession(tx: WriteTx, session: string): readonly ByteString[] {
-  return tx.tables.kv.by.session.valuesUnder(compoundKeyPrefix(session)).map(({ key }) => key);
+  return tx.tables.kv.by.session.valuesUnder(buildCompoundKeyPrefix(session)).map(({ key }) => key);
 }

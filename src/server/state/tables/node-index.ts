@@ -1,6 +1,6 @@
 import type { WriteTx } from "../tx.ts";
-import { foldName } from "./keys.ts";
-import type { TableName, Tables } from "./tables.ts";
+import { normalizeNameCase } from "./keys.ts";
+import type { StateTables, TableName } from "./tables.ts";
 
 /** Name of the index that records the most recent removal of any node. */
 const EXTINCTION = "node_last_extinction";
@@ -29,7 +29,7 @@ export function dropNodeIndexes(tx: WriteTx, node: string): void {
  * index.
  */
 export function getNodeIndex(
-  tables: Tables,
+  tables: StateTables,
   part: Part,
   node: string,
   fallbackTables: readonly TableName[],
@@ -48,7 +48,7 @@ export function getNodeIndex(
  * removal of any node. The result is capped at the checks table's index, which is the value that
  * Consul reports.
  */
-export function getNodeChecksIndex(tables: Tables, node: string): number {
+export function getNodeChecksIndex(tables: StateTables, node: string): number {
   const { rows: indexes } = tables.indexes;
   return Math.min(
     indexes.get(getNodeIndexName("node-checks", node)) ?? indexes.get(EXTINCTION) ?? 0,
@@ -57,5 +57,5 @@ export function getNodeChecksIndex(tables: Tables, node: string): number {
 }
 
 export function getNodeIndexName(part: Part, node: string): string {
-  return `${part}.${foldName(node)}`;
+  return `${part}.${normalizeNameCase(node)}`;
 }

@@ -1,27 +1,27 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { goQuote } from "../../../lib/util/go-quote.ts";
-import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { CatalogNode } from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
-import { TOPIC } from "../read-source.ts";
+import { WATCH_TOPICS } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { deleteCoordinates } from "./coordinates.ts";
-import { compoundKey, compoundKeyPrefix, foldName } from "./keys.ts";
+import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { bumpNodeIndex, dropNodeIndexes } from "./node-index.ts";
 import { bumpNodeServiceIndexes } from "./service-index.ts";
 import { deleteService } from "./services.ts";
-import { endSessionsOfNode } from "./sessions.ts";
-import type { Tables } from "./tables.ts";
+import { invalidateNodeSessions } from "./sessions.ts";
+import type { StateTables } from "./tables.ts";
 
 export type CatalogNodeInput = Omit<CatalogNode, "createIndex" | "modifyIndex">;
 
-export function findNode(tables: Tables, name: string): CatalogNode | undefined {
-  return tables.nodes.rows.get(foldName(name));
+export function findNode(tables: StateTables, name: string): CatalogNode | undefined {
+  return tables.nodes.rows.get(normalizeNameCase(name));
 }
 
-export function findNodeById(tables: Tables, id: string): CatalogNode | undefined {
-  return id === "" ? undefined : tables.nodes.by.id.get(foldName(id));
+export function findNodeById(tables: StateTables, id: string): CatalogNode | undefined {
+  return id === "" ? undefined : tables.nodes.by.id.get(normalizeNameCase(id));
 }
 
 /**
@@ -34,7 +34,7 @@ export function ensureNode(tx: WriteTx, input: CatalogNodeInput): void {
   const old = nodeToReplace(tx, input) ?? findNode(tables, input.node);
   if (input.node === "") throw new CommandRejectedError("object missing primary index");
   const node: CatalogNode = {
-    ...STABLE_SHAPE,
+    ...V8_SPREAD_WORKAROUND,
     ...input,
     createIndex: old?.createIndex ?? tx.index,
     modifyIndex: tx.index,
@@ -50,14 +50,14 @@ export function deleteNode(tx: WriteTx, name: string): void {
   const { tables } = tx;
   const node = findNode(tables, name);
   if (node === undefined) return;
-  const prefix = compoundKeyPrefix(foldName(name));
+  const prefix = buildCompoundKeyPrefix(normalizeNameCase(name));
   for (const { id } of tables.services.rows.valuesUnder(prefix)) deleteService(tx, name, id);
   for (const { checkId } of tables.checks.rows.valuesUnder(prefix)) deleteCheck(tx, name, checkId);
   deleteCoordinates(tx, name);
-  tables.nodes.remove(foldName(name));
+  tables.nodes.remove(normalizeNameCase(name));
   recordChange(tx, name);
   dropNodeIndexes(tx, name);
-  endSessionsOfNode(tx, name);
+  invalidateNodeSessions(tx, name);
 }
 
 /** Compares two nodes, ignoring their indexes. */
@@ -83,13 +83,13 @@ function nodeToReplace(tx: WriteTx, input: CatalogNodeInput): CatalogNode | unde
     const conflict = findNameConflict(tx.tables, input, true);
     if (conflict !== undefined)
       throw new CommandRejectedError(
-        `Error while renaming Node ID: ${goQuote(input.id)}: ${conflict}`,
+        `Error while renaming Node ID: ${quoteGoString(input.id)}: ${conflict}`,
       );
   } else if (old.node !== input.node) {
     const conflict = findNameConflict(tx.tables, input, false);
     if (conflict !== undefined)
       throw new CommandRejectedError(
-        `Error while renaming Node ID: ${goQuote(input.id)} (${input.address}): ${conflict}`,
+        `Error while renaming Node ID: ${quoteGoString(input.id)} (${input.address}): ${conflict}`,
       );
     deleteNode(tx, old.node);
   }
@@ -101,14 +101,16 @@ function nodeToReplace(tx: WriteTx, input: CatalogNodeInput): CatalogNode | unde
  * existing node without an ID is not a conflict.
  */
 function findNameConflict(
-  tables: Tables,
+  tables: StateTables,
   input: CatalogNodeInput,
   mayLackId: boolean,
 ): string | undefined {
   const holder = findNode(tables, input.node);
   if (holder === undefined || holder.id === input.id || (holder.id === "" && mayLackId))
     return undefined;
-  const health = tables.checks.rows.get(compoundKey(foldName(holder.node), foldName("serfHealth")));
+  const health = tables.checks.rows.get(
+    buildCompoundKey(normalizeNameCase(holder.node), normalizeNameCase("serfHealth")),
+  );
   if (health === undefined || health.status === "critical") return undefined;
   return `Node name ${input.node} is reserved by node ${holder.id} with name ${holder.node} (${holder.address})`;
 }
@@ -116,6 +118,6 @@ function findNameConflict(
 function recordChange(tx: WriteTx, name: string): void {
   tx.bump("nodes");
   bumpNodeIndex(tx, "node", name);
-  tx.changedTopic(TOPIC.nodes);
-  tx.changedTopic(TOPIC.node(foldName(name)));
+  tx.changedTopic(WATCH_TOPICS.nodes);
+  tx.changedTopic(WATCH_TOPICS.node(normalizeNameCase(name)));
 }

@@ -1,17 +1,17 @@
-import { goQuote } from "../../../lib/util/go-quote.ts";
-import { record, text } from "../../../lib/util/schema.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { record, stringSchema } from "../../../lib/util/schema.ts";
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import { type PreparedQuery, queryInputSchema } from "../../../model/index.ts";
-import { defineCommand, withoutResult } from "../command.ts";
-import { type Indexed, indexed } from "../indexed.ts";
+import { defineCommand, wrapVoidCommand } from "../command.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { CommandRejectedError } from "../outcome.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { isNamedQuery } from "./definitions.ts";
-import { foldName } from "./keys.ts";
-import { foldSessionId, validateUuidFormat } from "./session-id.ts";
-import type { Tables } from "./tables.ts";
+import { normalizeNameCase } from "./keys.ts";
+import { normalizeSessionId, validateUuidFormat } from "./session-id.ts";
+import type { StateTables } from "./tables.ts";
 
 export const QUERY_COMMANDS = {
   /** Creates or replaces the query with this ID. */
@@ -22,13 +22,13 @@ export const QUERY_COMMANDS = {
     body: record<{ readonly query: Omit<PreparedQuery, "createIndex" | "modifyIndex"> }>({
       query: queryInputSchema,
     }),
-    apply: withoutResult((tx, { query }) => applyQuerySet(tx, query)),
+    apply: wrapVoidCommand((tx, { query }) => applyQuerySet(tx, query)),
   }),
   "query.delete": defineCommand({
     number: 10,
     since: 0,
-    body: record<{ readonly id: string }>({ id: text }),
-    apply: withoutResult((tx, { id }) => deleteQuery(tx, id)),
+    body: record<{ readonly id: string }>({ id: stringSchema }),
+    apply: wrapVoidCommand((tx, { id }) => deleteQuery(tx, id)),
   }),
 };
 
@@ -58,23 +58,23 @@ type QueryIdentity = Pick<PreparedQuery, "id" | "name" | "template" | "session">
  * Returns an error message if the query's name matches another query's name or ID, or if its
  * session does not exist.
  */
-function findQueryConflict(tables: Tables, input: QueryIdentity): string | undefined {
+function findQueryConflict(tables: StateTables, input: QueryIdentity): string | undefined {
   const { session } = input;
   const taken = findNameConflict(tables, input);
   if (taken !== undefined || session === "") return taken;
   const problem = validateUuidFormat(session);
   if (problem !== undefined) return `invalid session: index error: ${problem}`;
-  return tables.sessions.rows.get(foldSessionId(session)) === undefined
-    ? `invalid session ${goQuote(session)}`
+  return tables.sessions.rows.get(normalizeSessionId(session)) === undefined
+    ? `invalid session ${quoteGoString(session)}`
     : undefined;
 }
 
 function findNameConflict(
-  tables: Tables,
+  tables: StateTables,
   { id, name, template }: QueryIdentity,
 ): string | undefined {
   if (!isNamedQuery({ name, template })) return undefined;
-  const named = tables.queries.by.name.get(foldName(name))?.id;
+  const named = tables.queries.by.name.get(normalizeNameCase(name))?.id;
   if (named !== undefined && named !== id) {
     return name === ""
       ? "a query template with an empty name already exists"
@@ -91,52 +91,54 @@ export function deleteQuery(tx: WriteTx, id: string): void {
 
 function recordChange(tx: WriteTx): void {
   tx.bump("prepared-queries");
-  tx.changedTopic(TOPIC.queries);
+  tx.changedTopic(WATCH_TOPICS.queries);
 }
 
 /** Reads prepared queries. All reads use the table's index. */
 export class QueryReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(source: ReadSource) {
+  constructor(source: TableReadContext) {
     this.#source = source;
   }
 
-  get(id: string, watch?: WatchSet): Indexed<PreparedQuery | undefined> {
+  get(id: string, watch?: WatchSet): IndexedResult<PreparedQuery | undefined> {
     return this.#indexed(watch, this.#source.tables.queries.rows.get(id));
   }
 
   /**
    * Looks up a query by ID, then by name, then by the template with the longest matching prefix.
    */
-  find(idOrName: string, watch?: WatchSet): Indexed<PreparedQuery | undefined> {
+  find(idOrName: string, watch?: WatchSet): IndexedResult<PreparedQuery | undefined> {
     const { rows, by } = this.#source.tables.queries;
     const named =
       idOrName === ""
         ? undefined
-        : (by.name.get(foldName(idOrName)) ?? this.#findTemplate(idOrName));
+        : (by.name.get(normalizeNameCase(idOrName)) ?? this.#findTemplate(idOrName));
     return this.#indexed(watch, rows.get(normalizeUuid(idOrName)) ?? named);
   }
 
   /** Returns the reason that the query cannot be stored, or `undefined` if it can. */
-  faultOf(input: QueryIdentity): string | undefined {
+  getValidationError(input: QueryIdentity): string | undefined {
     return findQueryConflict(this.#source.tables, input);
   }
 
-  list(watch?: WatchSet): Indexed<readonly PreparedQuery[]> {
+  list(watch?: WatchSet): IndexedResult<readonly PreparedQuery[]> {
     return this.#indexed(watch, this.#source.tables.queries.rows.valuesUnder(""));
   }
 
   #findTemplate(name: string): PreparedQuery | undefined {
     for (let length = name.length; length >= 0; length--) {
-      const query = this.#source.tables.queries.by.name.get(foldName(name.slice(0, length)));
+      const query = this.#source.tables.queries.by.name.get(
+        normalizeNameCase(name.slice(0, length)),
+      );
       if (query !== undefined && query.template.type !== "") return query;
     }
     return undefined;
   }
 
-  #indexed<T>(watch: WatchSet | undefined, value: T): Indexed<T> {
-    watchTopics(this.#source, watch, TOPIC.queries);
-    return indexed(this.#source.tables.indexOf("prepared-queries"), value);
+  #indexed<T>(watch: WatchSet | undefined, value: T): IndexedResult<T> {
+    watchTopics(this.#source, watch, WATCH_TOPICS.queries);
+    return createIndexedResult(this.#source.tables.indexOf("prepared-queries"), value);
   }
 }

@@ -1,21 +1,21 @@
-import { goQuote } from "../../../lib/util/go-quote.ts";
-import { integer, record, text } from "../../../lib/util/schema.ts";
-import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
+import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { integerSchema, record, stringSchema } from "../../../lib/util/schema.ts";
+import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import {
-  type Registration,
-  type RemovalCutoffs,
-  type RemovalTombstone,
+  type CatalogRegistration,
+  type DeregistrationCutoffs,
+  type DeregistrationTombstone,
+  deregistrationCutoffsSchema,
   type RemovedCatalogIds,
   registrationSchema,
-  removalCutoffsSchema,
 } from "../../../model/index.ts";
-import { defineCommand, withoutResult } from "../command.ts";
+import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./checks.ts";
-import { foldName } from "./keys.ts";
+import { normalizeNameCase } from "./keys.ts";
 import { deleteNode, ensureNode, findNode, isSameCatalogNode } from "./nodes.ts";
-import { applyReapRemovals, findRemoval, recordRemoval } from "./removals.ts";
+import { findCatalogTombstone, reapCatalogTombstones, recordCatalogTombstone } from "./removals.ts";
 import { deleteService, ensureService, findService } from "./services.ts";
 
 interface CatalogTarget {
@@ -23,21 +23,21 @@ interface CatalogTarget {
   readonly serviceId: string;
   readonly checkId: string;
 }
-const named = { node: text, serviceId: text, checkId: text };
+const named = { node: stringSchema, serviceId: stringSchema, checkId: stringSchema };
 
 export const CATALOG_COMMANDS = {
   "catalog.register": defineCommand({
     number: 5,
     since: 0,
     body: registrationSchema,
-    apply: withoutResult(applyRegister),
+    apply: wrapVoidCommand(applyRegister),
   }),
   /** Deletes a service or check, or the whole node if neither ID is set. */
   "catalog.deregister": defineCommand({
     number: 6,
     since: 0,
     body: record<CatalogTarget>(named),
-    apply: withoutResult(applyDeregister),
+    apply: wrapVoidCommand(applyDeregister),
   }),
   /**
    * Deletes a service (or a check, if `serviceId` is empty) and records the removal so that its
@@ -46,8 +46,8 @@ export const CATALOG_COMMANDS = {
   "catalog.remove": defineCommand({
     number: 13,
     since: 0,
-    body: record<CatalogTarget & { readonly at: number }>({ ...named, at: integer }),
-    apply: withoutResult(applyRemove),
+    body: record<CatalogTarget & { readonly at: number }>({ ...named, at: integerSchema }),
+    apply: wrapVoidCommand(applyDeregisterWithTombstone),
   }),
   /**
    * Applies an anti-entropy registration from a node's agent. Skips services and checks that have
@@ -56,24 +56,27 @@ export const CATALOG_COMMANDS = {
   "catalog.sync": defineCommand({
     number: 14,
     since: 0,
-    body: record<SyncBody>({ registration: registrationSchema, heeds: removalCutoffsSchema }),
+    body: record<SyncBody>({
+      registration: registrationSchema,
+      heeds: deregistrationCutoffsSchema,
+    }),
     apply: (tx, body): CommandOutcome<RemovedCatalogIds> => ({
       kind: "done",
-      value: applySync(tx, body),
+      value: applyAntiEntropySync(tx, body),
     }),
   }),
   /** Deletes removal records older than `before`, a Unix time in milliseconds. */
   "catalog.reap": defineCommand({
     number: 15,
     since: 0,
-    body: record<{ readonly before: number }>({ before: integer }),
-    apply: withoutResult(applyReapRemovals),
+    body: record<{ readonly before: number }>({ before: integerSchema }),
+    apply: wrapVoidCommand(reapCatalogTombstones),
   }),
 };
 
 interface SyncBody {
-  readonly registration: Registration;
-  readonly heeds: RemovalCutoffs;
+  readonly registration: CatalogRegistration;
+  readonly heeds: DeregistrationCutoffs;
 }
 
 /**
@@ -82,14 +85,14 @@ interface SyncBody {
  */
 export function applyRegister(
   tx: WriteTx,
-  { node, skipNodeUpdate, service, checks }: Registration,
+  { node, skipNodeUpdate, service, checks }: CatalogRegistration,
 ): void {
   const old = findNode(tx.tables, node.node);
   if (old === undefined || (!skipNodeUpdate && !isSameCatalogNode(old, node)))
     withErrorContext("failed inserting node: ", "", () => ensureNode(tx, node));
   if (service !== undefined)
     withErrorContext("failed inserting service: ", "", () =>
-      ensureService(tx, { ...STABLE_SHAPE, ...service, node: node.node }),
+      ensureService(tx, { ...V8_SPREAD_WORKAROUND, ...service, node: node.node }),
     );
   for (const check of checks) registerCheck(tx, node.node, check);
 }
@@ -99,17 +102,21 @@ export function applyRegister(
  * deregistered after the agent's cutoff timestamps, and returns their IDs. Checks of a deregistered
  * service are also skipped, and the service's ID is returned for them.
  */
-export function applySync(tx: WriteTx, { registration, heeds }: SyncBody): RemovedCatalogIds {
+export function applyAntiEntropySync(
+  tx: WriteTx,
+  { registration, heeds }: SyncBody,
+): RemovedCatalogIds {
   const { node, service, checks } = registration;
-  const getRemoval = (serviceId: string, checkId: string): RemovalTombstone | undefined =>
-    findRemoval(tx.tables, { node: node.node, serviceId, checkId });
+  const getRemoval = (serviceId: string, checkId: string): DeregistrationTombstone | undefined =>
+    findCatalogTombstone(tx.tables, { node: node.node, serviceId, checkId });
   const writesService =
     service !== undefined &&
     !isRemovedAfter(getRemoval(service.id, ""), heeds.service, heeds.registered?.service);
   const services = new Set(service === undefined || writesService ? [] : [service.id]);
   const removedChecks: string[] = [];
   const remaining = checks.filter(({ checkId, serviceId }, at) => {
-    const belongsToWrittenService = writesService && foldName(service.id) === foldName(serviceId);
+    const belongsToWrittenService =
+      writesService && normalizeNameCase(service.id) === normalizeNameCase(serviceId);
     const orphaned =
       serviceId !== "" && !belongsToWrittenService && getRemoval(serviceId, "") !== undefined;
     const removed =
@@ -127,7 +134,11 @@ export function applySync(tx: WriteTx, { registration, heeds }: SyncBody): Remov
   return { services: [...services], checks: removedChecks };
 }
 
-function isRemovedAfter(removal: RemovalTombstone | undefined, heeds = 0, registered = 0): boolean {
+function isRemovedAfter(
+  removal: DeregistrationTombstone | undefined,
+  heeds = 0,
+  registered = 0,
+): boolean {
   return (
     removal !== undefined &&
     removal.at > (removal.restored === true ? Math.max(heeds, registered) : heeds)
@@ -135,10 +146,13 @@ function isRemovedAfter(removal: RemovalTombstone | undefined, heeds = 0, regist
 }
 
 /**
- * Deletes an existing service or check and records the removal, so that `applySync` does not
+ * Deletes an existing service or check and records the removal, so that `applyAntiEntropySync` does not
  * restore it.
  */
-export function applyRemove(tx: WriteTx, removal: Omit<RemovalTombstone, "index">): void {
+export function applyDeregisterWithTombstone(
+  tx: WriteTx,
+  removal: Omit<DeregistrationTombstone, "index">,
+): void {
   const { node, serviceId, checkId } = removal;
   const found =
     serviceId === ""
@@ -146,7 +160,12 @@ export function applyRemove(tx: WriteTx, removal: Omit<RemovalTombstone, "index"
       : findService(tx.tables, node, serviceId);
   if (found === undefined) return;
   applyDeregister(tx, removal);
-  recordRemoval(tx, { node, serviceId, checkId: serviceId === "" ? checkId : "", at: removal.at });
+  recordCatalogTombstone(tx, {
+    node,
+    serviceId,
+    checkId: serviceId === "" ? checkId : "",
+    at: removal.at,
+  });
 }
 
 /**
@@ -162,9 +181,9 @@ export function applyDeregister(tx: WriteTx, { node, serviceId, checkId }: Catal
 function registerCheck(tx: WriteTx, node: string, check: CatalogCheckInput): void {
   if (check.node !== node)
     throw new CommandRejectedError(
-      `check node ${goQuote(check.node)} does not match node ${goQuote(node)}`,
+      `check node ${quoteGoString(check.node)} does not match node ${quoteGoString(node)}`,
     );
-  withErrorContext("failed inserting check: ", ` on node ${goQuote(node)}`, () =>
+  withErrorContext("failed inserting check: ", ` on node ${quoteGoString(node)}`, () =>
     ensureCheck(tx, check),
   );
 }

@@ -1,45 +1,50 @@
-import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import type { RemovalTombstone } from "../../../model/index.ts";
-import { MAX_REMOVALS, REMOVALS_AFTER_EVICTION } from "../limits.ts";
+import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
+import type { DeregistrationTombstone } from "../../../model/index.ts";
+import { CATALOG_TOMBSTONE_LOW_WATERMARK, MAX_CATALOG_TOMBSTONES } from "../limits.ts";
 import type { WriteTx } from "../tx.ts";
-import { removalKey } from "./definitions.ts";
-import type { Tables } from "./tables.ts";
+import { buildCatalogTombstoneKey } from "./definitions.ts";
+import type { StateTables } from "./tables.ts";
 
 /**
  * Returns the removal record of a service or check. The record is deleted when the service or check
- * is registered again (see `clearRemoval`).
+ * is registered again (see `clearCatalogTombstone`).
  */
-export function findRemoval(
-  tables: Tables,
-  target: Pick<RemovalTombstone, "node" | "serviceId" | "checkId">,
-): RemovalTombstone | undefined {
-  return tables.removals.rows.size === 0 ? undefined : tables.removals.rows.get(removalKey(target));
+export function findCatalogTombstone(
+  tables: StateTables,
+  target: Pick<DeregistrationTombstone, "node" | "serviceId" | "checkId">,
+): DeregistrationTombstone | undefined {
+  return tables.removals.rows.size === 0
+    ? undefined
+    : tables.removals.rows.get(buildCatalogTombstoneKey(target));
 }
 
 /**
  * Records a removal. At the limit, evicts the oldest quarter in one pass, so that sorting is rare.
  */
-export function recordRemoval(tx: WriteTx, removal: Omit<RemovalTombstone, "index">): void {
+export function recordCatalogTombstone(
+  tx: WriteTx,
+  removal: Omit<DeregistrationTombstone, "index">,
+): void {
   const { removals } = tx.tables;
-  removals.put({ ...STABLE_SHAPE, ...removal, index: tx.index });
-  if (removals.rows.size <= MAX_REMOVALS) return;
+  removals.put({ ...V8_SPREAD_WORKAROUND, ...removal, index: tx.index });
+  if (removals.rows.size <= MAX_CATALOG_TOMBSTONES) return;
   const oldestFirst = [...removals.rows.entries()].sort(
     ([aKey, a], [bKey, b]) => a.index - b.index || (aKey < bKey ? -1 : 1),
   );
-  for (const [key] of oldestFirst.slice(0, removals.rows.size - REMOVALS_AFTER_EVICTION))
+  for (const [key] of oldestFirst.slice(0, removals.rows.size - CATALOG_TOMBSTONE_LOW_WATERMARK))
     removals.remove(key);
 }
 
 /** Deletes the removal record of a service or check that was explicitly registered again. */
-export function clearRemoval(
+export function clearCatalogTombstone(
   tx: WriteTx,
-  target: Pick<RemovalTombstone, "node" | "serviceId" | "checkId">,
+  target: Pick<DeregistrationTombstone, "node" | "serviceId" | "checkId">,
 ): void {
-  if (tx.tables.removals.rows.size > 0) tx.tables.removals.remove(removalKey(target));
+  if (tx.tables.removals.rows.size > 0) tx.tables.removals.remove(buildCatalogTombstoneKey(target));
 }
 
 /** Deletes removal records older than `before`. */
-export function applyReapRemovals(tx: WriteTx, { before }: { readonly before: number }): void {
+export function reapCatalogTombstones(tx: WriteTx, { before }: { readonly before: number }): void {
   for (const [key, { at }] of [...tx.tables.removals.rows.entries()])
     if (at < before) tx.tables.removals.remove(key);
 }
@@ -48,14 +53,14 @@ export function applyReapRemovals(tx: WriteTx, { before }: { readonly before: nu
  * Returns the Unix time in milliseconds of the oldest removal, or `undefined` if there is none.
  * Scans the whole table.
  */
-export function oldestRemoval(tables: Tables): number | undefined {
+export function getOldestTombstoneTime(tables: StateTables): number | undefined {
   let oldest: number | undefined;
   for (const [, { at }] of tables.removals.rows.entries()) oldest = Math.min(oldest ?? at, at);
   return oldest;
 }
 
 /** Marks all removal records as restored from a snapshot. */
-export function markRemovalsRestored(tables: Tables): void {
+export function markTombstonesRestored(tables: StateTables): void {
   for (const [, removal] of [...tables.removals.rows.entries()])
     tables.removals.put({ ...removal, restored: true });
 }

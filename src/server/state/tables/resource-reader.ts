@@ -1,14 +1,14 @@
 import type { TreeView } from "../../../lib/util/cow-tree.ts";
 import type { ResourceChange, ResourceRow } from "../../../model/index.ts";
-import { type Indexed, indexed } from "../indexed.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 
 /** Reads Kubernetes objects and their recent changes. */
 export class ResourceReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(source: ReadSource) {
+  constructor(source: TableReadContext) {
     this.#source = source;
   }
 
@@ -25,10 +25,13 @@ export class ResourceReader {
     kind: string,
     index: number,
     watch?: WatchSet,
-  ): Indexed<readonly ResourceChange[] | undefined> {
+  ): IndexedResult<readonly ResourceChange[] | undefined> {
     const { objects, indexes } = this.#source.tables;
-    const topic = TOPIC.resources(kind);
+    const topic = WATCH_TOPICS.resources(kind);
     watchTopics(this.#source, watch, topic);
-    return indexed(indexes.rows.get(topic) ?? 0, objects.resourceHistory.since(kind, index));
+    return createIndexedResult(
+      indexes.rows.get(topic) ?? 0,
+      objects.resourceHistory.since(kind, index),
+    );
   }
 }

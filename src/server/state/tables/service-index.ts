@@ -1,9 +1,9 @@
 import type { ServiceInstance } from "../../../model/index.ts";
-import { TOPIC } from "../read-source.ts";
+import { WATCH_TOPICS } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { getConnectServiceName, type ServiceNameFields } from "./definitions.ts";
-import { compoundKeyPrefix, foldName } from "./keys.ts";
-import type { TableName, Tables } from "./tables.ts";
+import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
+import type { StateTables, TableName } from "./tables.ts";
 
 /** Name of the index that records when any service last lost its final instance. */
 const EXTINCTION = "service_last_extinction";
@@ -11,21 +11,21 @@ const EXTINCTION = "service_last_extinction";
 const NAMES = "service_names";
 /** Name of the index that records the last change to any instance, its node or its checks. */
 const INSTANCES = "service_instances";
-const instancesName = (service: string): string => `instances.${foldName(service)}`;
-const indexName = (service: string): string => `service.${foldName(service)}`;
-const connectIndexName = (service: string): string => `connect.${foldName(service)}`;
+const instancesName = (service: string): string => `instances.${normalizeNameCase(service)}`;
+const indexName = (service: string): string => `service.${normalizeNameCase(service)}`;
+const connectIndexName = (service: string): string => `connect.${normalizeNameCase(service)}`;
 
 /** Advances the index of the service list, after a change to service names or tags. */
 export function bumpServiceListIndex(tx: WriteTx): void {
   tx.tables.indexes.rows.set(NAMES, tx.index);
-  tx.changedTopic(TOPIC.serviceNames);
+  tx.changedTopic(WATCH_TOPICS.serviceNames);
 }
 
 /**
  * Returns the index of the service list. Unlike in Consul, changes to other instance fields do not
  * advance it.
  */
-export function getServiceListIndex(tables: Tables): number {
+export function getServiceListIndex(tables: StateTables): number {
   return tables.indexes.rows.get(NAMES) ?? tables.indexOf("services");
 }
 
@@ -62,7 +62,9 @@ export function dropServiceIndexes(tx: WriteTx, instance: ServiceInstance): void
  * checks.
  */
 export function bumpNodeServiceIndexes(tx: WriteTx, node: string, part: Part = "instances"): void {
-  for (const instance of tx.tables.services.rows.valuesUnder(compoundKeyPrefix(foldName(node))))
+  for (const instance of tx.tables.services.rows.valuesUnder(
+    buildCompoundKeyPrefix(normalizeNameCase(node)),
+  ))
     bumpServiceIndex(tx, instance, part);
 }
 
@@ -72,7 +74,7 @@ export function bumpNodeServiceIndexes(tx: WriteTx, node: string, part: Part = "
  * removed. Changes to other services do not advance an existing service's index.
  */
 export function getServiceIndex(
-  tables: Tables,
+  tables: StateTables,
   service: string,
   found: boolean,
   wholeCatalog: readonly TableName[],
@@ -86,7 +88,7 @@ export function getServiceIndex(
  * do not advance this index.
  */
 export function getServiceInstancesIndex(
-  tables: Tables,
+  tables: StateTables,
   service: string,
   found: boolean,
   wholeCatalog: readonly TableName[],
@@ -99,7 +101,7 @@ export function getServiceInstancesIndex(
  * Returns the blocking query index for all service instances and their checks. Changes to nodes
  * that have no services do not advance this index.
  */
-export function getAllInstancesIndex(tables: Tables): number {
+export function getAllInstancesIndex(tables: StateTables): number {
   return tables.indexes.rows.get(INSTANCES) ?? tables.indexOf("nodes", "services", "checks");
 }
 
@@ -107,7 +109,7 @@ export function getAllInstancesIndex(tables: Tables): number {
  * Returns the blocking query index for a service's checks, which equals the service's index. Unlike
  * in Consul, unrelated checks do not advance it.
  */
-export function getServiceChecksIndex(tables: Tables, service: string): number {
+export function getServiceChecksIndex(tables: StateTables, service: string): number {
   return getServiceIndex(
     tables,
     service,
@@ -121,7 +123,7 @@ export function getServiceChecksIndex(tables: Tables, service: string): number {
  * under other names. If the service never had any, returns the index used for nonexistent services.
  */
 export function getConnectServiceIndex(
-  tables: Tables,
+  tables: StateTables,
   service: string,
   wholeCatalog: readonly TableName[],
 ): number {
@@ -133,11 +135,12 @@ export function getConnectServiceIndex(
 
 function recordServiceChange(tx: WriteTx, instance: ServiceNameFields, part: Part): void {
   tx.tables.indexes.rows.set(INSTANCES, tx.index);
-  tx.changedTopic(TOPIC.allInstances);
-  tx.changedTopic(TOPIC.service(foldName(instance.service)));
-  if (part === "instances") tx.changedTopic(TOPIC.instances(foldName(instance.service)));
+  tx.changedTopic(WATCH_TOPICS.allInstances);
+  tx.changedTopic(WATCH_TOPICS.service(normalizeNameCase(instance.service)));
+  if (part === "instances")
+    tx.changedTopic(WATCH_TOPICS.instances(normalizeNameCase(instance.service)));
   const connect = getConnectServiceName(instance);
   if (connect === undefined) return;
   tx.tables.indexes.rows.set(connectIndexName(connect), tx.index);
-  tx.changedTopic(TOPIC.connect(foldName(connect)));
+  tx.changedTopic(WATCH_TOPICS.connect(normalizeNameCase(connect)));
 }

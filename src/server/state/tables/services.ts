@@ -1,21 +1,25 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
+import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { getServiceMetaError, type ServiceInstance } from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
-import { TOPIC } from "../read-source.ts";
+import { WATCH_TOPICS } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { getConnectServiceName } from "./definitions.ts";
-import { compoundKey, compoundKeyPrefix, foldName } from "./keys.ts";
+import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { bumpNodeIndex } from "./node-index.ts";
-import { clearRemoval } from "./removals.ts";
+import { clearCatalogTombstone } from "./removals.ts";
 import { bumpServiceIndex, bumpServiceListIndex, dropServiceIndexes } from "./service-index.ts";
-import type { Tables } from "./tables.ts";
+import type { StateTables } from "./tables.ts";
 
 export type CatalogServiceInput = Omit<ServiceInstance, "createIndex" | "modifyIndex">;
 
-export function findService(tables: Tables, node: string, id: string): ServiceInstance | undefined {
-  return tables.services.rows.get(compoundKey(foldName(node), foldName(id)));
+export function findService(
+  tables: StateTables,
+  node: string,
+  id: string,
+): ServiceInstance | undefined {
+  return tables.services.rows.get(buildCompoundKey(normalizeNameCase(node), normalizeNameCase(id)));
 }
 
 /**
@@ -24,7 +28,7 @@ export function findService(tables: Tables, node: string, id: string): ServiceIn
  */
 export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
   const { tables } = tx;
-  if (tables.nodes.rows.get(foldName(input.node)) === undefined)
+  if (tables.nodes.rows.get(normalizeNameCase(input.node)) === undefined)
     throw new CommandRejectedError("Missing node registration");
   const old = findService(tables, input.node, input.id);
   const problem = getServiceMetaError(input.meta, input.kind);
@@ -34,9 +38,9 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
     );
   if (input.id === "")
     throw new CommandRejectedError("failed inserting service: object missing primary index");
-  clearRemoval(tx, { node: input.node, serviceId: input.id, checkId: "" });
+  clearCatalogTombstone(tx, { node: input.node, serviceId: input.id, checkId: "" });
   const instance: ServiceInstance = {
-    ...STABLE_SHAPE,
+    ...V8_SPREAD_WORKAROUND,
     ...input,
     createIndex: old?.createIndex ?? tx.index,
     modifyIndex: tx.index,
@@ -47,7 +51,8 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
   if (old !== undefined) {
     // Renaming an instance removes it from its old service. Consul 1.8.7 fails to advance that
     // service's index.
-    if (foldName(old.service) !== foldName(instance.service)) onInstanceRemoved(tx, old);
+    if (normalizeNameCase(old.service) !== normalizeNameCase(instance.service))
+      onInstanceRemoved(tx, old);
     else if (getConnectServiceName(old) !== getConnectServiceName(instance))
       bumpServiceIndex(tx, old);
   }
@@ -63,19 +68,21 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
   const instance = findService(tables, node, id);
   if (instance === undefined) return;
   for (const check of tables.checks.by.instance.valuesUnder(
-    compoundKeyPrefix(foldName(node), foldName(id)),
+    buildCompoundKeyPrefix(normalizeNameCase(node), normalizeNameCase(id)),
   ))
     deleteCheck(tx, node, check.checkId);
   tx.bump("checks");
-  tables.services.remove(compoundKey(foldName(node), foldName(id)));
+  tables.services.remove(buildCompoundKey(normalizeNameCase(node), normalizeNameCase(id)));
   recordChange(tx, instance);
   bumpServiceListIndex(tx);
   onInstanceRemoved(tx, instance);
 }
 
 function onInstanceRemoved(tx: WriteTx, instance: ServiceInstance): void {
-  const next = tx.tables.services.by.name.ceiling(compoundKeyPrefix(foldName(instance.service)));
-  if (next?.startsWith(compoundKeyPrefix(foldName(instance.service))) === true)
+  const next = tx.tables.services.by.name.ceiling(
+    buildCompoundKeyPrefix(normalizeNameCase(instance.service)),
+  );
+  if (next?.startsWith(buildCompoundKeyPrefix(normalizeNameCase(instance.service))) === true)
     bumpServiceIndex(tx, instance);
   else dropServiceIndexes(tx, instance);
 }
@@ -83,6 +90,6 @@ function onInstanceRemoved(tx: WriteTx, instance: ServiceInstance): void {
 function recordChange(tx: WriteTx, instance: ServiceInstance): void {
   tx.bump("services");
   bumpNodeIndex(tx, "node", instance.node);
-  tx.changedTopic(TOPIC.services);
-  tx.changedTopic(TOPIC.node(foldName(instance.node)));
+  tx.changedTopic(WATCH_TOPICS.services);
+  tx.changedTopic(WATCH_TOPICS.node(normalizeNameCase(instance.node)));
 }

@@ -20,6 +20,6 @@ export function validateUuidFormat(id: string): string | undefined {
 }
 
 /** Normalizes a session ID for case-insensitive lookup. */
-export function foldSessionId(id: string): string {
+export function normalizeSessionId(id: string): string {
   return id.toLowerCase();
 }

@@ -1,18 +1,18 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { record, text } from "../../../lib/util/schema.ts";
-import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
+import { record, stringSchema } from "../../../lib/util/schema.ts";
+import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { type Session, sessionInputSchema } from "../../../model/index.ts";
-import { defineCommand, withoutResult } from "../command.ts";
-import { type Indexed, indexed } from "../indexed.ts";
+import { defineCommand, wrapVoidCommand } from "../command.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { getSessionCheckIds } from "./definitions.ts";
-import { compoundKey, compoundKeyPrefix, foldName } from "./keys.ts";
-import { deleteKey, listKeysLockedBySession, releaseKey } from "./kv.ts";
+import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
+import { deleteKey, listKeysLockedBySession, releaseKeyLock } from "./kv.ts";
 import { deleteQuery } from "./queries.ts";
-import { foldSessionId, validateSessionId } from "./session-id.ts";
+import { normalizeSessionId, validateSessionId } from "./session-id.ts";
 
 /** Consul's cap on lock-delay, regardless of the session's setting. */
 const MAX_LOCK_DELAY_NS = 60_000_000_000;
@@ -35,8 +35,8 @@ export const SESSION_COMMANDS = {
     number: 4,
     since: 0,
     neverHalfDone: true,
-    body: record<{ readonly id: string }>({ id: text }),
-    apply: withoutResult((tx, { id }) => applySessionDestroy(tx, id)),
+    body: record<{ readonly id: string }>({ id: stringSchema }),
+    apply: wrapVoidCommand((tx, { id }) => applySessionDestroy(tx, id)),
   }),
 };
 
@@ -52,18 +52,20 @@ export function applySessionCreate(
   if (problem !== undefined) throw new CommandRejectedError(problem);
   const { tables } = tx;
   // IDs are random, so a duplicate is a retry of the same command after a lost response.
-  if (tables.sessions.rows.get(foldSessionId(input.id)) !== undefined) return input.id;
-  if (tables.nodes.rows.get(foldName(input.node)) === undefined)
+  if (tables.sessions.rows.get(normalizeSessionId(input.id)) !== undefined) return input.id;
+  if (tables.nodes.rows.get(normalizeNameCase(input.node)) === undefined)
     throw new CommandRejectedError("Missing node registration");
   for (const checkId of getSessionCheckIds(input)) {
-    const check = tables.checks.rows.get(compoundKey(foldName(input.node), foldName(checkId)));
+    const check = tables.checks.rows.get(
+      buildCompoundKey(normalizeNameCase(input.node), normalizeNameCase(checkId)),
+    );
     if (check === undefined)
       throw new CommandRejectedError(`Missing check '${checkId}' registration`);
     if (check.status === "critical")
       throw new CommandRejectedError(`Check '${checkId}' is in critical state`);
   }
   const session: Session = {
-    ...STABLE_SHAPE,
+    ...V8_SPREAD_WORKAROUND,
     ...input,
     createIndex: tx.index,
     modifyIndex: tx.index,
@@ -78,16 +80,16 @@ export function applySessionCreate(
 export function applySessionDestroy(tx: WriteTx, id: string): void {
   const problem = validateSessionId(id);
   if (problem !== undefined) throw new CommandRejectedError(problem);
-  endSession(tx, id);
+  invalidateSession(tx, id);
 }
 
 /**
  * Invalidates a session and releases or deletes the keys it holds. Lock delays are emitted as
  * events, because the state machine has no clock.
  */
-export function endSession(tx: WriteTx, id: string): void {
+export function invalidateSession(tx: WriteTx, id: string): void {
   const { tables } = tx;
-  const session = tables.sessions.remove(foldSessionId(id));
+  const session = tables.sessions.remove(normalizeSessionId(id));
   if (session === undefined) return;
   recordChange(tx, session);
   tx.emit({ kind: "session-ended", id: session.id });
@@ -95,10 +97,10 @@ export function endSession(tx: WriteTx, id: string): void {
   const delayNs = Math.min(session.lockDelayNs, MAX_LOCK_DELAY_NS);
   for (const key of listKeysLockedBySession(tx, session.id)) {
     if (session.behavior === "delete") deleteKey(tx, key);
-    else releaseKey(tx, key);
+    else releaseKeyLock(tx, key);
     if (delayNs > 0) tx.emit({ kind: "lock-freed", key, delayNs });
   }
-  for (const query of tables.queries.by.session.valuesUnder(compoundKeyPrefix(session.id))) {
+  for (const query of tables.queries.by.session.valuesUnder(buildCompoundKeyPrefix(session.id))) {
     // Before log version 2, a prepared query was deleted only if its session ID matched exactly,
     // including case. Keep that behavior for older logs.
     if (tx.recordedVersion >= 2 || query.session === session.id) deleteQuery(tx, query.id);
@@ -106,30 +108,32 @@ export function endSession(tx: WriteTx, id: string): void {
 }
 
 /** Invalidates all sessions that are bound to a check. */
-export function endSessionsOfCheck(tx: WriteTx, node: string, checkId: string): void {
+export function invalidateCheckSessions(tx: WriteTx, node: string, checkId: string): void {
   for (const { id } of tx.tables.sessions.by.check.valuesUnder(
-    compoundKeyPrefix(foldName(node), foldName(checkId)),
+    buildCompoundKeyPrefix(normalizeNameCase(node), normalizeNameCase(checkId)),
   ))
-    endSession(tx, id);
+    invalidateSession(tx, id);
 }
 
-export function endSessionsOfNode(tx: WriteTx, node: string): void {
-  for (const { id } of tx.tables.sessions.by.node.valuesUnder(compoundKeyPrefix(foldName(node))))
-    endSession(tx, id);
+export function invalidateNodeSessions(tx: WriteTx, node: string): void {
+  for (const { id } of tx.tables.sessions.by.node.valuesUnder(
+    buildCompoundKeyPrefix(normalizeNameCase(node)),
+  ))
+    invalidateSession(tx, id);
 }
 
 function recordChange(tx: WriteTx, session: Session): void {
   tx.bump("sessions");
-  tx.changedTopic(TOPIC.sessions);
-  tx.changedTopic(TOPIC.session(foldSessionId(session.id)));
-  tx.changedTopic(TOPIC.sessionsOfNode(foldName(session.node)));
+  tx.changedTopic(WATCH_TOPICS.sessions);
+  tx.changedTopic(WATCH_TOPICS.session(normalizeSessionId(session.id)));
+  tx.changedTopic(WATCH_TOPICS.sessionsOfNode(normalizeNameCase(session.node)));
 }
 
 /** Reads sessions. All reads use the table's index. */
 export class SessionReader {
-  readonly #source: ReadSource;
+  readonly #source: TableReadContext;
 
-  constructor(source: ReadSource) {
+  constructor(source: TableReadContext) {
     this.#source = source;
   }
 
@@ -137,26 +141,28 @@ export class SessionReader {
    * Returns a session. Throws `KvorumError` with code `internal` and Consul's message if the ID is
    * not a UUID.
    */
-  get(id: string, watch?: WatchSet): Indexed<Session | undefined> {
+  get(id: string, watch?: WatchSet): IndexedResult<Session | undefined> {
     const problem = validateSessionId(id);
     if (problem !== undefined) throw new KvorumError("internal", problem);
-    watchTopics(this.#source, watch, TOPIC.session(foldSessionId(id)));
-    return this.#indexed(this.#source.tables.sessions.rows.get(foldSessionId(id)));
+    watchTopics(this.#source, watch, WATCH_TOPICS.session(normalizeSessionId(id)));
+    return this.#indexed(this.#source.tables.sessions.rows.get(normalizeSessionId(id)));
   }
 
-  list(watch?: WatchSet): Indexed<readonly Session[]> {
-    watchTopics(this.#source, watch, TOPIC.sessions);
+  list(watch?: WatchSet): IndexedResult<readonly Session[]> {
+    watchTopics(this.#source, watch, WATCH_TOPICS.sessions);
     return this.#indexed(this.#source.tables.sessions.rows.valuesUnder(""));
   }
 
-  node(node: string, watch?: WatchSet): Indexed<readonly Session[]> {
-    watchTopics(this.#source, watch, TOPIC.sessionsOfNode(foldName(node)));
+  node(node: string, watch?: WatchSet): IndexedResult<readonly Session[]> {
+    watchTopics(this.#source, watch, WATCH_TOPICS.sessionsOfNode(normalizeNameCase(node)));
     return this.#indexed(
-      this.#source.tables.sessions.by.node.valuesUnder(compoundKeyPrefix(foldName(node))),
+      this.#source.tables.sessions.by.node.valuesUnder(
+        buildCompoundKeyPrefix(normalizeNameCase(node)),
+      ),
     );
   }
 
-  #indexed<T>(value: T): Indexed<T> {
-    return indexed(this.#source.tables.indexOf("sessions"), value);
+  #indexed<T>(value: T): IndexedResult<T> {
+    return createIndexedResult(this.#source.tables.indexOf("sessions"), value);
   }
 }

@@ -1,13 +1,13 @@
 import type { FrozenTree } from "../../../lib/util/cow-tree.ts";
 import {
   type AssignedNode,
-  type Assignments,
   type ClusterRow,
   type ConfigRow,
   diffAssignments,
   type EndpointRow,
   getTaskDependencyIds,
   type NetworkRow,
+  type NodeAssignments,
   type NodeNetworks,
   type NodeRow,
   type ResourceRow,
@@ -19,18 +19,18 @@ import {
   type TaskRow,
   type VolumeRow,
 } from "../../../model/index.ts";
-import { type Indexed, indexed } from "../indexed.ts";
-import { isAssigned, isOnNetworks } from "../objects/swarm.ts";
-import { buildNameIndexKey, listGroupRows } from "../objects/trees.ts";
-import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { isTaskAssigned, isTaskNetworkReachable } from "../objects/swarm.ts";
+import { buildNameIndexKey, listRowsByIndexGroup } from "../objects/trees.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
-import type { Tables } from "./tables.ts";
+import type { StateTables } from "./tables.ts";
 
 /**
  * An immutable point-in-time view of all orchestrator objects, used by planners and the API. Two
  * views can be diffed table by table.
  */
-export interface SwarmView {
+export interface SwarmStateView {
   /** Index of the last applied command of any type. */
   readonly index: number;
   /** The cluster object, or `undefined` if no swarm has been initialized. */
@@ -60,7 +60,7 @@ const NOTHING = { tasks: [], secrets: [], configs: [], networks: [] } as const;
 
 /** Reads the orchestrator's objects. */
 export class SwarmReader {
-  readonly #source: ReadSource & { readonly lastIndex: number };
+  readonly #source: TableReadContext & { readonly lastIndex: number };
 
   /**
    * Caches the members of each network, together with the state index at which the member list was
@@ -69,18 +69,18 @@ export class SwarmReader {
   readonly #memberCache = new Map<
     string,
     {
-      readonly tables: Tables;
+      readonly tables: StateTables;
       readonly index: number;
       readonly members: NodeNetworks["networks"][number]["members"];
     }
   >();
 
-  constructor(source: ReadSource & { readonly lastIndex: number }) {
+  constructor(source: TableReadContext & { readonly lastIndex: number }) {
     this.#source = source;
   }
 
   /** Returns a view of the current state. */
-  view(): SwarmView {
+  view(): SwarmStateView {
     const { tables, lastIndex } = this.#source;
     const { rows, names, groups } = tables.objects;
     const tasks = rows.tasks.freeze();
@@ -99,8 +99,8 @@ export class SwarmReader {
       endpoints: rows.endpoints.freeze(),
       routes: rows.routes.freeze(),
       resources: rows.resources.freeze(),
-      tasksOfService: (serviceId) => listGroupRows(byGroup, "tasks", "service", serviceId),
-      tasksOfNode: (nodeId) => listGroupRows(byGroup, "tasks", "node", nodeId),
+      tasksOfService: (serviceId) => listRowsByIndexGroup(byGroup, "tasks", "service", serviceId),
+      tasksOfNode: (nodeId) => listRowsByIndexGroup(byGroup, "tasks", "node", nodeId),
       idOf: (table, name) => byName.get(buildNameIndexKey(table, name.toLowerCase())),
     };
   }
@@ -110,11 +110,11 @@ export class SwarmReader {
    * by comparing views.
    */
   watch(watch: WatchSet, ...tables: readonly SwarmTable[]): void {
-    watchTopics(this.#source, watch, ...tables.map(TOPIC.objects));
+    watchTopics(this.#source, watch, ...tables.map(WATCH_TOPICS.objects));
   }
 
-  cluster(watch?: WatchSet): Indexed<ClusterRow | undefined> {
-    return this.#indexed(TOPIC.objects("clusters"), watch, getCluster(this.#source.tables));
+  cluster(watch?: WatchSet): IndexedResult<ClusterRow | undefined> {
+    return this.#indexed(WATCH_TOPICS.objects("clusters"), watch, getCluster(this.#source.tables));
   }
 
   /** Returns all rows of a table, ordered by ID, or just the index if `indexOnly` is set. */
@@ -122,9 +122,9 @@ export class SwarmReader {
     table: T,
     watch?: WatchSet,
     indexOnly = false,
-  ): Indexed<readonly SwarmRows[T][]> {
+  ): IndexedResult<readonly SwarmRows[T][]> {
     return this.#indexed(
-      TOPIC.objects(table),
+      WATCH_TOPICS.objects(table),
       watch,
       indexOnly
         ? []
@@ -143,15 +143,16 @@ export class SwarmReader {
     watch?: WatchSet,
     since = 0,
     held?: readonly string[],
-  ): Indexed<Assignments> {
+  ): IndexedResult<NodeAssignments> {
     const { objects, indexes } = this.#source.tables;
     const row = objects.rows.nodes.get(nodeId);
     const node = row === undefined ? undefined : assignedNode(row);
-    const topic = TOPIC.assignments(nodeId);
+    const topic = WATCH_TOPICS.assignments(nodeId);
     const index = indexes.rows.get(topic) ?? 0;
     watchTopics(this.#source, watch, topic);
-    if (since > 0 && index === since) return indexed(index, { node, ...NOTHING, unchanged: "all" });
-    const bound = listGroupRows(
+    if (since > 0 && index === since)
+      return createIndexedResult(index, { node, ...NOTHING, unchanged: "all" });
+    const bound = listRowsByIndexGroup(
       { rows: objects.rows.volumes, groups: objects.groups },
       "volumes",
       "node",
@@ -160,9 +161,14 @@ export class SwarmReader {
     const volumes = bound.length === 0 ? {} : { volumes: bound };
     const changed = held === undefined ? undefined : objects.history.changedSince(nodeId, since);
     if (changed === undefined) {
-      const tasks = listGroupRows(taskTables(objects), "tasks", "node", nodeId).filter(isAssigned);
+      const tasks = listRowsByIndexGroup(taskTables(objects), "tasks", "node", nodeId).filter(
+        isTaskAssigned,
+      );
       const assignments = { node, tasks, ...rowsUsedBy(objects, tasks), ...volumes };
-      return indexed(index, since > 0 ? diffAssignments(assignments, since) : assignments);
+      return createIndexedResult(
+        index,
+        since > 0 ? diffAssignments(assignments, since) : assignments,
+      );
     }
     const delta = {
       since,
@@ -172,10 +178,10 @@ export class SwarmReader {
     };
     for (const id of changed) {
       const task = objects.rows.tasks.get(id);
-      if (task?.nodeId === nodeId && isAssigned(task)) delta.tasks.push(task);
+      if (task?.nodeId === nodeId && isTaskAssigned(task)) delta.tasks.push(task);
       else delta.removed.push(id);
     }
-    return indexed(index, {
+    return createIndexedResult(index, {
       node,
       tasks: NOTHING.tasks,
       ...rowsUsedBy(objects, delta.tasks, held),
@@ -185,10 +191,12 @@ export class SwarmReader {
   }
 
   /** Returns the networks that a node uses and the addresses reachable on them. */
-  nodeNetworks(nodeId: string, watch?: WatchSet): Indexed<NodeNetworks> {
+  nodeNetworks(nodeId: string, watch?: WatchSet): IndexedResult<NodeNetworks> {
     const { objects, indexes } = this.#source.tables;
     const { rows } = objects;
-    const own = listGroupRows(taskTables(objects), "tasks", "node", nodeId).filter(isOnNetworks);
+    const own = listRowsByIndexGroup(taskTables(objects), "tasks", "node", nodeId).filter(
+      isTaskNetworkReachable,
+    );
     const all = rows.networks.valuesUnder("");
     const attached = all.filter(({ containers = [] }) =>
       containers.some((container) => container.nodeId === nodeId),
@@ -200,11 +208,11 @@ export class SwarmReader {
       ]),
     ];
     const topics = [
-      TOPIC.assignments(nodeId),
-      TOPIC.objects("clusters"),
-      TOPIC.nodePlaces,
-      TOPIC.attachable,
-      ...ids.map(TOPIC.network),
+      WATCH_TOPICS.assignments(nodeId),
+      WATCH_TOPICS.objects("clusters"),
+      WATCH_TOPICS.nodePlaces,
+      WATCH_TOPICS.attachable,
+      ...ids.map(WATCH_TOPICS.network),
     ];
     watchTopics(this.#source, watch, ...topics);
     const networks = ids.flatMap((id) => {
@@ -212,7 +220,7 @@ export class SwarmReader {
       return network === undefined ? [] : [{ network, members: this.#getNetworkMembers(network) }];
     });
     const nodes = new Set(networks.flatMap(({ members }) => Object.keys(members)));
-    return indexed(Math.max(...topics.map((topic) => indexes.rows.get(topic) ?? 0)), {
+    return createIndexedResult(Math.max(...topics.map((topic) => indexes.rows.get(topic) ?? 0)), {
       dataPathPort: getCluster(this.#source.tables)?.dataPathPort ?? 0,
       nodes: Object.fromEntries(
         [...nodes].map((id) => {
@@ -231,11 +239,11 @@ export class SwarmReader {
    */
   #getNetworkMembers(network: NetworkRow): NodeNetworks["networks"][number]["members"] {
     const { tables } = this.#source;
-    const index = tables.indexes.rows.get(TOPIC.network(network.id)) ?? 0;
+    const index = tables.indexes.rows.get(WATCH_TOPICS.network(network.id)) ?? 0;
     const cached = this.#memberCache.get(network.id);
     if (cached?.tables === tables && cached.index === index) return cached.members;
     const members = addressesByNode(
-      listGroupRows(taskTables(tables.objects), "tasks", "network", network.id),
+      listRowsByIndexGroup(taskTables(tables.objects), "tasks", "network", network.id),
       network,
     );
     // Clear the cache when it has more entries than there are networks. This drops the entries of
@@ -246,9 +254,9 @@ export class SwarmReader {
     return members;
   }
 
-  #indexed<T>(topic: string, watch: WatchSet | undefined, value: T): Indexed<T> {
+  #indexed<T>(topic: string, watch: WatchSet | undefined, value: T): IndexedResult<T> {
     watchTopics(this.#source, watch, topic);
-    return indexed(this.#source.tables.indexes.rows.get(topic) ?? 0, value);
+    return createIndexedResult(this.#source.tables.indexes.rows.get(topic) ?? 0, value);
   }
 }
 
@@ -265,7 +273,7 @@ function addressesByNode(
   for (const { nodeId, address } of containers)
     getOrCreateList(nodeId).push(address.slice(0, address.indexOf("/")));
   for (const task of tasks) {
-    if (!isOnNetworks(task)) continue;
+    if (!isTaskNetworkReachable(task)) continue;
     const found = getOrCreateList(task.nodeId);
     for (const { networkId, addresses } of task.networks) {
       if (networkId === id && addresses.length > 0)
@@ -281,10 +289,10 @@ function addressesByNode(
  * or config triggers a full response.
  */
 function rowsUsedBy(
-  objects: Tables["objects"],
+  objects: StateTables["objects"],
   tasks: readonly TaskRow[],
   held: readonly string[] = [],
-): Pick<Assignments, "secrets" | "configs" | "networks"> {
+): Pick<NodeAssignments, "secrets" | "configs" | "networks"> {
   const { rows } = objects;
   const used = getTaskDependencyIds(tasks);
   const listData = (kind: "secret" | "config"): readonly SecretRow[] => {
@@ -308,7 +316,7 @@ function rowsUsedBy(
 function taskTables({
   rows,
   groups,
-}: Tables["objects"]): Parameters<typeof listGroupRows<"tasks">>[0] {
+}: StateTables["objects"]): Parameters<typeof listRowsByIndexGroup<"tasks">>[0] {
   return { rows: rows.tasks, groups };
 }
 
@@ -321,6 +329,6 @@ function assignedNode({ id, spec, observedRole }: NodeRow): AssignedNode {
   };
 }
 
-function getCluster(tables: Tables): ClusterRow | undefined {
+function getCluster(tables: StateTables): ClusterRow | undefined {
   return tables.objects.rows.clusters.valuesUnder("")[0];
 }

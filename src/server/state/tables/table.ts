@@ -1,7 +1,13 @@
 import { CowTree, type TreeView } from "../../../lib/util/cow-tree.ts";
 import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
-import { integer, list, plain, type Schema, text } from "../../../lib/util/schema.ts";
-import type { ChunkWriter } from "../snapshot-writer.ts";
+import {
+  integerSchema,
+  list,
+  type Schema,
+  stringSchema,
+  unknownSchema,
+} from "../../../lib/util/schema.ts";
+import type { SnapshotChunkWriter } from "../snapshot-writer.ts";
 
 /** The interface through which snapshots and restores access a table. */
 export interface SnapshotTable {
@@ -12,7 +18,7 @@ export interface SnapshotTable {
   readonly record: number;
   readonly trees: readonly CowTree<unknown>[];
   /** Freezes the current rows and returns a generator function that writes one row per step. */
-  freeze(): (to: ChunkWriter) => Iterable<unknown>;
+  freeze(): (to: SnapshotChunkWriter) => Iterable<unknown>;
   /**
    * Loads a row from a snapshot record. Throws `KvorumError` with code `corrupt`, naming the table,
    * if it is invalid.
@@ -21,7 +27,7 @@ export interface SnapshotTable {
 }
 
 export interface RowCodec<Row> {
-  readonly write: (to: ChunkWriter, row: Row) => void;
+  readonly write: (to: SnapshotChunkWriter, row: Row) => void;
   /** Throws `KvorumError` with code `corrupt`. */
   readonly read: (body: Uint8Array) => Row;
 }
@@ -90,7 +96,7 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
     return before;
   }
 
-  freeze(): (to: ChunkWriter) => Iterable<unknown> {
+  freeze(): (to: SnapshotChunkWriter) => Iterable<unknown> {
     const { stored } = this.#definition;
     const rows = this.rows.freeze();
     return typeof stored === "function"
@@ -104,7 +110,7 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
   }
 }
 
-const cells: Schema<readonly unknown[]> = list(plain);
+const cells: Schema<readonly unknown[]> = list(unknownSchema);
 
 /** Maps names to the Raft index of their last change. */
 export class IndexTable implements SnapshotTable {
@@ -124,7 +130,7 @@ export class IndexTable implements SnapshotTable {
     return [this.rows] as unknown as readonly CowTree<unknown>[];
   }
 
-  freeze(): (to: ChunkWriter) => Iterable<unknown> {
+  freeze(): (to: SnapshotChunkWriter) => Iterable<unknown> {
     return createRowWriter(this.rows.freeze(), (to, name, index) =>
       to.add(this.record, [name, index]),
     );
@@ -132,7 +138,7 @@ export class IndexTable implements SnapshotTable {
 
   load(body: Uint8Array, name: string): void {
     const [key, index] = cells(decodeMsgpack(body), name);
-    this.rows.set(text(key, `${name}.key`), integer(index, `${name}.index`));
+    this.rows.set(stringSchema(key, `${name}.key`), integerSchema(index, `${name}.index`));
   }
 }
 
@@ -142,8 +148,8 @@ export class IndexTable implements SnapshotTable {
  */
 export function createRowWriter<V>(
   tree: TreeView<V>,
-  write: (to: ChunkWriter, key: string, row: V) => void,
-): (to: ChunkWriter) => Iterable<unknown> {
+  write: (to: SnapshotChunkWriter, key: string, row: V) => void,
+): (to: SnapshotChunkWriter) => Iterable<unknown> {
   return function* (to) {
     for (const [key, row] of tree.entries()) {
       write(to, key, row);

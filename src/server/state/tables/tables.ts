@@ -1,13 +1,13 @@
 import type { SavePoint } from "../../../lib/util/cow-tree.ts";
-import { ObjectTrees } from "../objects/trees.ts";
+import { ObjectTableStore } from "../objects/trees.ts";
 import {
   AUTOPILOT_TABLE,
+  CATALOG_TOMBSTONES_TABLE,
   CHECKS_TABLE,
   COORDINATES_TABLE,
   KV_TABLE,
   NODES_TABLE,
   QUERIES_TABLE,
-  REMOVALS_TABLE,
   SERVICES_TABLE,
   SESSIONS_TABLE,
 } from "./definitions.ts";
@@ -26,7 +26,7 @@ export type TableName =
   | "autopilot-config";
 
 /** All tables of the state, in snapshot order. */
-export class Tables {
+export class StateTables {
   /** Maps a table name, or a key such as `service.<name>`, to the index of its last change. */
   readonly indexes = new IndexTable(2);
   readonly nodes = new Table(NODES_TABLE);
@@ -38,9 +38,9 @@ export class Tables {
   readonly autopilot = new Table(AUTOPILOT_TABLE);
   /** Maps a deleted key or prefix to the index of the deletion. */
   readonly tombstones = new IndexTable(10, { weighed: true });
-  readonly removals = new Table(REMOVALS_TABLE);
+  readonly removals = new Table(CATALOG_TOMBSTONES_TABLE);
   /** The orchestrator and ACL tables (see `objects/`). */
-  readonly objects = new ObjectTrees();
+  readonly objects = new ObjectTableStore();
   readonly kv = new Table(KV_TABLE);
   readonly #trees = this.stored.flatMap(([, { trees }]) => trees);
 

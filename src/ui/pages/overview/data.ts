@@ -3,23 +3,23 @@ import type { ProblemCode } from "../../messages/problems.ts";
 import type { Resources } from "../../usage/data.ts";
 
 /** The response of `v1/internal/ui/overview`. Times are Unix milliseconds on the server's clock. */
-export interface Overview {
+export interface ClusterOverview {
   readonly Now: number;
-  readonly Quorum: Quorum;
+  readonly Quorum: QuorumStatus;
   readonly Orchestrated: boolean;
-  readonly Problems: readonly Problem[];
+  readonly Problems: readonly ClusterProblem[];
   readonly Rollouts: readonly Rollout[];
   readonly Nodes: readonly OverviewNode[];
   readonly Totals: Readonly<Record<"Problems" | "Rollouts" | "Nodes" | "RunningTasks", number>>;
 }
 
-export interface Quorum {
+export interface QuorumStatus {
   readonly Leader: string;
   readonly Voters: number;
   readonly FailureTolerance: number;
 }
 
-export interface Problem {
+export interface ClusterProblem {
   readonly Code: ProblemCode;
   readonly Severity: "critical" | "warning";
   readonly Service: string;
@@ -69,8 +69,8 @@ export interface TaskGroup extends Resources {
 const POLL_INTERVAL_MS = 1_000;
 
 /** Polls the overview of the cluster, or only the problems and rollouts of one service. */
-export function useOverview(service?: string): LiveQueryState<Overview> {
+export function useOverview(service?: string): LiveQueryState<ClusterOverview> {
   const query = service === undefined ? "" : `?service=${encodeURIComponent(service)}`;
   const path = `v1/internal/ui/overview${query}`;
-  return useLiveQuery([path], ([overview]) => overview as Overview, POLL_INTERVAL_MS);
+  return useLiveQuery([path], ([overview]) => overview as ClusterOverview, POLL_INTERVAL_MS);
 }

@@ -2,24 +2,29 @@ import type { ComponentChildren } from "preact";
 import { LoadingBoundary, PageTitle, Section, StatusBadge } from "../../components.tsx";
 import { buildHref } from "../../router.ts";
 import { formatNumber, getLanguage, t } from "../../text.ts";
-import { METRICS, type Metric, type NodeUsage, useSampledQuery } from "../../usage/data.ts";
-import { formatAmount, METRIC_NAMES } from "../../usage/format.ts";
-import { type Overview, type Quorum, useOverview } from "./data.ts";
-import { getClusterLoad, getUtilization, joinSamples, type MeasuredNode } from "./load.ts";
+import {
+  type NodeUsage,
+  USAGE_METRIC_NAMES,
+  type UsageMetricName,
+  useUsagePolling,
+} from "../../usage/data.ts";
+import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
+import { type ClusterOverview, type QuorumStatus, useOverview } from "./data.ts";
+import { getClusterLoad, getUtilization, joinNodesWithUsage, type NodeWithUsage } from "./load.ts";
 import { ProblemList } from "./problems.tsx";
 import { RolloutList } from "./rollouts.tsx";
-import { Topology } from "./topology.tsx";
+import { ClusterTopologyView } from "./topology.tsx";
 
 /** The landing page, which shows current problems, rollouts in progress and node utilization. */
 export function OverviewPage() {
   const live = useOverview();
-  const samples = useSampledQuery<readonly NodeUsage[]>("v1/usage/nodes").value ?? [];
+  const samples = useUsagePolling<readonly NodeUsage[]>("v1/usage/nodes").value ?? [];
   return (
     <>
       <PageTitle>{t("overview")}</PageTitle>
       <LoadingBoundary live={live}>
         {(overview) => {
-          const nodes = joinSamples(overview.Nodes, samples);
+          const nodes = joinNodesWithUsage(overview.Nodes, samples);
           return (
             <>
               <Summary overview={overview} nodes={nodes} />
@@ -37,7 +42,7 @@ export function OverviewPage() {
                   <RolloutList overview={overview} />
                 </Section>
               )}
-              <Topology nodes={nodes} leader={overview.Quorum.Leader} />
+              <ClusterTopologyView nodes={nodes} leader={overview.Quorum.Leader} />
             </>
           );
         }}
@@ -50,10 +55,10 @@ function Summary({
   overview: { Quorum, Totals, Orchestrated },
   nodes,
 }: {
-  readonly overview: Overview;
-  readonly nodes: readonly MeasuredNode[];
+  readonly overview: ClusterOverview;
+  readonly nodes: readonly NodeWithUsage[];
 }) {
-  const services = useSampledQuery<{ readonly Total: number }>(
+  const services = useUsagePolling<{ readonly Total: number }>(
     "v1/internal/ui/list/services?limit=0",
   ).value;
   const down = nodes.filter(({ Status }) => Status === "down").length;
@@ -74,14 +79,18 @@ function Summary({
       >
         {Orchestrated ? t("runningTasks", { n: Totals.RunningTasks }) : t("inCatalog")}
       </Tile>
-      {METRICS.map((metric) => (
+      {USAGE_METRIC_NAMES.map((metric) => (
         <LoadTile key={metric} nodes={nodes} metric={metric} />
       ))}
     </div>
   );
 }
 
-function QuorumTile({ quorum: { Leader, Voters, FailureTolerance } }: { readonly quorum: Quorum }) {
+function QuorumTile({
+  quorum: { Leader, Voters, FailureTolerance },
+}: {
+  readonly quorum: QuorumStatus;
+}) {
   const hasLeader = Leader !== "";
   const isAtRisk = FailureTolerance === 0 && Voters > 1;
   const value = hasLeader ? (
@@ -104,16 +113,16 @@ function LoadTile({
   nodes,
   metric,
 }: {
-  readonly nodes: readonly MeasuredNode[];
-  readonly metric: Metric;
+  readonly nodes: readonly NodeWithUsage[];
+  readonly metric: UsageMetricName;
 }) {
   const load = getClusterLoad(nodes, metric);
   const percent = getUtilization(load)?.toLocaleString(getLanguage(), { style: "percent" });
   return (
-    <Tile label={t(METRIC_NAMES[metric])} value={percent ?? "–"}>
+    <Tile label={t(METRIC_MESSAGE_KEYS[metric])} value={percent ?? "–"}>
       {percent === undefined
         ? t("noData")
-        : t("ofCapacity", { capacity: formatAmount(load.capacity, metric) })}
+        : t("ofCapacity", { capacity: formatResourceAmount(load.capacity, metric) })}
     </Tile>
   );
 }

@@ -5,12 +5,12 @@ import { buildHref, buildServiceHref } from "../../router.ts";
 import { formatElapsed, formatTime, t } from "../../text.ts";
 import { formatMemory } from "../../usage/format.ts";
 import { buildLogsHref } from "../service/logs.tsx";
-import type { Overview, Problem } from "./data.ts";
+import type { ClusterOverview, ClusterProblem } from "./data.ts";
 
 /** The number of problems that are shown until the user expands the list. */
 const COLLAPSED_LENGTH = 10;
 /** The problem codes for which the task has already run, so its logs may show the cause. */
-const CODES_WITH_LOGS: ReadonlySet<Problem["Code"]> = new Set([
+const CODES_WITH_LOGS: ReadonlySet<ClusterProblem["Code"]> = new Set([
   "out-of-memory",
   "crash-loop",
   "task-failed",
@@ -26,7 +26,7 @@ const CODES_WITH_LOGS: ReadonlySet<Problem["Code"]> = new Set([
 export function ProblemList({
   overview: { Problems, Totals, Now },
 }: {
-  readonly overview: Overview;
+  readonly overview: ClusterOverview;
 }) {
   const [isExpanded, setExpanded] = useState(false);
   const shown = isExpanded ? Problems : Problems.slice(0, COLLAPSED_LENGTH);
@@ -49,16 +49,16 @@ export function ProblemList({
   );
 }
 
-function getProblemKey({ Code, Service, Node, Check, Resource }: Problem): string {
+function getProblemKey({ Code, Service, Node, Check, Resource }: ClusterProblem): string {
   return [Code, Service || Node, Check, Resource].join("\n");
 }
 
 /** Translates a problem's code. A newer server may send a code that has no translation. */
-export function getProblemTitle(code: Problem["Code"]): string {
+export function getProblemTitle(code: ClusterProblem["Code"]): string {
   return Object.hasOwn(PROBLEM_MESSAGES, code) ? t(code) : code;
 }
 
-function ProblemItem({ problem, now }: { readonly problem: Problem; readonly now: number }) {
+function ProblemItem({ problem, now }: { readonly problem: ClusterProblem; readonly now: number }) {
   const { Code, Severity, Service, Message, At, TaskID = "", Container } = problem;
   return (
     <li class={Severity}>
@@ -81,14 +81,14 @@ function ProblemItem({ problem, now }: { readonly problem: Problem; readonly now
   );
 }
 
-function Subject({ problem: { Service, Node, Resource } }: { readonly problem: Problem }) {
+function Subject({ problem: { Service, Node, Resource } }: { readonly problem: ClusterProblem }) {
   if (Resource !== undefined) return <b>{Resource}</b>;
   if (Service !== "") return <a href={buildServiceHref(Service)}>{Service}</a>;
   if (Node !== "") return <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>;
   return <a href={buildHref("cluster")}>{t("cluster")}</a>;
 }
 
-function listDetails(problem: Problem): readonly string[] {
+function listDetails(problem: ClusterProblem): readonly string[] {
   const { Service, Node, Count, Check, Image, MemoryBytes, ExitCode, Ready, Desired } = problem;
   return [
     Check,

@@ -1,7 +1,7 @@
 import { StatusBadge } from "../../components.tsx";
 import { buildServiceHref } from "../../router.ts";
 import { formatElapsed, type MessageKey, t } from "../../text.ts";
-import type { Overview, Rollout } from "./data.ts";
+import type { ClusterOverview, Rollout } from "./data.ts";
 
 const STATE_NAMES = {
   updating: "rolloutUpdating",
@@ -13,7 +13,7 @@ const STATE_NAMES = {
 export function RolloutList({
   overview: { Rollouts, Totals, Now },
 }: {
-  readonly overview: Overview;
+  readonly overview: ClusterOverview;
 }) {
   return (
     <>

@@ -3,10 +3,10 @@ import { FilterInput, Section, StatusBadge, ToggleGroup } from "../../components
 import { buildHref, buildServiceHref, useQueryParam } from "../../router.ts";
 import { type HealthStatus, matchesFilter } from "../../rules.ts";
 import { formatNumber, type MessageKey, t } from "../../text.ts";
-import { getAmount, METRICS, type Metric } from "../../usage/data.ts";
-import { formatAmount, METRIC_NAMES } from "../../usage/format.ts";
+import { getResourceAmount, USAGE_METRIC_NAMES, type UsageMetricName } from "../../usage/data.ts";
+import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
 import type { OverviewNode, TaskGroup } from "./data.ts";
-import { getNodeLoad, getUtilization, type MeasuredNode } from "./load.ts";
+import { getNodeLoad, getUtilization, type NodeWithUsage } from "./load.ts";
 
 const PAGE_SIZE = 12;
 /**
@@ -29,11 +29,11 @@ const NODE_STATES = {
 type ColorOf = (service: string) => string;
 
 /** Draws each node with its capacity, usage, reservations and tasks, one page at a time. */
-export function Topology({
+export function ClusterTopologyView({
   nodes,
   leader,
 }: {
-  readonly nodes: readonly MeasuredNode[];
+  readonly nodes: readonly NodeWithUsage[];
   readonly leader: string;
 }) {
   const [filter] = useQueryParam("filter");
@@ -41,14 +41,14 @@ export function Topology({
   const found = nodes.filter(({ Name, Tasks }) =>
     matchesFilter(filter, [Name, ...Tasks.map(({ Service }) => Service)]),
   );
-  const metric = METRICS.find((each) => each === sort);
+  const metric = USAGE_METRIC_NAMES.find((each) => each === sort);
   const orders = [
     ["", t("name")] as const,
-    ...METRICS.map((m) => [m, t(METRIC_NAMES[m])] as const),
+    ...USAGE_METRIC_NAMES.map((m) => [m, t(METRIC_MESSAGE_KEYS[m])] as const),
   ];
   const controls = (
     <>
-      <FilterInput about={t("filterTopology")} />
+      <FilterInput placeholder={t("filterTopology")} />
       <ToggleGroup label={t("sortBy")} of={orders} at={metric ?? ""} onChange={setSort} />
     </>
   );
@@ -70,10 +70,10 @@ export function Topology({
  * are down come first.
  */
 function sortNodes(
-  nodes: readonly MeasuredNode[],
-  metric: Metric | undefined,
-): readonly MeasuredNode[] {
-  const getRank = (node: MeasuredNode): number =>
+  nodes: readonly NodeWithUsage[],
+  metric: UsageMetricName | undefined,
+): readonly NodeWithUsage[] {
+  const getRank = (node: NodeWithUsage): number =>
     metric === undefined
       ? Number(node.Status === "down")
       : (getUtilization(getNodeLoad(node, metric)) ?? -1);
@@ -92,7 +92,7 @@ function NodePages({
   leader,
   colorOf,
 }: {
-  readonly nodes: readonly MeasuredNode[];
+  readonly nodes: readonly NodeWithUsage[];
   readonly leader: string;
   readonly colorOf: ColorOf;
 }) {
@@ -128,7 +128,7 @@ function NodeCard({
   isLeader,
   colorOf,
 }: {
-  readonly node: MeasuredNode;
+  readonly node: NodeWithUsage;
   readonly isLeader: boolean;
   readonly colorOf: ColorOf;
 }) {
@@ -142,7 +142,7 @@ function NodeCard({
         {node.Server ? <small>{t(isLeader ? "leader" : "server")}</small> : null}
         <StatusBadge status={status} word={t(statusName)} />
       </h3>
-      {METRICS.map((metric) => (
+      {USAGE_METRIC_NAMES.map((metric) => (
         <Meter key={metric} node={node} metric={metric} groups={groups} colorOf={colorOf} />
       ))}
       {node.ID === "" ? null : (
@@ -167,8 +167,8 @@ function Meter({
   groups,
   colorOf,
 }: {
-  readonly node: MeasuredNode;
-  readonly metric: Metric;
+  readonly node: NodeWithUsage;
+  readonly metric: UsageMetricName;
   readonly groups: readonly TaskGroup[];
   readonly colorOf: ColorOf;
 }) {
@@ -181,7 +181,8 @@ function Meter({
   return (
     <dl class="meter">
       <dt>
-        <b>{t(METRIC_NAMES[metric])}</b> {capacity === 0 ? "" : formatAmount(capacity, metric)}
+        <b>{t(METRIC_MESSAGE_KEYS[metric])}</b>{" "}
+        {capacity === 0 ? "" : formatResourceAmount(capacity, metric)}
       </dt>
       <dd>
         <span>{t("used")}</span>
@@ -190,7 +191,7 @@ function Meter({
             <span class={isHigh ? "high" : "used"} style={toWidth(used, capacity)} />
           )}
         </span>
-        <span>{used === undefined ? t("noData") : formatAmount(used, metric)}</span>
+        <span>{used === undefined ? t("noData") : formatResourceAmount(used, metric)}</span>
       </dd>
       {node.ID === "" ? null : (
         <dd>
@@ -198,18 +199,18 @@ function Meter({
           <span class="bar">
             <span class="slices" style={toWidth(reserved, capacity)}>
               {groups
-                .filter((group) => getAmount(group, metric) > 0)
+                .filter((group) => getResourceAmount(group, metric) > 0)
                 .map((group) => (
                   <span
                     key={group.Service}
                     class={colorOf(group.Service)}
-                    style={toWidth(getAmount(group, metric), reserved)}
-                    title={`${group.Service}: ${formatAmount(getAmount(group, metric), metric)}`}
+                    style={toWidth(getResourceAmount(group, metric), reserved)}
+                    title={`${group.Service}: ${formatResourceAmount(getResourceAmount(group, metric), metric)}`}
                   />
                 ))}
             </span>
           </span>
-          <span>{formatAmount(reserved, metric)}</span>
+          <span>{formatResourceAmount(reserved, metric)}</span>
         </dd>
       )}
     </dl>

@@ -3,7 +3,7 @@ import { fetchJson, sendJson, useMutation } from "../../api.ts";
 import { ErrorMessage } from "../../components.tsx";
 import { buildHref, navigate } from "../../router.ts";
 import { t } from "../../text.ts";
-import type { Owner, ServiceDetails, ServiceExplanation } from "./data.ts";
+import type { ServiceDetails, ServiceExplanation, ServiceOwner } from "./data.ts";
 
 /** The parts of Docker's service spec that the page edits. The other fields are sent unchanged. */
 interface Spec {
@@ -25,9 +25,9 @@ interface Draft {
  * Reports whether a service is managed through the Kubernetes API, and therefore cannot be changed
  * through Docker's API.
  */
-export const isReadOnly = ({ FrontEnd }: Owner): boolean => FrontEnd === "kubernetes";
+export const isServiceReadOnly = ({ FrontEnd }: ServiceOwner): boolean => FrontEnd === "kubernetes";
 
-export function describeOwner({ FrontEnd, Kind, Name, Namespace }: Owner): string {
+export function describeOwner({ FrontEnd, Kind, Name, Namespace }: ServiceOwner): string {
   if (FrontEnd === "kubernetes") return `Kubernetes ${Kind} ${Namespace}/${Name}`;
   if (FrontEnd === "compose") return t("composeOwner", { name: Name });
   return Name === "" ? "Docker API" : t("stackOwner", { name: Name });
@@ -73,7 +73,7 @@ export function ServiceActions({
   const [run, error] = useMutation();
   const [draft, setDraft] = useState<Draft>({});
   const { ID, Name, Owner: owner } = details;
-  if (isReadOnly(owner))
+  if (isServiceReadOnly(owner))
     return <p class="actions">{t("useKubectl", { owner: describeOwner(owner) })}</p>;
 
   const save = async (): Promise<undefined> => {

@@ -6,14 +6,14 @@ export interface ServiceExplanation {
   readonly id: string;
   readonly name: string;
   readonly summary: string;
-  readonly tasks: readonly ExplainedTask[];
+  readonly tasks: readonly TaskPlacementExplanation[];
   /** Number of tasks omitted from the response. */
   readonly omitted: number;
   readonly awaitsPromotion?: boolean;
-  readonly autoscaling?: Autoscaling;
+  readonly autoscaling?: AutoscalingStatus;
 }
 
-export interface ExplainedTask {
+export interface TaskPlacementExplanation {
   readonly id: string;
   readonly name: string;
   readonly node: string;
@@ -24,7 +24,7 @@ export interface ExplainedTask {
   readonly remedies?: readonly string[];
 }
 
-export interface Autoscaling {
+export interface AutoscalingStatus {
   readonly min: number;
   readonly max: number;
   readonly summary: string;
@@ -35,7 +35,7 @@ export interface ServiceDetails {
   readonly ID: string;
   readonly Name: string;
   readonly Mode: "replicated" | "global" | "replicated-job" | "global-job";
-  readonly Owner: Owner;
+  readonly Owner: ServiceOwner;
   readonly Image: string;
   readonly Command: readonly string[];
   readonly RunningTasks: number;
@@ -49,7 +49,7 @@ export interface ServiceDetails {
   readonly Versions: readonly ServiceVersion[];
 }
 
-export interface Owner {
+export interface ServiceOwner {
   readonly FrontEnd: "docker" | "compose" | "kubernetes";
   readonly Kind: string;
   readonly Name: string;

@@ -2,9 +2,9 @@ import { useMutation } from "../../api.ts";
 import { ErrorMessage, PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
 import type { HealthStatus } from "../../rules.ts";
 import { formatTime, type MessageKey, t } from "../../text.ts";
-import { getAmount, METRICS, type Resources } from "../../usage/data.ts";
-import { formatAmount } from "../../usage/format.ts";
-import { describeOwner, isReadOnly, rollBackService } from "./actions.tsx";
+import { getResourceAmount, type Resources, USAGE_METRIC_NAMES } from "../../usage/data.ts";
+import { formatResourceAmount } from "../../usage/format.ts";
+import { describeOwner, isServiceReadOnly, rollBackService } from "./actions.tsx";
 import type { ServiceDetails, ServiceRoute, ServiceVolume } from "./data.ts";
 
 const MODE_NAMES = {
@@ -70,8 +70,8 @@ function getReplicaStatus(running: number, desired: number): HealthStatus {
 }
 
 function formatResources(resources: Resources): string {
-  return METRICS.filter((metric) => getAmount(resources, metric) > 0)
-    .map((metric) => formatAmount(getAmount(resources, metric), metric))
+  return USAGE_METRIC_NAMES.filter((metric) => getResourceAmount(resources, metric) > 0)
+    .map((metric) => formatResourceAmount(getResourceAmount(resources, metric), metric))
     .join(", ");
 }
 
@@ -133,7 +133,7 @@ export function VersionTable({ details }: { readonly details: ServiceDetails }) 
             <td>{Changes.join(", ") || "–"}</td>
             <td>{ReplacedAt === null ? <b>{t("currentVersion")}</b> : formatTime(ReplacedAt)}</td>
             <td>
-              {ReplacedAt === null || isReadOnly(details.Owner) ? null : (
+              {ReplacedAt === null || isServiceReadOnly(details.Owner) ? null : (
                 <button type="button" onClick={() => run(() => rollBackService(details, number))}>
                   {t("rollBackTo", { version: number })}
                 </button>

@@ -46,7 +46,7 @@ export function InstanceList({
     <Section
       title={t("instanceHealth")}
       count={total}
-      controls={hasFilter && <FilterInput about={t("filterInstances")} />}
+      controls={hasFilter && <FilterInput placeholder={t("filterInstances")} />}
     >
       <LoadingBoundary live={live}>
         {({ Total, Found, Rows }) => (

@@ -1,10 +1,10 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ResponseError, sendRequest } from "../../api.ts";
 import { Breadcrumbs, PageTitle, Section } from "../../components.tsx";
-import { pause, waitUntilVisible } from "../../live.ts";
+import { sleepUnlessAborted, waitUntilVisible } from "../../live.ts";
 import { buildHref, buildServiceHref, useQueryParam } from "../../router.ts";
 import { formatTime, t } from "../../text.ts";
-import { type ExplainedTask, type ServiceExplanation, useWorkload } from "./data.ts";
+import { type ServiceExplanation, type TaskPlacementExplanation, useWorkload } from "./data.ts";
 import { type LogLine, parseLogLines } from "./log-lines.ts";
 
 const MAX_LINES = 200;
@@ -88,7 +88,7 @@ interface LogViewProps {
   /** The number of lines to request from each task. */
   readonly tail: number;
   /** If set, each line starts with the name of its task. */
-  readonly tasks?: readonly ExplainedTask[];
+  readonly tasks?: readonly TaskPlacementExplanation[];
 }
 
 function LogView({ source, container = "", isPreviousRun, tail, tasks = [] }: LogViewProps) {
@@ -154,6 +154,6 @@ async function pollLogs(
           { time: "", taskId: "", text: error.status === 404 ? t("logsRemoved") : error.message },
         ]);
     }
-    await pause(PAUSE_MS, signal);
+    await sleepUnlessAborted(PAUSE_MS, signal);
   }
 }

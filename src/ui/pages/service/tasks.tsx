@@ -2,9 +2,9 @@ import { Section, StatusBadge, Table } from "../../components.tsx";
 import { buildHref } from "../../router.ts";
 import { type HealthStatus, sortUnhealthyFirst } from "../../rules.ts";
 import { t } from "../../text.ts";
-import { METRICS, type TaskUsage, useSampledQuery } from "../../usage/data.ts";
-import { formatAmount, METRIC_NAMES } from "../../usage/format.ts";
-import type { ExplainedTask, ServiceExplanation } from "./data.ts";
+import { type TaskUsage, USAGE_METRIC_NAMES, useUsagePolling } from "../../usage/data.ts";
+import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
+import type { ServiceExplanation, TaskPlacementExplanation } from "./data.ts";
 import { buildLogsHref } from "./logs.tsx";
 
 /** Maximum number of rows in each table. The remaining tasks are listed on the tasks page. */
@@ -17,10 +17,10 @@ const MAX_MEASURED_TASKS = 500;
 const ENDED = new Set(["complete", "failed", "rejected", "orphaned", "shutdown", "remove"]);
 const FAILED = new Set(["failed", "rejected", "orphaned"]);
 
-const isCurrent = ({ state, desiredState }: ExplainedTask): boolean =>
+const isCurrent = ({ state, desiredState }: TaskPlacementExplanation): boolean =>
   !ENDED.has(state) && desiredState !== "shutdown" && desiredState !== "remove";
 
-function getTaskStatus({ state }: ExplainedTask): HealthStatus {
+function getTaskStatus({ state }: TaskPlacementExplanation): HealthStatus {
   if (state === "running" || state === "complete") return "passing";
   if (FAILED.has(state)) return "critical";
   return state === "shutdown" ? "none" : "warning";
@@ -67,7 +67,7 @@ export function TaskTables({
 interface TaskTableProps {
   readonly label: string;
   readonly service: string;
-  readonly tasks: readonly ExplainedTask[];
+  readonly tasks: readonly TaskPlacementExplanation[];
   /** If absent, the table has no usage columns. */
   readonly samples?: readonly TaskUsage[];
 }
@@ -76,7 +76,7 @@ function MeasuredTaskTable({
   serviceId,
   ...table
 }: TaskTableProps & { readonly serviceId: string }) {
-  const { value = [] } = useSampledQuery<readonly TaskUsage[]>(
+  const { value = [] } = useUsagePolling<readonly TaskUsage[]>(
     `v1/usage/tasks?service=${serviceId}`,
   );
   return <TaskTable {...table} samples={value} />;
@@ -84,8 +84,8 @@ function MeasuredTaskTable({
 
 function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
   if (tasks.length === 0) return null;
-  const metrics = samples === undefined ? [] : METRICS;
-  const usageHeads = metrics.map((metric) => t(METRIC_NAMES[metric]));
+  const metrics = samples === undefined ? [] : USAGE_METRIC_NAMES;
+  const usageHeads = metrics.map((metric) => t(METRIC_MESSAGE_KEYS[metric]));
   return (
     <Table label={label} heads={[t("name"), t("state"), t("node"), ...usageHeads, t("reason"), ""]}>
       {tasks.slice(0, MAX_SHOWN).map((task) => {
@@ -101,7 +101,7 @@ function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
               const value = usage?.[metric];
               return (
                 <td key={metric}>
-                  {typeof value === "number" ? formatAmount(value, metric) : "–"}
+                  {typeof value === "number" ? formatResourceAmount(value, metric) : "–"}
                 </td>
               );
             })}
@@ -119,7 +119,11 @@ function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
 }
 
 /** Shows a task's explanation, and its error unless the explanation already includes it. */
-function TaskReason({ task: { text, error, remedies = [] } }: { readonly task: ExplainedTask }) {
+function TaskReason({
+  task: { text, error, remedies = [] },
+}: {
+  readonly task: TaskPlacementExplanation;
+}) {
   const lines = [text, ...remedies, ...(text.includes(error) ? [] : [error])];
   return (
     <>

@@ -4,11 +4,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { inspect } from "node:util";
-import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { MEMBERSHIP_ROUTES } from "../../../../src/api/docker/cluster.ts";
 import { READ_ROUTES, WRITE_ROUTES } from "../../../../src/api/docker/swarm/routes.ts";
 import { SYSTEM_ROUTES } from "../../../../src/api/docker/system-routes.ts";
-import { Rpc } from "../../../../src/cluster/rpc/index.ts";
+import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -34,13 +34,13 @@ import { buildRpcSample, OPEN_METHODS } from "./rpc-samples.ts";
 describe("a server under default deny", { timeout: 120_000 }, () => {
   const scope = new Scope();
   let guarded: GuardedServer;
-  let rpc: Rpc;
+  let rpc: RpcTransport;
 
   before(async () => {
     guarded = scope.use(await startGuardedServer());
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     rpc = scope.use(
-      await Rpc.start({
+      await RpcTransport.start({
         platform,
         id: testNodeId(9),
         name: "stranger",
@@ -91,7 +91,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
   ] as const)
     it(`denies or filters every HTTP route for ${who}`, async () => {
       const unguarded: string[] = [];
-      for (const route of ROUTES) {
+      for (const route of HTTP_API_ROUTES) {
         const name = `${route.method} ${route.path}`;
         const { target, ...body } = buildSampleRequest(route, guarded);
         const response = await send(route.method === "*" ? "PATCH" : route.method, target, {
@@ -119,7 +119,8 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
         // request.
         const dataLength = response.replace(", filteredByAcls: true", "").length;
         const isFiltered =
-          RPC_METHODS[method].looks && shown(await call(method, {}, MASTER)).length > dataLength;
+          RPC_METHODS[method].isReadOnly &&
+          shown(await call(method, {}, MASTER)).length > dataLength;
         const isGuarded =
           isFiltered || response.includes("Permission denied") || OPEN_METHODS.has(method);
         if (response.includes(MARK) || !isGuarded)
@@ -186,12 +187,12 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
 
   it("writes a denied Engine API read to the audit log", async () => {
     await send("GET", "/services/audited", { port: ENGINE_PORT });
-    const { folder } = guarded.server;
+    const { directory } = guarded.server;
     await until("the audit log has the entry", () =>
-      readdirSync(folder).some(
+      readdirSync(directory).some(
         (name) =>
           name.startsWith("audit") &&
-          readFileSync(join(folder, name), "utf8").includes("/services/audited"),
+          readFileSync(join(directory, name), "utf8").includes("/services/audited"),
       ),
     );
   });
@@ -234,7 +235,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       ["consul", "NS"],
       [`${address.split(".").reverse().join(".")}.in-addr.arpa`, "PTR"],
     ] as const;
-    const answered = async (): Promise<readonly unknown[]> => {
+    const responded = async (): Promise<readonly unknown[]> => {
       const dns = new Resolver();
       dns.setServers([`${address}:8600`]);
       const outcomes = await Promise.allSettled(
@@ -242,14 +243,14 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       );
       return questions.filter((_, at) => outcomes[at]?.status === "fulfilled");
     };
-    assert.deepEqual(await answered(), []);
+    assert.deepEqual(await responded(), []);
     await grantToAnonymous(
       "find",
       'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }',
     );
-    await until("all names resolve", async () => (await answered()).length === questions.length);
+    await until("all names resolve", async () => (await responded()).length === questions.length);
     await grantToAnonymous("nothing", "");
-    await until("no name resolves from the cache", async () => (await answered()).length === 0);
+    await until("no name resolves from the cache", async () => (await responded()).length === 0);
   });
 
   it("does not fall back to the agent's token when an anonymous client requests the unlock key", async () => {

@@ -36,14 +36,14 @@ export interface GuardedServer extends AsyncDisposable {
  * agent token has full access, so the tests detect any route that wrongly falls back to that token.
  */
 export async function startGuardedServer(): Promise<GuardedServer> {
-  const folder = createTempDirectory("gate");
+  const directory = createTempDirectory("gate");
   const address = `${await freeLoopback()}.1`;
   const config = {
     bootstrap: true,
     consul: { coordinate: { update_period: "20ms" } },
     enable_debug: true,
     node_meta: { mark: MARK },
-    audit: { enabled: true, sink: { main: { path: join(folder, "audit.json") } } },
+    audit: { enabled: true, sink: { main: { path: join(directory, "audit.json") } } },
     acl: {
       enabled: true,
       default_policy: "deny",
@@ -55,21 +55,22 @@ export async function startGuardedServer(): Promise<GuardedServer> {
     program: PROGRAM,
     name: NODE,
     address,
-    folder,
+    directory,
     config,
     flags: ["-engine=none", `-engine-api=tcp://${address}:${ENGINE_PORT}`],
   });
   const manage = async <T>(method: string, path: string, body?: unknown): Promise<T> => {
-    const answer = await server.api.request(method, path, {
+    const response = await server.api.request(method, path, {
       headers: { "X-Consul-Token": MASTER },
       body: JSON.stringify(body),
     });
-    if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.status} ${answer.body}`);
-    return JSON.parse(answer.body.toString() || "null") as T;
+    if (response.status >= 300)
+      throw new Error(`${method} ${path}: ${response.status} ${response.body}`);
+    return JSON.parse(response.body.toString() || "null") as T;
   };
   const stop = async (): Promise<void> => {
     await server.kill();
-    removeDirectory(folder);
+    removeDirectory(directory);
   };
   server.start();
   try {

@@ -6,11 +6,11 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { type RequestOptions, request } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
-import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { MEMBERSHIP_ROUTES } from "../../../../src/api/docker/cluster.ts";
 import { READ_ROUTES, WRITE_ROUTES } from "../../../../src/api/docker/swarm/routes.ts";
-import { Rpc } from "../../../../src/cluster/rpc/index.ts";
-import type { Membership } from "../../../../src/daemon/lifecycle/membership.ts";
+import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
+import type { SwarmMembership } from "../../../../src/daemon/lifecycle/membership.ts";
 import { createRealPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
@@ -65,7 +65,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   let targets: SampleTargets;
 
   const http = ({ address }: Machine, port = 8500): Endpoint => ({ host: address, port });
-  const readMembership = ({ dataDir }: Machine): Membership =>
+  const readMembership = ({ dataDir }: Machine): SwarmMembership =>
     JSON.parse(readFileSync(join(dataDir, "swarm.json"), "utf8"));
 
   /**
@@ -90,7 +90,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   }
 
   /** Connects to the manager's RPC port with the worker's certificate. */
-  async function rpcAsWorker(): Promise<Rpc> {
+  async function rpcAsWorker(): Promise<RpcTransport> {
     const { identity } = readMembership(worker);
     assert.ok(identity !== undefined);
     const own = { cert: Buffer.from(identity.certificate), key: Buffer.from(identity.key) };
@@ -112,7 +112,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     };
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     return scope.use(
-      await Rpc.start({
+      await RpcTransport.start({
         platform,
         id: asNodeId(randomUUID()),
         name: "copy",
@@ -124,7 +124,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     );
   }
 
-  async function isDenied(rpc: Rpc, method: MethodName, nodeId: string): Promise<boolean> {
+  async function isDenied(rpc: RpcTransport, method: MethodName, nodeId: string): Promise<boolean> {
     const sample = {
       ...buildRpcSample(method, { ...targets, ids: { ...targets.ids, node: nodeId } }),
       options: READ,
@@ -146,7 +146,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     denial: RegExp,
     denied: readonly string[],
   ): Promise<void> {
-    for (const route of ROUTES) {
+    for (const route of HTTP_API_ROUTES) {
       const { target, body } = buildSampleRequest(route, targets);
       const response = await send(
         endpoint,

@@ -210,7 +210,7 @@ export class Operator {
         keyFile,
         readFileSync(this.#getKeyFilePath(member), "utf8").split("\n")[0] ?? "",
       );
-    const encryption = await DataEncryption.open({ platform, folder: member.dataDir, keyFile });
+    const encryption = await DataEncryption.open({ platform, directory: member.dataDir, keyFile });
     assert.equal(encryption.locked, isAutolocked, `whether ${member.name} would start locked`);
     if (isAutolocked)
       assert.ok(

@@ -3,16 +3,16 @@ import { randomUUID } from "node:crypto";
 import { describe, it, type TestContext } from "node:test";
 import {
   applyTimingOverrides,
-  clientTags,
+  buildClientTags,
+  buildLanServerTags,
+  buildWanServerTags,
   createLanMergeGuard,
   createWanMergeGuard,
   decodeUserEvent,
   encodeUserEvent,
   LAN_TIMING,
-  lanServerTags,
   parseServerTags,
   WAN_TIMING,
-  wanServerTags,
 } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { cannotRun } from "../../../support/missing.ts";
@@ -31,7 +31,7 @@ const KEY = Buffer.alloc(32, 3).toString("base64");
 
 interface TestEnv {
   readonly net: string;
-  readonly folder: string;
+  readonly directory: string;
 }
 
 async function setUp(t: TestContext, what: string): Promise<TestEnv | undefined> {
@@ -41,7 +41,7 @@ async function setUp(t: TestContext, what: string): Promise<TestEnv | undefined>
   }
   const directory = createTempDirectory("consul");
   t.after(() => removeDirectory(directory));
-  return { net: await freeLoopback(), folder: directory };
+  return { net: await freeLoopback(), directory };
 }
 
 /** Starts a Kvorum gossip member with a client agent's tags. */
@@ -59,7 +59,7 @@ function startClient(
   return startTestMember({
     name,
     bind,
-    tags: clientTags({ datacenter, id }),
+    tags: buildClientTags({ datacenter, id }),
     guard: createLanMergeGuard({ datacenter, name, id }),
     ...encryption,
   });
@@ -69,17 +69,17 @@ describe("interoperability with a real Consul LAN pool", () => {
   it("Consul tracks a Kvorum client as alive, failed and left in its members and catalog", async (t) => {
     const at = await setUp(t, "mixed LAN pools");
     if (at === undefined) return;
-    const { net, folder: directory } = at;
+    const { net, directory } = at;
     await using server = await ConsulAgent.start({
       name: "server",
       host: `${net}.1`,
-      folder: directory,
+      directory,
       args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`],
     });
     await using agent = await ConsulAgent.start({
       name: "agent",
       host: `${net}.2`,
-      folder: directory,
+      directory,
       args: [`-encrypt=${KEY}`, `-retry-join=${net}.1`],
     });
     let us = await startClient("us", `${net}.3:8301`, { encrypt: KEY });
@@ -138,11 +138,11 @@ describe("interoperability with a real Consul LAN pool", () => {
   it("exchanges user events and keyring changes", async (t) => {
     const at = await setUp(t, "events and keys in mixed pools");
     if (at === undefined) return;
-    const { net, folder: directory } = at;
+    const { net, directory } = at;
     await using server = await ConsulAgent.start({
       name: "server",
       host: `${net}.1`,
-      folder: directory,
+      directory,
       args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`],
     });
     await using us = await startClient("us", `${net}.3:8301`, { encrypt: KEY });
@@ -206,12 +206,12 @@ describe("interoperability with a real Consul LAN pool", () => {
       return SERF === undefined
         ? cannotRun(t, "the real serf agent, for Consul's tags")
         : undefined;
-    const { net, folder: directory } = at;
+    const { net, directory } = at;
     const [name, id] = ["boss", randomUUID()];
     await using leader = await startTestMember({
       name,
       bind: `${net}.1:8301`,
-      tags: lanServerTags({ datacenter: "dc1", id, port: 8300, bootstrap: true }),
+      tags: buildLanServerTags({ datacenter: "dc1", id, port: 8300, bootstrap: true }),
       guard: createLanMergeGuard({ datacenter: "dc1", name, id }),
     });
     const tag = (key: string, value: string): readonly string[] => ["-tag", `${key}=${value}`];
@@ -229,19 +229,19 @@ describe("interoperability with a real Consul LAN pool", () => {
     await using serf = await SerfAgent.start({
       name: "serf",
       host: `${net}.2`,
-      folder: directory,
+      directory,
       args: [...args, `-join=${net}.1:8301`],
     });
-    await using stranger = await ConsulAgent.start({
+    await using outsider = await ConsulAgent.start({
       name: "stranger",
       host: `${net}.4`,
-      folder: directory,
+      directory,
       args: ["-datacenter=dc2"],
     });
     await using agent = await ConsulAgent.start({
       name: "agent",
       host: `${net}.3`,
-      folder: directory,
+      directory,
       args: [`-retry-join=${net}.1`],
     });
 
@@ -256,7 +256,7 @@ describe("interoperability with a real Consul LAN pool", () => {
       };
       return known.Stats.consul.known_servers === "1";
     });
-    await assert.rejects(stranger.command("join", `${net}.1`));
+    await assert.rejects(outsider.command("join", `${net}.1`));
     assert.equal(leader.gossip.member("stranger"), undefined);
     assert.ok((await leader.getCounter("memberlist.msg.refused")) >= 1);
     const { joined, errors } = await leader.gossip.join([`${net}.4`]);
@@ -273,15 +273,15 @@ describe("interoperability with a real Consul WAN pool", () => {
   it("admits only servers, whether Kvorum or Consul handles the join", async (t) => {
     const at = await setUp(t, "mixed WAN pools");
     if (at === undefined) return;
-    const { net, folder: directory } = at;
+    const { net, directory } = at;
     await using server = await ConsulAgent.start({
       name: "theirs",
       host: `${net}.1`,
-      folder: directory,
+      directory,
       args: ["-server", "-bootstrap-expect=1"],
     });
     const timing = applyTimingOverrides(WAN_TIMING, { gossipIntervalMs: 200 });
-    const tags = wanServerTags({ datacenter: "dc2", id: randomUUID(), port: 8300 });
+    const tags = buildWanServerTags({ datacenter: "dc2", id: randomUUID(), port: 8300 });
     await using us = await startTestMember({
       name: "ours.dc2",
       bind: `${net}.2:8302`,

@@ -39,7 +39,7 @@ describe("interoperability with real Serf agents", () => {
       SerfAgent.start({
         name,
         host: `${net}.${at}`,
-        folder: directory,
+        directory,
         args: [`-snapshot=${join(directory, name)}.snapshot`, ...args],
       });
     one = await serf(
@@ -275,7 +275,7 @@ describe("an encrypted pool with real serf agents", () => {
     await using serf = await SerfAgent.start({
       name: "one",
       host: `${net}.2`,
-      folder: directory,
+      directory,
       args: [`-encrypt=${first.toString("base64")}`],
     });
     const file = join(directory, "us.keyring");

@@ -82,15 +82,15 @@ describe("anti-entropy", () => {
     const { agent, catalog, clock } = await startAgent();
     await agent.registerService(service("a"), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
-    let answer = (): void => undefined;
+    let response = (): void => undefined;
     catalog.held = new Promise((resolve) => {
-      answer = resolve;
+      response = resolve;
     });
     await agent.registerService(service("b"), KEEP_EXISTING_CHECKS);
     await clock.pass(60_000);
     catalog.held = undefined;
     catalog.services.delete("a");
-    answer();
+    response();
     await clock.pass(0);
     assert.deepEqual([...catalog.services.keys()].sort(), ["a", "b"]);
   });

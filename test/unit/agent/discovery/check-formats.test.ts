@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { getWorstResult } from "../../../../src/agent/discovery/checks/alias.ts";
+import { getWorstCheckResult } from "../../../../src/agent/discovery/checks/alias.ts";
 import {
   decodeHealthCheckStatus,
   encodeHealthCheckRequest,
@@ -80,7 +80,7 @@ describe("check output and wire formats", () => {
 
   it("selects the worst status of several checks", () => {
     const of = (...statuses: string[]) =>
-      getWorstResult(statuses.map((status) => ({ name: status, status, output: "o" })));
+      getWorstCheckResult(statuses.map((status) => ({ name: status, status, output: "o" })));
     assert.deepEqual(of("passing", "warning", "critical", "warning"), {
       status: "critical",
       output: 'Aliased check "critical" failing: o',

@@ -10,11 +10,11 @@ const HTTP = check({ id: "h", name: "h", http: "http://10.0.0.9/", intervalMs: 1
 
 describe("health checks", () => {
   it("runs an HTTP check at its interval until it is deregistered", async () => {
-    let asked = 0;
+    let requested = 0;
     const { agent, clock } = await startAgent({
       web: async () => {
-        asked++;
-        return { status: asked === 1 ? 200 : asked === 2 ? 429 : 500 };
+        requested++;
+        return { status: requested === 1 ? 200 : requested === 2 ? 429 : 500 };
       },
     });
     await agent.registerCheck(HTTP);
@@ -26,7 +26,7 @@ describe("health checks", () => {
     assert.deepEqual(seen, ["passing", "warning", "critical"]);
     await agent.deregisterCheck("h");
     await clock.pass(100_000);
-    assert.equal(asked, 3);
+    assert.equal(requested, 3);
   });
 
   it("sends Content-Length: 0 only for methods that usually have a body", async () => {
@@ -164,14 +164,14 @@ describe("health checks", () => {
   });
 
   it("runs a Docker check through the exec API", async () => {
-    const asked: string[] = [];
+    const requested: string[] = [];
     const body = (text: string | Buffer) => ({
       body: { retained: Buffer.from(text), totalBytes: text.length },
     });
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
       web: async (url) => {
-        asked.push(url);
+        requested.push(url);
         if (url.endsWith("/exec")) return body('{"Id":"e1"}');
         return url.endsWith("/start")
           ? body(Buffer.from([1, 0, 0, 0, 0, 0, 0, 3, 0x68, 0x69, 0x0a]))
@@ -182,7 +182,7 @@ describe("health checks", () => {
       check({ id: "d", name: "d", args: ["true"], dockerContainerId: "box", intervalMs: 1_000 }),
     );
     await clock.pass(0);
-    assert.deepEqual(asked, [
+    assert.deepEqual(requested, [
       "http://docker/containers/box/exec",
       "http://docker/exec/e1/start",
       "http://docker/exec/e1/json",
@@ -355,13 +355,13 @@ describe("alias check of a service on another node", () => {
       const near = catalog.backend.call;
       // Mock the catalog entry of the other node. The first query returns immediately, and later
       // queries block.
-      let asked = 0;
+      let requested = 0;
       const meta = { index: 7, lastContactMs: 0, knownLeader: true };
       Object.assign(catalog.backend, {
         call: (method: string, request: { readonly node?: unknown }) => {
           if (request.node !== "far") return Reflect.apply(near, undefined, [method, request]);
           if (method === "Health.Node")
-            return asked++ === 0
+            return requested++ === 0
               ? Promise.resolve({ value: checks, meta })
               : new Promise(() => undefined);
           return Promise.resolve({

@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { CoordinateReporter, toAgentMember } from "../../../../src/agent/discovery/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Coordinate } from "../../../../src/lib/util/network-coordinate.ts";
-import type { Backend } from "../../../../src/model/index.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
@@ -30,7 +30,7 @@ function start(
     members: () => options.members ?? 3,
     intervalMinMs: 15_000,
     ratePerSecond: 64,
-    backend: { call: call as Backend["call"] },
+    backend: { call: call as RpcBackend["call"] },
     platform: {
       clock,
       random: { int: (below) => below - 1, bytes: (count) => new Uint8Array(count) },

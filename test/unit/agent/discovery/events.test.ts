@@ -2,48 +2,48 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   broadcastUserEvent,
-  UserEvents,
-  type UserEventsOptions,
+  UserEventManager,
+  type UserEventManagerOptions,
 } from "../../../../src/agent/discovery/index.ts";
 import { encodeUserEvent } from "../../../../src/cluster/gossip/index.ts";
 import { BadRequestError, KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Backend } from "../../../../src/model/index.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
 const EMPTY_EVENT = { payload: new Uint8Array(), nodeFilter: "", serviceFilter: "", tagFilter: "" };
 const ID = "15d63cc5-7ac7-ccc0-1572-9b45bddd3d37";
 
 /**
- * Creates a `UserEvents` instance that receives every event that it fires, as if it were the only
+ * Creates a `UserEventManager` instance that receives every event that it fires, as if it were the only
  * member of the gossip pool.
  */
-function createEvents(changes: Partial<UserEventsOptions> = {}): {
-  readonly events: UserEvents;
+function createEvents(changes: Partial<UserEventManagerOptions> = {}): {
+  readonly events: UserEventManager;
   readonly asked: unknown[];
 } {
-  const asked: unknown[] = [];
+  const requested: unknown[] = [];
   let ltime = 0n;
   const call = async (
     method: string,
     request: { readonly name: string; readonly payload: Uint8Array; readonly options: object },
   ) => {
-    asked.push([method, request.options]);
+    requested.push([method, request.options]);
     events.receive({ ...request, ltime: ++ltime });
   };
-  const events = new UserEvents({
+  const events = new UserEventManager({
     nodeName: "n1",
     services: () => [],
-    backend: { call: call as Backend["call"] },
+    backend: { call: call as RpcBackend["call"] },
     random: { int: () => 0, bytes: (count) => new Uint8Array(count).fill(7) },
     logger: new TestLog().logger,
     ...changes,
   });
-  return { events, asked };
+  return { events, asked: requested };
 }
 
-describe("UserEvents", () => {
+describe("UserEventManager", () => {
   it("fires an event through a server in the datacenter and buffers it on receipt", async () => {
-    const { events, asked } = createEvents();
+    const { events, asked: requested } = createEvents();
     const fired = await events.fire({
       ...EMPTY_EVENT,
       name: "deploy",
@@ -51,7 +51,7 @@ describe("UserEvents", () => {
       datacenter: "dc2",
       token: "t",
     });
-    assert.deepEqual(asked, [["Event.Fire", { datacenter: "dc2", token: "t" }]]);
+    assert.deepEqual(requested, [["Event.Fire", { datacenter: "dc2", token: "t" }]]);
     assert.equal(fired.id, "07070707-0707-0707-0707-070707070707");
     assert.equal(fired.ltime, 0n);
     const [kept] = events.recent();
@@ -85,12 +85,12 @@ describe("UserEvents", () => {
   ];
   for (const [wanted, message] of invalidRequests)
     it(`rejects ${JSON.stringify(wanted)} without sending it`, async () => {
-      const { events, asked } = createEvents();
+      const { events, asked: requested } = createEvents();
       await assert.rejects(
         events.fire({ ...EMPTY_EVENT, name: "x", datacenter: "", token: "", ...wanted }),
         { message },
       );
-      assert.deepEqual(asked, []);
+      assert.deepEqual(requested, []);
     });
 
   it("buffers the last 256 events, oldest first", async () => {

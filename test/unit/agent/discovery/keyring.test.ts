@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { queryKeyring } from "../../../../src/agent/discovery/index.ts";
-import type { Gossip, KeyQueryResult, PoolMember } from "../../../../src/cluster/gossip/index.ts";
+import type {
+  GossipService,
+  KeyQueryResult,
+  PoolMember,
+} from "../../../../src/cluster/gossip/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 
 const RESULT: KeyQueryResult = {
@@ -37,22 +41,22 @@ function member(name: string, status: PoolMember["status"]): PoolMember {
 
 /** Creates a fake pool that returns a fixed result and records its calls. */
 function pool(result: Partial<KeyQueryResult> | Error, encrypted = true) {
-  const asked: unknown[] = [];
-  const answer =
+  const requested: unknown[] = [];
+  const response =
     (verb: string) =>
     async (...asks: readonly unknown[]) => {
-      asked.push([verb, ...asks]);
+      requested.push([verb, ...asks]);
       if (result instanceof Error) throw result;
       return { ...RESULT, ...result };
     };
-  const keys: Gossip["keys"] = {
-    list: answer("list"),
-    install: answer("install"),
-    use: answer("use"),
-    remove: answer("remove"),
+  const keys: GossipService["keys"] = {
+    list: response("list"),
+    install: response("install"),
+    use: response("use"),
+    remove: response("remove"),
   };
   return {
-    asked,
+    asked: requested,
     encrypted,
     keys,
     members: () => [member("a", "alive"), member("b", "alive"), member("c", "failed")],

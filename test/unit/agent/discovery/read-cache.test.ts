@@ -8,7 +8,7 @@ import {
   CACHE_TTL_MS,
 } from "../../../../src/agent/discovery/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Backend, MethodName, MethodRequest } from "../../../../src/model/index.ts";
+import type { MethodName, MethodRequest, RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
@@ -44,7 +44,7 @@ class ManualBackend {
   readonly #open: { resolve(value: unknown): void; reject(error: Error): void }[] = [];
   cancelled = 0;
 
-  readonly call: Backend["call"] = (method, request, onCancel) => {
+  readonly call: RpcBackend["call"] = (method, request, onCancel) => {
     this.asked.push({ method, request: request as RecordedCall["request"] });
     // The test supplies a response of the right type.
     return new Promise((resolve, reject) => {
@@ -57,7 +57,7 @@ class ManualBackend {
     }) as never;
   };
 
-  async answer(value: unknown): Promise<void> {
+  async response(value: unknown): Promise<void> {
     this.#open.shift()?.resolve(value);
     await turn();
   }
@@ -105,7 +105,7 @@ describe("ReadCache", () => {
   it("coalesces concurrent reads, then refreshes with a stale blocking query", async () => {
     const { backend, clock, services } = createFixture();
     const both = [services(), services()];
-    await backend.answer(tagsAt(5));
+    await backend.response(tagsAt(5));
 
     assert.deepEqual(
       (await Promise.all(both)).map(({ hit, ageMs, response }) => [
@@ -126,7 +126,7 @@ describe("ReadCache", () => {
         [5, "stale"],
       ],
     );
-    await backend.answer(tagsAt(9));
+    await backend.response(tagsAt(9));
     const { hit, response } = await services();
     assert.deepEqual([hit, response.meta.index], [true, 9]);
   });
@@ -134,7 +134,7 @@ describe("ReadCache", () => {
   it("blocks a client that already has the latest index until the index changes or the wait time expires", async () => {
     const { backend, clock, services } = createFixture();
     const first = services();
-    await backend.answer(tagsAt(5));
+    await backend.response(tagsAt(5));
     await first;
     clock.advanceTo(1);
 
@@ -142,14 +142,14 @@ describe("ReadCache", () => {
     clock.advanceTo(1_001);
     assert.equal((await late).response.meta.index, 5);
     const waiting = services({ minIndex: 5, maxWaitMs: 1_000 });
-    await backend.answer(tagsAt(6));
+    await backend.response(tagsAt(6));
     assert.deepEqual([(await waiting).response.meta.index, (await waiting).hit], [6, false]);
   });
 
   it("serves the cached response with its age while the servers are unavailable", async () => {
     const { backend, clock, services } = createFixture();
     const first = services();
-    await backend.answer(tagsAt(5));
+    await backend.response(tagsAt(5));
     await first;
     clock.advanceTo(1);
     await backend.fail();
@@ -158,7 +158,7 @@ describe("ReadCache", () => {
     const { hit, ageMs } = await services();
     assert.deepEqual([hit, ageMs], [true, 100]);
     clock.advanceTo(60_000);
-    await backend.answer(tagsAt(6));
+    await backend.response(tagsAt(6));
     assert.equal((await services()).ageMs, 0);
   });
 
@@ -169,21 +169,21 @@ describe("ReadCache", () => {
     await failing;
 
     const again = services();
-    await backend.answer(tagsAt(2));
+    await backend.response(tagsAt(2));
     assert.equal((await again).response.meta.index, 2);
   });
 
   it("applies max-age and must-revalidate to entries without background refresh", async () => {
     const { backend, clock, datacenters } = createFixture();
     const first = datacenters();
-    await backend.answer(["dc1"]);
+    await backend.response(["dc1"]);
     assert.equal((await first).hit, false);
     clock.advanceTo(2_500);
 
     assert.deepEqual(await datacenters(), { response: ["dc1"], hit: true, ageMs: 2_500 });
     assert.equal((await datacenters({ ...ANY, maxAgeMs: 3_000 })).hit, true);
     const tooOld = datacenters({ ...ANY, maxAgeMs: 2_000 });
-    await backend.answer(["dc1", "dc2"]);
+    await backend.response(["dc1", "dc2"]);
     assert.deepEqual(await tooOld, { response: ["dc1", "dc2"], hit: false, ageMs: 0 });
     const revalidated = assert.rejects(datacenters({ ...ANY, mustRevalidate: true }), {
       code: "no-leader",
@@ -202,14 +202,14 @@ describe("ReadCache", () => {
   it("evicts entries after three idle days or when the entry limit is reached", async () => {
     const { backend, cache, clock, services } = createFixture();
     const first = services();
-    await backend.answer(tagsAt(5));
+    await backend.response(tagsAt(5));
     await first;
     clock.advanceTo(CACHE_TTL_MS + 20 * 60_000);
     assert.deepEqual([cache.size, backend.cancelled], [0, 1]);
 
     for (let at = 0; at < CACHE_ENTRIES_MAX + 3; at++) {
       const asking = services({ filter: `f${at}` });
-      await backend.answer(tagsAt(5));
+      await backend.response(tagsAt(5));
       await asking.catch(ignore);
     }
     assert.ok(cache.size <= CACHE_ENTRIES_MAX);
@@ -223,7 +223,7 @@ describe("ReadCache limits", () => {
     const { backend, cache, services } = createFixture();
     const large = { ...tagsAt(5), value: { web: ["x".repeat(CACHE_MAX_BYTES / 5)] } };
     for (const filter of ["a", "b", "c"])
-      await Promise.all([services({ filter }), backend.answer(large)]);
+      await Promise.all([services({ filter }), backend.response(large)]);
     assert.equal(cache.size, 2);
     assert.equal((await services({ filter: "c" })).hit, true);
   });
@@ -234,7 +234,7 @@ describe("ReadCache limits", () => {
       services({ filter: String(index) }),
     );
     assert.equal(backend.asked.length, reads.length);
-    await Promise.all([...reads, ...reads.map(() => backend.answer(tagsAt(5)))]);
+    await Promise.all([...reads, ...reads.map(() => backend.response(tagsAt(5)))]);
   });
 
   it("serves the cached response when the servers are unavailable to revalidate the token", async () => {
@@ -242,7 +242,7 @@ describe("ReadCache limits", () => {
       defaultToken: () => "t",
       tokenTtlMs: 30_000,
     });
-    await Promise.all([services(), backend.answer(tagsAt(5))]);
+    await Promise.all([services(), backend.response(tagsAt(5))]);
     clock.advanceTo(30_000);
     await Promise.all([services().then(({ hit }) => assert.ok(hit)), backend.fail()]);
     clock.advanceTo(60_000);

@@ -7,13 +7,13 @@ import type { JsonValue } from "../../../../src/lib/util/json.ts";
 import { type ServiceDefinition, writeAgentServices } from "../../../../src/model/index.ts";
 import { check, KEEP_EXISTING_CHECKS, service, startAgent } from "./support.ts";
 
-const folders: string[] = [];
+const directories: string[] = [];
 async function createTempDir(): Promise<string> {
-  const made = await mkdtemp(join(tmpdir(), "kvorum-agent-"));
-  folders.push(made);
-  return made;
+  const created = await mkdtemp(join(tmpdir(), "kvorum-agent-"));
+  directories.push(created);
+  return created;
 }
-after(() => Promise.all(folders.map((each) => rm(each, { recursive: true }))));
+after(() => Promise.all(directories.map((each) => rm(each, { recursive: true }))));
 
 const TTL = check({ ttlMs: 60_000 });
 const IN = { enable: true, reason: "", token: "" };
@@ -217,9 +217,9 @@ describe("sidecars", () => {
       weights: { passing: 0, warning: 0 },
       connect: { native: true, sidecar: undefined },
     });
-    const made = agent.service("a-sidecar-proxy")?.service;
+    const created = agent.service("a-sidecar-proxy")?.service;
     assert.deepEqual(
-      [made?.kind, made?.connect, made?.weights],
+      [created?.kind, created?.connect, created?.weights],
       ["mesh-gateway", { Native: true }, { passing: 1, warning: 0 }],
     );
     await assert.rejects(withSidecar({ meta: { "consul-x": "y" } }), {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { RegistrationFiles } from "../../../../src/agent/discovery/registration-files.ts";
-import type { Files } from "../../../../src/lib/platform/index.ts";
+import { RegistrationFileStore } from "../../../../src/agent/discovery/registration-files.ts";
+import type { FileSystem } from "../../../../src/lib/platform/index.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 import { service } from "./support.ts";
 
@@ -16,7 +16,7 @@ class BlockingDisk {
     replace: (path: string, content: Uint8Array) =>
       this.#enqueue("write", () => this.content.set(path, Buffer.from(content).toString())),
     remove: (path: string) => this.#enqueue("remove", () => this.content.delete(path)),
-  } as unknown as Files;
+  } as unknown as FileSystem;
 
   /** Releases all pending operations, including those that they trigger. */
   async releaseAll(): Promise<void> {
@@ -48,10 +48,10 @@ const persistedService = (tag: string) => ({
   checksAt: [],
 });
 
-describe("RegistrationFiles", () => {
+describe("RegistrationFileStore", () => {
   it("combines all saves that arrive during a write into a single follow-up write", async () => {
     const disk = new BlockingDisk();
-    const registrationFiles = new RegistrationFiles({
+    const registrationFiles = new RegistrationFileStore({
       directory: "d",
       files: disk.files,
       logger: new TestLog().logger,
@@ -71,7 +71,7 @@ describe("RegistrationFiles", () => {
 
   it("keeps the file when a service is deleted and then saved again on a slow disk", async () => {
     const disk = new BlockingDisk();
-    const registrationFiles = new RegistrationFiles({
+    const registrationFiles = new RegistrationFileStore({
       directory: "d",
       files: disk.files,
       logger: new TestLog().logger,

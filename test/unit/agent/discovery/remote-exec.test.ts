@@ -10,7 +10,7 @@ import {
   utf8ToByteString,
 } from "../../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { Backend, MethodRequest } from "../../../../src/model/index.ts";
+import type { MethodRequest, RpcBackend } from "../../../../src/model/index.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
@@ -18,8 +18,8 @@ import { until } from "../../../support/until.ts";
 class FakeKvStore {
   readonly values = new Map<string, string>();
   gone = false;
-  readonly backend: Pick<Backend, "call"> = {
-    call: ((method: string, request: unknown) => this.#call(method, request)) as Backend["call"],
+  readonly backend: Pick<RpcBackend, "call"> = {
+    call: ((method: string, request: unknown) => this.#call(method, request)) as RpcBackend["call"],
   };
 
   async #call(method: string, request: unknown): Promise<unknown> {
@@ -47,13 +47,13 @@ class FakeKvStore {
 describe("RemoteExec", () => {
   let scope: Scope;
   let keys: FakeKvStore;
-  let folder = "";
+  let directory = "";
   let exec: RemoteExec;
   const log: string[] = [];
 
   beforeEach(() => {
     scope = new Scope();
-    folder = createTempDirectory("exec");
+    directory = createTempDirectory("exec");
     log.length = 0;
     keys = new FakeKvStore();
     const platform = createRealPlatform(scope, {
@@ -71,7 +71,7 @@ describe("RemoteExec", () => {
   });
   afterEach(async () => {
     await scope[Symbol.asyncDispose]();
-    removeDirectory(folder);
+    removeDirectory(directory);
   });
 
   const submitJob = (job: object | string, id = "e1"): void => {
@@ -122,7 +122,7 @@ describe("RemoteExec", () => {
 
   it("sends heartbeats while there is no output", async () => {
     submitJob({
-      Command: `while [ ! -e ${join(folder, "go")} ]; do sleep 0.02; done`,
+      Command: `while [ ! -e ${join(directory, "go")} ]; do sleep 0.02; done`,
       Wait: 100_000_000,
     });
     await until("two heartbeats are sent", () => keys.values.has("_rexec/s1/n1/out/00001"));
@@ -132,28 +132,33 @@ describe("RemoteExec", () => {
   });
 
   it("kills the command when the session ends or the agent stops", async () => {
-    const sleeper = (name: string): string => `sleep 300 & echo $! > ${join(folder, name)}; wait`;
+    const sleeper = (name: string): string =>
+      `sleep 300 & echo $! > ${join(directory, name)}; wait`;
     submitJob({ Command: sleeper("a"), Wait: 100_000_000 }, "e1");
     await until(
       "the first command is running",
-      () => existsSync(join(folder, "a")) && readFileSync(join(folder, "a"), "utf8").endsWith("\n"),
+      () =>
+        existsSync(join(directory, "a")) &&
+        readFileSync(join(directory, "a"), "utf8").endsWith("\n"),
     );
     keys.gone = true;
     await until(
       "the first command has exited",
-      () => !isAlive(Number(readFileSync(join(folder, "a"), "utf8"))),
+      () => !isAlive(Number(readFileSync(join(directory, "a"), "utf8"))),
     );
 
     keys.gone = false;
     submitJob({ Command: sleeper("b") }, "e2");
     await until(
       "the second command is running",
-      () => existsSync(join(folder, "b")) && readFileSync(join(folder, "b"), "utf8").endsWith("\n"),
+      () =>
+        existsSync(join(directory, "b")) &&
+        readFileSync(join(directory, "b"), "utf8").endsWith("\n"),
     );
     await scope[Symbol.asyncDispose]();
     await until(
       "the second command has exited",
-      () => !isAlive(Number(readFileSync(join(folder, "b"), "utf8"))),
+      () => !isAlive(Number(readFileSync(join(directory, "b"), "utf8"))),
     );
   });
 

@@ -4,7 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { type Backend, type MethodRequest, translateCutoffs } from "../../../../src/model/index.ts";
+import {
+  convertCutoffsToLeaderClock,
+  type MethodRequest,
+  type RpcBackend,
+} from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { assertDone, StoreHarness } from "../../server/state/harness.ts";
 import { SteppedClock } from "./stepped-clock.ts";
@@ -133,15 +137,15 @@ export class RemovalFixture {
     return `here ${here.sort().join(",") || "-"}; there ${there.sort().join(",") || "-"}; files ${files.flat().filter((name) => name.length === 64).length}`;
   }
 
-  readonly #backend: Pick<Backend, "call"> = {
+  readonly #backend: Pick<RpcBackend, "call"> = {
     call: (async (method: string, request: never) => {
       await Promise.resolve();
       if (this.cut) throw new KvorumError("unavailable", "cut off");
-      const answer = this.#handle(method, request);
+      const response = this.#handle(method, request);
       if (this.mute && method === "Catalog.Register")
         throw new KvorumError("leadership-lost", "EOF");
-      return answer;
-    }) as Backend["call"],
+      return response;
+    }) as RpcBackend["call"],
   };
 
   #handle(method: string, request: never): unknown {
@@ -164,7 +168,7 @@ export class RemovalFixture {
     if (heeds === undefined) return assertDone(this.#bench.run("catalog.register", registration));
     const outcome = this.#bench.run("catalog.sync", {
       registration,
-      heeds: translateCutoffs(heeds, sentAt, this.#leaderTime),
+      heeds: convertCutoffsToLeaderClock(heeds, sentAt, this.#leaderTime),
     });
     assertDone(outcome);
     return outcome.kind === "done" ? outcome.value : undefined;

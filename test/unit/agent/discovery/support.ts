@@ -4,21 +4,21 @@ import {
   type LocalAgentSettings,
 } from "../../../../src/agent/discovery/index.ts";
 import { EMPTY_CHECK_DEFINITION } from "../../../../src/agent/discovery/sidecar.ts";
-import { RealFiles } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
 import type {
+  HttpClientRequest,
+  HttpClientResponse,
   Network,
-  ProcessRequest,
   ProcessResult,
-  WebRequest,
-  WebResponse,
+  RunProcessOptions,
 } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type {
-  Backend,
   CatalogNode,
   Check,
   CheckDefinition,
   MethodRequest,
+  RpcBackend,
   ServiceDefinition,
   ServiceInstance,
 } from "../../../../src/model/index.ts";
@@ -40,13 +40,13 @@ export class OneNodeCatalog {
   /** Called on every request. */
   asked: () => void = () => undefined;
 
-  readonly backend: Pick<Backend, "call"> = {
+  readonly backend: Pick<RpcBackend, "call"> = {
     call: (async (method: string, request: never) => {
       await this.held;
       this.asked();
       if (this.fault !== undefined) throw this.fault;
       return this.#handle(method, request);
-    }) as Backend["call"],
+    }) as RpcBackend["call"],
   };
 
   #handle(method: string, request: never): unknown {
@@ -133,14 +133,20 @@ export async function startAgent(
   options: {
     readonly catalog?: OneNodeCatalog;
     /** Replaces the fake catalog. */
-    readonly backend?: Pick<Backend, "call">;
+    readonly backend?: Pick<RpcBackend, "call">;
     readonly clock?: SteppedClock;
     readonly directory?: string;
     readonly settings?: Partial<LocalAgentSettings>;
     readonly definitions?: LocalAgentOptions["definitions"];
     readonly members?: number;
-    readonly web?: (url: string, request: WebRequest) => Promise<Partial<WebResponse>>;
-    readonly run?: (command: readonly string[], request: ProcessRequest) => Promise<ProcessResult>;
+    readonly web?: (
+      url: string,
+      request: HttpClientRequest,
+    ) => Promise<Partial<HttpClientResponse>>;
+    readonly run?: (
+      command: readonly string[],
+      request: RunProcessOptions,
+    ) => Promise<ProcessResult>;
     readonly int?: (below: number) => number;
   } = {},
 ): Promise<AgentFixture> {
@@ -157,9 +163,9 @@ export async function startAgent(
       clock,
       random: { int: options.int ?? (() => 0), bytes: (count) => new Uint8Array(count) },
       network: {} as Network, // no check in these tests opens a connection
-      files: new RealFiles(),
+      files: new LocalFileSystem(),
       web: {
-        ask: async (request) => ({
+        request: async (request) => ({
           status: 200,
           statusText: "OK",
           body: empty,

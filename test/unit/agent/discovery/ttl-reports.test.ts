@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { check, KEEP_EXISTING_CHECKS, service, startAgent } from "./support.ts";
 
-const folders: string[] = [];
+const directories: string[] = [];
 async function createTempDir(): Promise<string> {
-  const made = await mkdtemp(join(tmpdir(), "kvorum-reports-"));
-  folders.push(made);
-  return made;
+  const created = await mkdtemp(join(tmpdir(), "kvorum-reports-"));
+  directories.push(created);
+  return created;
 }
-after(() => Promise.all(folders.map((each) => rm(each, { recursive: true }))));
+after(() => Promise.all(directories.map((each) => rm(each, { recursive: true }))));
 
 const TTL = check({ ttlMs: 60_000 });
 

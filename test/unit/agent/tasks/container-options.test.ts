@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { buildContainerConfig } from "../../../../src/agent/tasks/docker/container.ts";
 import { findRegistryAuth } from "../../../../src/agent/tasks/docker/registry-auth.ts";
-import { checkRestrictions, resolveUser } from "../../../../src/agent/tasks/docker/restrictions.ts";
+import {
+  checkSecurityOptionsSupported,
+  resolveUser,
+} from "../../../../src/agent/tasks/docker/restrictions.ts";
 import { canUseSandbox } from "../../../../src/agent/tasks/docker/sandboxes.ts";
 import { expandTaskSpec } from "../../../../src/agent/tasks/expand-spec.ts";
 import { getTaskFields } from "../../../../src/agent/tasks/task-data.ts";
@@ -13,7 +16,7 @@ import { dataRow, supervisedTask } from "./supervised.ts";
 const NOTHING = { secrets: [], configs: [], networks: [] };
 
 describe("the engine's container settings", () => {
-  it("include a container's security options, swap limit and host port bindings", () => {
+  it("include the restrictions, swap and host addresses of a single container", () => {
     const spec: ContainerSpec = {
       OomScoreAdj: 500,
       Devices: [{ Source: "/dev/a", Target: "/dev/b", Permissions: "r" }],
@@ -63,7 +66,7 @@ describe("the engine's container settings", () => {
     );
     assert.match(JSON.stringify(config), /"SecurityOpt":\["apparmor=web"\].*"NetworkMode":"none"/);
     assert.equal(canUseSandbox(row, spec), false);
-    assert.throws(() => checkRestrictions(row.spec, {}), /does not support AppArmor/);
+    assert.throws(() => checkSecurityOptionsSupported(row.spec, {}), /does not support AppArmor/);
   });
 
   it("are rejected if the engine would ignore a restriction of any container", () => {
@@ -71,9 +74,12 @@ describe("the engine's container settings", () => {
       Resources: { SwapBytes: 0 },
       Sidecars: [{ Privileges: { Seccomp: { Mode: "default" } } }],
     });
-    checkRestrictions(spec, { SecurityOptions: ["name=seccomp,profile=builtin"], SwapLimit: true });
+    checkSecurityOptionsSupported(spec, {
+      SecurityOptions: ["name=seccomp,profile=builtin"],
+      SwapLimit: true,
+    });
     assert.throws(
-      () => checkRestrictions(spec, { SecurityOptions: [], SwapLimit: false }),
+      () => checkSecurityOptionsSupported(spec, { SecurityOptions: [], SwapLimit: false }),
       /does not support a default seccomp profile or swap limits/,
     );
   });

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { ENGINE_OUTAGE_THRESHOLD_MS } from "../../../../src/agent/tasks/limits.ts";
-import { type NodeDescription, type TaskRow, taskName } from "../../../../src/model/index.ts";
+import { buildTaskName, type NodeDescription, type TaskRow } from "../../../../src/model/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { MockEngine } from "./mock-engine.ts";
@@ -123,7 +123,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     await using node = new TestNode(servers, { engine: engine.url, directory, clock });
     const [survivor, victim] = [await runContainer(), await runContainer()];
     engine.isHung = true;
-    engine.exit(taskName(victim), 9);
+    engine.exit(buildTaskName(victim), 9);
     await clock.skipUntil(
       "the engine is lost",
       () => descriptions().at(-1)?.EngineOutage === "lost" && getStatus(victim)?.error !== "",

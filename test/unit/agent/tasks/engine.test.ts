@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import type { SharedNetworks } from "../../../../src/agent/tasks/interfaces.ts";
+import type { OverlayNetworkProvider } from "../../../../src/agent/tasks/interfaces.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject } from "../../../../src/lib/util/json.ts";
-import { type NetworkRow, taskName } from "../../../../src/model/index.ts";
+import { buildTaskName, type NetworkRow } from "../../../../src/model/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
@@ -44,7 +44,7 @@ describe("container tasks", () => {
     const one = task({ Image: "a" });
     servers.assign(one);
     await servers.reached(one.id, "running");
-    engine.exit(taskName(one), 3);
+    engine.exit(buildTaskName(one), 3);
     assert.equal((await servers.reached(one.id, "failed")).error, "task: non-zero exit (3)");
     assert(node.registered.has(one.id));
     release();
@@ -58,7 +58,7 @@ describe("container tasks", () => {
       { Name: "app", Id: "e1", Labels: { "io.kvorum.network.id": "app0" }, Containers },
     ];
     const retained: unknown[] = [];
-    const sharedNetworks: SharedNetworks = {
+    const sharedNetworks: OverlayNetworkProvider = {
       nameServers: [],
       getDriverSettings: () => assert.fail("the network already exists"),
       adopt: async () => undefined,
@@ -103,7 +103,7 @@ describe("container tasks", () => {
     ];
     const reported: unknown[] = [];
     let isUnavailable = true;
-    const sharedNetworks: SharedNetworks = {
+    const sharedNetworks: OverlayNetworkProvider = {
       nameServers: [],
       getDriverSettings: () => assert.fail("the network already exists"),
       adopt: async () => undefined,
@@ -154,7 +154,7 @@ describe("container tasks", () => {
       await using _node = new TestNode(servers, { engine: engine.url, directory });
       await servers.reached(one.id, "running");
     }
-    engine.exit(taskName(one), 0);
+    engine.exit(buildTaskName(one), 0);
     // Simulate a lost status report.
     servers.tasks.set(one.id, { ...one, status: { ...one.status, state: "starting" } });
     await using _node = new TestNode(servers, { engine: engine.url, directory });

@@ -4,8 +4,8 @@ import { createServer, type Http2ServerRequest, type Http2ServerResponse } from 
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { describe, it } from "node:test";
-import type { RunAssignment } from "../../../../src/agent/tasks/interfaces.ts";
-import { performAction } from "../../../../src/agent/tasks/supervisor/actions.ts";
+import type { ContainerAssignment } from "../../../../src/agent/tasks/interfaces.ts";
+import { runContainerAction } from "../../../../src/agent/tasks/supervisor/actions.ts";
 import { RealGrpcClient } from "../../../../src/lib/platform/grpc-client.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 
@@ -29,14 +29,18 @@ function createHealthHandler(statuses: ReadonlyMap<string, number>) {
 
 function probe(port: number, Service: string, timeoutMs = 60_000): Promise<string | undefined> {
   const run = { spec: {}, sandbox: { address: "127.0.0.1", ports: [] } };
-  return performAction({ Grpc: { Port: port, Service } }, { run } as unknown as RunAssignment, {
-    clock: realClock,
-    grpc: new RealGrpcClient(),
-    web: { ask: () => assert.fail("unexpected HTTP request") },
-    driver: { exec: () => assert.fail("unexpected command") },
-    timeoutMs,
-    signal: new AbortController().signal,
-  });
+  return runContainerAction(
+    { Grpc: { Port: port, Service } },
+    { run } as unknown as ContainerAssignment,
+    {
+      clock: realClock,
+      grpc: new RealGrpcClient(),
+      web: { request: () => assert.fail("unexpected HTTP request") },
+      driver: { exec: () => assert.fail("unexpected command") },
+      timeoutMs,
+      signal: new AbortController().signal,
+    },
+  );
 }
 
 describe("a gRPC probe", () => {

@@ -1,8 +1,8 @@
 import {
-  type Runner,
-  type RunnerOptions,
-  startRunner,
+  startTaskRunner,
   type TaskInstance,
+  type TaskRunner,
+  type TaskRunnerOptions,
 } from "../../../../src/agent/tasks/index.ts";
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -20,11 +20,14 @@ export class TestNode implements AsyncDisposable {
   /** Hook that runs before a task is deregistered. */
   onDeregister: () => Promise<void> = async () => undefined;
   readonly log: string[] = [];
-  readonly runner: Runner;
+  readonly runner: TaskRunner;
 
   constructor(
     port: FakeServers,
-    options: Pick<RunnerOptions, "engine" | "directory" | "sharedNetworks" | "spareSandboxes"> & {
+    options: Pick<
+      TaskRunnerOptions,
+      "engine" | "directory" | "sharedNetworks" | "spareSandboxes"
+    > & {
       readonly processes?: boolean;
       readonly clock?: Clock;
       readonly nodeId?: string;
@@ -33,7 +36,7 @@ export class TestNode implements AsyncDisposable {
     const platform = createRealPlatform(this.scope, {
       log: { level: "debug", write: (line) => this.log.push(line) },
     });
-    this.runner = startRunner(this.scope, {
+    this.runner = startTaskRunner(this.scope, {
       nodeId: options.nodeId ?? NODE,
       node: { name: "node-1", address: "192.0.2.1" },
       platform: { ...platform, clock: options.clock ?? platform.clock },

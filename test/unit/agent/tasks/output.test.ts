@@ -3,9 +3,12 @@ import { spawn, spawnSync } from "node:child_process";
 import { appendFileSync, closeSync, mkdirSync, openSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, beforeEach, describe, it } from "node:test";
-import { ProcessOutput } from "../../../../src/agent/tasks/process/output.ts";
-import { type StreamContent, StreamFile } from "../../../../src/agent/tasks/process/stream-file.ts";
-import { RealGrowingFiles } from "../../../../src/lib/platform/growing-files.ts";
+import { ProcessLogManager } from "../../../../src/agent/tasks/process/output.ts";
+import {
+  type LogFileChunk,
+  RotatingStreamLog,
+} from "../../../../src/agent/tasks/process/stream-file.ts";
+import { LocalLogFileAccessor } from "../../../../src/lib/platform/growing-files.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts";
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -36,7 +39,7 @@ describe("process log files", () => {
     writeFileSync(path, "");
   });
 
-  const assertMatchesOutput = ({ from, bytes }: StreamContent): void => {
+  const assertMatchesOutput = ({ from, bytes }: LogFileChunk): void => {
     assert(
       bytes.equals(all.subarray(from, from + bytes.length)),
       `${bytes.length} bytes from ${from} on`,
@@ -47,7 +50,10 @@ describe("process log files", () => {
   it("loses no output from a program that writes continuously", async (t) => {
     if (!canCollapse)
       return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE, and the package koffi");
-    const file = new StreamFile({ clock: new ManualClock(), files: new RealGrowingFiles() }, path);
+    const file = new RotatingStreamLog(
+      { clock: new ManualClock(), files: new LocalLogFileAccessor() },
+      path,
+    );
     const output = openSync(path, "a");
     writeFileSync(`${path}.all`, all);
     const program = spawn("dd", [`if=${path}.all`, "bs=100"], {
@@ -84,10 +90,10 @@ describe("process log files", () => {
       };
       const files =
         way === "the file is truncated"
-          ? new RealGrowingFiles(async () => ({ fallocate }))
-          : new RealGrowingFiles();
+          ? new LocalLogFileAccessor(async () => ({ fallocate }))
+          : new LocalLogFileAccessor();
       const clock = new ManualClock();
-      const file = new StreamFile({ clock, files }, path);
+      const file = new RotatingStreamLog({ clock, files }, path);
       const times: { readonly from: number; readonly at: number }[] = [];
       const writeAt = async (at: number, bytes: number): Promise<void> => {
         clock.advanceTo(at);
@@ -137,7 +143,10 @@ describe("process log files", () => {
     writeFileSync(`${path}.1.times`, "0 10\n4 20\n");
     writeFileSync(path, "o\nthree\n");
     writeFileSync(`${path}.times`, "0 20\n2 30\n");
-    const file = new StreamFile({ clock: new ManualClock(), files: new RealGrowingFiles() }, path);
+    const file = new RotatingStreamLog(
+      { clock: new ManualClock(), files: new LocalLogFileAccessor() },
+      path,
+    );
     const { from, bytes, notes } = await file.read();
     assert.equal(bytes.toString(), "one\ntwo\nthree\n");
     assert.deepEqual(
@@ -170,9 +179,9 @@ describe("process log files", () => {
       writeFileSync(join(own, file), texts[file]);
       writeFileSync(join(own, `${file}.times`), times[file]);
     }
-    const output = new ProcessOutput({
+    const output = new ProcessLogManager({
       clock: new ManualClock(),
-      files: new RealGrowingFiles(),
+      files: new LocalLogFileAccessor(),
       directory: own,
     });
     const options = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { taskLabels } from "../../../../src/agent/tasks/labels.ts";
+import { buildTaskLabels } from "../../../../src/agent/tasks/labels.ts";
 import { RECONCILE_INTERVAL_MS } from "../../../../src/agent/tasks/limits.ts";
-import { type TaskRow, taskName } from "../../../../src/model/index.ts";
+import { buildTaskName, type TaskRow } from "../../../../src/model/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";
@@ -37,7 +37,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     const first = new TestNode(servers, { engine: engine.url, directory });
     const container = await run(servers);
     await first[Symbol.asyncDispose]();
-    engine.exit(taskName(container), 137);
+    engine.exit(buildTaskName(container), 137);
     await using node = new TestNode(servers, { engine: engine.url, directory });
     for (const [id, instance] of first.registered) node.registered.set(id, instance);
     await servers.reached(container.id, "failed");
@@ -49,7 +49,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
     const container = await run(servers);
     await clock.skip(1_000);
-    const stored = engine.containers.get(taskName(container)) ?? assert.fail();
+    const stored = engine.containers.get(buildTaskName(container)) ?? assert.fail();
     stored.state = "exited";
     await clock.skipUntil(
       "the exit is reported",
@@ -64,28 +64,28 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
     const assigned = await run(servers);
     const leftover = task({ Image: "a" });
-    engine.containers.set(taskName(leftover), {
-      labels: taskLabels(leftover),
+    engine.containers.set(buildTaskName(leftover), {
+      labels: buildTaskLabels(leftover),
       state: "running",
       exitCode: 0,
     });
     engine.containers.set("renamed", {
-      labels: taskLabels(leftover),
+      labels: buildTaskLabels(leftover),
       state: "running",
       exitCode: 0,
     });
     engine.containers.set("from-commit", {
-      labels: taskLabels(leftover),
+      labels: buildTaskLabels(leftover),
       inheritsLabels: true,
       state: "running",
       exitCode: 0,
     });
     await clock.skipUntil(
       "the leftover is removed",
-      () => !engine.containers.has(taskName(leftover)),
+      () => !engine.containers.has(buildTaskName(leftover)),
     );
     await clock.skip(RECONCILE_INTERVAL_MS);
-    assert.deepEqual([...engine.containers.keys()], [taskName(assigned), "from-commit"]);
+    assert.deepEqual([...engine.containers.keys()], [buildTaskName(assigned), "from-commit"]);
   });
 
   it("removes containers left over from the agent's previous node ID, but not those of another agent", async () => {
@@ -114,7 +114,10 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
       nodeId: newId,
     });
     const current = await run(newServers, { nodeId: newId });
-    assert.deepEqual([...engine.containers.keys()], [taskName(foreign), taskName(current)]);
+    assert.deepEqual(
+      [...engine.containers.keys()],
+      [buildTaskName(foreign), buildTaskName(current)],
+    );
     await Promise.all([node.runner.removeAll(), other.runner.removeAll()]);
   });
 

@@ -1,6 +1,6 @@
-import type { RunnerClient } from "../../../../src/agent/tasks/index.ts";
+import type { TaskDispatcherClient } from "../../../../src/agent/tasks/index.ts";
 import type {
-  Assignments,
+  NodeAssignments,
   NodeReport,
   ReadResponse,
   TaskRow,
@@ -12,12 +12,12 @@ import { until } from "../../../support/until.ts";
 export const NODE = "node00000000000000000test1";
 
 /** Fake servers that assign tasks to one node and record its reports. */
-export class FakeServers implements RunnerClient {
+export class FakeServers implements TaskDispatcherClient {
   readonly tasks = new Map<string, TaskRow>();
   readonly reports: NodeReport[] = [];
   /** The reported states of each task, in order. */
   readonly states = new Map<string, TaskState[]>();
-  assigned: Pick<Assignments, "secrets" | "configs" | "networks" | "volumes"> = {
+  assigned: Pick<NodeAssignments, "secrets" | "configs" | "networks" | "volumes"> = {
     secrets: [],
     configs: [],
     networks: [],
@@ -26,7 +26,7 @@ export class FakeServers implements RunnerClient {
   #index = 1;
   readonly #waiting = new Set<() => void>();
 
-  async assignments(minIndex: number, signal: AbortSignal): Promise<ReadResponse<Assignments>> {
+  async assignments(minIndex: number, signal: AbortSignal): Promise<ReadResponse<NodeAssignments>> {
     while (!signal.aborted && (this.#index <= minIndex || this.away)) {
       await new Promise<void>((resolve) => {
         this.#waiting.add(resolve);

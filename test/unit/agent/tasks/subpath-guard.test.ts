@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SubpathGuard } from "../../../../src/agent/tasks/docker/subpath-guard.ts";
-import type { DockerRequest, Engine } from "../../../../src/lib/docker-client/index.ts";
+import type { DockerClient, DockerRequest } from "../../../../src/lib/docker-client/index.ts";
 
 const ROOT = "/var/lib/docker/volumes/data/_data";
 const SUBPATHS = [{ volume: "data", hostPath: `${ROOT}/a/b` }];
@@ -29,7 +29,7 @@ function createGuard(stored?: string) {
       content = undefined;
     },
   };
-  const engine = { list, call: record, request: record } as unknown as Engine;
+  const engine = { list, call: record, request: record } as unknown as DockerClient;
   return { calls, guard: new SubpathGuard(engine, { files, path: "paused" }) };
 }
 

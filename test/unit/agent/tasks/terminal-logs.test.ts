@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { it } from "node:test";
 import { streamContainerLogs } from "../../../../src/agent/tasks/docker/logs.ts";
-import { DockerApiError, type Engine } from "../../../../src/lib/docker-client/index.ts";
+import { DockerApiError, type DockerClient } from "../../../../src/lib/docker-client/index.ts";
 import type { LogLine } from "../../../../src/model/index.ts";
 
 const logOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
@@ -12,7 +12,7 @@ it("splits an unterminated line of terminal output without losing its text or ti
   const chunks = ["2024-01-01T00:00:00Z ", ...Array.from({ length: 50 }, () => chunk), "\n"].map(
     (text) => Buffer.from(text),
   );
-  const engine = { stream: async () => Readable.from(chunks) } as unknown as Engine;
+  const engine = { stream: async () => Readable.from(chunks) } as unknown as DockerClient;
   const lines: LogLine[] = [];
   for await (const batch of streamContainerLogs({
     engine,
@@ -32,7 +32,7 @@ it("returns no lines for a missing container or a write-only log driver, and rep
   const readFirst = (status: number): Promise<IteratorResult<readonly LogLine[]>> => {
     const engine = {
       stream: () => Promise.reject(new DockerApiError(status, "the reason")),
-    } as unknown as Engine;
+    } as unknown as DockerClient;
     return streamContainerLogs({
       engine,
       container: "c",

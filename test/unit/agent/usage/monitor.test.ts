@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { readNodeHistory } from "../../../../src/server/usage/history.ts";
+import { readNodeUsageHistory } from "../../../../src/server/usage/history.ts";
 import { listNodeUsage, listServiceUsage } from "../../../../src/server/usage/latest.ts";
 import { TASK_BYTES, TASK_CORES, UsageWorld } from "./world.ts";
 
@@ -104,7 +104,7 @@ describe("usage monitor and the leader's store", () => {
     world.store.clear();
     monitor.notifyLeaderChanged();
     await world.run(2);
-    const history = readNodeHistory(world.store, { node: "a", windowMs: MINUTE_MS });
+    const history = readNodeUsageHistory(world.store, { node: "a", windowMs: MINUTE_MS });
     assert.deepEqual(listChanges(history?.cpuCores ?? []), [1]);
   });
 

@@ -1,15 +1,19 @@
 import { setImmediate as settle } from "node:timers/promises";
-import { type LocalTasks, UsageMonitor } from "../../../../src/agent/usage/index.ts";
-import type { Logger, UsageCounters, UsageMeter } from "../../../../src/lib/platform/index.ts";
+import { type LocalTaskLister, UsageMonitor } from "../../../../src/agent/usage/index.ts";
+import type {
+  Logger,
+  ResourceUsageReader,
+  UsageCounters,
+} from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import {
-  type Backend,
+  type RpcBackend,
   type ServiceUsageHistory,
   USAGE_METHODS,
 } from "../../../../src/model/index.ts";
 import type { Member } from "../../../../src/server/index.ts";
-import { readServiceHistory } from "../../../../src/server/usage/history.ts";
+import { readServiceUsageHistory } from "../../../../src/server/usage/history.ts";
 import { UsageStore } from "../../../../src/server/usage/store.ts";
 import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
 
@@ -40,7 +44,7 @@ export class FakeAgent {
   readonly calls: string[] = [];
   readonly #world: UsageWorld;
 
-  constructor(world: UsageWorld, node: string, engine: LocalTasks["engine"]) {
+  constructor(world: UsageWorld, node: string, engine: LocalTaskLister["engine"]) {
     const { swarm } = world;
     const { id } = swarm.addNode(node);
     this.#world = world;
@@ -48,14 +52,14 @@ export class FakeAgent {
       agentId: node,
       node,
       directory: "/",
-      backend: { call: this.#call.bind(this) as Backend["call"] },
+      backend: { call: this.#call.bind(this) as RpcBackend["call"] },
       meter: this.#createMeter(),
       clock: swarm.clock,
       random: { int: () => 0 },
       members: () => 1,
       logger,
     });
-    const list: LocalTasks["list"] = () =>
+    const list: LocalTaskLister["list"] = () =>
       swarm.view
         .tasksOfNode(id)
         .filter(({ status }) => status.state === "running")
@@ -72,7 +76,7 @@ export class FakeAgent {
       : store.backfill(USAGE_METHODS["Usage.Backfill"].request(request, "request"));
   }
 
-  #createMeter(): UsageMeter {
+  #createMeter(): ResourceUsageReader {
     const { clock } = this.#world.swarm;
     const readContainer = (): UsageCounters => ({
       cpuSeconds: (TASK_CORES * (clock.now() - this.resetAt)) / 1_000,
@@ -107,7 +111,7 @@ export class UsageWorld implements AsyncDisposable {
       Array.from(this.#agents, ([name, { status }]) => ({ id: asNodeId(name), name, status })),
   });
 
-  addAgent(name: string, engine?: LocalTasks["engine"]): FakeAgent {
+  addAgent(name: string, engine?: LocalTaskLister["engine"]): FakeAgent {
     const agent = new FakeAgent(this, name, engine);
     this.#agents.set(name, agent);
     return agent;
@@ -133,7 +137,7 @@ export class UsageWorld implements AsyncDisposable {
   }
 
   readHistory(windowMs: number): ServiceUsageHistory {
-    const history = readServiceHistory(this.store, { service: "web", windowMs });
+    const history = readServiceUsageHistory(this.store, { service: "web", windowMs });
     if (history === undefined) throw new Error("The service does not exist");
     return history;
   }

@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import {
   parseCommonWatchParams,
   parseWatchPlan,
-  WatchCore,
   WatchParameters,
   type WatchPlan,
+  WatchStateMachine,
 } from "../../../../src/agent/watch/index.ts";
 import type { JsonValue } from "../../../../src/lib/util/json.ts";
 
@@ -21,7 +21,7 @@ function createCore(
     readonly fireAtStart?: boolean;
   } = {},
 ) {
-  return new WatchCore({
+  return new WatchStateMachine({
     plan: buildPlan(definition),
     digest: (text) => `<${text}>`,
     seen: options.seen,

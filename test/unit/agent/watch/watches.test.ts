@@ -4,7 +4,7 @@ import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { decodeWatches, Watches } from "../../../../src/agent/watch/index.ts";
+import { decodeWatches, WatchManager } from "../../../../src/agent/watch/index.ts";
 import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject, JsonValue } from "../../../../src/lib/util/json.ts";
@@ -63,9 +63,12 @@ describe("agent watches", () => {
     removeDirectory(directory);
   });
 
-  async function startWatches(definitions: readonly JsonObject[], dataDir = ""): Promise<Watches> {
+  async function startWatches(
+    definitions: readonly JsonObject[],
+    dataDir = "",
+  ): Promise<WatchManager> {
     const watches = scope.use(
-      await Watches.open({
+      await WatchManager.open({
         directory: dataDir,
         platform,
         logger: platform.log.logger.named("watch"),

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import type { IncomingMessage } from "node:http";
 import { describe, it } from "node:test";
-import type { CallerPolicy } from "../../../../src/api/callers/index.ts";
+import type { CallerAuthorizationPolicy } from "../../../../src/api/callers/index.ts";
 import { handleRoute } from "../../../../src/api/consul/access.ts";
-import { Call, type CallSource } from "../../../../src/api/consul/call.ts";
-import { Query } from "../../../../src/api/consul/query.ts";
+import { HttpApiRequest, type RequestTransportInfo } from "../../../../src/api/consul/call.ts";
+import { QueryParams } from "../../../../src/api/consul/query.ts";
 import { resolveRequestTarget } from "../../../../src/api/consul/resolve.ts";
 import type { Route, RouteContext } from "../../../../src/api/consul/route.ts";
 import { emptyResponse } from "../../../../src/api/consul/route-response.ts";
-import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../../../src/api/consul/table.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { parseCidrs } from "../../../../src/lib/util/subnet.ts";
@@ -19,10 +19,10 @@ const TARGETS = {
   server: { address: "192.0.2.1", serverAddress: "192.0.2.1:8300" },
   ids: { session: "s", query: "q", node: "n", task: "t" },
 };
-const TABLE = new RouteTable(ROUTES);
+const TABLE = new RouteTable(HTTP_API_ROUTES);
 const adminNetworks = parseCidrs(["198.51.100.0/24"]);
 
-const UNRESTRICTED: CallerPolicy = {
+const UNRESTRICTED: CallerAuthorizationPolicy = {
   ownNames: ["node1", "*.consul"],
   allowedHosts: ["ui.example.com", "*.corp.example"],
   corsOrigin: "",
@@ -32,12 +32,12 @@ const UNRESTRICTED: CallerPolicy = {
   mayBeRestricted: () => false,
   isRestricted: async () => false,
 };
-const RESTRICTED: CallerPolicy = {
+const RESTRICTED: CallerAuthorizationPolicy = {
   ...UNRESTRICTED,
   mayBeRestricted: () => true,
   isRestricted: async () => true,
 };
-const WITH_ACLS: CallerPolicy = { ...RESTRICTED, aclsDenyByDefault: true };
+const WITH_ACLS: CallerAuthorizationPolicy = { ...RESTRICTED, aclsDenyByDefault: true };
 
 interface Caller {
   readonly address?: string;
@@ -57,7 +57,7 @@ const withToken = (caller: Caller, token: string): Caller => ({
 
 /** Sends a request through the router and the access checks, to a handler that does nothing. */
 async function isAllowed(
-  callers: CallerPolicy,
+  callers: CallerAuthorizationPolicy,
   { address, headers = {} }: Caller,
   method: string,
   url: string,
@@ -77,12 +77,12 @@ async function isAllowed(
     url,
     request,
     header: (name: string) => headers[name] ?? "",
-  } as CallSource;
+  } as RequestTransportInfo;
   const context = { callers, config: { accessControl: false } } as RouteContext;
   try {
     await handleRoute(
       { ...route, handle: () => emptyResponse(200) },
-      new Call({ ...resolved, query: Query.NONE }, source),
+      new HttpApiRequest({ ...resolved, query: QueryParams.NONE }, source),
       context,
     );
     return true;
@@ -94,7 +94,12 @@ async function isAllowed(
 
 describe("every HTTP route", () => {
   const all: readonly RouteClass[] = ["open", "registration", "admin", "bootstrap"];
-  const matrix: readonly (readonly [string, CallerPolicy, Caller, readonly RouteClass[]])[] = [
+  const matrix: readonly (readonly [
+    string,
+    CallerAuthorizationPolicy,
+    Caller,
+    readonly RouteClass[],
+  ])[] = [
     ["a remote client of an unrestricted cluster", UNRESTRICTED, REMOTE, all],
     [
       "a remote client of a swarm that the leader reports as unrestricted",
@@ -137,7 +142,7 @@ describe("every HTTP route", () => {
   ];
   for (const [who, policy, caller, allowed] of matrix)
     it(`allows ${who} to call only these route classes: ${allowed.join(", ")}`, async () => {
-      for (const route of ROUTES) {
+      for (const route of HTTP_API_ROUTES) {
         const actual = await isAllowed(
           policy,
           caller,

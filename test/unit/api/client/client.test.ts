@@ -4,10 +4,10 @@ import type { AddressInfo } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { isConnectionRefused } from "../../../../src/api/client/errors.ts";
 import {
+  buildKvUrlPath,
   Client,
   clientOptionsOf,
   KvClient,
-  kvPath,
   parseEndpoint,
 } from "../../../../src/api/client/index.ts";
 
@@ -130,12 +130,12 @@ describe("clientOptionsOf", () => {
   });
 });
 
-describe("kvPath", () => {
+describe("buildKvUrlPath", () => {
   it("keeps slashes and escapes the rest", () => {
-    assert.equal(kvPath("/a b/ä?/"), "/v1/kv/a%20b/%C3%A4%3F/");
-    assert.equal(kvPath(""), "/v1/kv/");
+    assert.equal(buildKvUrlPath("/a b/ä?/"), "/v1/kv/a%20b/%C3%A4%3F/");
+    assert.equal(buildKvUrlPath(""), "/v1/kv/");
     for (const key of ["a//b", "a///b", "../a/./b", "a/..", "//a", "a//"]) {
-      const path = kvPath(key);
+      const path = buildKvUrlPath(key);
       assert.doesNotMatch(path.replace("/v1/kv/", "/"), /\/\/|\/\.\.?(\/|$)/, path);
       assert.equal(decodeURIComponent(path), `/v1/kv/${key.replace(/^\//, "")}`);
     }

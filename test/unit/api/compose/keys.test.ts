@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ComposeError, type Workload } from "../../../../src/api/compose/index.ts";
+import { ComposeError, type TranslatedProject } from "../../../../src/api/compose/index.ts";
 import { formatBuildFlags } from "../../../../src/cli/docker/compose/build.ts";
 import { applyRequestSchema } from "../../../../src/model/index.ts";
 import { RESTRICTING_KEYS, SPECIFICATION_KEYS } from "./specification-keys.ts";
@@ -47,7 +47,13 @@ function setPath(document: Record<string, unknown>, path: string, value: unknown
 }
 
 /** Returns everything that a project sends to the cluster or to the builder. */
-function describeEffect({ project, services, networks, secrets, configs }: Workload): string {
+function describeEffect({
+  project,
+  services,
+  networks,
+  secrets,
+  configs,
+}: TranslatedProject): string {
   const lists = Object.entries({ services, networks, secrets, configs });
   const request = Object.fromEntries(
     lists.map(([kind, all]) => [kind, all.map(({ spec }) => spec)]),
@@ -91,12 +97,12 @@ for (const read of [readCompose, readStack])
           if (!after.warnings.some(isNamed)) problems.push(`${path} is dropped silently`);
           else if (RESTRICTING_KEYS.test(path)) problems.push(`${path} is ignored`);
         } catch (error) {
-          const isRefusal =
+          const isRejection =
             error instanceof ComposeError &&
             error.diagnostics.some(
               (each) => isNamed(each) && each.message.startsWith("not supported"),
             );
-          if (!isRefusal) problems.push(`${path}: ${error}`);
+          if (!isRejection) problems.push(`${path}: ${error}`);
         }
       }
       assert.deepEqual(problems, []);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  createMemoryHost,
+  createInMemoryLoaderHost,
   formatProject,
   loadComposeProject,
 } from "../../../../src/api/compose/index.ts";
@@ -24,7 +24,7 @@ const listPorts = (workload: Parameters<typeof getSpec>[0]): string[] =>
 
 describe("project discovery", () => {
   it("finds the file, its override and .env in a parent directory", async () => {
-    const host = createMemoryHost(`${DIRECTORY}/src`, {
+    const host = createInMemoryLoaderHost(`${DIRECTORY}/src`, {
       "../docker-compose.yml": app("hostname: $HOST", "user: $COMPOSE_PROJECT_NAME"),
       "../docker-compose.override.yml": "services: { app: { image: idle:2 } }",
       "../.env": "HOST=one",

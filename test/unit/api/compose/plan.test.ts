@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { planUp } from "../../../../src/api/compose/index.ts";
+import { planComposeUp } from "../../../../src/api/compose/index.ts";
 import { app, getContainer, getSpec, getWarnings, readCompose, readStack } from "./support.ts";
 
 const EMPTY = {
@@ -82,10 +82,10 @@ describe("translation", () => {
   });
 });
 
-describe("planUp", () => {
+describe("planComposeUp", () => {
   it("creates one shared volume object for services that mount the same volume", async () => {
     const file = `${app("volumes: ['v:/a']")}  b: { image: b, volumes: ['v:/b'] }\nvolumes: { v: }`;
-    const { request } = planUp(await readCompose(file), CLUSTER);
+    const { request } = planComposeUp(await readCompose(file), CLUSTER);
     assert.deepEqual(
       request.volumes?.map(({ LocalName }) => LocalName),
       ["shop_v"],
@@ -100,7 +100,7 @@ describe("planUp", () => {
     const spec = { Name: "shop_v", LocalName: "shop_v", Labels: {} };
     const row = { id: "v1", spec, createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };
     const file = `${app("volumes: ['v:/a']")}volumes: { v: { driver: local } }`;
-    const plan = planUp(await readCompose(file), { current: { ...EMPTY, volumes: [row] } });
+    const plan = planComposeUp(await readCompose(file), { current: { ...EMPTY, volumes: [row] } });
     assert.deepEqual(plan.request.volumes, [spec]);
     assert.match(getWarnings(plan), /shop_v keeps its earlier driver/);
   });
@@ -108,7 +108,7 @@ describe("planUp", () => {
   it("pins a service to the local node if it uses an unpushed image or mounts a project directory", async () => {
     const file = `${app("build: .")}  b: { image: b, volumes: ['./b:/b'] }\n  c: { image: c, volumes: ['/c:/c'] }`;
     const images = new Map([["app", { reference: "idle:1", localId: "sha256:1" }]]);
-    const plan = planUp(await readCompose(file), { ...CLUSTER, images });
+    const plan = planComposeUp(await readCompose(file), { ...CLUSTER, images });
     assert.deepEqual(
       plan.request.services?.map(({ TaskTemplate }) => TaskTemplate.Placement?.Constraints),
       [["node.id==n1"], ["node.id==n1"], undefined],

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import {
   ComposeError,
-  createMemoryHost,
+  createInMemoryLoaderHost,
   formatDiagnostic,
   loadComposeProject,
   loadStackProject,
+  type TranslatedProject,
   translateProject,
-  type Workload,
 } from "../../../../src/api/compose/index.ts";
 import type { ContainerSpec, ServiceSpec } from "../../../../src/model/index.ts";
 
@@ -26,30 +26,33 @@ export async function readCompose(
   files: Files | string,
   env: Files = {},
   options: Parameters<typeof loadComposeProject>[1] = {},
-): Promise<Workload> {
+): Promise<TranslatedProject> {
   const all = typeof files === "string" ? { "compose.yaml": files } : files;
-  const project = await loadComposeProject(createMemoryHost(DIRECTORY, all, env), options);
+  const project = await loadComposeProject(createInMemoryLoaderHost(DIRECTORY, all, env), options);
   return translateProject(project, options);
 }
 
 /** Translates the YAML files among `files`, in order, as docker stack reads them. */
-export async function readStack(files: Files | string, env: Files = {}): Promise<Workload> {
+export async function readStack(
+  files: Files | string,
+  env: Files = {},
+): Promise<TranslatedProject> {
   const all = typeof files === "string" ? { "compose.yaml": files } : files;
   const names = Object.keys(all).filter((name) => name.endsWith(".yaml"));
   return translateProject(
-    await loadStackProject(createMemoryHost(DIRECTORY, all, env), "shop", names),
+    await loadStackProject(createInMemoryLoaderHost(DIRECTORY, all, env), "shop", names),
   );
 }
 
-export function getSpec({ services }: Workload, key = "app"): ServiceSpec {
+export function getSpec({ services }: TranslatedProject, key = "app"): ServiceSpec {
   return services.find((service) => service.key === key)?.spec ?? assert.fail(`no service ${key}`);
 }
 
-export function getContainer(workload: Workload, key = "app"): ContainerSpec {
+export function getContainer(workload: TranslatedProject, key = "app"): ContainerSpec {
   return getSpec(workload, key).TaskTemplate.ContainerSpec ?? {};
 }
 
-export function getWarnings({ warnings }: Pick<Workload, "warnings">): string {
+export function getWarnings({ warnings }: Pick<TranslatedProject, "warnings">): string {
   return warnings.map(formatDiagnostic).join("\n");
 }
 

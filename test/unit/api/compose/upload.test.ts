@@ -1,12 +1,20 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { translateUpload, type Workload } from "../../../../src/api/compose/index.ts";
+import {
+  type TranslatedProject,
+  translateUploadedProject,
+} from "../../../../src/api/compose/index.ts";
 import { app, type Files, getContainer, getErrors, getWarnings } from "./support.ts";
 
-function upload(compose: string, files: Files = {}, variables = ""): Promise<Workload> {
+function upload(compose: string, files: Files = {}, variables = ""): Promise<TranslatedProject> {
   const bytes = Object.entries(files).map(([path, text]) => [path, Buffer.from(text)]);
-  return translateUpload({ name: "shop", compose, variables, files: Object.fromEntries(bytes) });
+  return translateUploadedProject({
+    name: "shop",
+    compose,
+    variables,
+    files: Object.fromEntries(bytes),
+  });
 }
 
 const repeat = (count: number, line: (index: number) => string): string =>
@@ -58,7 +66,7 @@ describe("an uploaded Compose project", () => {
 
   it("requires a name, a service, valid variables and distinct paths", async () => {
     assert.match(
-      await getErrors(translateUpload({ compose: app() })),
+      await getErrors(translateUploadedProject({ compose: app() })),
       /name "": set one in the form/,
     );
     assert.match(await getErrors(upload(app("profiles: [debug]"))), /no service is enabled/);

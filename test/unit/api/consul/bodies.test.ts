@@ -14,10 +14,10 @@ import {
 describe("request bodies", () => {
   it("rejects a KV value whose Content-Length exceeds limits.kv_max_value_size", async () => {
     const { port, backend } = await start({}, { kvMaxValueBytes: 10 });
-    const answer = await put(port, "/v1/kv/a", "12345678901");
-    assert.equal(getResponseStatus(answer), 413);
+    const response = await put(port, "/v1/kv/a", "12345678901");
+    assert.equal(getResponseStatus(response), 413);
     assert.equal(
-      getResponseBody(answer),
+      getResponseBody(response),
       "Request body(11 bytes) too large, max size: 10 bytes. See https://www.consul.io/docs/agent/options.html#kv_max_value_size.",
     );
     assert.equal(getResponseStatus(await put(port, "/v1/kv/a", "1234567890")), 200);
@@ -61,7 +61,7 @@ describe("request bodies", () => {
     const { text } = await sendRaw(
       port,
       `${restore}GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n`,
-      (heard) => splitResponses(heard).length === 2,
+      (received) => splitResponses(received).length === 2,
     );
     assert.deepEqual(splitResponses(text).map(getResponseStatus), [500, 200]);
     assert.equal(getResponseBody(splitResponses(text)[0] ?? ""), "not a snapshot");
@@ -77,25 +77,28 @@ describe("request bodies", () => {
     };
     const lines: string[] = [];
     using _listening = log.listen("debug", ({ message }) => lines.push(message));
-    const answer = await put(port, "/v1/snapshot", "x".repeat(2_000_000));
-    assert.deepEqual([getResponseStatus(answer), getResponseBody(answer)], [500, "not a snapshot"]);
+    const response = await put(port, "/v1/snapshot", "x".repeat(2_000_000));
+    assert.deepEqual(
+      [getResponseStatus(response), getResponseBody(response)],
+      [500, "not a snapshot"],
+    );
     await until("the request is logged", () => lines.includes("Request finished"));
   });
 
   it("sends 100 Continue only if the body will be read", async () => {
     const { port } = await start({}, { kvMaxValueBytes: 10 });
-    const asked = (length: number, body: string, answers: number) =>
+    const requested = (length: number, body: string, responses: number) =>
       sendRaw(
         port,
         `PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: ${length}\r\nExpect: 100-continue\r\n\r\n${body}`,
-        (heard) => splitResponses(heard).length === answers,
+        (received) => splitResponses(received).length === responses,
       );
-    const taken = await asked(3, "xyz", 2);
+    const taken = await requested(3, "xyz", 2);
     assert.deepEqual(
       [splitResponses(taken.text).map(getResponseStatus), taken.closed],
       [[100, 200], false],
     );
-    const refused = await asked(11, "", 1);
+    const refused = await requested(11, "", 1);
     assert.deepEqual(
       [splitResponses(refused.text).map(getResponseStatus), refused.closed],
       [[413], true],

@@ -6,7 +6,7 @@ import { createServer as createHttp2Server } from "node:http2";
 import type { AddressInfo, Server } from "node:net";
 import { describe, it } from "node:test";
 import { SignJWT } from "jose";
-import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { until } from "../../../support/until.ts";
 import { agent, json, kvorum, ROOT, send, useAclAgent } from "./acl-agent.ts";
 
@@ -105,7 +105,7 @@ describe("the API of current Consul", () => {
   });
 
   it("rejects other scopes and unsupported filters on every read route", async () => {
-    const reads = ROUTES.filter(
+    const reads = HTTP_API_ROUTES.filter(
       ({ method, path }) => method === "GET" && /^\/v1\/(?!engine)/.test(path),
     );
     for (const { path, parameters } of reads) {

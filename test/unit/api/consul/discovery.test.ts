@@ -3,7 +3,7 @@ import { after, describe, it } from "node:test";
 import {
   type AgentReadCache,
   type HttpServer,
-  startHttp,
+  startHttpServer,
 } from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { InstanceWithChecks, MethodRequest } from "../../../../src/model/index.ts";
@@ -23,10 +23,10 @@ type CacheDirectives = Parameters<AgentReadCache["get"]>[2];
  */
 async function start(script: Script = {}) {
   const backend = new ScriptedBackend(script);
-  const wishes: CacheDirectives[] = [];
+  const requests: CacheDirectives[] = [];
   const cache: AgentReadCache = {
     get: async (method, request, params) => {
-      wishes.push(params);
+      requests.push(params);
       return {
         response: await backend.call(method, request),
         hit: !params.mustRevalidate,
@@ -34,15 +34,15 @@ async function start(script: Script = {}) {
       };
     },
   };
-  const server = await startHttp({
+  const server = await startHttpServer({
     ...testOptions(backend),
     cache,
     listenAddresses: ["127.0.0.1:0"],
   });
   open.push(server);
-  const ask = (path: string, init: RequestInit = {}): Promise<Response> =>
+  const request = (path: string, init: RequestInit = {}): Promise<Response> =>
     fetch(`http://${server.addresses[0]}${path}`, init);
-  return { ask, backend, wishes };
+  return { ask: request, backend, wishes: requests };
 }
 
 describe("agent caching", () => {
@@ -55,13 +55,13 @@ describe("agent caching", () => {
     "query/q/execute",
   ]) {
     it(`reads ${path} through the cache and sets X-Cache and Age`, async () => {
-      const { ask } = await start();
+      const { ask: request } = await start();
 
-      const hit = await ask(`/v1/${path}?cached`);
-      const miss = await ask(`/v1/${path}?cached`, {
+      const hit = await request(`/v1/${path}?cached`);
+      const miss = await request(`/v1/${path}?cached`, {
         headers: { "Cache-Control": "must-revalidate" },
       });
-      const without = await ask(`/v1/${path}`);
+      const without = await request(`/v1/${path}`);
       assert.deepEqual(
         [hit, miss, without].map(({ status, headers }) => [
           status,
@@ -78,18 +78,18 @@ describe("agent caching", () => {
   }
 
   it("passes Cache-Control directives to the cache and rejects invalid numbers", async () => {
-    const { ask, wishes } = await start();
+    const { ask: request, wishes: requests } = await start();
     for (const header of ["max-age=30, stale-if-error=60", "max-age=0", "no-cache", "MAX-AGE=5"])
-      await ask("/v1/catalog/services?cached", { headers: { "Cache-Control": header } });
+      await request("/v1/catalog/services?cached", { headers: { "Cache-Control": header } });
 
-    assert.deepEqual(wishes, [
+    assert.deepEqual(requests, [
       { maxAgeMs: 30_000, staleIfErrorMs: 60_000, mustRevalidate: false },
       { maxAgeMs: undefined, staleIfErrorMs: 0, mustRevalidate: true },
       { maxAgeMs: undefined, staleIfErrorMs: 0, mustRevalidate: false },
       { maxAgeMs: 5_000, staleIfErrorMs: 0, mustRevalidate: false },
     ]);
     for (const path of ["catalog/services?cached", "catalog/nodes", "kv/x"]) {
-      const refused = await ask(`/v1/${path}`, { headers: { "Cache-Control": "max-age=x" } });
+      const refused = await request(`/v1/${path}`, { headers: { "Cache-Control": "max-age=x" } });
       assert.deepEqual(
         [refused.status, await refused.text()],
         [400, "Invalid Cache-Control header."],
@@ -101,15 +101,15 @@ describe("agent caching", () => {
 
 describe("prepared query execution", () => {
   it("passes the name, limit and query source to the backend", async () => {
-    const asked: MethodRequest<"Query.Execute">[] = [];
-    const { ask } = await start({
+    const requested: MethodRequest<"Query.Execute">[] = [];
+    const { ask: request } = await start({
       "Query.Execute": (request) => {
-        asked.push(request);
+        requested.push(request);
         throw new KvorumError("not-found", "Query not found");
       },
     });
 
-    const response = await ask("/v1/query/a/b/execute?near=_ip&limit=3&connect=true&index=9", {
+    const response = await request("/v1/query/a/b/execute?near=_ip&limit=3&connect=true&index=9", {
       headers: { "X-Forwarded-For": "10.1.2.3, 10.0.0.1" },
     });
     assert.deepEqual(
@@ -117,7 +117,7 @@ describe("prepared query execution", () => {
       [404, "Query not found", null],
     );
     assert.deepEqual(
-      asked.map(({ idOrName, limit, connect, source, options }) => ({
+      requested.map(({ idOrName, limit, connect, source, options }) => ({
         idOrName,
         limit,
         connect,
@@ -132,9 +132,9 @@ describe("prepared query execution", () => {
 
 describe("health/services", () => {
   it("requests one page and returns the next cursor", async () => {
-    const { ask, backend } = await start();
+    const { ask: request, backend } = await start();
 
-    const response = await ask(
+    const response = await request(
       "/v1/health/services?sort=-status&limit=1&passing&tag=a&node-meta=k:v&after=xyz&filter=f",
     );
     assert.deepEqual(
@@ -146,9 +146,9 @@ describe("health/services", () => {
       [200, "2", "d2Vi"],
     );
     assert.equal(((await response.json()) as InstanceWithChecks[]).length, 1);
-    const asked = backend.asked.at(-1);
-    assert.ok(asked);
-    const { options, ...params } = asked.request as MethodRequest<"Health.Instances">;
+    const requested = backend.asked.at(-1);
+    assert.ok(requested);
+    const { options, ...params } = requested.request as MethodRequest<"Health.Instances">;
     assert.deepEqual(
       [params, options.filter],
       [
@@ -167,9 +167,9 @@ describe("health/services", () => {
   });
 
   it("rejects invalid sort, limit and passing parameters", async () => {
-    const { ask } = await start();
+    const { ask: request } = await start();
     for (const query of ["sort=age", "limit=-1", "limit=x", "passing=maybe"])
-      assert.equal((await ask(`/v1/health/services?${query}`)).status, 400, query);
+      assert.equal((await request(`/v1/health/services?${query}`)).status, 400, query);
   });
 });
 
@@ -188,11 +188,11 @@ describe("a write to the catalog", () => {
       }),
     });
     const warning = async (status: string, path: string, body: unknown): Promise<boolean> => {
-      const { ask } = await start({
+      const { ask: request } = await start({
         ...health(status),
         "Txn.Apply": () => ({ results: [], errors: [] }),
       });
-      const response = await ask(path, { method: "PUT", body: JSON.stringify(body) });
+      const response = await request(path, { method: "PUT", body: JSON.stringify(body) });
       assert.equal(response.status, 200, await response.text());
       return response.headers.has("x-kvorum-warning");
     };

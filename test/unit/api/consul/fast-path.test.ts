@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
-import { PlainHeaders, parsePlainRequest } from "../../../../src/api/consul/plain-request.ts";
+import { type HttpServer, startHttpServer } from "../../../../src/api/consul/index.ts";
+import { FastPathHeaders, parseFastPathRequest } from "../../../../src/api/consul/plain-request.ts";
 import { parseAddress } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { Later } from "../../../../src/lib/util/later.ts";
-import type { Backend, MethodResponse } from "../../../../src/model/index.ts";
+import { SyncFuture } from "../../../../src/lib/util/later.ts";
+import type { MethodResponse, RpcBackend } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { ENTRY, META, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 import {
@@ -54,7 +54,7 @@ describe("the fast path", () => {
   const releases: (() => void)[] = [];
 
   before(async () => {
-    server = await startHttp({ ...testOptions(backend), listenAddresses: ["127.0.0.1:0"] });
+    server = await startHttpServer({ ...testOptions(backend), listenAddresses: ["127.0.0.1:0"] });
     port = parseAddress(server.addresses[0] ?? "").port;
   });
   after(() => server[Symbol.asyncDispose]());
@@ -103,10 +103,10 @@ describe("the fast path", () => {
       const length = body === "" ? "" : `Content-Length: ${body.length}\r\n`;
       const request = (headers: string): string =>
         `${method} ${target} HTTP/1.1\r\nHost: x\r\n${headers}${length}\r\n${body}`;
-      for (const asked of ["", "Accept-Encoding: gzip\r\n"]) {
+      for (const requested of ["", "Accept-Encoding: gzip\r\n"]) {
         const [plain, odd] = await Promise.all([
-          sendRaw(port, request(asked)),
-          sendRaw(port, request(`${asked}TE: trailers\r\n`)),
+          sendRaw(port, request(requested)),
+          sendRaw(port, request(`${requested}TE: trailers\r\n`)),
         ]);
         assert.match(plain.text, /^HTTP\/1\.1 [2-5]\d\d /);
         assert.equal(stripDateHeader(plain.text), stripDateHeader(odd.text));
@@ -137,13 +137,13 @@ describe("the fast path", () => {
 
   it("handles pipelined requests in order, and a request split across packets", async () => {
     const many = "GET /v1/kv/a?raw HTTP/1.1\r\nHost: x\r\n\r\n".repeat(5);
-    const heard = await sendRaw(
+    const received = await sendRaw(
       port,
       `${many}GET /v1/kv/missing HTTP/1.1\r\nHost: x\r\n\r\n`,
       (text) => splitResponses(text).length === 6,
     );
     assert.deepEqual(
-      splitResponses(heard.text).map(getResponseStatus),
+      splitResponses(received.text).map(getResponseStatus),
       [200, 200, 200, 200, 200, 404],
     );
     const socket = await openIdleConnection(port);
@@ -166,21 +166,21 @@ describe("the fast path", () => {
   it("serves a large pipeline queued behind a blocking query", async () => {
     const request = `GET /v1/kv/a?raw HTTP/1.1\r\nHost: x\r\nX-Long: ${"l".repeat(2000)}\r\n\r\n`;
     const count = Math.ceil((200 * 1024) / request.length);
-    const heard = sendRaw(
+    const received = sendRaw(
       port,
       `GET /v1/kv/a?index=${HELD_INDEX} HTTP/1.1\r\nHost: x\r\n\r\n`,
       (text) => splitResponses(text).length === count + 1,
       request.repeat(count),
     );
     (await until("the first request blocks", () => releases.pop()))();
-    assert.deepEqual(splitResponses((await heard).text).map(getResponseStatus), [
+    assert.deepEqual(splitResponses((await received).text).map(getResponseStatus), [
       404,
       ...Array.from({ length: count }, () => 200),
     ]);
   });
 
   it("keeps request bodies intact when connections share the read buffer", async () => {
-    const asked = backend.asked.length;
+    const requested = backend.asked.length;
     const puts = Array.from({ length: 8 }, (_, at) =>
       sendRaw(
         port,
@@ -189,7 +189,7 @@ describe("the fast path", () => {
     );
     await Promise.all(puts);
     const values = backend.asked
-      .slice(asked)
+      .slice(requested)
       .map(({ request }) =>
         Buffer.from((request as { write: { value: Uint8Array } }).write.value).toString(),
       );
@@ -215,14 +215,14 @@ describe("the fast path with a backend that does not use promises", () => {
     const refused = new KvorumError("no-leader", "No cluster leader");
     const outcomes: readonly (readonly [
       call: () => Promise<typeof found>,
-      look: () => typeof found | Later<typeof found>,
+      look: () => typeof found | SyncFuture<typeof found>,
     ])[] = [
       [async () => found, () => found],
       [() => Promise.reject(refused), () => raise(refused)],
       [
         async () => found,
         () => {
-          const later = new Later<typeof found>();
+          const later = new SyncFuture<typeof found>();
           setImmediate(() => later.settle(found));
           return later;
         },
@@ -230,7 +230,7 @@ describe("the fast path with a backend that does not use promises", () => {
       [
         () => Promise.reject(refused),
         () => {
-          const later = new Later<typeof found>();
+          const later = new SyncFuture<typeof found>();
           later.fail(refused);
           return later;
         },
@@ -240,9 +240,9 @@ describe("the fast path with a backend that does not use promises", () => {
       const texts: string[] = [];
       for (const backend of [
         new ScriptedBackend({ "KV.Get": call }),
-        Object.assign(new ScriptedBackend(), { call: look as unknown as Backend["call"] }),
+        Object.assign(new ScriptedBackend(), { call: look as unknown as RpcBackend["call"] }),
       ]) {
-        await using server = await startHttp({
+        await using server = await startHttpServer({
           ...testOptions(backend),
           listenAddresses: ["127.0.0.1:0"],
         });
@@ -263,13 +263,13 @@ function raise(error: Error): never {
   throw error;
 }
 
-describe("parsePlainRequest", () => {
+describe("parseFastPathRequest", () => {
   const plain = "GET /v1/kv/a HTTP/1.1\r\nHost: x\r\nX-Consul-Token: t\r\n\r\n";
 
   it("parses a complete request and reuses identical headers", () => {
-    const first = parsePlainRequest(Buffer.from(plain), undefined);
+    const first = parseFastPathRequest(Buffer.from(plain), undefined);
     assert.equal(first?.headers.get("x-consul-token"), "t");
-    assert.equal(parsePlainRequest(Buffer.from(plain), first?.headers)?.headers, first?.headers);
+    assert.equal(parseFastPathRequest(Buffer.from(plain), first?.headers)?.headers, first?.headers);
   });
 
   const odd: readonly (readonly [what: string, request: string])[] = [
@@ -307,12 +307,12 @@ describe("parsePlainRequest", () => {
   ];
   for (const [what, request] of odd) {
     it(`falls back to node:http for ${what}`, () => {
-      assert.equal(parsePlainRequest(Buffer.from(request, "latin1"), undefined), undefined);
+      assert.equal(parseFastPathRequest(Buffer.from(request, "latin1"), undefined), undefined);
     });
   }
 
   it("does not reuse the previous headers if they differ", () => {
-    const headers = PlainHeaders.parse("Host: x\r\nContent-Length: 1");
-    assert.equal(parsePlainRequest(Buffer.from(plain), headers)?.headers.bodyBytes, 0);
+    const headers = FastPathHeaders.parse("Host: x\r\nContent-Length: 1");
+    assert.equal(parseFastPathRequest(Buffer.from(plain), headers)?.headers.bodyBytes, 0);
   });
 });

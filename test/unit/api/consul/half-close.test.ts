@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import { type HttpServer, startHttpServer } from "../../../../src/api/consul/index.ts";
 import { parseAddress } from "../../../../src/lib/platform/index.ts";
 import { SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 import { until } from "../../../support/until.ts";
@@ -24,7 +24,7 @@ function startBoth(backend: ScriptedBackend): Promise<HttpServer> {
     preferOurCiphers: false,
   } as const;
   const secure = { listenAddresses: ["127.0.0.1:0"], credentials, handshakeTimeoutMs: 60_000 };
-  return startHttp({ ...testOptions(backend), listenAddresses: ["127.0.0.1:0"], secure });
+  return startHttpServer({ ...testOptions(backend), listenAddresses: ["127.0.0.1:0"], secure });
 }
 
 async function dial(server: HttpServer, protocol: string): Promise<Socket> {

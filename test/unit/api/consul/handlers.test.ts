@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import type { Route } from "../../../../src/api/consul/route.ts";
-import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { get, start } from "./started.ts";
 import {
   getResponseHeader,
@@ -40,7 +40,7 @@ describe("the fast path and Koa", () => {
     ({ port } = await start({}, { responseHeaders: { "X-Site": "Kraków – Łódź" } }));
   });
 
-  for (const route of ROUTES.filter((one) => !one.path.endsWith("/monitor"))) {
+  for (const route of HTTP_API_ROUTES.filter((one) => !one.path.endsWith("/monitor"))) {
     for (const headers of ["", "Accept-Encoding: gzip\r\n"]) {
       it(`send identical ${headers === "" ? "responses" : "compressed responses"} for ${route.method} ${route.path}`, async () => {
         const request = requestFor(route, headers);
@@ -114,17 +114,20 @@ describe("the fast path and Koa", () => {
   }
 
   it("send a Connection header only if it differs from the protocol default, as Go does", async () => {
-    const asked = (version: string, header: string) =>
+    const requested = (version: string, header: string) =>
       sendRaw(port, `GET /v1/status/leader HTTP/${version}\r\nHost: x\r\n${header}\r\n`);
-    const kept = await asked("1.1", "");
-    assert.deepEqual([kept.closed, getResponseHeader(kept.text, "connection")], [false, undefined]);
-    const ended = await asked("1.1", "Connection: close\r\n");
-    assert.deepEqual([ended.closed, getResponseHeader(ended.text, "connection")], [true, "close"]);
-    const old = await asked("1.0", "");
-    assert.deepEqual([old.closed, old.text.slice(0, 12)], [true, "HTTP/1.0 200"]);
-    const oldKept = await asked("1.0", "Connection: keep-alive\r\n");
+    const retained = await requested("1.1", "");
     assert.deepEqual(
-      [oldKept.closed, getResponseHeader(oldKept.text, "connection")],
+      [retained.closed, getResponseHeader(retained.text, "connection")],
+      [false, undefined],
+    );
+    const ended = await requested("1.1", "Connection: close\r\n");
+    assert.deepEqual([ended.closed, getResponseHeader(ended.text, "connection")], [true, "close"]);
+    const old = await requested("1.0", "");
+    assert.deepEqual([old.closed, old.text.slice(0, 12)], [true, "HTTP/1.0 200"]);
+    const oldRetained = await requested("1.0", "Connection: keep-alive\r\n");
+    assert.deepEqual(
+      [oldRetained.closed, getResponseHeader(oldRetained.text, "connection")],
       [false, "keep-alive"],
     );
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { createAuthorizer, parseRules } from "../../../../src/model/acl/index.ts";
+import { createAuthorizer, parseAclRules } from "../../../../src/model/acl/index.ts";
 import { start } from "./started.ts";
 
 const SCRIPT = { Name: "disk", Args: ["/bin/check-disk"], Interval: "10s" };
@@ -15,7 +15,7 @@ describe("script checks with ACLs enabled", () => {
       const rules = `node_prefix "" { policy = "write" } service_prefix "" { policy = "write" } ${rule}`;
       const access = {
         authorizer: async () =>
-          createAuthorizer([parseRules(rules)], "deny", { accessorId: "7c5a" }),
+          createAuthorizer([parseAclRules(rules)], "deny", { accessorId: "7c5a" }),
         setToken: async () => undefined,
       };
       const { port } = await start({}, { accessControl: true }, {}, { access });
@@ -26,17 +26,17 @@ describe("script checks with ACLs enabled", () => {
         });
 
       const docker = { ...SCRIPT, DockerContainerID: "c1" };
-      const asked: readonly (readonly [string, object])[] = [
+      const requested: readonly (readonly [string, object])[] = [
         ["check", SCRIPT],
         ["check", docker],
         ["service", { Name: "web", Check: SCRIPT }],
         ["service", { Name: "web", Connect: { SidecarService: { Checks: [docker] } } }],
       ];
-      for (const [what, body] of asked) {
-        const answer = await register(what, body);
-        assert.equal(answer.status, status, JSON.stringify(body));
+      for (const [what, body] of requested) {
+        const response = await register(what, body);
+        assert.equal(response.status, status, JSON.stringify(body));
         assert.equal(
-          answer.headers.get("X-Kvorum-Missing-Permission"),
+          response.headers.get("X-Kvorum-Missing-Permission"),
           status === 403 ? "host: write, token 7c5a" : null,
         );
       }

@@ -3,7 +3,11 @@ import { connect as connectPlainly } from "node:net";
 import { describe, it } from "node:test";
 import { connect } from "node:tls";
 import { Client, type TlsClientOptions } from "../../../../src/api/client/index.ts";
-import { type Credentials, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import {
+  type HttpServer,
+  type HttpsCredentials,
+  startHttpServer,
+} from "../../../../src/api/consul/index.ts";
 import { parseAddress } from "../../../../src/lib/platform/index.ts";
 import {
   CLIENT_CERT,
@@ -14,7 +18,7 @@ import {
 } from "../../../support/tls.ts";
 import { ScriptedBackend, testOptions } from "./scripted-backend.ts";
 
-const CREDENTIALS: Credentials = {
+const CREDENTIALS: HttpsCredentials = {
   cert: Buffer.from(SERVER_CERT),
   key: Buffer.from(SERVER_KEY),
   authorities: [Buffer.from(TEST_CA_CERT)],
@@ -31,7 +35,7 @@ const WITH_CLIENT_CERT: TlsClientOptions = {
 };
 
 function start(
-  changes: Partial<Credentials> = {},
+  changes: Partial<HttpsCredentials> = {},
   handshakeTimeoutMs = 60_000,
 ): Promise<HttpServer> {
   const secure = {
@@ -39,7 +43,7 @@ function start(
     credentials: { ...CREDENTIALS, ...changes },
     handshakeTimeoutMs,
   };
-  return startHttp({ ...testOptions(new ScriptedBackend()), listenAddresses: [], secure });
+  return startHttpServer({ ...testOptions(new ScriptedBackend()), listenAddresses: [], secure });
 }
 
 async function getLeader(
@@ -54,7 +58,7 @@ async function getLeader(
 describe("the HTTPS listener", () => {
   it("responds like the HTTP listener, on both the fast path and node:http", async () => {
     await using server = await start();
-    const plain = await startHttp({
+    const plain = await startHttpServer({
       ...testOptions(new ScriptedBackend()),
       listenAddresses: ["127.0.0.1:0"],
     });

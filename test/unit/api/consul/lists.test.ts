@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Check, InstanceWithChecks, Overview } from "../../../../src/model/index.ts";
+import type { Check, ClusterOverview, InstanceWithChecks } from "../../../../src/model/index.ts";
 import { META, type ScriptedBackend } from "./scripted-backend.ts";
 import { get, start } from "./started.ts";
 import { getResponseBody, getResponseStatus } from "./wire-client.ts";
@@ -86,7 +86,8 @@ describe("web UI lists", () => {
     ];
     const { port } = await start({
       ...script,
-      "Internal.Overview": () => ({ Totals: { Services: 3 }, Problems }) as unknown as Overview,
+      "Internal.Overview": () =>
+        ({ Totals: { Services: 3 }, Problems }) as unknown as ClusterOverview,
       "Swarm.Request": ({ options }) => {
         if (options.token !== "") throw new KvorumError("permission-denied", "Permission denied");
         return {
@@ -143,21 +144,27 @@ describe("web UI lists", () => {
 
 describe("the journal", () => {
   it("resumes a stream from Last-Event-ID and reports why it ended", async () => {
-    const asked: (readonly [string, number])[] = [];
+    const requested: (readonly [string, number])[] = [];
     const { port } = await start({
       "Journal.Read": ({ journal, after }) => {
-        asked.push([journal, after]);
-        if (asked.length === 3) throw new Error("over");
+        requested.push([journal, after]);
+        if (requested.length === 3) throw new Error("over");
         const events = [
           { id: after + 1, at: 0, what: { kind: "leader", term: 2, leader: "n1" } },
         ] as const;
-        return { journal: "j", server: "n1", last: after + 1, hasGap: asked.length === 1, events };
+        return {
+          journal: "j",
+          server: "n1",
+          last: after + 1,
+          hasGap: requested.length === 1,
+          events,
+        };
       },
     });
-    const answer = await fetch(`http://127.0.0.1:${port}/v1/agent/journal?follow`, {
+    const response = await fetch(`http://127.0.0.1:${port}/v1/agent/journal?follow`, {
       headers: { "Last-Event-ID": "old.7" },
     });
-    assert.equal(answer.headers.get("content-type"), "text/event-stream; charset=utf-8");
+    assert.equal(response.headers.get("content-type"), "text/event-stream; charset=utf-8");
     const event = (id: number): string => {
       const data = {
         ID: `j.${id}`,
@@ -172,10 +179,10 @@ describe("the journal", () => {
       return `id: j.${id}\nevent: leader\ndata: ${JSON.stringify(data)}\n\n: j.${id}\n\n`;
     };
     assert.equal(
-      await answer.text(),
+      await response.text(),
       `event: gap\ndata: {"Server":"n1"}\n\n${event(8)}${event(9)}event: end\ndata: "over"\n\n`,
     );
-    assert.deepEqual(asked, [
+    assert.deepEqual(requested, [
       ["old", 7],
       ["j", 8],
       ["j", 9],

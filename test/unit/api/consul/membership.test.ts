@@ -4,7 +4,7 @@ import {
   type AgentApi,
   type AgentEvent,
   type HttpServer,
-  startHttp,
+  startHttpServer,
 } from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { until } from "../../../support/until.ts";
@@ -23,29 +23,29 @@ async function start({
   readonly agent?: Partial<AgentApi>;
 }) {
   const backend = new ScriptedBackend(script);
-  const server = await startHttp({
+  const server = await startHttpServer({
     ...testOptions(backend, {}, new TestLog(), agent),
     listenAddresses: ["127.0.0.1:0"],
   });
   open.push(server);
-  const ask = async (method: string, path: string, body?: string) => {
-    const answer = await fetch(`http://${server.addresses[0]}${path}`, {
+  const request = async (method: string, path: string, body?: string) => {
+    const response = await fetch(`http://${server.addresses[0]}${path}`, {
       method,
       ...(body === undefined ? {} : { body }),
     });
     return {
-      status: answer.status,
-      index: answer.headers.get("x-consul-index"),
-      text: await answer.text(),
+      status: response.status,
+      index: response.headers.get("x-consul-index"),
+      text: await response.text(),
     };
   };
-  return { ask, backend };
+  return { ask: request, backend };
 }
 
 describe("agent/join and agent/force-leave", () => {
   it("joins the LAN or WAN pool and reports failures", async () => {
     const calls: unknown[] = [];
-    const { ask } = await start({
+    const { ask: request } = await start({
       agent: {
         join: async (addresses, options) => {
           calls.push([addresses, options]);
@@ -58,18 +58,18 @@ describe("agent/join and agent/force-leave", () => {
         },
       },
     });
-    assert.deepEqual(await ask("PUT", "/v1/agent/join/10.0.0.1:8301"), {
+    assert.deepEqual(await request("PUT", "/v1/agent/join/10.0.0.1:8301"), {
       status: 200,
       index: null,
       text: "",
     });
-    const refused = await ask("PUT", "/v1/agent/join/x?wan=1");
+    const refused = await request("PUT", "/v1/agent/join/x?wan=1");
     assert.deepEqual(
       [refused.status, refused.text],
       [500, "1 error occurred:\n\t* Failed to resolve x: nobody there\n\n"],
     );
     assert.equal(
-      (await ask("PUT", "/v1/agent/join/10.0.0.2")).text,
+      (await request("PUT", "/v1/agent/join/10.0.0.2")).text,
       "1 error occurred:\n\t* Failed to join 10.0.0.2: nobody there\n\n",
     );
     assert.deepEqual(calls, [
@@ -80,21 +80,21 @@ describe("agent/join and agent/force-leave", () => {
   });
 
   it("lists suspected members and the members that suspect them", async () => {
-    const { ask } = await start({
+    const { ask: request } = await start({
       agent: {
         suspicions: ({ wan }) =>
           wan ? [] : [{ name: "n2", forMs: 1234.4, accusers: ["n1", "n3"] }],
       },
     });
-    assert.deepEqual(JSON.parse((await ask("GET", "/v1/agent/suspicions")).text), [
+    assert.deepEqual(JSON.parse((await request("GET", "/v1/agent/suspicions")).text), [
       { Node: "n2", ForMs: 1234, Accusers: ["n1", "n3"] },
     ]);
-    assert.equal((await ask("GET", "/v1/agent/suspicions?wan")).text, "[]");
+    assert.equal((await request("GET", "/v1/agent/suspicions?wan")).text, "[]");
   });
 
   it("forces a member to leave, with or without pruning", async () => {
     const calls: unknown[] = [];
-    const { ask } = await start({
+    const { ask: request } = await start({
       agent: {
         forceLeave: async (name, options) => {
           calls.push([name, options]);
@@ -102,9 +102,9 @@ describe("agent/join and agent/force-leave", () => {
         },
       },
     });
-    assert.equal((await ask("PUT", "/v1/agent/force-leave/n1")).status, 200);
-    assert.equal((await ask("PUT", "/v1/agent/force-leave/n1?prune")).status, 200);
-    assert.deepEqual(await ask("PUT", "/v1/agent/force-leave/nobody"), {
+    assert.equal((await request("PUT", "/v1/agent/force-leave/n1")).status, 200);
+    assert.equal((await request("PUT", "/v1/agent/force-leave/n1?prune")).status, 200);
+    assert.deepEqual(await request("PUT", "/v1/agent/force-leave/nobody"), {
       status: 500,
       index: null,
       text: "agent: No node found with name 'nobody'",
@@ -118,8 +118,8 @@ describe("agent/join and agent/force-leave", () => {
 
 describe("event/fire and event/list", () => {
   it("passes the name, payload and filters to the agent", async () => {
-    const { ask } = await start({});
-    const { text } = await ask(
+    const { ask: request } = await start({});
+    const { text } = await request(
       "PUT",
       "/v1/event/fire/deploy?node=n.*&service=web&tag=v1&dc=dc1",
       "v2",
@@ -128,7 +128,7 @@ describe("event/fire and event/list", () => {
       text,
       `{"ID":"${EVENT.id}","Name":"deploy","Payload":"djI=","NodeFilter":"n.*","ServiceFilter":"web","TagFilter":"v1","Version":1,"LTime":0}`,
     );
-    assert.deepEqual(await ask("PUT", "/v1/event/fire/"), {
+    assert.deepEqual(await request("PUT", "/v1/event/fire/"), {
       status: 400,
       index: null,
       text: "Missing name",
@@ -143,38 +143,38 @@ describe("event/fire and event/list", () => {
       payload: new Uint8Array(),
       ltime: 2n ** 63n,
     };
-    const { ask } = await start({
+    const { ask: request } = await start({
       agent: { events: createFakeEvents(() => [EVENT, second]).events },
     });
-    const { text, index } = await ask("GET", "/v1/event/list");
+    const { text, index } = await request("GET", "/v1/event/list");
     assert.equal(index, "7329552041653408347");
     assert.match(
       text,
       /^\[\{"ID":"15d.*"LTime":7\},\{"ID":"5a4.*"Payload":null,.*"LTime":9223372036854775808\}\]$/,
     );
-    assert.match((await ask("GET", "/v1/event/list?name=x")).text, /^\[\{"ID":"5a4[^{]*\}\]$/);
-    assert.deepEqual(await ask("GET", "/v1/event/list?name=none"), {
+    assert.match((await request("GET", "/v1/event/list?name=x")).text, /^\[\{"ID":"5a4[^{]*\}\]$/);
+    assert.deepEqual(await request("GET", "/v1/event/list?name=none"), {
       status: 200,
       index: "1",
       text: "[]",
     });
-    assert.equal((await ask("GET", "/v1/event/list?index=x")).text, "Invalid index");
+    assert.equal((await request("GET", "/v1/event/list?index=x")).text, "Invalid index");
   });
 
   it("blocks until an event with the given name arrives or the wait elapses", async () => {
     let stored: readonly AgentEvent[] = [];
     const { events, wake } = createFakeEvents(() => stored);
-    const { ask } = await start({ agent: { events } });
-    assert.equal((await ask("GET", "/v1/event/list?name=deploy&index=1&wait=50ms")).text, "[]");
-    let answered = false;
-    const waiting = ask("GET", "/v1/event/list?name=deploy&index=1&wait=30s").finally(() => {
-      answered = true;
+    const { ask: request } = await start({ agent: { events } });
+    assert.equal((await request("GET", "/v1/event/list?name=deploy&index=1&wait=50ms")).text, "[]");
+    let responded = false;
+    const waiting = request("GET", "/v1/event/list?name=deploy&index=1&wait=30s").finally(() => {
+      responded = true;
     });
     await until("the request blocks", () => wake.size > 0);
     stored = [{ ...EVENT, name: "other" }];
     wakeAll(wake);
-    await ask("GET", "/v1/event/list");
-    assert.equal(answered, false);
+    await request("GET", "/v1/event/list");
+    assert.equal(responded, false);
     stored = [...stored, EVENT];
     wakeAll(wake);
     assert.match((await waiting).text, /"Name":"deploy"/);
@@ -184,32 +184,32 @@ describe("event/fire and event/list", () => {
 
 describe("coordinate", () => {
   it("filters by segment and responds with 404 and no index if nothing matches", async () => {
-    const { ask } = await start({});
+    const { ask: request } = await start({});
     const one =
       '[{"Node":"n1","Segment":"","Coord":{"Vec":[0,0,0,0,0,0,0,0.5],"Error":1.5,"Adjustment":0,"Height":0.00001}}]';
-    assert.deepEqual(await ask("GET", "/v1/coordinate/nodes"), {
+    assert.deepEqual(await request("GET", "/v1/coordinate/nodes"), {
       status: 200,
       index: "42",
       text: one,
     });
-    assert.equal((await ask("GET", "/v1/coordinate/nodes?segment=x")).text, "[]");
-    assert.equal((await ask("GET", "/v1/coordinate/node/n1?segment=")).text, one);
-    assert.deepEqual(await ask("GET", "/v1/coordinate/node/n1?segment=x"), {
+    assert.equal((await request("GET", "/v1/coordinate/nodes?segment=x")).text, "[]");
+    assert.equal((await request("GET", "/v1/coordinate/node/n1?segment=")).text, one);
+    assert.deepEqual(await request("GET", "/v1/coordinate/node/n1?segment=x"), {
       status: 404,
       index: null,
       text: "",
     });
     assert.equal(
-      (await ask("GET", "/v1/coordinate/datacenters")).text,
+      (await request("GET", "/v1/coordinate/datacenters")).text,
       `[{"Datacenter":"dc1","AreaID":"wan","Coordinates":${one}}]`,
     );
   });
 
   it("accepts an update and rejects an invalid body", async () => {
-    const { ask, backend } = await start({});
+    const { ask: request, backend } = await start({});
     const coord = { Vec: [1, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 1e-3 };
     assert.equal(
-      (await ask("PUT", "/v1/coordinate/update", JSON.stringify({ node: "n1", Coord: coord })))
+      (await request("PUT", "/v1/coordinate/update", JSON.stringify({ node: "n1", Coord: coord })))
         .status,
       200,
     );
@@ -234,7 +234,7 @@ describe("coordinate", () => {
       ],
       ['{"Foo":1}', 'json: unknown field "Foo"'],
     ])
-      assert.deepEqual(await ask("PUT", "/v1/coordinate/update", body), {
+      assert.deepEqual(await request("PUT", "/v1/coordinate/update", body), {
         status: 400,
         index: null,
         text: `Request decode failed: ${complaint}`,
@@ -243,7 +243,7 @@ describe("coordinate", () => {
 });
 
 describe("operator/keyring", () => {
-  const answer = {
+  const response = {
     wan: false,
     datacenter: "dc1",
     segment: "",
@@ -255,11 +255,11 @@ describe("operator/keyring", () => {
   };
 
   it("lists keys per pool and returns an empty body for key changes", async () => {
-    const { ask, backend } = await start({
+    const { ask: request, backend } = await start({
       script: {
         "Operator.Keyring": () => [
           {
-            ...answer,
+            ...response,
             wan: true,
             keys: { B: 1, A: 2 },
             primaryKeys: { A: 2 },
@@ -269,11 +269,11 @@ describe("operator/keyring", () => {
       },
     });
     assert.equal(
-      (await ask("GET", "/v1/operator/keyring?local-only=true&relay-factor=3")).text,
+      (await request("GET", "/v1/operator/keyring?local-only=true&relay-factor=3")).text,
       '[{"WAN":true,"Datacenter":"dc1","Segment":"","Messages":{"n1":"cut"},"Keys":{"A":2,"B":1},"PrimaryKeys":{"A":2},"NumNodes":2}]',
     );
     for (const method of ["POST", "PUT", "DELETE"])
-      assert.deepEqual(await ask(method, "/v1/operator/keyring", '{"Key":"AAAA"}'), {
+      assert.deepEqual(await request(method, "/v1/operator/keyring", '{"Key":"AAAA"}'), {
         status: 200,
         index: null,
         text: "",
@@ -298,11 +298,11 @@ describe("operator/keyring", () => {
   });
 
   it("reports every failure", async () => {
-    const failed = { ...answer, error: "1/2 nodes reported failure", messages: { n2: "no" } };
-    const { ask } = await start({
+    const failed = { ...response, error: "1/2 nodes reported failure", messages: { n2: "no" } };
+    const { ask: request } = await start({
       script: { "Operator.Keyring": () => [{ ...failed, wan: true }, failed] },
     });
-    assert.deepEqual(await ask("GET", "/v1/operator/keyring"), {
+    assert.deepEqual(await request("GET", "/v1/operator/keyring"), {
       status: 500,
       index: null,
       text: "4 errors occurred:\n\t* WAN error: 1/2 nodes reported failure\n\t* n2: no\n\t* dc1 (LAN) error: 1/2 nodes reported failure\n\t* n2: no\n\n",
@@ -324,8 +324,8 @@ describe("operator/keyring", () => {
   ];
   for (const [key, byte] of offsets)
     it(`reports the same invalid base64 offset as Consul 1.8.7 for "${key}"`, async () => {
-      const { ask, backend } = await start({});
-      const { text } = await ask("POST", "/v1/operator/keyring", JSON.stringify({ Key: key }));
+      const { ask: request, backend } = await start({});
+      const { text } = await request("POST", "/v1/operator/keyring", JSON.stringify({ Key: key }));
       const fault = `illegal base64 data at input byte ${byte}`;
       assert.equal(
         text,

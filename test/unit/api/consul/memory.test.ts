@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { describe, it } from "node:test";
 import { createGunzip } from "node:zlib";
-import { gzipCached } from "../../../../src/api/consul/gzip.ts";
-import { LIST_CACHE_BYTES } from "../../../../src/api/consul/limits.ts";
-import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { compressWithCache } from "../../../../src/api/consul/gzip.ts";
+import { KV_LIST_CACHE_MAX_BYTES } from "../../../../src/api/consul/limits.ts";
+import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { type ByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { type JournalPage, KvListCache } from "../../../../src/model/index.ts";
 import { liveBytes, MIB } from "../../../support/memory.ts";
@@ -194,7 +194,7 @@ describe("request bodies", { timeout: 120_000 }, () => {
   it("every route that buffers its body rejects one that exceeds its limit", async () => {
     const { port } = await start();
     const { config } = testOptions(new ScriptedBackend());
-    for (const { method, path, body } of ROUTES) {
+    for (const { method, path, body } of HTTP_API_ROUTES) {
       if (body.kind !== "collect") continue;
       const { announced, collected } = body.limit(config);
       const head = `${method} ${path.replace(/\*.*/, "x")} HTTP/1.1\r\nHost: 127.0.0.1\r\n`;
@@ -242,13 +242,15 @@ describe("the cache of key lists", () => {
   ] as const) {
     it(`stays within its limit for ${lists} compressed lists with values of ${valueBytes} bytes`, async () => {
       const before = liveBytes();
-      const cache = new KvListCache(LIST_CACHE_BYTES);
+      const cache = new KvListCache(KV_LIST_CACHE_MAX_BYTES);
       for (let index = 0; index < lists; index++) {
         const key = utf8ToByteString(`u/${index}/k`);
-        await gzipCached(cache.write(key, [{ ...ENTRY, key, value: randomValue(valueBytes) }]));
+        await compressWithCache(
+          cache.write(key, [{ ...ENTRY, key, value: randomValue(valueBytes) }]),
+        );
       }
       const retained = liveBytes() - before;
-      assert.ok(retained < LIST_CACHE_BYTES + MIB, `${retained} bytes`);
+      assert.ok(retained < KV_LIST_CACHE_MAX_BYTES + MIB, `${retained} bytes`);
       assert.ok(cache.write("alive", [ENTRY]).length > 0);
     });
   }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import { type HttpServer, startHttpServer } from "../../../../src/api/consul/index.ts";
 import { ScriptedBackend, testOptions } from "./scripted-backend.ts";
 
 const OFF = "Connect must be enabled in order to use this endpoint";
@@ -48,7 +48,7 @@ const RESPONSES: readonly (readonly [
 describe("service mesh stubs", () => {
   let server: HttpServer;
   before(async () => {
-    server = await startHttp({
+    server = await startHttpServer({
       ...testOptions(new ScriptedBackend()),
       listenAddresses: ["127.0.0.1:0"],
     });

@@ -2,25 +2,25 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { acceptsGzip } from "../../../../src/api/consul/gzip.ts";
 import { parseBool, parseInteger, parseUint } from "../../../../src/api/consul/numbers.ts";
-import { cleanPath, escapePath, parseTarget } from "../../../../src/api/consul/path.ts";
-import { Query } from "../../../../src/api/consul/query.ts";
+import { cleanPath, escapePath, parseRequestTarget } from "../../../../src/api/consul/path.ts";
+import { QueryParams } from "../../../../src/api/consul/query.ts";
 import { bytesToByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 
 describe("parseTarget (Go url.ParseRequestURI)", () => {
   it("splits the path from the query and decodes only the path", () => {
-    assert.deepEqual(parseTarget("/v1/kv/a%20b%2F%C3%BC?x=%20"), {
+    assert.deepEqual(parseRequestTarget("/v1/kv/a%20b%2F%C3%BC?x=%20"), {
       origin: "",
       path: utf8ToByteString("/v1/kv/a b/ü"),
       cleaned: undefined,
       query: "x=%20",
     });
-    assert.deepEqual(parseTarget("http://kit:1/v1/kv/a?raw"), {
+    assert.deepEqual(parseRequestTarget("http://kit:1/v1/kv/a?raw"), {
       origin: "http://kit:1",
       path: "/v1/kv/a",
       cleaned: undefined,
       query: "raw",
     });
-    assert.deepEqual(parseTarget("/v1/kv/a+b"), {
+    assert.deepEqual(parseRequestTarget("/v1/kv/a+b"), {
       origin: "",
       path: "/v1/kv/a+b",
       cleaned: undefined,
@@ -29,7 +29,7 @@ describe("parseTarget (Go url.ParseRequestURI)", () => {
   });
 
   for (const raw of ["foo", "", "/v1/kv/%ZZ", "/v1/kv/%4", "/v1/kv/%"]) {
-    it(`rejects ${JSON.stringify(raw)}`, () => assert.equal(parseTarget(raw), undefined));
+    it(`rejects ${JSON.stringify(raw)}`, () => assert.equal(parseRequestTarget(raw), undefined));
   }
 });
 
@@ -66,7 +66,7 @@ describe("escapePath (Go URL.EscapedPath)", () => {
 
 describe("Query (Go url.ParseQuery)", () => {
   it("splits on & and ;, decodes + as a space and uses the first value of a name", () => {
-    const query = Query.parse("a=1&b;c=x+y%21&a=2&&=&tag=p&tag=q");
+    const query = QueryParams.parse("a=1&b;c=x+y%21&a=2&&=&tag=p&tag=q");
     assert.ok(query !== undefined);
     assert.deepEqual(
       [
@@ -83,12 +83,12 @@ describe("Query (Go url.ParseQuery)", () => {
   });
 
   it("rejects an invalid escape in a name or value", () => {
-    assert.equal(Query.parse("%zz"), undefined);
-    assert.equal(Query.parse("a=%"), undefined);
+    assert.equal(QueryParams.parse("%zz"), undefined);
+    assert.equal(QueryParams.parse("a=%"), undefined);
   });
 
   it("preserves bytes that are not valid UTF-8", () =>
-    assert.equal(Query.parse("separator=%ff")?.bytes("separator"), "\u00ff"));
+    assert.equal(QueryParams.parse("separator=%ff")?.bytes("separator"), "\u00ff"));
 });
 
 describe("acceptsGzip (Consul's gzip handler)", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, describe, it } from "node:test";
-import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
-import { RealProfiler } from "../../../../src/lib/platform/profiler.ts";
+import { type HttpServer, startHttpServer } from "../../../../src/api/consul/index.ts";
+import { V8Profiler } from "../../../../src/lib/platform/profiler.ts";
 import { until } from "../../../support/until.ts";
 import { ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 
@@ -14,9 +14,9 @@ describe("profiles", () => {
 
   async function getProfile(
     path: string,
-    profiler: RealProfiler | undefined,
+    profiler: V8Profiler | undefined,
   ): Promise<{ readonly status: number; readonly text: string }> {
-    server ??= await startHttp({
+    server ??= await startHttpServer({
       ...testOptions(new ScriptedBackend({}), {}, new TestLog(), { profiler }),
       listenAddresses: ["127.0.0.1:0"],
     });
@@ -32,7 +32,7 @@ describe("profiles", () => {
   });
 
   it("reports memory use and pending operations", async () => {
-    const profiler = new RealProfiler();
+    const profiler = new V8Profiler();
     const heap = JSON.parse((await getProfile("heap", profiler)).text) as {
       Process: { rss: number };
       Spaces: { Name: string }[];
@@ -48,10 +48,10 @@ describe("profiles", () => {
   });
 
   it("runs one CPU profile at a time and stops it early on cancellation", async () => {
-    const profiler = new RealProfiler();
+    const profiler = new V8Profiler();
     let cancel: (() => void) | undefined;
-    const first = profiler.processor(60_000, (given) => {
-      cancel = given;
+    const first = profiler.processor(60_000, (input) => {
+      cancel = input;
     });
     const second = await getProfile("profile?seconds=1", profiler);
     await until("the profile can be canceled", () => cancel !== undefined);
@@ -69,10 +69,10 @@ describe("profiles", () => {
   });
 
   it("rejects an unknown profile or an invalid duration", async () => {
-    assert.deepEqual(await getProfile("nosuch", new RealProfiler()), {
+    assert.deepEqual(await getProfile("nosuch", new V8Profiler()), {
       status: 404,
       text: "Unknown profile\n",
     });
-    assert.equal((await getProfile("profile?seconds=x", new RealProfiler())).status, 400);
+    assert.equal((await getProfile("profile?seconds=x", new V8Profiler())).status, 400);
   });
 });

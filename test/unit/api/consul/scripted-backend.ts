@@ -7,15 +7,14 @@ import type {
 import { realClock } from "../../../../src/lib/platform/clock.ts";
 import type {
   Clock,
+  LogBroadcaster,
   Logger,
-  LogHub,
   LogLine,
   Metrics,
 } from "../../../../src/lib/platform/index.ts";
 import { EMPTY_BYTES } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type {
-  Backend,
   CatalogNode,
   KvEntry,
   LocalCheck,
@@ -25,10 +24,11 @@ import type {
   NodeCoordinate,
   PreparedQueryResult,
   ReadMeta,
+  RpcBackend,
   ServiceInstance,
   Session,
 } from "../../../../src/model/index.ts";
-import { forEachControlMethod } from "../../../../src/model/index.ts";
+import { buildControlMethodTable } from "../../../../src/model/index.ts";
 import {
   SAMPLE_AUTOPILOT,
   sampleCheck,
@@ -182,7 +182,7 @@ const DEFAULTS: Required<Script> = {
   "Query.Resolve": () => ({ value: { query: QUERY, instances: [] }, meta: META }),
   "Query.Instances": () => ({ value: FOUND, meta: META }),
   "Query.Execute": () => ({ found: FOUND, failovers: 0, meta: META }),
-  ...forEachControlMethod(
+  ...buildControlMethodTable(
     () => () => ({ error: { code: "not-found", message: "not found" } }) as const,
   ),
   "Workload.Apply": () => ({ value: { objects: [] } }),
@@ -314,7 +314,7 @@ const DEFAULTS: Required<Script> = {
 };
 
 /** A fake backend that responds from a script and records its requests. */
-export class ScriptedBackend implements Backend {
+export class ScriptedBackend implements RpcBackend {
   readonly asked: { readonly method: MethodName; readonly request: unknown }[] = [];
   readonly #script: Required<Script>;
   restored = 0;
@@ -336,11 +336,13 @@ export class ScriptedBackend implements Backend {
     return await handler(request, onCancel);
   }
 
-  async saveSnapshot(): ReturnType<Backend["saveSnapshot"]> {
+  async saveSnapshot(): ReturnType<RpcBackend["saveSnapshot"]> {
     return { chunks: toChunks(["one", "two"]), meta: META };
   }
 
-  async restoreSnapshot({ body }: Parameters<Backend["restoreSnapshot"]>[0]): Promise<undefined> {
+  async restoreSnapshot({
+    body,
+  }: Parameters<RpcBackend["restoreSnapshot"]>[0]): Promise<undefined> {
     for await (const chunk of body) this.restored += chunk.byteLength;
   }
 }
@@ -350,7 +352,7 @@ async function* toChunks(texts: readonly string[]): AsyncGenerator<Uint8Array> {
 }
 
 /** An in-memory log that forwards lines to its listeners. */
-export class TestLog implements LogHub {
+export class TestLog implements LogBroadcaster {
   readonly #listeners = new Set<(line: LogLine) => void>();
   readonly logger: Logger = this.#named("agent");
 
@@ -487,7 +489,7 @@ const HTTP_DEFAULTS: Omit<HttpConfig, "datacenter" | "nodeName" | "version"> = {
 
 /** Returns HTTP server options with a real clock and fakes for everything else. */
 export function testOptions(
-  backend: Backend,
+  backend: RpcBackend,
   config: Partial<HttpConfig> = {},
   log = new TestLog(),
   agent: Partial<AgentApi> = {},

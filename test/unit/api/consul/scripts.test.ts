@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
-import { startHttp } from "../../../../src/api/consul/index.ts";
+import { startHttpServer } from "../../../../src/api/consul/index.ts";
 import { parseAddress } from "../../../../src/lib/platform/index.ts";
 import { CancelledError } from "../../../../src/lib/util/errors.ts";
 import { until } from "../../../support/until.ts";
@@ -111,7 +111,7 @@ describe("nonstandard request heads", () => {
   ];
   for (const [what, head] of heads) {
     it(`are accepted in one or several packets: ${what} (RFC 9112 §2.2, §5.2)`, async () => {
-      await using server = await startHttp({
+      await using server = await startHttpServer({
         ...testOptions(
           new ScriptedBackend({ "KV.Get": async () => ({ value: ENTRY, meta: META }) }),
         ),
@@ -131,7 +131,7 @@ describe("nonstandard request heads", () => {
   }
 
   it("are rejected with a reason if they are ambiguous or incomplete", async () => {
-    await using server = await startHttp({
+    await using server = await startHttpServer({
       ...testOptions(new ScriptedBackend()),
       listenAddresses: ["127.0.0.1:0"],
     });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { startHttp } from "../../../../src/api/consul/index.ts";
+import { startHttpServer } from "../../../../src/api/consul/index.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { CancelledError, KvorumError, NoLeaderError } from "../../../../src/lib/util/errors.ts";
 import type { MethodRequest } from "../../../../src/model/index.ts";
@@ -15,19 +15,19 @@ import {
   sendRaw,
 } from "./wire-client.ts";
 
-describe("startHttp", () => {
+describe("startHttpServer", () => {
   it("reports its bound addresses and releases them on close", async () => {
-    const first = await startHttp({
+    const first = await startHttpServer({
       ...testOptions(new ScriptedBackend()),
       listenAddresses: ["127.0.0.1:0"],
     });
     const address = first.addresses[0] ?? "";
     await assert.rejects(
-      startHttp({ ...testOptions(new ScriptedBackend()), listenAddresses: [address] }),
+      startHttpServer({ ...testOptions(new ScriptedBackend()), listenAddresses: [address] }),
       (error: KvorumError) => error.code === "unavailable",
     );
     await first[Symbol.asyncDispose]();
-    const second = await startHttp({
+    const second = await startHttpServer({
       ...testOptions(new ScriptedBackend()),
       listenAddresses: [address],
     });
@@ -86,8 +86,8 @@ describe("startHttp", () => {
         200,
         target,
       );
-      const asked = backend.asked.at(-1)?.request as MethodRequest<"KV.Apply"> | undefined;
-      assert.deepEqual(asked?.write, { verb: "delete", key: utf8ToByteString(name) });
+      const requested = backend.asked.at(-1)?.request as MethodRequest<"KV.Apply"> | undefined;
+      assert.deepEqual(requested?.write, { verb: "delete", key: utf8ToByteString(name) });
     }
     for (const [target, location] of [
       ["/v1/kv//a%2F%2Fb", "/v1/kv/a%2F%2Fb"],

@@ -4,7 +4,7 @@ import {
   type HttpConfig,
   type HttpOptions,
   type HttpServer,
-  startHttp,
+  startHttpServer,
 } from "../../../../src/api/consul/index.ts";
 import { type Script, ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 import { sendRaw } from "./wire-client.ts";
@@ -29,7 +29,7 @@ export async function start(
 ): Promise<Started> {
   const backend = new ScriptedBackend(script);
   const options = testOptions(backend, config, new TestLog(), agent);
-  const server = await startHttp({
+  const server = await startHttpServer({
     ...options,
     ...more,
     platform: { ...options.platform, ...more.platform },

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { describeRoutes } from "../../../../src/api/consul/openapi.ts";
+import { buildOpenApiDocument } from "../../../../src/api/consul/openapi.ts";
 import { NO_BODY, type Route } from "../../../../src/api/consul/route.ts";
-import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { getLatencyMetricName } from "../../../../src/api/consul/run.ts";
-import { type Endpoint, RouteTable } from "../../../../src/api/consul/table.ts";
+import { type HttpEndpoint, RouteTable } from "../../../../src/api/consul/table.ts";
 
-const table = new RouteTable(ROUTES);
+const table = new RouteTable(HTTP_API_ROUTES);
 
 function patternFor(path: string): string | undefined {
   const found = table.find(path);
@@ -61,7 +61,7 @@ describe("RouteTable (Go ServeMux)", () => {
 describe("timers (Consul telemetry, consul.http.<verb>.<path>)", () => {
   it("use Consul's metric names", () => {
     const name = (pattern: string, method: string) => {
-      const endpoint = table.endpoints.find((one): one is Endpoint => one.pattern === pattern);
+      const endpoint = table.endpoints.find((one): one is HttpEndpoint => one.pattern === pattern);
       const route = endpoint?.byMethod.get(method);
       return endpoint === undefined || route === undefined
         ? undefined
@@ -73,7 +73,7 @@ describe("timers (Consul telemetry, consul.http.<verb>.<path>)", () => {
 });
 
 describe("the route table", () => {
-  for (const route of ROUTES) {
+  for (const route of HTTP_API_ROUTES) {
     it(`documents the summary, parameters and responses of ${route.method} ${route.path}`, () => {
       assert.match(route.description, /^[A-Z].*[^.]$/);
       assert.ok(Object.keys(route.responses).length > 0);
@@ -88,13 +88,13 @@ describe("the route table", () => {
   }
 
   it("generates an OpenAPI 3.1 document with unique operation IDs", () => {
-    const document = JSON.parse(JSON.stringify(describeRoutes(ROUTES, "1.2.3")));
+    const document = JSON.parse(JSON.stringify(buildOpenApiDocument(HTTP_API_ROUTES, "1.2.3")));
     assert.equal(document.openapi, "3.1.0");
     assert.equal(document.info.version, "1.2.3");
     const operations: { operationId: string; responses: object }[] = Object.values(
       document.paths,
     ).flatMap((path) => Object.values(path as object));
-    assert.equal(operations.length, ROUTES.filter((route) => route.method !== "*").length);
+    assert.equal(operations.length, HTTP_API_ROUTES.filter((route) => route.method !== "*").length);
     assert.equal(
       new Set(operations.map((operation) => operation.operationId)).size,
       operations.length,

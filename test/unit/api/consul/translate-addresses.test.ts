@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import { type HttpServer, startHttpServer } from "../../../../src/api/consul/index.ts";
 import type { InstanceWithChecks } from "../../../../src/model/index.ts";
 import { META, NODE, ScriptedBackend, SERVICE, testOptions } from "./scripted-backend.ts";
 
@@ -38,7 +38,7 @@ async function start(translateWanAddrs: boolean): Promise<(path: string) => Prom
     }),
     "Internal.Nodes": () => ({ value: [{ node, services: [service], checks: [] }], meta: META }),
   });
-  const server = await startHttp({
+  const server = await startHttpServer({
     ...testOptions(backend, { translateWanAddrs }),
     listenAddresses: ["127.0.0.1:0"],
   });
@@ -74,8 +74,8 @@ describe("translate_wan_addrs (matches Consul 1.8.7)", () => {
     it(`${near === far ? "never translates" : "translates"} ${path}${near === far ? "" : " only for a remote datacenter and only if enabled"}`, async () => {
       const [on, off] = [await start(true), await start(false)];
       const dc = path.includes("?") ? "&dc=" : "?dc=";
-      for (const asked of [path, `${path}${dc}dc1`])
-        assert.equal(extractAddresses(await (await on(asked)).text()), near);
+      for (const requested of [path, `${path}${dc}dc1`])
+        assert.equal(extractAddresses(await (await on(requested)).text()), near);
       assert.equal(extractAddresses(await (await on(`${path}${dc}far`)).text()), far);
       assert.equal(extractAddresses(await (await off(`${path}${dc}far`)).text()), near);
     });

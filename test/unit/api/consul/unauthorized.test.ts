@@ -3,9 +3,9 @@ import { after, before, describe, it } from "node:test";
 import {
   type AgentAclService,
   type HttpServer,
-  startHttp,
+  startHttpServer,
 } from "../../../../src/api/consul/index.ts";
-import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { DENY_ALL } from "../../../../src/model/acl/index.ts";
 import { ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 
@@ -37,7 +37,7 @@ describe("an agent with ACLs enabled", () => {
     const options = testOptions(new ScriptedBackend({}), { accessControl: true }, new TestLog(), {
       swarm: { needsNoToken: () => false, response: touched, logs: touched },
     });
-    server = await startHttp({ ...options, access, listenAddresses: ["127.0.0.1:0"] });
+    server = await startHttpServer({ ...options, access, listenAddresses: ["127.0.0.1:0"] });
   });
   after(() => server[Symbol.asyncDispose]());
 
@@ -52,7 +52,7 @@ describe("an agent with ACLs enabled", () => {
     });
   }
 
-  const agentRoutes = ROUTES.filter(
+  const agentRoutes = HTTP_API_ROUTES.filter(
     ({ path, method }) =>
       /^\/v1\/(agent|event)\/|^\/debug\//.test(path) && method !== "*" && method !== "OPTIONS",
   );

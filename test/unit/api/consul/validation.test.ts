@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import { type HttpServer, startHttpServer } from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { MethodRequest } from "../../../../src/model/index.ts";
 import { type Script, ScriptedBackend, testOptions } from "./scripted-backend.ts";
@@ -11,7 +11,7 @@ after(async () => {
 });
 
 async function start(script: Script = {}) {
-  const server = await startHttp({
+  const server = await startHttpServer({
     ...testOptions(new ScriptedBackend(script)),
     listenAddresses: ["127.0.0.1:0"],
   });

@@ -24,13 +24,13 @@ class Keys {
     "KV.Get": ({ key, options: { minIndex, token } }, onCancel) => {
       this.asked.push(`${key} ${minIndex} ${token}`);
       if (token === "bad") throw new KvorumError("permission-denied", "Permission denied");
-      const answer = (): MethodResponse<"KV.Get"> => ({
+      const response = (): MethodResponse<"KV.Get"> => ({
         value: { ...ENTRY, key },
         meta: { ...META, index: this.#index(key) },
       });
-      if (this.#index(key) > minIndex) return answer();
+      if (this.#index(key) > minIndex) return response();
       onCancel?.(() => this.waiting.delete(key));
-      return new Promise((resolve) => this.waiting.set(key, () => resolve(answer())));
+      return new Promise((resolve) => this.waiting.set(key, () => resolve(response())));
     },
   };
 
@@ -101,7 +101,7 @@ async function follow(
   {
     count,
     headers = "",
-    onEvents: onTold,
+    onEvents: onReport,
   }: { count: number; headers?: string; onEvents?: (events: number) => void },
 ): Promise<readonly WatchEvent[]> {
   const { text } = await sendRaw(
@@ -109,7 +109,7 @@ async function follow(
     `GET ${target} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`,
     (soFar) => {
       const events = parseEvents(soFar).length;
-      onTold?.(events);
+      onReport?.(events);
       return events >= count;
     },
   );
@@ -184,7 +184,7 @@ describe("watch streams", () => {
       {},
       { platform: { ...testOptions(new ScriptedBackend({})).platform, clock } },
     );
-    const onTold = (count: number): void => {
+    const onReport = (count: number): void => {
       // This callback can run with a count of 0 if the response headers arrive before the first
       // event.
       if (count !== 1 || clock.held !== undefined) return;
@@ -192,7 +192,7 @@ describe("watch streams", () => {
       clock.held = [];
       keys.write("a", 9);
     };
-    await follow(port, "/v1/watch?on=kv/a", { count: 1, onEvents: onTold });
+    await follow(port, "/v1/watch?on=kv/a", { count: 1, onEvents: onReport });
     while (clock.beats.size > 0) await turns(1);
     assert.equal(clock.held?.length, 1);
     for (const send of clock.held ?? []) send();
@@ -229,9 +229,9 @@ describe("watch streams", () => {
       ["/v1/watch?on=agent/self", "does not support blocking queries"],
       ["/v1/watch?on=kv/a%3Findex%3Dx", "Invalid index"],
     ] as const) {
-      const answer = await get(port, target);
-      assert.equal(getResponseStatus(answer), 400);
-      assert.ok(getResponseBody(answer).includes(message), answer);
+      const response = await get(port, target);
+      assert.equal(getResponseStatus(response), 400);
+      assert.ok(getResponseBody(response).includes(message), response);
     }
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
-import { MAX_HEAD_BYTES } from "../../../../src/api/consul/limits.ts";
+import { type HttpServer, startHttpServer } from "../../../../src/api/consul/index.ts";
+import { MAX_REQUEST_HEADER_BYTES } from "../../../../src/api/consul/limits.ts";
 import { ENTRY, META, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 import {
   getResponseBody,
@@ -32,7 +32,7 @@ async function start(connections = 0): Promise<number> {
     },
     "KV.Get": () => ({ value: written > 0 ? ENTRY : undefined, meta: META }),
   });
-  const server = await startHttp({
+  const server = await startHttpServer({
     ...testOptions(backend, { clientLimits: { connections, requests: 0, bytes: 0 } }),
     listenAddresses: ["127.0.0.1:0"],
   });
@@ -79,7 +79,7 @@ describe("bad requests on the wire (Go net/http)", () => {
     ["a target that is not a path", "GET foo HTTP/1.1\r\nHost: x\r\n\r\n", "400 Bad Request"],
     [
       "an oversized head",
-      `GET /v1/kv/${"a".repeat(MAX_HEAD_BYTES)} HTTP/1.1\r\nHost: x\r\n\r\n`,
+      `GET /v1/kv/${"a".repeat(MAX_REQUEST_HEADER_BYTES)} HTTP/1.1\r\nHost: x\r\n\r\n`,
       "431 Request Header Fields Too Large",
     ],
   ];
@@ -136,7 +136,7 @@ describe("connections", () => {
     const { text, closed } = await sendRaw(
       port,
       bytes,
-      (heard) => splitResponses(heard).length === 3,
+      (received) => splitResponses(received).length === 3,
     );
     assert.deepEqual(
       [splitResponses(text).map(getResponseStatus), closed],

@@ -5,9 +5,9 @@ import { describe, it } from "node:test";
 import dnsPacket from "dns-packet";
 import { RECORD_TYPE } from "../../../../src/api/dns/codes.ts";
 import { encodeReply } from "../../../../src/api/dns/encode.ts";
-import { buildInternalQuestion } from "../../../../src/api/dns/question.ts";
-import { textRecord } from "../../../../src/api/dns/records.ts";
-import { emptyReply } from "../../../../src/api/dns/reply.ts";
+import { buildCnameTargetQuestion } from "../../../../src/api/dns/question.ts";
+import { buildTxtRecord } from "../../../../src/api/dns/records.ts";
+import { createEmptyReply } from "../../../../src/api/dns/reply.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { until } from "../../../support/until.ts";
 import { encodeTestQuery, exchangeTcp, exchangeUdp, queryDns } from "./client.ts";
@@ -155,11 +155,11 @@ describe("DNS under hostile input", () => {
   });
 
   it("keeps the low bits of an overflowing TTL like Consul 1.8.7, and omits an oversized TXT record", () => {
-    const question = buildInternalQuestion("x.consul", RECORD_TYPE.ANY);
-    const reply = emptyReply(question);
+    const question = buildCnameTargetQuestion("x.consul", RECORD_TYPE.ANY);
+    const reply = createEmptyReply(question);
     reply.answers = [
-      textRecord("x.consul", "e".repeat(80_000), 1),
-      textRecord("x.consul", "short", 2_000_000 * 3_600),
+      buildTxtRecord("x.consul", "e".repeat(80_000), 1),
+      buildTxtRecord("x.consul", "short", 2_000_000 * 3_600),
     ];
     const written = encodeReply(reply, true);
     assert.ok(written !== undefined);

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { AnswerSources } from "../../../../src/api/dns/answer-sources.ts";
+import { ResponseDependencyTracker } from "../../../../src/api/dns/answer-sources.ts";
 import { RECORD_TYPE } from "../../../../src/api/dns/codes.ts";
 import { encodeCacheableReply } from "../../../../src/api/dns/encode.ts";
 import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
-import { buildInternalQuestion } from "../../../../src/api/dns/question.ts";
-import { emptyReply } from "../../../../src/api/dns/reply.ts";
+import { buildCnameTargetQuestion } from "../../../../src/api/dns/question.ts";
+import { createEmptyReply } from "../../../../src/api/dns/reply.ts";
 import { ResponseCache } from "../../../../src/api/dns/response-cache.ts";
 import type { MonotonicMs } from "../../../../src/lib/platform/index.ts";
 
@@ -18,7 +18,7 @@ describe("ResponseCache", () => {
       const cache = new ResponseCache();
       const put = (now: number): void =>
         cache.put("q", answer, {
-          sources: new AnswerSources(),
+          sources: new ResponseDependencyTracker(),
           varies: false,
           now: at(now),
           chance: 0,
@@ -34,7 +34,7 @@ describe("ResponseCache", () => {
   });
 
   it("records the offsets of SOA serial numbers so that they can be updated", () => {
-    const reply = emptyReply(buildInternalQuestion("none.service.consul", RECORD_TYPE.A));
+    const reply = createEmptyReply(buildCnameTargetQuestion("none.service.consul", RECORD_TYPE.A));
     const numbers = [1_700_000_000, 3_600, 600, 86_400, 0] as const;
     reply.authorities = [
       {
@@ -58,7 +58,7 @@ describe("ResponseCache", () => {
     const cache = new ResponseCache();
     let change = (): void => {};
     for (const now of [1, 2]) {
-      const sources = new AnswerSources();
+      const sources = new ResponseDependencyTracker();
       sources.reads((changed) => {
         change = changed;
         return { [Symbol.dispose]: () => {} };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { serviceTtl } from "../../../../src/api/dns/settings.ts";
+import { getServiceTtlSeconds } from "../../../../src/api/dns/settings.ts";
 
 const TTLS = { web: 31, "*": 5, "d*": 7, "db*": 8, native: 0 };
 
@@ -20,9 +20,9 @@ const ROWS: readonly (readonly [
   [TTLS, "toString", 5],
 ];
 
-describe("serviceTtl", () => {
+describe("getServiceTtlSeconds", () => {
   for (const [ttls, service, seconds] of ROWS) {
     it(`returns ${seconds} for "${service}" with ${Object.keys(ttls).length} rules, preferring an exact match to the longest prefix`, () =>
-      assert.equal(serviceTtl({ serviceTtlS: ttls }, service), seconds));
+      assert.equal(getServiceTtlSeconds({ serviceTtlS: ttls }, service), seconds));
   }
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { DnsOptions, LocalReads } from "../../../../src/api/dns/index.ts";
+import type { DnsLocalStateReader, DnsOptions } from "../../../../src/api/dns/index.ts";
 import type { MethodRequest } from "../../../../src/model/index.ts";
 import { queryDns } from "./client.ts";
 import { buildInstances, TestDns } from "./support.ts";
@@ -12,7 +12,7 @@ const CACHED = buildInstances("web", 3);
 /**
  * Returns a fake local state with one instance per service and the specified leader contact age.
  */
-function state(lastContactMs: number): LocalReads & { reads: number } {
+function state(lastContactMs: number): DnsLocalStateReader & { reads: number } {
   return {
     reads: 0,
     read(_method, _request) {

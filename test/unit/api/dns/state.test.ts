@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { RunningNode } from "../../../../src/daemon/roles/index.ts";
+import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, TestCluster, WRITE } from "../../server/cluster.ts";
 import { queryDns, type TestDnsResponse } from "./client.ts";
 
 const DNS = { ...createServerConfig(1).dns, listen: ["127.0.0.1:0"] };
 
-async function query(node: RunningNode, text: string): Promise<TestDnsResponse | undefined> {
+async function query(node: RunningServer, text: string): Promise<TestDnsResponse | undefined> {
   return queryDns({ server: "127.0.0.1", port: Number(node.dnsAddresses[0]?.split(":")[1]), text });
 }
 
 /** Registers an instance of `web` on its own node. */
 async function registerWeb(
-  node: RunningNode,
+  node: RunningServer,
   name: string,
   address: string,
   status = "passing",

@@ -5,7 +5,7 @@ import {
   type DnsOptions,
   type DnsServer,
   type DnsSettings,
-  startDns,
+  startDnsServer,
 } from "../../../../src/api/dns/index.ts";
 import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
@@ -70,7 +70,7 @@ export class TestDns implements AsyncDisposable {
   ): Promise<TestDns> {
     const test = new TestDns();
     const meta = { index: 1, lastContactMs: 0, knownLeader: true };
-    test.#server = await startDns({
+    test.#server = await startDnsServer({
       identity: {
         domain: "consul",
         altDomain: "",

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { sendSwarmRequest } from "../../../../src/api/docker/swarm/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Backend } from "../../../../src/model/index.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
 
 /** Creates a service through a scripted server, and returns the response and the methods called. */
 async function createService(container: object, respond: (method: string) => unknown) {
@@ -14,7 +14,7 @@ async function createService(container: object, respond: (method: string) => unk
   const body = { Name: "web", TaskTemplate: { ContainerSpec: { Image: "idle:1", ...container } } };
   const route = { method: "POST", path: "/services/create", query: "", version: "1.44" };
   const response = await sendSwarmRequest(
-    { call } as unknown as Backend,
+    { call } as unknown as RpcBackend,
     { ...route, body, node: "", registryAuth: "" },
     { datacenter: "", token: "" },
   );

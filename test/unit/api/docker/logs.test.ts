@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { encodeDockerFrame } from "../../../../src/lib/docker-client/index.ts";
-import type { TaskLogs } from "../../../../src/model/index.ts";
+import type { TaskLogEvent } from "../../../../src/model/index.ts";
 import { Door } from "./support.ts";
 
-const lines = (taskId: string, stream: "stdout" | "stderr", text: string): TaskLogs => ({
+const lines = (taskId: string, stream: "stdout" | "stderr", text: string): TaskLogEvent => ({
   kind: "lines",
   taskId,
   lines: [{ stream, at: 1_700_000_000_500, text: Buffer.from(text) }],

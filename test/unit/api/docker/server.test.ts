@@ -28,7 +28,10 @@ describe("engine API", () => {
     assert.deepEqual(json, { path: "/services/create" });
     assert.equal(headers["api-version"], "1.41");
     assert.deepEqual(
-      api.swarm.asked.map((asked) => ({ ...asked, body: { ...(asked.body as object) } })),
+      api.swarm.asked.map((requested) => ({
+        ...requested,
+        body: { ...(requested.body as object) },
+      })),
       [
         {
           method: "POST",

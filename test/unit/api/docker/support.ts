@@ -4,9 +4,9 @@ import { type AddressInfo, connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
-  type LocalSwarm,
-  openEngineApi,
+  type LocalSwarmStatus,
   type SwarmNodeApi,
+  startEngineApiServer,
 } from "../../../../src/api/docker/index.ts";
 import { type AuditRecord, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
@@ -15,7 +15,7 @@ import type {
   ClusterEvent,
   EngineRequest,
   EngineResponse,
-  TaskLogs,
+  TaskLogEvent,
 } from "../../../../src/model/index.ts";
 
 export interface TestResponse {
@@ -28,7 +28,7 @@ export interface TestResponse {
 
 /** A fake swarm that records requests and, by default, echoes their path. */
 export class FakeSwarm implements SwarmNodeApi {
-  local: LocalSwarm = {
+  local: LocalSwarmStatus = {
     state: "active",
     nodeId: "node1",
     nodeAddress: "10.0.0.1",
@@ -63,7 +63,7 @@ export class FakeSwarm implements SwarmNodeApi {
         detail: `host: ${access}, token ${this.token}`,
       });
   }
-  state(): LocalSwarm {
+  state(): LocalSwarmStatus {
     return this.local;
   }
   async request(request: EngineRequest): Promise<EngineResponse> {
@@ -74,8 +74,8 @@ export class FakeSwarm implements SwarmNodeApi {
   readonly join = this.init;
   readonly unlock = this.init;
   /** The task logs to return. */
-  written: readonly TaskLogs[] = [];
-  async *logs(): AsyncIterable<TaskLogs> {
+  written: readonly TaskLogEvent[] = [];
+  async *logs(): AsyncIterable<TaskLogEvent> {
     yield* this.written;
   }
   async index(_table: string, { minIndex }: { readonly minIndex: number }): Promise<number> {
@@ -126,7 +126,7 @@ export class Door implements AsyncDisposable {
       audit: (record: AuditRecord): void => void fixture.audited.push(record),
     };
     fixture.#scope.use(
-      await openEngineApi({
+      await startEngineApiServer({
         api: `unix://${fixture.socketPath}`,
         engine: host,
         port: fixture.swarm,
@@ -140,16 +140,21 @@ export class Door implements AsyncDisposable {
     handler: RequestListener,
     onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void,
   ): Promise<string> {
-    const server = createServer((asked, response) => {
-      if (asked.url?.endsWith("/_ping") === true || asked.url?.endsWith("/version") === true)
+    const server = createServer((requested, response) => {
+      if (
+        requested.url?.endsWith("/_ping") === true ||
+        requested.url?.endsWith("/version") === true
+      )
         response
           .setHeader("Api-Version", "1.41")
           .setHeader("Content-Type", "application/json")
           .end('{"ApiVersion":"1.41","MinAPIVersion":"1.12","Version":"20.10.5"}');
-      else handler(asked, response);
+      else handler(requested, response);
     });
     if (onUpgrade !== undefined)
-      server.on("upgrade", (asked, socket, first) => onUpgrade(asked, socket as Socket, first));
+      server.on("upgrade", (requested, socket, first) =>
+        onUpgrade(requested, socket as Socket, first),
+      );
     await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
     this.#scope.defer(() => {
       server.closeAllConnections();

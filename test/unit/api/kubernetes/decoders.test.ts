@@ -5,14 +5,14 @@ import { decodeProtobuf } from "../../../../src/api/kubernetes/protobuf.ts";
 import { parseLabelSelector } from "../../../../src/api/kubernetes/selection.ts";
 import { buildTable } from "../../../../src/api/kubernetes/tables/table.ts";
 import {
-  type AnyObject,
+  type AnyKubeObject,
   formatSelector,
   getApiVersion,
   KIND_NAMES,
 } from "../../../../src/model/kubernetes/index.ts";
 import {
   decodeObject,
-  getKindType,
+  getSchemaForKind,
   normalizeObject,
   StatusError,
   type ValueType,
@@ -69,7 +69,7 @@ function generateValue(type: ValueType, random: (below: number) => number): unkn
 describe("Kubernetes decoders", () => {
   it("decode recorded protobuf bodies like their JSON form", () => {
     for (const { command, base64, decoded } of RECORDED) {
-      const type = getKindType(decoded.apiVersion, decoded.kind);
+      const type = getSchemaForKind(decoded.apiVersion, decoded.kind);
       const value = decodeProtobuf(Buffer.from(base64, "base64"), type);
       assert.deepEqual(decodeObject(value, type), decodeObject(decoded, type), command);
     }
@@ -80,7 +80,7 @@ describe("Kubernetes decoders", () => {
       const random = createSeededRandom(seed);
       const sample = RECORDED[random(RECORDED.length)];
       assert(sample !== undefined);
-      const type = getKindType(sample.decoded.apiVersion, sample.decoded.kind);
+      const type = getSchemaForKind(sample.decoded.apiVersion, sample.decoded.kind);
       const body = Buffer.from(sample.base64, "base64");
       for (let count = 0; count < 3; count++) body[random(body.length)] = random(256);
       try {
@@ -99,14 +99,14 @@ describe("Kubernetes decoders", () => {
       const random = createSeededRandom(seed);
       for (const kind of KIND_NAMES) {
         const apiVersion = getApiVersion(kind);
-        const type = getKindType(apiVersion, kind);
+        const type = getSchemaForKind(apiVersion, kind);
         const input = {
           ...Object(generateValue(type, random)),
           apiVersion,
           kind,
           metadata: { name: "a" },
         };
-        const object = normalizeObject(input, type) as unknown as AnyObject;
+        const object = normalizeObject(input, type) as unknown as AnyKubeObject;
         assert.doesNotThrow(() => {
           assert.deepEqual(normalizeObject(object, type), object);
           if (validateObject(object, undefined).length > 0) return;
@@ -120,7 +120,7 @@ describe("Kubernetes decoders", () => {
   it("name the path of a value with the wrong type", () => {
     const pod = { spec: { containers: [{ env: [{ name: "A", value: 1 }] }] } };
     assert.throws(
-      () => decodeObject(pod, getKindType("v1", "Pod")),
+      () => decodeObject(pod, getSchemaForKind("v1", "Pod")),
       /cannot unmarshal number into .*spec\.containers\[0\]\.env\[0\]\.value of type string/,
     );
   });

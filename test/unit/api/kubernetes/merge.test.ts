@@ -4,21 +4,21 @@ import { applyConfiguration } from "../../../../src/api/kubernetes/merge/apply.t
 import { applyJsonPatch } from "../../../../src/api/kubernetes/merge/json-patches.ts";
 import {
   type FieldManager,
-  trackUpdate,
+  recordManagedFieldsUpdate,
 } from "../../../../src/api/kubernetes/merge/managed-fields.ts";
 import { applyStrategicPatch } from "../../../../src/api/kubernetes/merge/strategic.ts";
 import {
-  asFields,
-  asList,
-  type Fields,
-  getKindType,
-  getPath,
+  getNestedField,
+  getSchemaForKind,
   normalizeObject,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+  type UnstructuredObject,
 } from "../../../../src/model/kubernetes/schema/index.ts";
 import { buildPodSpec } from "../../../support/kubernetes-api.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
-const type = getKindType("v1", "Pod");
+const type = getSchemaForKind("v1", "Pod");
 const createManager = (name: string, time = "2026-01-01T00:00:00Z"): FieldManager => ({
   name,
   subresource: undefined,
@@ -26,16 +26,21 @@ const createManager = (name: string, time = "2026-01-01T00:00:00Z"): FieldManage
   type,
   time,
 });
-const buildPod = (container: object): Fields => ({ spec: buildPodSpec(container) });
-const withEnv = (...names: readonly string[]): Fields =>
+const buildPod = (container: object): UnstructuredObject => ({ spec: buildPodSpec(container) });
+const withEnv = (...names: readonly string[]): UnstructuredObject =>
   buildPod({ env: names.map((name) => ({ name })) });
-const getContainer = (pod: unknown): Fields => asFields(asList(getPath(pod, "spec.containers"))[0]);
+const getContainer = (pod: unknown): UnstructuredObject =>
+  toObjectOrEmpty(toArrayOrEmpty(getNestedField(pod, "spec.containers"))[0]);
 const listEnv = (pod: unknown): string =>
-  asList(getContainer(pod)["env"])
-    .map((item) => getPath(item, "name"))
+  toArrayOrEmpty(getContainer(pod)["env"])
+    .map((item) => getNestedField(item, "name"))
     .join("");
-const apply = (live: Fields | undefined, pod: Fields, manager: string, force = false): Fields =>
-  applyConfiguration(live, pod, createManager(manager), force);
+const apply = (
+  live: UnstructuredObject | undefined,
+  pod: UnstructuredObject,
+  manager: string,
+  force = false,
+): UnstructuredObject => applyConfiguration(live, pod, createManager(manager), force);
 
 describe("strategic merge patch", () => {
   const patchEnv = (patch: object): string =>
@@ -84,7 +89,7 @@ describe("JSON patch", () => {
 describe("server-side apply", () => {
   it("removes a struct and its defaulted fields when the manager no longer applies it", () => {
     const live = apply(undefined, buildPod({ livenessProbe: { httpGet: { port: 80 } } }), "helm");
-    assert.equal(getPath(getContainer(live), "livenessProbe.periodSeconds"), 10);
+    assert.equal(getNestedField(getContainer(live), "livenessProbe.periodSeconds"), 10);
     assert.equal(getContainer(apply(live, buildPod({}), "helm"))["livenessProbe"], undefined);
   });
 
@@ -105,7 +110,7 @@ describe("server-side apply", () => {
       applyStrategicPatch(live, buildPod({ image: "other:1" }), type),
       type,
     );
-    const edited = trackUpdate(live, edit, createManager("edit"));
+    const edited = recordManagedFieldsUpdate(live, edit, createManager("edit"));
     assert.throws(
       () => apply(edited, buildPod({}), "helm"),
       /conflict with "edit" using v1: \.spec\.containers\[name="app"\]\.image/,
@@ -117,7 +122,7 @@ describe("server-side apply", () => {
     for (let seed = 1; seed <= 40; seed++) {
       const random = createSeededRandom(seed);
       const applied = new Map<string, readonly string[]>();
-      let live: Fields | undefined;
+      let live: UnstructuredObject | undefined;
       for (let step = 0; step < 6; step++) {
         const manager = `m${random(3)}`;
         const names = [..."ABCDE"].filter(() => random(2) === 0);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { after, before, describe, it } from "node:test";
-import { KIND_NAMES, KINDS } from "../../../../src/model/kubernetes/index.ts";
-import { asList, getPath } from "../../../../src/model/kubernetes/schema/index.ts";
+import { KIND_NAMES, RESOURCE_KINDS } from "../../../../src/model/kubernetes/index.ts";
+import { getNestedField, toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
 import {
   APPS,
   buildDeployment,
@@ -15,7 +15,7 @@ import { READ, TestCluster, WRITE } from "../../server/cluster.ts";
 
 const TABLE = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" };
 const listInvalidFields = (reply: Reply): readonly unknown[] =>
-  asList(reply.at("details.causes")).map((cause) => getPath(cause, "field"));
+  toArrayOrEmpty(reply.at("details.causes")).map((cause) => getNestedField(cause, "field"));
 
 describe("Kubernetes API", () => {
   let cluster: TestCluster;
@@ -161,7 +161,9 @@ describe("Kubernetes API", () => {
     );
     assert.deepEqual(replies.map((reply) => reply.status).sort(), [201, 429]);
     const table = await api.send("GET", `${CORE}/pods?labelSelector=app%3Ddb`, undefined, TABLE);
-    const shown = asList(table.at("rows")).map((row) => asList(getPath(row, "cells"))[2]);
+    const shown = toArrayOrEmpty(table.at("rows")).map(
+      (row) => toArrayOrEmpty(getNestedField(row, "cells"))[2],
+    );
     assert.deepEqual(shown.sort(), ["Running", "Terminating"]);
   });
 
@@ -172,13 +174,15 @@ describe("Kubernetes API", () => {
     const spec = { scaleTargetRef, maxReplicas: 3, targetCPUUtilizationPercentage: 70 };
     const created = await api.create(path("v1"), { metadata: { name: "web" }, spec });
     assert.deepEqual(created.at("spec"), { ...spec, minReplicas: 1 });
-    const [metric] = asList((await api.send("GET", `${path("v2")}/web`)).at("spec.metrics"));
-    assert.equal(getPath(metric, "resource.target.averageUtilization"), 70);
+    const [metric] = toArrayOrEmpty(
+      (await api.send("GET", `${path("v2")}/web`)).at("spec.metrics"),
+    );
+    assert.equal(getNestedField(metric, "resource.target.averageUtilization"), 70);
   });
 
   it("lists every kind as a table", async () => {
     for (const kind of KIND_NAMES) {
-      const { group, version, plural } = KINDS[kind];
+      const { group, version, plural } = RESOURCE_KINDS[kind];
       const path = `${group === "" ? "/api" : `/apis/${group}`}/${version}/${plural}`;
       assert.equal((await api.send("GET", path, undefined, TABLE)).at("kind"), "Table", kind);
     }
@@ -247,6 +251,6 @@ describe("Kubernetes watches in a cluster", () => {
     assert.equal(await next(), "ADDED after");
     await follower.backend.restoreSnapshot({ options: WRITE, body: Readable.from(backup) });
     assert.equal(await next(), "ERROR 410");
-    assert.equal(asList((await api.send("GET", path)).at("items")).length, 1);
+    assert.equal(toArrayOrEmpty((await api.send("GET", path)).at("items")).length, 1);
   });
 });

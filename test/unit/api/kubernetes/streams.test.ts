@@ -6,8 +6,8 @@ import { describe, it } from "node:test";
 import { constants, deflateSync } from "node:zlib";
 import type { PodStreamRequest } from "../../../../src/api/kubernetes/index.ts";
 import {
-  parseCommandRequest,
   parseLogRequest,
+  parseRemoteCommandRequest,
 } from "../../../../src/api/kubernetes/streams/requests.ts";
 import {
   encodeSpdyData,
@@ -90,7 +90,8 @@ describe("pod stream requests", () => {
       assert.throws(() => parseLogRequest(buildRequest("log", query), 0), message));
 
   it("requires a command and a channel for exec", () => {
-    const parse = (query: string): unknown => parseCommandRequest(buildRequest("exec", query));
+    const parse = (query: string): unknown =>
+      parseRemoteCommandRequest(buildRequest("exec", query));
     assert.throws(() => parse("container=app&stdout=true"), /at least one command/);
     assert.throws(() => parse("container=app&command=ls"), /at least 1 of stdin/);
   });

@@ -9,7 +9,7 @@ import {
 } from "../../../../src/cluster/gossip/ip.ts";
 import { splitJoinAddress } from "../../../../src/cluster/gossip/join.ts";
 import { Keyring } from "../../../../src/cluster/gossip/keyring.ts";
-import { readSnapshot } from "../../../../src/cluster/gossip/snapshot.ts";
+import { parseSerfSnapshot } from "../../../../src/cluster/gossip/snapshot.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
@@ -57,7 +57,7 @@ describe("the Serf snapshot file", () => {
     "alive: a b 10.0.0.1:8301\nalive: c 10.0.0.2:8301\nnot-alive: c\nclock: 7\nevent-clock: 3\nquery-clock: 2\ncoordinate: {}\n# x\nalive: torn 10.0";
 
   it("parses like Serf and ignores a torn last line", () => {
-    const { alive, clocks } = readSnapshot(text, false);
+    const { alive, clocks } = parseSerfSnapshot(text, false);
     assert.deepEqual([...alive], [["a b", "10.0.0.1:8301"]]);
     assert.deepEqual(clocks, { member: 7n, event: 3n, query: 2n });
   });
@@ -71,15 +71,15 @@ describe("the Serf snapshot file", () => {
       "# failed: c 10.0.0.3:1",
       "alive: c 10.0.0.3:1",
     ];
-    const { alive, failed } = readSnapshot(lines.join("\n"), false);
+    const { alive, failed } = parseSerfSnapshot(lines.join("\n"), false);
     assert.deepEqual([[...alive.keys()], [...failed]], [["a", "c"], [["b", "10.0.0.2:1"]]]);
-    assert.equal(readSnapshot([...lines, "not-alive: b"].join("\n"), false).failed.size, 0);
-    assert.equal(readSnapshot([...lines, "leave"].join("\n"), false).failed.size, 0);
+    assert.equal(parseSerfSnapshot([...lines, "not-alive: b"].join("\n"), false).failed.size, 0);
+    assert.equal(parseSerfSnapshot([...lines, "leave"].join("\n"), false).failed.size, 0);
   });
 
   it("yields no members after a leave unless rejoin_after_leave is set", () => {
-    assert.equal(readSnapshot(`${text}\nleave\n`, false).alive.size, 0);
-    assert.equal(readSnapshot(`${text}\nleave\n`, true).alive.size, 1);
+    assert.equal(parseSerfSnapshot(`${text}\nleave\n`, false).alive.size, 0);
+    assert.equal(parseSerfSnapshot(`${text}\nleave\n`, true).alive.size, 1);
   });
 });
 

@@ -4,9 +4,9 @@ import net from "node:net";
 import { describe, it } from "node:test";
 import { LAN_TIMING } from "../../../../src/cluster/gossip/index.ts";
 import { encodeDatagram, encodeStream } from "../../../../src/cluster/gossip/wire/envelope.ts";
-import { encodeCompressed } from "../../../../src/cluster/gossip/wire/layers.ts";
+import { compressMessage } from "../../../../src/cluster/gossip/wire/layers.ts";
 import { encodeMessage } from "../../../../src/cluster/gossip/wire/memberlist.ts";
-import { encodeSerf } from "../../../../src/cluster/gossip/wire/serf.ts";
+import { encodeSerfMessage } from "../../../../src/cluster/gossip/wire/serf.ts";
 import { mapConcurrently } from "../../../../src/lib/util/map-concurrently.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { until } from "../../../support/until.ts";
@@ -15,8 +15,8 @@ import datagrams from "./vectors/datagrams.json" with { type: "json" };
 
 const LARGEST = 2n ** 64n - 1n;
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
-const user = (message: Parameters<typeof encodeSerf>[0]): Buffer =>
-  encodeMessage({ kind: "user", payload: encodeSerf(message) });
+const user = (message: Parameters<typeof encodeSerfMessage>[0]): Buffer =>
+  encodeMessage({ kind: "user", payload: encodeSerfMessage(message) });
 
 /** Returns malicious datagrams, including ones that crash real agents. */
 function maliciousDatagrams(): readonly Buffer[] {
@@ -33,8 +33,8 @@ function maliciousDatagrams(): readonly Buffer[] {
     Buffer.from([7, 0]),
     Buffer.from([7, 1, 0, 0]),
     Buffer.from([12, 0, 0, 0, 0]),
-    Buffer.from(encodeCompressed(Buffer.alloc(0), true)),
-    Buffer.from(encodeCompressed(Buffer.alloc(400_000), true)),
+    Buffer.from(compressMessage(Buffer.alloc(0), true)),
+    Buffer.from(compressMessage(Buffer.alloc(400_000), true)),
     encodeMessage({ ...alive, node: "short", versions: Uint8Array.of(1, 2) }),
     encodeMessage({ ...alive, node: "bare", versions: undefined }),
     encodeMessage({ ...alive, node: "odd", addr: Uint8Array.of(1, 2, 3) }),
@@ -202,7 +202,7 @@ describe("a gossip member under hostile input", () => {
         "a bomb",
         plain,
         "datagram",
-        Buffer.from(encodeCompressed(Buffer.alloc(400_000), true)),
+        Buffer.from(compressMessage(Buffer.alloc(400_000), true)),
         bad,
         /Failed to decode a datagram.*larger than|more than/,
       ],
@@ -237,7 +237,7 @@ describe("a gossip member under hostile input", () => {
         "a bomb on a stream",
         plain,
         "stream",
-        Buffer.from(encodeCompressed(Buffer.alloc(21 * 1024 * 1024), true)),
+        Buffer.from(compressMessage(Buffer.alloc(21 * 1024 * 1024), true)),
         bad,
         /Failed to decode a stream.*than/,
       ],
@@ -293,7 +293,7 @@ describe("a gossip member under hostile input", () => {
       ]),
       Buffer.from([6, 0x81, ...text("Nodes"), 0xff]),
       Buffer.from([10, 0xff, 0xff, 0xff, 0xff]),
-      Buffer.from(encodeCompressed(Buffer.alloc(0), true)),
+      Buffer.from(compressMessage(Buffer.alloc(0), true)),
       Buffer.from([8, 0x81, ...text("UserMsgLen"), 0xce, 0x7f, 0xff, 0xff, 0xff]),
       Buffer.alloc(100_000, 6),
     ];

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SortedMembers } from "../../../../src/cluster/gossip/sorted-members.ts";
+import { SortedMemberCache } from "../../../../src/cluster/gossip/sorted-members.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
-describe("SortedMembers", () => {
+describe("SortedMemberCache", () => {
   it("tracks added, changed and removed members, and reuses the list when nothing changes", () => {
     const next = createSeededRandom(3);
     const members = new Map<string, { readonly name: string; readonly step: number }>();
-    const sorted = new SortedMembers((member: { readonly name: string }) => ({ ...member }));
+    const sorted = new SortedMemberCache((member: { readonly name: string }) => ({ ...member }));
     for (let step = 0; step < 3_000; step++) {
       const name = `n${next(30)}`;
       if (next(4) === 0) members.delete(name);

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 import {
-  CLUSTER_TAG,
-  clientTags,
+  buildClientTags,
+  buildLanServerTags,
+  CLUSTER_ID_TAG,
   createLanMergeGuard,
-  type Gossip,
-  lanServerTags,
+  type GossipService,
 } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { startTestMember, type TestGossipMember } from "./support/pools.ts";
@@ -20,11 +20,11 @@ async function agent(
   { cluster, key }: { readonly cluster?: string; readonly key?: Uint8Array } = {},
 ): Promise<TestGossipMember> {
   const about = { datacenter: "dc1", id: randomUUID() };
-  let pool: Gossip | undefined;
+  let pool: GossipService | undefined;
   const tags =
     cluster === undefined
-      ? clientTags(about)
-      : new Map([...lanServerTags({ ...about, port: 8300 }), [CLUSTER_TAG, cluster]]);
+      ? buildClientTags(about)
+      : new Map([...buildLanServerTags({ ...about, port: 8300 }), [CLUSTER_ID_TAG, cluster]]);
   const encryption = key === undefined ? undefined : { keys: [key] };
   const own = await startTestMember({
     name,
@@ -79,8 +79,9 @@ describe("two clusters of one datacenter", () => {
     await using a = await agent("server-a", `${net}.1`, { cluster: "a" });
     await using fresh = await agent("fresh", `${net}.2`);
     assert.equal((await fresh.gossip.join([`${net}.1`])).joined, 1);
-    a.gossip.setTags(new Map([...a.gossip.localMember().tags, [CLUSTER_TAG, "restored"]]));
-    const seen = (): string | undefined => fresh.gossip.member("server-a")?.tags.get(CLUSTER_TAG);
+    a.gossip.setTags(new Map([...a.gossip.localMember().tags, [CLUSTER_ID_TAG, "restored"]]));
+    const seen = (): string | undefined =>
+      fresh.gossip.member("server-a")?.tags.get(CLUSTER_ID_TAG);
     while (seen() !== "restored") await new Promise((resolve) => setTimeout(resolve, 20));
     assert.equal(seen(), "restored");
   });

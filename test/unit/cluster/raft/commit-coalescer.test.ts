@@ -3,18 +3,22 @@ import { describe, it } from "node:test";
 import { CommitNoticeCoalescer } from "../../../../src/cluster/raft/commit-coalescer.ts";
 import type { RaftMessage } from "../../../../src/cluster/raft/core/index.ts";
 import { COMMIT_NOTICE_DELAY_MS } from "../../../../src/cluster/raft/limits.ts";
-import { asIndex, asNodeId, asTerm, type NodeId } from "../../../../src/lib/util/ids.ts";
+import { asLogIndex, asNodeId, asTerm, type NodeId } from "../../../../src/lib/util/ids.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const B = asNodeId("b");
 const term = asTerm(1);
-const commit = (index: number): RaftMessage => ({ kind: "commit", term, commit: asIndex(index) });
+const commit = (index: number): RaftMessage => ({
+  kind: "commit",
+  term,
+  commit: asLogIndex(index),
+});
 const append = (index: number): RaftMessage => ({
   kind: "append",
   term,
-  prevIndex: asIndex(index),
+  prevIndex: asLogIndex(index),
   prevTerm: term,
-  commit: asIndex(index),
+  commit: asLogIndex(index),
   entries: [],
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MAX_ENTRY_BYTES } from "../../../../src/cluster/raft/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { asIndex } from "../../../../src/lib/util/ids.ts";
+import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { hasErrorCode, startSingleServer, startThreeServers } from "./groups.ts";
 
 describe("startRaft, proposals", () => {
@@ -32,7 +32,7 @@ describe("startRaft, proposals", () => {
     assert.deepEqual(appends.map(({ to }) => to).sort(), others);
   });
 
-  it("batches proposals during a write and notifies the state machine once per batch", async () => {
+  it("batches the proposals that arrive during a disk write, and notifies the state machine once per batch", async () => {
     const world = await startSingleServer();
     const { disk, machine } = world.at("a");
     let open = (): void => {};
@@ -170,9 +170,9 @@ describe("startRaft, reads and waits", () => {
   it("waits for an index to be applied, or times out", async () => {
     const { world, leader, others } = await startThreeServers();
     const follower = world.node(others[0] ?? "");
-    const next = asIndex(follower.status().lastLogIndex + 1);
+    const next = asLogIndex(follower.status().lastLogIndex + 1);
     const waiting = follower.waitApplied(next, 5000);
-    const late = follower.waitApplied(asIndex(next + 100), 50);
+    const late = follower.waitApplied(asLogIndex(next + 100), 50);
     late.catch(() => {});
     await world.finish(world.propose(leader, "x"));
     await world.finish(waiting);
@@ -288,7 +288,7 @@ describe("startRaft, failures", () => {
   it("closing rejects waiting calls and hands off leadership", async () => {
     const { world, leader, others } = await startThreeServers();
     await world.clock.run(60);
-    const wait = world.node(leader).waitApplied(asIndex(10_000), 60_000);
+    const wait = world.node(leader).waitApplied(asLogIndex(10_000), 60_000);
     wait.catch(() => {});
     await world.node(leader)[Symbol.asyncDispose]();
     await assert.rejects(wait, hasErrorCode("unavailable"));

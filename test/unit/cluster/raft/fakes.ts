@@ -1,6 +1,6 @@
 import type {
-  Entry,
-  LogWrite,
+  LogWriteBatch,
+  RaftLogEntry,
   RaftStorage,
   SnapshotMeta,
   StateMachine,
@@ -12,7 +12,7 @@ import type {
   MonotonicMs,
   UnixMs,
 } from "../../../../src/lib/platform/index.ts";
-import { asTerm, type Index, type NodeId } from "../../../../src/lib/util/ids.ts";
+import { asTerm, type LogIndex, type NodeId } from "../../../../src/lib/util/ids.ts";
 
 /** Lets all pending promise callbacks run. */
 export const flushPromises = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -108,10 +108,10 @@ export class RecordingMetrics implements Metrics {
 /** In-memory storage that survives server restarts. `gate` can block or fail writes. */
 export class FakeDisk {
   hardState = { term: asTerm(0), votedFor: undefined as NodeId | undefined };
-  entries: Entry[] = [];
+  entries: RaftLogEntry[] = [];
   snapshots: { readonly meta: SnapshotMeta; readonly content: Buffer }[] = [];
-  writes: LogWrite[] = [];
-  compactions: Index[] = [];
+  writes: LogWriteBatch[] = [];
+  compactions: LogIndex[] = [];
   gate: () => Promise<void> = () => Promise.resolve();
   snapshotGate: () => Promise<void> = () => Promise.resolve();
 
@@ -175,7 +175,7 @@ export class FakeDisk {
     };
   }
 
-  #write({ hardState, truncateFrom, entries }: LogWrite): void {
+  #write({ hardState, truncateFrom, entries }: LogWriteBatch): void {
     if (hardState !== undefined)
       this.hardState = { term: hardState.term, votedFor: hardState.votedFor };
     if (truncateFrom !== undefined)
@@ -196,13 +196,13 @@ export class ListMachine implements StateMachine {
   restores = 0;
   onApply: () => void = () => {};
 
-  apply(index: Index, data: Uint8Array): unknown {
+  apply(index: LogIndex, data: Uint8Array): unknown {
     this.onApply();
     this.list.push(Buffer.from(data).toString());
     this.index = index;
     return this.list.length;
   }
-  applied(upTo: Index): void {
+  applied(upTo: LogIndex): void {
     this.turns.push(upTo);
   }
   snapshot(): { chunks(): Iterable<Uint8Array>; release(): void } {

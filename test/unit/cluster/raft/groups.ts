@@ -1,11 +1,11 @@
 import { afterEach } from "node:test";
-import type { ServerEntry } from "../../../../src/cluster/raft/index.ts";
+import type { RaftConfigurationServer } from "../../../../src/cluster/raft/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import type { FakeDisk } from "./fakes.ts";
 import { World } from "./world.ts";
 
-export const voter = (name: string): ServerEntry => ({
+export const voter = (name: string): RaftConfigurationServer => ({
   id: asNodeId(name),
   address: `${name}:8300`,
   suffrage: "voter",
@@ -13,7 +13,7 @@ export const voter = (name: string): ServerEntry => ({
 });
 export const hasErrorCode = (expected: string) => (error: unknown) =>
   error instanceof KvorumError && error.code === expected;
-/** Closed after each test. */
+/** The simulated clusters that the current test has created. They are closed after each test. */
 export const worlds: World[] = [];
 
 /** Starts three voters and waits for a leader. */

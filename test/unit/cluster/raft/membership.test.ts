@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { LeadershipView } from "../../../../src/cluster/raft/index.ts";
+import type { LeadershipStatus } from "../../../../src/cluster/raft/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { hasErrorCode, startSingleServer, startThreeServers, voter } from "./groups.ts";
 
@@ -76,7 +76,7 @@ describe("startRaft, membership and leadership transfer", () => {
   it("notifies listeners of leadership and configuration changes", async () => {
     const { world, leader, others } = await startThreeServers();
     const [to = ""] = others;
-    const views: LeadershipView[] = [];
+    const views: LeadershipStatus[] = [];
     const sizes: number[] = [];
     using leadership = world.node(to).onLeadership((view) => views.push(view));
     using configuration = world

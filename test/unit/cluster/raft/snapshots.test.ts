@@ -45,7 +45,7 @@ describe("startRaft, snapshots", () => {
     await world.until(() => world.node("a").status().snapshotIndex > index);
   });
 
-  it("shares one on-demand snapshot between callers and skips it if nothing changed", async () => {
+  it("takes one snapshot for concurrent requests, and reuses it if the state has not changed", async () => {
     const world = await startSingleServer();
     await world.finish(world.propose("a", "x"));
     const [first, second] = await world.finish(
@@ -126,7 +126,7 @@ describe("recoverRaft", () => {
     return world.at(leader).disk;
   }
 
-  it("starts a single server from its whole log, including uncommitted entries", async () => {
+  it("recovers a single server and applies its whole log, including uncommitted entries", async () => {
     const disk = await createDiskAfterQuorumLoss();
     const world = await startSingleServer({ recover: { servers: [voter("a")] } }, disk);
     await world.until(() => world.node("a").status().role === "leader");
@@ -136,7 +136,7 @@ describe("recoverRaft", () => {
     assert.deepEqual(disk.entries[0]?.index, (disk.snapshots.at(-1)?.meta.index ?? 0) + 1);
   });
 
-  it("is idempotent on a stopped server's disk", async () => {
+  it("produces the same state when run twice on the same storage", async () => {
     const disk = await createDiskAfterQuorumLoss();
     const world = new World();
     for (let n = 0; n < 2; n++) {

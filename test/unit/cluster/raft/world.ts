@@ -1,8 +1,8 @@
 import {
+  type RaftConfigurationServer,
   type RaftNode,
   type RaftOptions,
   type RaftTransport,
-  type ServerEntry,
   startRaft,
 } from "../../../../src/cluster/raft/index.ts";
 import { asNodeId, type NodeId } from "../../../../src/lib/util/ids.ts";
@@ -106,7 +106,7 @@ export class World {
     const world = new World();
     for (const name of names) await world.start(name);
     const servers = names.map(
-      (name): ServerEntry => ({
+      (name): RaftConfigurationServer => ({
         id: asNodeId(name),
         address: `${name}:8300`,
         suffrage: "voter",

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Deadlines } from "../../../../src/cluster/rpc/index.ts";
+import { DeadlineScheduler } from "../../../../src/cluster/rpc/index.ts";
 import { Heap, type HeapItem } from "../../../../src/lib/util/heap.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-describe("Deadlines", () => {
+describe("DeadlineScheduler", () => {
   it("fires each deadline once, in order and never early", () => {
     const clock = new ManualClock();
-    const deadlines = new Deadlines(clock);
+    const deadlines = new DeadlineScheduler(clock);
     const ran: string[] = [];
     for (const ms of [30, 10, 20, 10]) deadlines.add(ms, () => ran.push(`${ms}@${clock.now()}`));
 
@@ -21,7 +21,7 @@ describe("Deadlines", () => {
 
   it("skips cancelled deadlines, including those cancelled by another deadline", () => {
     const clock = new ManualClock();
-    const deadlines = new Deadlines(clock);
+    const deadlines = new DeadlineScheduler(clock);
     const ran: number[] = [];
     const later = deadlines.add(10, () => ran.push(2));
     deadlines.add(5, () => deadlines.cancel(later));
@@ -34,7 +34,7 @@ describe("Deadlines", () => {
 
   it("uses one timer for 10,000 deadlines", () => {
     const clock = new ManualClock();
-    const deadlines = new Deadlines(clock);
+    const deadlines = new DeadlineScheduler(clock);
     for (let n = 0; n < 10_000; n++) deadlines.add(300_000 + n, () => undefined);
 
     assert.equal(clock.timers, 1);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { Rpc } from "../../../../src/cluster/rpc/index.ts";
+import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
@@ -8,7 +8,7 @@ import { createFakeBackend, startRpc, testNodeId } from "./helpers.ts";
 
 describe("connections from outside the cluster", () => {
   let scope: Scope;
-  let server: Rpc;
+  let server: RpcTransport;
 
   beforeEach(async () => {
     scope = new Scope();
@@ -20,10 +20,10 @@ describe("connections from outside the cluster", () => {
   });
   afterEach(() => scope[Symbol.asyncDispose]());
 
-  const startExternalPeer = async (datacenter: string, bind = ""): Promise<Rpc> => {
+  const startExternalPeer = async (datacenter: string, bind = ""): Promise<RpcTransport> => {
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     return scope.use(
-      await Rpc.start({
+      await RpcTransport.start({
         platform,
         id: testNodeId(9),
         name: "guest",
@@ -33,7 +33,7 @@ describe("connections from outside the cluster", () => {
       }),
     );
   };
-  const callLeader = (from: Rpc, datacenter = "dc1"): Promise<string> =>
+  const callLeader = (from: RpcTransport, datacenter = "dc1"): Promise<string> =>
     from.call({ address: server.address, datacenter }, "Status.Leader", { datacenter: "" });
 
   it("routes calls from clients and other datacenters to a separate backend", async () => {
@@ -56,7 +56,7 @@ describe("connections from outside the cluster", () => {
       async () => (await callLeader(client)) === "to a guest",
     );
     assert.deepEqual(received, []);
-    assert.deepEqual(server.book.listAnnounced(), []);
+    assert.deepEqual(server.addressBook.listAnnounced(), []);
     assert.equal(server.connectedTo(testNodeId(9)), false);
   });
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  encodeFragmentFrame,
   encodeFrame,
-  encodePartFrame,
   FRAME_KIND,
   FrameReader,
 } from "../../../../src/cluster/rpc/frames.ts";
@@ -43,7 +43,7 @@ describe("FrameReader", () => {
       seen.push(`${kind} ${body.toString()}`),
     );
     const part = (id: number, text: string, last: boolean): void =>
-      reader.push(encodePartFrame({ id, last, bytes: Buffer.from(text) }));
+      reader.push(encodeFragmentFrame({ id, last, bytes: Buffer.from(text) }));
 
     part(1, "\u0004one", false);
     part(2, "\u0004t", false);
@@ -56,7 +56,7 @@ describe("FrameReader", () => {
   it("rejects nested parts and empty messages", () => {
     for (const bytes of [Buffer.from([FRAME_KIND.part, 1]), Buffer.alloc(0)]) {
       const reader = new FrameReader(MAX_FRAME_BYTES, () => undefined);
-      assert.throws(() => reader.push(encodePartFrame({ id: 1, last: true, bytes })), {
+      assert.throws(() => reader.push(encodeFragmentFrame({ id: 1, last: true, bytes })), {
         code: "corrupt",
       });
     }

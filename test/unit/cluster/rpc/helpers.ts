@@ -1,14 +1,14 @@
-import { Rpc } from "../../../../src/cluster/rpc/index.ts";
+import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import type { Scope } from "../../../../src/lib/util/scope.ts";
 import type {
-  Backend,
   MethodName,
   MethodRequest,
   MethodResponse,
-  Streams,
+  RpcBackend,
+  StreamingRpcMethods,
 } from "../../../../src/model/index.ts";
 
 export const READ = {
@@ -26,11 +26,15 @@ export function testNodeId(number: number): ReturnType<typeof asNodeId> {
   return asNodeId(`00000000-0000-4000-8000-00000000000${number}`);
 }
 
-/** Starts an `Rpc` on a free loopback port. It is closed with the scope. */
-export async function startRpc(scope: Scope, number: number, bind = "127.0.0.1:0"): Promise<Rpc> {
+/** Starts an `RpcTransport` on a free loopback port. It is closed with the scope. */
+export async function startRpc(
+  scope: Scope,
+  number: number,
+  bind = "127.0.0.1:0",
+): Promise<RpcTransport> {
   const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   return scope.use(
-    await Rpc.start({
+    await RpcTransport.start({
       platform,
       id: testNodeId(number),
       name: `s${number}`,
@@ -51,8 +55,8 @@ type Handlers = {
 /** Creates a backend that implements only the specified handlers. */
 export function createFakeBackend(
   handlers: Handlers,
-  streams: Partial<Pick<Backend, "saveSnapshot" | "restoreSnapshot">> = {},
-): Backend {
+  streams: Partial<Pick<RpcBackend, "saveSnapshot" | "restoreSnapshot">> = {},
+): RpcBackend {
   return {
     call: (method, request, onCancel) => {
       const handler = handlers[method] as
@@ -65,7 +69,7 @@ export function createFakeBackend(
     saveSnapshot:
       streams.saveSnapshot ??
       (() =>
-        Promise.reject<Streams["Snapshot.Save"]["response"]>(
+        Promise.reject<StreamingRpcMethods["Snapshot.Save"]["response"]>(
           new KvorumError("not-found", "No snapshot here"),
         )),
     restoreSnapshot:

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
-import { Rpc } from "../../../../src/cluster/rpc/index.ts";
+import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { testNodeId } from "./helpers.ts";
@@ -15,9 +15,9 @@ function start(
   scope: Scope,
   limits: Limits,
   write: (line: string) => void = () => undefined,
-): Promise<Rpc> {
+): Promise<RpcTransport> {
   const platform = createRealPlatform(scope, { log: { level: "warn", write } });
-  return Rpc.start({
+  return RpcTransport.start({
     platform,
     id: testNodeId(1),
     name: "s1",
@@ -29,7 +29,10 @@ function start(
 }
 
 /** Opens a connection that sends nothing. `closed` resolves when the server closes it. */
-function connectSilently(rpc: Rpc): { readonly socket: Socket; readonly closed: Promise<void> } {
+function connectSilently(rpc: RpcTransport): {
+  readonly socket: Socket;
+  readonly closed: Promise<void>;
+} {
   const [host = "", port = ""] = rpc.address.split(":");
   const socket = connect({ host, port: Number(port) });
   const closed = new Promise<void>((done) => {

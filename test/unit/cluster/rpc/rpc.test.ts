@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import type { Rpc } from "../../../../src/cluster/rpc/index.ts";
+import type { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -9,10 +9,10 @@ import { freeLoopback } from "../../../support/addresses.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, READ, startRpc, testNodeId, WRITE } from "./helpers.ts";
 
-describe("Rpc", () => {
+describe("RpcTransport", () => {
   let scope: Scope;
-  let one: Rpc;
-  let two: Rpc;
+  let one: RpcTransport;
+  let two: RpcTransport;
 
   beforeEach(async () => {
     scope = new Scope();
@@ -42,9 +42,9 @@ describe("Rpc", () => {
       }),
     );
 
-    const answer = await one.call(toTwo(), "KV.Get", { key: entry.key, options: READ });
+    const response = await one.call(toTwo(), "KV.Get", { key: entry.key, options: READ });
 
-    assert.deepEqual(answer, {
+    assert.deepEqual(response, {
       value: entry,
       meta: { index: 7, lastContactMs: 0, knownLeader: true },
     });
@@ -78,15 +78,15 @@ describe("Rpc", () => {
   });
 
   it("rejects invalid requests and unknown methods before they reach a handler", async () => {
-    let asked = 0;
-    two.serve(createFakeBackend({ "KV.Apply": async () => ++asked > 0 }));
+    let requested = 0;
+    two.serve(createFakeBackend({ "KV.Apply": async () => ++requested > 0 }));
     const broken = { write: { verb: "set", key: 5 }, options: WRITE } as never;
 
     await assert.rejects(one.call(toTwo(), "KV.Apply", broken), { code: "bad-request" });
     await assert.rejects(one.call(toTwo(), "No.Such" as never, {} as never, { timeoutMs: 5_000 }), {
       code: "not-found",
     });
-    assert.equal(asked, 0);
+    assert.equal(requested, 0);
   });
 
   it("rejects calls with `no-leader` while the server is starting", async () => {
@@ -179,9 +179,9 @@ describe("Rpc", () => {
       }),
     );
 
-    const answer = await one.call(toTwo(), "Catalog.Services", { nodeMeta: {}, options: READ });
+    const response = await one.call(toTwo(), "Catalog.Services", { nodeMeta: {}, options: READ });
 
-    assert.equal(Object.keys(answer.value).length, 65_536);
+    assert.equal(Object.keys(response.value).length, 65_536);
   });
 
   it("fails only the affected call with `too-large` when a message cannot be encoded", async () => {
@@ -189,10 +189,10 @@ describe("Rpc", () => {
     two.serve(
       createFakeBackend({
         "Status.Peers": async () => [beyond] as never,
-        "Status.Leader": () => new Promise((resolve) => (answer = resolve)),
+        "Status.Leader": () => new Promise((resolve) => (response = resolve)),
       }),
     );
-    let answer: ((leader: string) => void) | undefined;
+    let response: ((leader: string) => void) | undefined;
     const other = one.call(toTwo(), "Status.Leader", { datacenter: "" });
 
     await assert.rejects(one.call(toTwo(), "Status.Peers", { datacenter: "" }), {
@@ -202,7 +202,7 @@ describe("Rpc", () => {
       code: "too-large",
     });
 
-    answer?.("here");
+    response?.("here");
     assert.equal(await other, "here");
   });
 
@@ -256,15 +256,15 @@ describe("Rpc", () => {
     two = await startRpc(scope, 2, address);
     two.serve(createFakeBackend({ "Status.Leader": async () => "second" }));
 
-    let answer = "";
+    let response = "";
     await until("the server responds again", async () => {
-      answer = await one
+      response = await one
         .call({ id: testNodeId(2), address }, "Status.Leader", { datacenter: "" })
         .catch(() => "");
-      return answer !== "";
+      return response !== "";
     });
 
-    assert.equal(answer, "second");
+    assert.equal(response, "second");
   });
 
   it("finds a server's new address through a third server", async () => {
@@ -273,15 +273,15 @@ describe("Rpc", () => {
     await one.greet(two.address);
     await three.greet(two.address);
 
-    let answer = "";
+    let response = "";
     await until("server one has learned the address of server three", async () => {
-      answer = await one
+      response = await one
         .call({ id: testNodeId(3), address: "127.0.0.1:1" }, "Status.Leader", { datacenter: "" })
         .catch(() => "");
-      return answer !== "";
+      return response !== "";
     });
 
-    assert.equal(answer, "moved");
+    assert.equal(response, "moved");
   });
 
   it("applies backpressure to a snapshot download", async () => {
@@ -297,16 +297,16 @@ describe("Rpc", () => {
       ),
     );
 
-    const answer = await one.saveSnapshot(toTwo(), { options: READ });
+    const response = await one.saveSnapshot(toTwo(), { options: READ });
     // Make a few round trips on the same connection, which gives the sender time to get ahead of
     // the reader.
     for (let calls = 0; calls < 100; calls++)
       await one.call(toTwo(), "Status.Leader", { datacenter: "" });
     const ahead = produced;
     let bytes = 0;
-    for await (const chunk of answer.chunks) bytes += chunk.byteLength;
+    for await (const chunk of response.chunks) bytes += chunk.byteLength;
 
-    assert.deepEqual(answer.meta, meta);
+    assert.deepEqual(response.meta, meta);
     assert.equal(bytes, 20_000_000);
     assert.ok(ahead < 20, `${ahead} chunks were produced before one was read`);
   });
@@ -328,11 +328,11 @@ describe("Rpc", () => {
       ),
     );
 
-    const answer = await one.saveSnapshot(toTwo(), { options: READ });
+    const response = await one.saveSnapshot(toTwo(), { options: READ });
 
     await assert.rejects(
       async () => {
-        for await (const _ of answer.chunks);
+        for await (const _ of response.chunks);
       },
       { code: "disk", message: "no more" },
     );

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { after, describe, it } from "node:test";
-import { Rpc, type RpcSecurity } from "../../../../src/cluster/rpc/index.ts";
+import { type RpcTlsConfig, RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import { createAgentCa, issueAgentCertificate } from "../../../../src/lib/pki/index.ts";
 import {
   createRealPlatform,
@@ -31,10 +31,10 @@ const CONTEXT = {
 } as const;
 
 async function createSecurity(
-  rules: Partial<RpcSecurity>,
+  rules: Partial<RpcTlsConfig>,
   spec: CertificateSpec | undefined = {},
   graceMs = 0,
-): Promise<RpcSecurity> {
+): Promise<RpcTlsConfig> {
   const { name = "server.dc1.consul", signedBy = authority, daysAgo = 0 } = spec;
   const own = await issueAgentCertificate(signedBy, {
     commonName: name,
@@ -64,8 +64,8 @@ const ALL = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: 
 
 const pairs: readonly (readonly [
   what: string,
-  from: RpcSecurity | undefined,
-  to: RpcSecurity | undefined,
+  from: RpcTlsConfig | undefined,
+  to: RpcTlsConfig | undefined,
   fault: RegExp | undefined,
 ])[] = [
   ["accepts plaintext when verify_incoming is off", undefined, await createSecurity({}), undefined],
@@ -128,9 +128,12 @@ describe("Rpc over TLS", () => {
   });
   let count = 0;
 
-  async function start(security: RpcSecurity | undefined, bind = "127.0.0.1:0"): Promise<Rpc> {
+  async function start(
+    security: RpcTlsConfig | undefined,
+    bind = "127.0.0.1:0",
+  ): Promise<RpcTransport> {
     count++;
-    const rpc = await Rpc.start({
+    const rpc = await RpcTransport.start({
       platform,
       id: testNodeId(count),
       name: `s${count}`,
@@ -203,12 +206,12 @@ describe("Rpc over TLS", () => {
       await start(await createSecurity({})),
       await start(await createSecurity({})),
     ];
-    let answer: ((value: never) => void) | undefined;
+    let response: ((value: never) => void) | undefined;
     called.serve(
       createFakeBackend({
         "KV.Get": () =>
           new Promise((resolve) => {
-            answer = resolve;
+            response = resolve;
           }),
       }),
     );
@@ -216,12 +219,12 @@ describe("Rpc over TLS", () => {
       key: "x",
       options: READ,
     } as never);
-    await until("the call has arrived", () => answer !== undefined);
+    await until("the call has arrived", () => response !== undefined);
 
     caller.secure(await createSecurity(ALL));
     called.secure(await createSecurity(ALL));
     assert.equal((await caller.greet(called.address)).id, called.self.id);
-    answer?.("done" as never);
+    response?.("done" as never);
 
     assert.equal(await waiting, "done");
   });

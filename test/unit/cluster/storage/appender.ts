@@ -1,7 +1,7 @@
 /**
- * A child process for kill tests. It appends batches to the log in the specified directory and
- * prints each acknowledged index. If key files are passed, it keeps switching between each key and
- * no encryption.
+ * A child process for tests that kill it during writes. It appends batches to the log in the
+ * specified directory and prints each acknowledged index. If key files are passed, it also cycles
+ * through those keys and turns encryption on and off.
  */
 import { writeSync } from "node:fs";
 import {
@@ -13,7 +13,7 @@ import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { batch, commands, hardState } from "./fixture.ts";
 
-const [folder = "", term = "1", ...keyFiles] = process.argv.slice(2);
+const [directory = "", term = "1", ...keyFiles] = process.argv.slice(2);
 const real = createRealPlatform(new Scope(), {
   log: { level: "warn", write: (text) => void writeSync(2, text) },
 });
@@ -21,10 +21,10 @@ const [keyFile] = keyFiles;
 const encryption =
   keyFile === undefined
     ? undefined
-    : await DataEncryption.open({ platform: real, folder, keyFile });
+    : await DataEncryption.open({ platform: real, directory, keyFile });
 const platform = { ...real, files: encryption?.files ?? real.files };
-if (encryption !== undefined) await openDataDirectory({ platform, folder, encryption });
-const storage = await openLevelDbStorage({ platform, folder, encryption });
+if (encryption !== undefined) await openDataDirectory({ platform, directory, encryption });
+const storage = await openLevelDbStorage({ platform, directory, encryption });
 const stored = await storage.log.load();
 let last: number = stored.entries.at(-1)?.index ?? 0;
 await storage.log.write(batch([], { hardState: hardState(Number(term)) }));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { cp, open, readdir, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import type { Entry } from "../../../../src/cluster/raft/index.ts";
+import type { RaftLogEntry } from "../../../../src/cluster/raft/index.ts";
 import {
   assertEntries,
   batch,
@@ -38,13 +38,13 @@ describe("storage with corrupted files either fails to open or keeps every ackno
   let bench: StorageFixture;
   before(async () => {
     bench = await StorageFixture.create();
-    await using storage = await bench.open(join(bench.folder, "whole"));
+    await using storage = await bench.open(join(bench.directory, "whole"));
     await storage.log.load();
     await storage.log.write(batch([], { hardState: hardState(2, "voted") }));
     for (let at = 0; at < 3000; at += 20)
       await storage.log.write(batch(ENTRIES.slice(at, at + 20)));
     for (const entry of ENTRIES.slice(3000)) await storage.log.write(batch([entry]));
-    await cp(join(bench.folder, "whole"), join(bench.folder, "killed"), { recursive: true });
+    await cp(join(bench.directory, "whole"), join(bench.directory, "killed"), { recursive: true });
   });
   after(() => bench[Symbol.asyncDispose]());
 
@@ -52,14 +52,14 @@ describe("storage with corrupted files either fails to open or keeps every ackno
     for (let seed = 1; seed <= 2; seed++) {
       it(`${name}, seed=${seed}`, async () => {
         const random = createSeededRandom(seed * 1000 + name.length);
-        for (const file of await listDataFiles(join(bench.folder, "killed", "raft"))) {
-          const folder = join(bench.folder, "damaged");
-          await cp(join(bench.folder, "killed"), folder, { recursive: true });
-          const path = join(folder, "raft", file);
+        for (const file of await listDataFiles(join(bench.directory, "killed", "raft"))) {
+          const directory = join(bench.directory, "damaged");
+          await cp(join(bench.directory, "killed"), directory, { recursive: true });
+          const path = join(directory, "raft", file);
           const { size } = await stat(path);
           if (size > 0 || name === "lost") await damage(path, size, random);
-          await assertRejectedOrIntact(bench, folder, file);
-          await rm(folder, { recursive: true });
+          await assertRejectedOrIntact(bench, directory, file);
+          await rm(directory, { recursive: true });
         }
       });
     }
@@ -83,7 +83,7 @@ describe("storage after a torn write", () => {
       await fill(bench, commands(1, 20));
       const path = await newestLog(bench);
       const before = await readFile(path);
-      const mark = await readFile(join(bench.folder, "raft", "synced"));
+      const mark = await readFile(join(bench.directory, "raft", "synced"));
       // Reopening the storage starts a new write-ahead log. The test tears that new file.
       await fillMore(bench, command(21, 1, 70_000));
       const newest = await newestLog(bench);
@@ -91,19 +91,19 @@ describe("storage after a torn write", () => {
       assert.notEqual(newest, path);
       assert.ok(before.length > 0);
       await writeFile(newest, tear(log, 0));
-      await writeFile(join(bench.folder, "raft", "synced"), mark); // the write was not acknowledged
+      await writeFile(join(bench.directory, "raft", "synced"), mark); // the write was not acknowledged
 
       assertEntries((await bench.loadStored()).entries, commands(1, 20));
 
       assert.match(bench.lines.join(""), /\[WARN\] {2}agent\.storage: Dropped a torn write/);
       assert.deepEqual(
-        (await readdir(join(bench.folder, "raft"))).filter((file) => file.startsWith("torn-")),
+        (await readdir(join(bench.directory, "raft"))).filter((file) => file.startsWith("torn-")),
         [],
       );
     });
   }
 
-  it("fails and keeps a copy of the log if the torn write was acknowledged", async () => {
+  it("fails to open and backs up the write-ahead log if the torn write had been acknowledged", async () => {
     await using bench = await StorageFixture.create();
     await fill(bench, commands(1, 20));
     const path = await newestLog(bench);
@@ -139,7 +139,7 @@ describe("storage after a torn write", () => {
   it("rejects an emptied log directory, because a persisted vote may have been lost", async () => {
     await using bench = await StorageFixture.create();
     await fill(bench, []);
-    await rm(bench.logFolder, { recursive: true });
+    await rm(bench.logDirectory, { recursive: true });
 
     await assert.rejects(bench.loadStored(), {
       code: "corrupt",
@@ -150,10 +150,10 @@ describe("storage after a torn write", () => {
 
 async function assertRejectedOrIntact(
   bench: StorageFixture,
-  folder: string,
+  directory: string,
   file: string,
 ): Promise<void> {
-  const outcome = await bench.loadStored(folder).catch((error: unknown) => error);
+  const outcome = await bench.loadStored(directory).catch((error: unknown) => error);
   if (outcome instanceof Error) {
     assert.equal("code" in outcome && outcome.code, "corrupt", `${file}: ${outcome.message}`);
     assert.match(outcome.message, /^Cannot use "[^"]+": /);
@@ -164,30 +164,30 @@ async function assertRejectedOrIntact(
   assertEntries(stored.entries, ENTRIES, file);
 }
 
-async function fill(bench: StorageFixture, entries: readonly Entry[]): Promise<void> {
+async function fill(bench: StorageFixture, entries: readonly RaftLogEntry[]): Promise<void> {
   await using storage = await bench.open();
   await storage.log.load();
   await storage.log.write(batch([], { hardState: hardState(1, "voted") }));
   for (const entry of entries) await storage.log.write(batch([entry]));
 }
 
-async function fillMore(bench: StorageFixture, entry: Entry): Promise<void> {
+async function fillMore(bench: StorageFixture, entry: RaftLogEntry): Promise<void> {
   await using storage = await bench.open();
   await storage.log.load();
   await storage.log.write(batch([entry]));
 }
 
 async function newestLog(bench: StorageFixture): Promise<string> {
-  const logs = (await readdir(bench.logFolder)).filter((name) => name.endsWith(".log")).sort();
-  return join(bench.logFolder, logs.at(-1) ?? "none");
+  const logs = (await readdir(bench.logDirectory)).filter((name) => name.endsWith(".log")).sort();
+  return join(bench.logDirectory, logs.at(-1) ?? "none");
 }
 
 /** Lists the data files under a directory, excluding LevelDB's info log and lock file. */
-async function listDataFiles(folder: string): Promise<string[]> {
-  const names = await readdir(folder, { recursive: true, withFileTypes: true });
+async function listDataFiles(directory: string): Promise<string[]> {
+  const names = await readdir(directory, { recursive: true, withFileTypes: true });
   const paths = names
     .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name).slice(folder.length + 1));
+    .map((entry) => join(entry.parentPath, entry.name).slice(directory.length + 1));
   return paths.filter((path) => !/(LOG|LOG\.old|LOCK)$/.test(path)).sort();
 }
 

@@ -15,22 +15,22 @@ import { batch, hardState, StorageFixture } from "./fixture.ts";
 const UUID = "0f2ad5fb-3c87-4b7e-9d62-6a0f3f1d7c11";
 
 describe("openDataDirectory", () => {
-  it("removes only the uploads left by an interrupted restore", async () => {
+  it("deletes snapshot uploads left by an interrupted restore, but keeps files with similar names", async () => {
     await using bench = await StorageFixture.create();
-    const { folder, platform } = bench;
+    const { directory, platform } = bench;
     const names = ["restore-00000000-0000-4000-8000-000000000001", "restore-me.snap"];
-    await platform.files.makeDirectory(folder);
-    for (const name of names) await platform.files.replace(join(folder, name), Buffer.from("x"));
+    await platform.files.makeDirectory(directory);
+    for (const name of names) await platform.files.replace(join(directory, name), Buffer.from("x"));
     await using _data = await openDataDirectory(bench);
     assert.deepEqual(
-      (await platform.files.list(folder)).filter((name) => name.startsWith("restore-")),
+      (await platform.files.list(directory)).filter((name) => name.startsWith("restore-")),
       ["restore-me.snap"],
     );
   });
 
   it("creates a directory with a format file and a stable node ID", async () => {
     await using bench = await StorageFixture.create();
-    const options = { platform: bench.platform, folder: join(bench.folder, "new") };
+    const options = { platform: bench.platform, directory: join(bench.directory, "new") };
     const ids: string[] = [];
     for (let start = 0; start < 2; start++) {
       await using data = await openDataDirectory(options);
@@ -42,7 +42,7 @@ describe("openDataDirectory", () => {
       /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/,
     );
     assert.equal(ids[1], ids[0]);
-    assert.equal(await readFile(join(options.folder, "format.json"), "utf8"), '{"version":1}\n');
+    assert.equal(await readFile(join(options.directory, "format.json"), "utf8"), '{"version":1}\n');
   });
 
   it("stores a configured node ID, like Consul's -node-id", async () => {
@@ -73,19 +73,19 @@ describe("openDataDirectory", () => {
 
   it("rejects a newer format", async () => {
     await using bench = await StorageFixture.create();
-    await writeFile(join(bench.folder, "format.json"), '{"version":9}');
+    await writeFile(join(bench.directory, "format.json"), '{"version":9}');
 
     await assert.rejects(openDataDirectory(bench), {
       code: "disk",
       message: /: format 9 is newer than 4\. Run the newer version/,
     });
-    await writeFile(join(bench.folder, "format.json"), '{"version":1}');
+    await writeFile(join(bench.directory, "format.json"), '{"version":1}');
     await using _data = await openDataDirectory(bench); // the failed open released the lock
   });
 
-  it("rejects a malformed format file, and a missing one if a log exists", async () => {
+  it("fails if the format file is malformed, or if it is missing although a Raft log exists", async () => {
     await using bench = await StorageFixture.create();
-    await writeFile(join(bench.folder, "format.json"), "{");
+    await writeFile(join(bench.directory, "format.json"), "{");
     await assert.rejects(openDataDirectory(bench), { code: "corrupt", message: /format\.json": / });
     await using other = await StorageFixture.create();
     {
@@ -101,8 +101,8 @@ describe("openDataDirectory", () => {
 
   it("rejects a Consul server's directory with migration instructions", async () => {
     await using bench = await StorageFixture.create();
-    await mkdir(join(bench.folder, "raft"));
-    await writeFile(join(bench.folder, "raft", "raft.db"), "");
+    await mkdir(join(bench.directory, "raft"));
+    await writeFile(join(bench.directory, "raft", "raft.db"), "");
 
     await assert.rejects(openDataDirectory(bench), {
       code: "disk",
@@ -112,7 +112,7 @@ describe("openDataDirectory", () => {
 
   it("rejects an invalid node-id file", async () => {
     await using bench = await StorageFixture.create();
-    await writeFile(join(bench.folder, "node-id"), "nobody");
+    await writeFile(join(bench.directory, "node-id"), "nobody");
     await using data = await openDataDirectory(bench);
 
     await assert.rejects(data.nodeId(undefined), {
@@ -131,7 +131,7 @@ describe("peers.json", () => {
     await using bench = await withPeers(
       '[{"id":"b","address":"10.0.0.2:8300"},{"id":"a","address":"10.0.0.9:8300","non_voter":true}]',
     );
-    const file = await readPeersFile(bench.platform.files, bench.folder);
+    const file = await readPeersFile(bench.platform.files, bench.directory);
     assert.ok(file !== undefined);
 
     assert.deepEqual(toRaftConfiguration(file, known), {
@@ -140,13 +140,13 @@ describe("peers.json", () => {
         { id: "b", address: "10.0.0.2:8300", suffrage: "voter", name: "" },
       ],
     });
-    await deletePeersFile(bench.platform.files, bench.folder);
-    assert.equal(await readPeersFile(bench.platform.files, bench.folder), undefined);
+    await deletePeersFile(bench.platform.files, bench.directory);
+    assert.equal(await readPeersFile(bench.platform.files, bench.directory), undefined);
   });
 
   it("accepts a list of known addresses (Raft protocol 2 format)", async () => {
     await using bench = await withPeers('["10.0.0.1:8300"]');
-    const file = await readPeersFile(bench.platform.files, bench.folder);
+    const file = await readPeersFile(bench.platform.files, bench.directory);
     assert.ok(file !== undefined);
 
     assert.deepEqual(toRaftConfiguration(file, known), {
@@ -173,7 +173,7 @@ describe("peers.json", () => {
   for (const [text, message] of invalidFiles) {
     it(`rejects invalid content: ${text}`, async () => {
       await using bench = await withPeers(text);
-      await assert.rejects(readPeersFile(bench.platform.files, bench.folder), {
+      await assert.rejects(readPeersFile(bench.platform.files, bench.directory), {
         code: "config",
         message,
       });
@@ -182,18 +182,18 @@ describe("peers.json", () => {
 
   it("writes peers.info only if it does not exist", async () => {
     await using bench = await withPeers("[]");
-    await writePeersInfo(bench.platform.files, bench.folder);
-    const path = join(bench.folder, "raft", "peers.info");
+    await writePeersInfo(bench.platform.files, bench.directory);
+    const path = join(bench.directory, "raft", "peers.info");
     assert.match(await readFile(path, "utf8"), /non_voter/);
     await writeFile(path, "mine");
-    await writePeersInfo(bench.platform.files, bench.folder);
+    await writePeersInfo(bench.platform.files, bench.directory);
     assert.equal(await readFile(path, "utf8"), "mine");
   });
 });
 
 async function withPeers(text: string): Promise<StorageFixture> {
   const bench = await StorageFixture.create();
-  await mkdir(join(bench.folder, "raft"));
-  await writeFile(join(bench.folder, "raft", "peers.json"), text);
+  await mkdir(join(bench.directory, "raft"));
+  await writeFile(join(bench.directory, "raft", "peers.json"), text);
   return bench;
 }

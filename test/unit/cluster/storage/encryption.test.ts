@@ -8,9 +8,9 @@ import {
   openDataDirectory,
   openLevelDbStorage,
 } from "../../../../src/cluster/storage/index.ts";
-import { RealFiles } from "../../../../src/lib/platform/files.ts";
-import type { Files } from "../../../../src/lib/platform/index.ts";
-import { asIndex } from "../../../../src/lib/util/ids.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import type { FileSystem } from "../../../../src/lib/platform/index.ts";
+import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { until } from "../../../support/until.ts";
 import {
   assertEntries,
@@ -37,7 +37,7 @@ describe("encryption of the data directory", () => {
         metaAt(5),
         Buffer.alloc(300_000, MARKER),
       );
-      await files.replace(join(server.folder, TOKENS), Buffer.from(MARKER));
+      await files.replace(join(server.directory, TOKENS), Buffer.from(MARKER));
     });
     assert.notEqual(await server.countFilesContaining(MARKER), 0);
 
@@ -46,7 +46,7 @@ describe("encryption of the data directory", () => {
       await log.write(batch([markerEntry(42)]));
       await server.waitUntilEncrypted();
       assert.equal(await server.countFilesContaining(MARKER), 0);
-      assert.equal(String(await files.read(join(server.folder, TOKENS))), MARKER);
+      assert.equal(String(await files.read(join(server.directory, TOKENS))), MARKER);
 
       const second = await server.key("second");
       await (await encryption.prepare(second))();
@@ -68,7 +68,7 @@ describe("encryption of the data directory", () => {
     assert.equal(await server.countFilesContaining(MARKER), 0);
 
     await server.use(
-      join(server.folder, "..", "second"),
+      join(server.directory, "..", "second"),
       async ({ encryption, stored, snapshots, files }) => {
         assert.equal(stored.entries.length, 43);
         assert.deepEqual(stored.hardState, hardState(3, "a"));
@@ -84,11 +84,11 @@ describe("encryption of the data directory", () => {
         await until(
           "the directory is decrypted",
           async () =>
-            (await readFile(join(server.folder, "format.json"), "utf8")) === '{"version":1}\n',
+            (await readFile(join(server.directory, "format.json"), "utf8")) === '{"version":1}\n',
         );
-        assert.equal(String(await readFile(join(server.folder, TOKENS))), MARKER);
-        assert.ok(!(await readdir(server.folder)).includes("encryption.json"));
-        await files.replace(join(server.folder, TOKENS), Buffer.from("later"));
+        assert.equal(String(await readFile(join(server.directory, TOKENS))), MARKER);
+        assert.ok(!(await readdir(server.directory)).includes("encryption.json"));
+        await files.replace(join(server.directory, TOKENS), Buffer.from("later"));
       },
     );
     const plain = await openLevelDbStorage(server);
@@ -103,7 +103,7 @@ describe("encryption of the data directory", () => {
       await log.write(
         batch([markerEntry(1), markerEntry(2), markerEntry(3)], { hardState: hardState(1, "a") }),
       );
-      await log.write(batch([], { truncateFrom: asIndex(3) }));
+      await log.write(batch([], { truncateFrom: asLogIndex(3) }));
       await (await encryption.prepare(key))();
       await server.waitUntilEncrypted();
       assert.equal(await server.countFilesContaining(MARKER), 0);
@@ -113,7 +113,7 @@ describe("encryption of the data directory", () => {
   it("rejects a swapped, modified or truncated file", async () => {
     await using server = await TestDataDir.create();
     await server.use(await server.key("key"), async ({ files }) => {
-      const [tokens, swarm] = [join(server.folder, TOKENS), join(server.folder, "swarm.json")];
+      const [tokens, swarm] = [join(server.directory, TOKENS), join(server.directory, "swarm.json")];
       await files.replace(tokens, Buffer.alloc(200_000, "a"));
       const whole = await readFile(tokens);
       const changed = Buffer.from(whole);
@@ -137,9 +137,9 @@ describe("encryption of the data directory", () => {
 
   it("encrypts any file that the agent writes and re-encrypts it on a key change", async () => {
     await using server = await TestDataDir.create();
-    const path = join(server.folder, "new-feature", "state.json");
+    const path = join(server.directory, "new-feature", "state.json");
     await server.use(await server.key("first"), async ({ encryption, files }) => {
-      await files.makeDirectory(join(server.folder, "new-feature"));
+      await files.makeDirectory(join(server.directory, "new-feature"));
       await files.replace(path, Buffer.from(MARKER));
       assert.equal(await server.countFilesContaining(MARKER), 0);
       await (await encryption.prepare(await server.key("second")))();
@@ -153,8 +153,8 @@ describe("encryption of the data directory", () => {
     await using server = await TestDataDir.create();
     const key = await server.key("key");
     await server.use(key, async () => void (await server.waitUntilEncrypted()));
-    await writeFile(join(server.folder, "auto-config.json"), MARKER);
-    await writeFile(join(server.folder, "agent.hcl"), "server = true");
+    await writeFile(join(server.directory, "auto-config.json"), MARKER);
+    await writeFile(join(server.directory, "agent.hcl"), "server = true");
     await server.use(
       key,
       async () =>
@@ -163,28 +163,35 @@ describe("encryption of the data directory", () => {
           async () => (await server.countFilesContaining(MARKER)) === 0,
         )),
     );
-    assert.equal(await readFile(join(server.folder, "agent.hcl"), "utf8"), "server = true");
+    assert.equal(await readFile(join(server.directory, "agent.hcl"), "utf8"), "server = true");
   });
 
-  it("reads one version of a file that is re-encrypted in the middle of the read", async () => {
+  it("returns consistent data when a file is re-encrypted during the read", async () => {
     await using server = await TestDataDir.create();
-    const path = join(server.folder, TOKENS);
-    const real = new RealFiles();
+    const path = join(server.directory, TOKENS);
+    const real = new LocalFileSystem();
     let afterHeader: (() => Promise<void>) | undefined;
-    const readAt: Files["readAt"] = async (...args) => {
+    const readAt: FileSystem["readAt"] = async (...args) => {
       const bytes = await real.readAt(...args);
       const interrupt = afterHeader;
       afterHeader = undefined;
       await interrupt?.();
       return bytes;
     };
-    const platform = { ...server.platform, files: Object.assign(new RealFiles(), { readAt }) };
+    const platform = {
+      ...server.platform,
+      files: Object.assign(new LocalFileSystem(), { readAt }),
+    };
     const encryption = await DataEncryption.open({
       platform,
-      folder: server.folder,
+      directory: server.directory,
       keyFile: await server.key("first"),
     });
-    await using _folder = await openDataDirectory({ platform, folder: server.folder, encryption });
+    await using _directory = await openDataDirectory({
+      platform,
+      directory: server.directory,
+      encryption,
+    });
     await encryption.files.replace(path, Buffer.alloc(200_000, "a"));
     await server.waitUntilEncrypted();
 
@@ -208,10 +215,10 @@ describe("encryption of the data directory", () => {
             metaAt(index),
             Buffer.alloc(5000, MARKER),
           );
-        await files.replace(join(server.folder, TOKENS), Buffer.from("tokens"));
+        await files.replace(join(server.directory, TOKENS), Buffer.from("tokens"));
       });
-      await copyFile(join(server.folder, TOKENS), join(server.folder, `${TOKENS}.bak`));
-      await writeFile(join(server.folder, "raft", "snapshots", "1-2-2", "meta.json"), "damaged");
+      await copyFile(join(server.directory, TOKENS), join(server.directory, `${TOKENS}.bak`));
+      await writeFile(join(server.directory, "raft", "snapshots", "1-2-2", "meta.json"), "damaged");
 
       await server.use(first, async ({ encryption }) => {
         await (await encryption.prepare(await server.key("second")))();
@@ -228,7 +235,7 @@ describe("encryption of the data directory", () => {
     await server.use(key, ({ log }) =>
       log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })),
     );
-    await rm(join(server.folder, "encryption.json"));
+    await rm(join(server.directory, "encryption.json"));
     await assert.rejects(DataEncryption.open({ ...server, keyFile: key }), {
       code: "corrupt",
       message: /"encryption\.json" is missing/,
@@ -240,13 +247,13 @@ describe("encryption of the data directory", () => {
     await server.use("", ({ log }) =>
       log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })),
     );
-    await writeFile(join(server.folder, "format.json"), '{"version":2}\n');
+    await writeFile(join(server.directory, "format.json"), '{"version":2}\n');
     await server.use("", async ({ stored }) => assert.equal(stored.entries.length, 1));
   });
 
   it("reports a snapshot read error as a disk error and does not delete the snapshot", async () => {
     await using server = await TestDataDir.create();
-    const snapshot = join(server.folder, "raft", "snapshots", "1-1-1");
+    const snapshot = join(server.directory, "raft", "snapshots", "1-1-1");
     await server.use("", async () => undefined);
     // Cause a read error by creating a directory in place of the file. A permission error would not
     // affect root.
@@ -269,7 +276,7 @@ describe("encryption of the data directory", () => {
       [`${secret}${secret}`, true],
       [secret.slice(0, 30), true],
     ] as const) {
-      const path = join(server.folder, "..", "key");
+      const path = join(server.directory, "..", "key");
       await writeFile(path, text);
       const opened = DataEncryption.open({ ...server, keyFile: path });
       if (!wrong) await opened;
@@ -297,14 +304,14 @@ interface Opened extends Pick<Awaited<ReturnType<typeof openLevelDbStorage>>, "l
 
 /** A data directory that is opened and closed the way a server does. */
 class TestDataDir implements AsyncDisposable {
-  readonly folder: string;
+  readonly directory: string;
   readonly platform: StorageFixture["platform"];
   readonly #bench: StorageFixture;
 
   private constructor(bench: StorageFixture) {
     this.#bench = bench;
     this.platform = bench.platform;
-    this.folder = join(bench.folder, "data");
+    this.directory = join(bench.directory, "data");
   }
 
   static async create(): Promise<TestDataDir> {
@@ -312,17 +319,17 @@ class TestDataDir implements AsyncDisposable {
   }
 
   async key(name: string): Promise<string> {
-    const path = join(this.folder, "..", name);
+    const path = join(this.directory, "..", name);
     await writeFile(path, `${randomBytes(32).toString("base64")}\n`);
     return path;
   }
 
   async use(keyFile: string, run: (opened: Opened) => Promise<void>): Promise<void> {
-    const { folder } = this;
+    const { directory } = this;
     const encryption = await DataEncryption.open({ ...this, keyFile });
     const platform = { ...this.platform, files: encryption.files };
-    await using _folder = await openDataDirectory({ platform, folder, encryption });
-    await using storage = await openLevelDbStorage({ platform, folder, encryption });
+    await using _directory = await openDataDirectory({ platform, directory, encryption });
+    await using storage = await openLevelDbStorage({ platform, directory, encryption });
     await run({
       ...storage,
       encryption,
@@ -333,14 +340,14 @@ class TestDataDir implements AsyncDisposable {
 
   waitUntilEncrypted(): Promise<boolean> {
     return until("everything is encrypted with the newest key", async () =>
-      /"complete":true/.test(await readFile(join(this.folder, "encryption.json"), "utf8")),
+      /"complete":true/.test(await readFile(join(this.directory, "encryption.json"), "utf8")),
     );
   }
 
   async countFilesContaining(text: string): Promise<number> {
     let count = 0;
-    for (const name of await readdir(this.folder, { recursive: true })) {
-      const path = join(this.folder, name);
+    for (const name of await readdir(this.directory, { recursive: true })) {
+      const path = join(this.directory, name);
       if ((await stat(path)).isFile() && (await readFile(path)).includes(text)) count++;
     }
     return count;

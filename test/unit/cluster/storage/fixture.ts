@@ -3,26 +3,26 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type {
-  Entry,
-  LogWrite,
+  LogWriteBatch,
+  PersistedRaftState,
+  RaftLogEntry,
   RaftStorage,
   SnapshotMeta,
-  StoredRaft,
 } from "../../../../src/cluster/raft/index.ts";
 import { openLevelDbStorage } from "../../../../src/cluster/storage/index.ts";
 import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
-import { asIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
+import { asLogIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 
 /** A temporary directory and a platform that captures log lines. */
 export class StorageFixture implements AsyncDisposable {
-  readonly folder: string;
+  readonly directory: string;
   readonly lines: string[] = [];
   readonly platform: RealPlatform;
   readonly #scope = new Scope();
 
-  private constructor(folder: string) {
-    this.folder = folder;
+  private constructor(directory: string) {
+    this.directory = directory;
     this.platform = createRealPlatform(this.#scope, {
       log: { level: "debug", write: (text) => void this.lines.push(text) },
     });
@@ -32,32 +32,32 @@ export class StorageFixture implements AsyncDisposable {
     return new StorageFixture(await mkdtemp(join(tmpdir(), "kvorum-storage-")));
   }
 
-  get logFolder(): string {
-    return join(this.folder, "raft", "log");
+  get logDirectory(): string {
+    return join(this.directory, "raft", "log");
   }
 
-  open(folder = this.folder): Promise<RaftStorage> {
-    return openLevelDbStorage({ platform: this.platform, folder });
+  open(directory = this.directory): Promise<RaftStorage> {
+    return openLevelDbStorage({ platform: this.platform, directory });
   }
 
   /** Opens the storage and returns what a starting server would load. */
-  async loadStored(folder = this.folder): Promise<StoredRaft> {
-    await using storage = await this.open(folder);
+  async loadStored(directory = this.directory): Promise<PersistedRaftState> {
+    await using storage = await this.open(directory);
     return await storage.log.load();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#scope[Symbol.asyncDispose]();
-    await rm(this.folder, { recursive: true, force: true });
+    await rm(this.directory, { recursive: true, force: true });
   }
 }
 
-export function command(index: number, term = 1, sizeBytes = 100): Entry {
+export function command(index: number, term = 1, sizeBytes = 100): RaftLogEntry {
   const data = Buffer.alloc(sizeBytes, `${term}.${index} `);
-  return { kind: "command", index: asIndex(index), term: asTerm(term), data };
+  return { kind: "command", index: asLogIndex(index), term: asTerm(term), data };
 }
 
-export function commands(from: number, to: number, term = 1, sizeBytes = 100): Entry[] {
+export function commands(from: number, to: number, term = 1, sizeBytes = 100): RaftLogEntry[] {
   return Array.from({ length: to - from + 1 }, (_, at) => command(from + at, term, sizeBytes));
 }
 
@@ -65,7 +65,10 @@ export function hardState(term: number, votedFor?: string) {
   return { term: asTerm(term), votedFor: votedFor === undefined ? undefined : asNodeId(votedFor) };
 }
 
-export function batch(entries: readonly Entry[], rest: Partial<LogWrite> = {}): LogWrite {
+export function batch(
+  entries: readonly RaftLogEntry[],
+  rest: Partial<LogWriteBatch> = {},
+): LogWriteBatch {
   return { hardState: undefined, truncateFrom: undefined, entries, ...rest };
 }
 
@@ -77,10 +80,10 @@ export function metaAt(index: number, term = 1): SnapshotMeta {
     name: "n1",
   } as const;
   return {
-    index: asIndex(index),
+    index: asLogIndex(index),
     term: asTerm(term),
     configuration: { servers: [server] },
-    configurationIndex: asIndex(1),
+    configurationIndex: asLogIndex(1),
   };
 }
 
@@ -95,8 +98,8 @@ export async function saveSnapshot(
 }
 
 export function assertEntries(
-  actual: readonly Entry[],
-  expected: readonly Entry[],
+  actual: readonly RaftLogEntry[],
+  expected: readonly RaftLogEntry[],
   note = "",
 ): void {
   assert.deepEqual(actual.map(describeEntry), expected.map(describeEntry), note);
@@ -113,7 +116,7 @@ export function createSeededRandom(seed: number): (below: number) => number {
   };
 }
 
-function describeEntry(entry: Entry): string {
+function describeEntry(entry: RaftLogEntry): string {
   const body =
     entry.kind === "command"
       ? Buffer.from(entry.data).toString("base64")

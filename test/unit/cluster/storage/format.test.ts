@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import type { LogWrite, SnapshotStore } from "../../../../src/cluster/raft/index.ts";
-import { FormatFile } from "../../../../src/cluster/storage/format.ts";
-import { FormatGuard } from "../../../../src/cluster/storage/format-guard.ts";
+import type { LogWriteBatch, SnapshotStore } from "../../../../src/cluster/raft/index.ts";
+import { FormatVersionFile } from "../../../../src/cluster/storage/format.ts";
+import { FormatVersionUpgrader } from "../../../../src/cluster/storage/format-guard.ts";
 import {
   encodeCommand,
   getEntryLogVersion,
@@ -14,16 +14,16 @@ import { assertDone, StoreHarness as StateBench } from "../../server/state/harne
 import { StorageFixture } from "./fixture.ts";
 
 const readFormat = async (bench: StorageFixture): Promise<unknown> =>
-  JSON.parse(await readFile(join(bench.folder, "format.json"), "utf8"));
+  JSON.parse(await readFile(join(bench.directory, "format.json"), "utf8"));
 
-async function createFile(bench: StorageFixture): Promise<FormatFile> {
-  const file = new FormatFile(bench.platform.files, bench.folder);
+async function createFile(bench: StorageFixture): Promise<FormatVersionFile> {
+  const file = new FormatVersionFile(bench.platform.files, bench.directory);
   await file.update();
   return file;
 }
 
 describe("the data format number", () => {
-  it("stays compatible with earlier releases until the log version increases, and never decreases", async () => {
+  it("keeps its legacy value until the log version increases, and never decreases afterward", async () => {
     await using bench = await StorageFixture.create();
     const file = await createFile(bench);
     await file.update({ encrypted: true });
@@ -41,7 +41,7 @@ describe("the data format number", () => {
   it("increases before a newer log entry is written", async () => {
     await using bench = await StorageFixture.create();
     const atWrite: unknown[] = [];
-    const write = new FormatGuard(await createFile(bench), {
+    const write = new FormatVersionUpgrader(await createFile(bench), {
       entryVersion: getEntryLogVersion,
       snapshotVersion: getSnapshotClusterVersion,
     }).wrapWrite(async () => void atWrite.push(await readFormat(bench)));
@@ -49,7 +49,7 @@ describe("the data format number", () => {
       encodeCommand({ type: "kv.reap", body: { upTo: 1 } }),
       encodeCommand({ type: "version.raise", body: { version: 2 } }),
     ]) {
-      await write({ entries: [{ kind: "command", data }] } as unknown as LogWrite);
+      await write({ entries: [{ kind: "command", data }] } as unknown as LogWriteBatch);
     }
     assert.deepEqual(atWrite, [{ version: 1 }, { version: 3, encrypted: false }]);
   });
@@ -58,7 +58,7 @@ describe("the data format number", () => {
     await using bench = await StorageFixture.create();
     const atWrite: unknown[] = [];
     const sink = { write: async () => void atWrite.push(await readFormat(bench)) };
-    const snapshots = new FormatGuard(await createFile(bench), {
+    const snapshots = new FormatVersionUpgrader(await createFile(bench), {
       entryVersion: getEntryLogVersion,
       snapshotVersion: getSnapshotClusterVersion,
     }).wrapSnapshots({

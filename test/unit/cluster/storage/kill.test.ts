@@ -21,7 +21,7 @@ describe("storage after kill -9", () => {
     const random = createSeededRandom(7);
     let least = 0;
     for (let term = 1; term <= ROUNDS; term++) {
-      least = await appendUntilKilled(bench.folder, { term, afterAcks: 20 + random(400) });
+      least = await appendUntilKilled(bench.directory, { term, afterAcks: 20 + random(400) });
 
       const { entries, hardState } = await bench.loadStored();
       const last = entries.at(-1)?.index ?? 0;
@@ -41,25 +41,25 @@ describe("storage after kill -9", () => {
   it("keeps every acknowledged entry when killed during key changes", async () => {
     await using bench = await StorageFixture.create();
     const keys = [randomBytes(32).toString("base64"), randomBytes(32).toString("base64")];
-    const keyFiles = [join(bench.folder, "a"), join(bench.folder, "b")];
+    const keyFiles = [join(bench.directory, "a"), join(bench.directory, "b")];
     await writeFile(keyFiles[0] ?? "", keys.join("\n"));
     await writeFile(keyFiles[1] ?? "", keys.reverse().join("\n"));
-    const folder = join(bench.folder, "data");
+    const directory = join(bench.directory, "data");
     const random = createSeededRandom(11);
     for (let term = 1; term <= ROUNDS; term++) {
-      const least = await appendUntilKilled(folder, {
+      const least = await appendUntilKilled(directory, {
         term,
         afterAcks: 20 + random(300),
         keyFiles,
       });
       const encryption = await DataEncryption.open({
         platform: bench.platform,
-        folder,
+        directory,
         keyFile: keyFiles[0] ?? "",
       });
       const platform = { ...bench.platform, files: encryption.files };
-      await using _data = await openDataDirectory({ platform, folder, encryption });
-      await using storage = await openLevelDbStorage({ platform, folder, encryption });
+      await using _data = await openDataDirectory({ platform, directory, encryption });
+      await using storage = await openLevelDbStorage({ platform, directory, encryption });
       const { entries } = await storage.log.load();
       assert.ok(
         (entries.at(-1)?.index ?? 0) >= least,
@@ -71,12 +71,12 @@ describe("storage after kill -9", () => {
 });
 
 describe("toggling encryption during re-encryption", () => {
-  it("keeps a briefly enabled key until no log record is encrypted with it", async () => {
+  it("retains a key while log records still use it, even if encryption was enabled only briefly", async () => {
     await using bench = await StorageFixture.create();
-    const { platform, folder } = bench;
-    const keyFile = join(folder, "key");
+    const { platform, directory } = bench;
+    const keyFile = join(directory, "key");
     await writeFile(keyFile, randomBytes(32).toString("base64"));
-    const encryption = await DataEncryption.open({ platform, folder, keyFile });
+    const encryption = await DataEncryption.open({ platform, directory, keyFile });
     const use = async (file: string): Promise<void> => (await encryption.prepare(file))();
     let record = encryption.keys.seal("log", Buffer.from("entry"));
     const reseal = (): void => {
@@ -105,7 +105,7 @@ describe("toggling encryption during re-encryption", () => {
 
 /** Runs the appender, kills it, and returns the last index that it acknowledged. */
 async function appendUntilKilled(
-  folder: string,
+  directory: string,
   plan: {
     readonly term: number;
     readonly afterAcks: number;
@@ -115,7 +115,7 @@ async function appendUntilKilled(
   const script = join(import.meta.dirname, "appender.ts");
   const child = spawn(
     process.execPath,
-    ["--import", "tsx", script, folder, String(plan.term), ...(plan.keyFiles ?? [])],
+    ["--import", "tsx", script, directory, String(plan.term), ...(plan.keyFiles ?? [])],
     {
       stdio: ["ignore", "pipe", "inherit"],
     },

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Entry } from "../../../../src/cluster/raft/index.ts";
-import { asIndex, asTerm } from "../../../../src/lib/util/ids.ts";
+import type { RaftLogEntry } from "../../../../src/cluster/raft/index.ts";
+import { asLogIndex, asTerm } from "../../../../src/lib/util/ids.ts";
 import { until } from "../../../support/until.ts";
 import {
   assertEntries,
@@ -15,7 +15,7 @@ import {
   saveSnapshot,
 } from "./fixture.ts";
 
-describe("LevelLog", () => {
+describe("LevelDbRaftLog", () => {
   it("starts empty (Raft paper, figure 2)", async () => {
     await using bench = await StorageFixture.create();
 
@@ -28,14 +28,14 @@ describe("LevelLog", () => {
 
   it("persists the vote, the term and every kind of entry", async () => {
     await using bench = await StorageFixture.create();
-    const entries: Entry[] = [
+    const entries: RaftLogEntry[] = [
       {
         kind: "config",
-        index: asIndex(1),
+        index: asLogIndex(1),
         term: asTerm(1),
         configuration: metaAt(1).configuration,
       },
-      { kind: "noop", index: asIndex(2), term: asTerm(2) },
+      { kind: "noop", index: asLogIndex(2), term: asTerm(2) },
       command(3, 2, 0),
       command(4, 2, 600_000),
       command(5, 2),
@@ -61,10 +61,10 @@ describe("LevelLog", () => {
       await storage.log.write(
         batch([command(5, 2), command(6, 2)], {
           hardState: hardState(2),
-          truncateFrom: asIndex(5),
+          truncateFrom: asLogIndex(5),
         }),
       );
-      await storage.log.write(batch([], { hardState: hardState(3), truncateFrom: asIndex(6) }));
+      await storage.log.write(batch([], { hardState: hardState(3), truncateFrom: asLogIndex(6) }));
       await storage.log.write(batch([command(6, 3)]));
     }
 
@@ -83,7 +83,7 @@ describe("LevelLog", () => {
       for (let index = 1; index <= 50; index++)
         await storage.log.write(batch([command(index)], { hardState: hardState(1) }));
       await saveSnapshot(storage, metaAt(40));
-      await storage.log.compact(asIndex(30));
+      await storage.log.compact(asLogIndex(30));
     }
 
     const stored = await bench.loadStored();
@@ -106,7 +106,7 @@ describe("LevelLog", () => {
         .Gauges.find(({ Name }) => Name === "consul.raft.storage.disk_bytes")?.Value ?? 0;
     await saveSnapshot(storage, metaAt(2900));
 
-    await storage.log.compact(asIndex(2900));
+    await storage.log.compact(asLogIndex(2900));
 
     await until(
       "disk usage drops from 30 MB to below 10 MB",
@@ -121,7 +121,7 @@ describe("LevelLog", () => {
       await storage.log.load();
       await storage.log.write(batch(commands(1, 5), { hardState: hardState(4) }));
       await saveSnapshot(storage, metaAt(100, 3));
-      await storage.log.compact(asIndex(100));
+      await storage.log.compact(asLogIndex(100));
       await storage.log.write(batch(commands(101, 103, 4)));
     }
 
@@ -156,7 +156,7 @@ describe("LevelLog", () => {
       await using storage = await bench.open();
       await storage.log.load();
       await storage.log.write(batch(commands(1, 20), { hardState: hardState(1) }));
-      await storage.log.compact(asIndex(10));
+      await storage.log.compact(asLogIndex(10));
     }
 
     await assert.rejects(bench.loadStored(), {
@@ -182,10 +182,10 @@ describe("LevelLog", () => {
   });
 
   for (let seed = 1; seed <= 8; seed++) {
-    it(`matches a list model after random writes, compactions and restarts, seed=${seed}`, async () => {
+    it(`matches an in-memory reference log after random writes, compactions and restarts, seed=${seed}`, async () => {
       await using bench = await StorageFixture.create();
       const random = createSeededRandom(seed);
-      let entries: Entry[] = [];
+      let entries: RaftLogEntry[] = [];
       let term = 1;
       let first = 1;
       let last = 0;
@@ -210,7 +210,7 @@ describe("LevelLog", () => {
           await storage.log.write(
             batch(added, {
               hardState: hardState(term),
-              truncateFrom: truncateFrom === undefined ? undefined : asIndex(truncateFrom),
+              truncateFrom: truncateFrom === undefined ? undefined : asLogIndex(truncateFrom),
             }),
           );
           entries.push(...added);
@@ -221,7 +221,7 @@ describe("LevelLog", () => {
             storage,
             metaAt(upTo, entries.find(({ index }) => index === upTo)?.term ?? 1),
           );
-          await storage.log.compact(asIndex(upTo));
+          await storage.log.compact(asLogIndex(upTo));
           first = upTo + 1;
           entries = entries.filter(({ index }) => index > upTo);
         } else {

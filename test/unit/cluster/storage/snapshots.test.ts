@@ -3,8 +3,8 @@ import { cp, mkdir, open, readdir, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { SnapshotSource } from "../../../../src/cluster/raft/index.ts";
-import { openMemory } from "../../../../src/cluster/storage/index.ts";
-import { asIndex } from "../../../../src/lib/util/ids.ts";
+import { openInMemoryStorage } from "../../../../src/cluster/storage/index.ts";
+import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { batch, commands, hardState, metaAt, StorageFixture, saveSnapshot } from "./fixture.ts";
 
 const STATE = Buffer.from(Array.from({ length: 700_001 }, (_, at) => (at * 31) % 253));
@@ -52,7 +52,7 @@ describe("snapshot store", () => {
     assert.deepEqual(await listSnapshotDirs(bench), ["1-3-3", "1-4-4"]);
   });
 
-  it("prefers the later of two snapshots at the same index (forced configuration)", async () => {
+  it("loads the newer of two snapshots with the same index, as happens after quorum recovery", async () => {
     await using bench = await StorageFixture.create();
     const forced = { ...metaAt(5), configuration: { servers: [] } };
     {
@@ -98,11 +98,11 @@ describe("snapshot store", () => {
 });
 
 describe("a damaged snapshot", () => {
-  const damages: Readonly<Record<string, (folder: string) => Promise<void>>> = {
-    "state.bin spoilt": (folder) => flipBit(join(folder, "state.bin"), 5),
-    "state.bin cut": (folder) => truncate(join(folder, "state.bin"), 3),
-    "meta.json spoilt": (folder) => flipBit(join(folder, "meta.json"), 40),
-    "meta.json not there": (folder) => truncate(join(folder, "meta.json"), 0),
+  const damages: Readonly<Record<string, (directory: string) => Promise<void>>> = {
+    "state.bin spoilt": (directory) => flipBit(join(directory, "state.bin"), 5),
+    "state.bin cut": (directory) => truncate(join(directory, "state.bin"), 3),
+    "meta.json spoilt": (directory) => flipBit(join(directory, "meta.json"), 40),
+    "meta.json not there": (directory) => truncate(join(directory, "meta.json"), 0),
   };
   for (const [name, damage] of Object.entries(damages)) {
     it(`falls back to the previous snapshot if the log has all entries since that snapshot: ${name}`, async () => {
@@ -134,14 +134,14 @@ describe("a damaged snapshot", () => {
 
 describe("in-memory storage", () => {
   it("starts empty, accepts all writes and keeps the newest snapshot", async () => {
-    await using storage = openMemory();
+    await using storage = openInMemoryStorage();
     assert.deepEqual(await storage.log.load(), {
       hardState: hardState(0),
       snapshot: undefined,
       entries: [],
     });
     await storage.log.write(batch(commands(1, 3), { hardState: hardState(1) }));
-    await storage.log.compact(asIndex(2));
+    await storage.log.compact(asLogIndex(2));
     assert.equal(await storage.snapshots.latest(), undefined);
     await saveSnapshot(storage, metaAt(2), STATE);
 
@@ -159,7 +159,7 @@ async function withTwoSnapshots(bench: StorageFixture, cutAt: number): Promise<v
     await storage.log.write(batch([entry], { hardState: hardState(1) }));
   await saveSnapshot(storage, metaAt(10));
   await saveSnapshot(storage, metaAt(20));
-  await storage.log.compact(asIndex(cutAt));
+  await storage.log.compact(asLogIndex(cutAt));
 }
 
 async function newest(storage: {
@@ -171,7 +171,7 @@ async function newest(storage: {
 }
 
 function snapshotsDir(bench: StorageFixture): string {
-  return join(bench.folder, "raft", "snapshots");
+  return join(bench.directory, "raft", "snapshots");
 }
 
 async function listSnapshotDirs(bench: StorageFixture): Promise<string[]> {

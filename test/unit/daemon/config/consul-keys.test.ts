@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import {
   ConfigError,
   KVORUM_AGENT_FLAGS,
-  parseSource,
+  parseConfigSource,
   type SettingValue,
 } from "../../../../src/daemon/config/index.ts";
 import { buildSettingsTree, getSetting } from "../../../../src/daemon/config/settings.ts";
@@ -24,7 +24,7 @@ const VALUES: Readonly<Record<KeyType, readonly [empty: SettingValue, set: Setti
 const ALL_KEYS = Object.entries(CONSUL_KEYS).flatMap(([type, keys]) =>
   keys.map((key) => ({ key, values: VALUES[type as KeyType] })),
 );
-/** Settings that enable behavior that is always on in Kvorum. */
+/** Settings that have no effect because Kvorum always enables the feature. */
 const ALWAYS_ON = [
   "use_streaming_backend",
   "rpc.enable_streaming",
@@ -35,7 +35,7 @@ const ALWAYS_ON = [
 const INVALID_IF_SET = "tls.https.verify_server_hostname";
 
 const parse = (key: string, value: SettingValue) =>
-  parseSource("c.json", JSON.stringify(buildSettingsTree([[key, value]])), "json").settings;
+  parseConfigSource("c.json", JSON.stringify(buildSettingsTree([[key, value]])), "json").settings;
 
 describe("the configuration keys of current Consul", () => {
   it("are all accepted when empty", () => {
@@ -65,7 +65,7 @@ describe("the configuration keys of current Consul", () => {
     }
   });
 
-  it("refuses a restriction that would not be enforced", async () => {
+  it("rejects a security setting that Kvorum would not enforce", async () => {
     const restrictions = [
       ["default_intention_policy", "deny"],
       ["partition", "team"],
@@ -76,7 +76,7 @@ describe("the configuration keys of current Consul", () => {
       await assert.rejects(loadServerConfig(parse(key, value)), { message: new RegExp(key) });
   });
 
-  it("has the newer agent flags", () => {
+  it("defines the agent flags that Consul added after 1.8.7", () => {
     for (const flag of LATER_FLAGS) assert.ok(KVORUM_AGENT_FLAGS.some(({ name }) => name === flag));
   });
 

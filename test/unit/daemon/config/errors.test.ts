@@ -272,7 +272,7 @@ describe("unsupported settings", () => {
     ]);
   });
 
-  it("does not warn about an unsupported setting whose value matches the actual behavior", async () => {
+  it("does not warn about an unsupported setting if its value matches what Kvorum already does", async () => {
     assert.deepEqual(
       (
         await loadServerConfig({

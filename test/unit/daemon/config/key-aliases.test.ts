@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { loadDefinitions } from "../../../../src/daemon/config/index.ts";
+import { loadServiceAndCheckDefinitions } from "../../../../src/daemon/config/index.ts";
 import { createMemoryFiles, load, loadServerConfig } from "./support.ts";
 
 describe("key aliases from other Consul versions", () => {
@@ -72,7 +72,10 @@ describe("files for `services register`", () => {
       "flat.json": '{"Name": "b", "EnableTagOverride": true, "Check": {"TTL": "9s"}}',
       "flat.hcl": 'name = "c"\nport = 80',
     });
-    const { services } = await loadDefinitions(["wrapped.json", "flat.json", "flat.hcl"], files);
+    const { services } = await loadServiceAndCheckDefinitions(
+      ["wrapped.json", "flat.json", "flat.hcl"],
+      files,
+    );
     assert.deepEqual(JSON.parse(JSON.stringify(services)), [
       { name: "a", enable_tag_override: true },
       { Name: "b", EnableTagOverride: true, Check: { TTL: "9s" } },

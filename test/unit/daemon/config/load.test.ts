@@ -77,7 +77,7 @@ describe("loadConfig", () => {
     assert.equal((await load({ flags: { "config-file": ["conf"] }, files })).nodeName, "b");
   });
 
-  it("orders list items as flags, files, then -hcl, and merges maps by key, like Consul 1.8.7", async () => {
+  it("concatenates lists in the order flags, files, -hcl, and merges maps by key, as Consul 1.8.7 does", async () => {
     const files = {
       ...BASE,
       "b.json": '{"retry_join": ["f1"], "node_meta": {"a": "1", "b": "1"}}',

@@ -37,14 +37,14 @@ describe("interfaces without a carrier", () => {
     { name: "docker0", address: "fd00::1", family: 6 as const, prefixLength: 64 },
   ];
 
-  it("reads their addresses from the kernel's tables", () => {
+  it("reads the addresses of an interface without a carrier from the kernel's tables", () => {
     assert.deepEqual(
       findNoCarrierAddresses(TABLES, ["docker0"], ["127.0.0.1", "10.1.3.7"]),
       noCarrier,
     );
   });
 
-  it("makes them available to templates but prefers another interface for the advertise address", async () => {
+  it("lets templates use an interface without a carrier, but advertises another interface's address", async () => {
     const interfaces = [
       ...ONE_INTERFACE,
       ...noCarrier.map((one) => ({

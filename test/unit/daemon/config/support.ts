@@ -1,5 +1,5 @@
 import {
-  type ConfigFiles,
+  type ConfigFileSystem,
   type FlagValues,
   loadConfig,
   type NetInterface,
@@ -36,13 +36,13 @@ export const ONE_INTERFACE: readonly NetInterface[] = [
 ];
 
 /** Creates an in-memory file system. Directories are implied by the file paths. */
-export function createMemoryFiles(contents: Readonly<Record<string, string>>): ConfigFiles {
+export function createMemoryFiles(contents: Readonly<Record<string, string>>): ConfigFileSystem {
   const toDirPrefix = (path: string): string => `${path.replace(/\/$/, "")}/`;
   return {
     async kind(path) {
       if (contents[path] !== undefined) return "file";
       return Object.keys(contents).some((name) => name.startsWith(toDirPrefix(path)))
-        ? "folder"
+        ? "directory"
         : "none";
     },
     read: async (path) => Buffer.from(contents[path] ?? ""),

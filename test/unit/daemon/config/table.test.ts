@@ -43,7 +43,7 @@ describe("settings table", () => {
     );
   });
 
-  it("falls back to the legacy key and uses the default when the value is 0", () => {
+  it("uses the legacy key when a setting is empty, and the default when a setting is 0", () => {
     const from = new ConfigReader({ a: { policy: "" }, a_policy: "deny", entries: 0 });
     assert.deepEqual(readSettings(from, GROUP), { waitMs: 5_000, entries: 10, policy: "deny" });
     assert.equal(GROUP.entries.show(from), 0);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { InterfaceTls, RuntimeConfig } from "../../../../src/daemon/config/index.ts";
+import type { ProtocolTlsSettings, RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import { ALL_SETTINGS } from "../../../../src/daemon/config/table/index.ts";
 import { loadServerConfig } from "./support.ts";
 
@@ -56,7 +56,7 @@ describe("tls.<interface>", () => {
 
   it("inherits the same values from tls.defaults as from the top-level keys", async () => {
     const { tls } = await loadServerConfig({ tls: { defaults: DEFAULTS } });
-    const expected: InterfaceTls = {
+    const expected: ProtocolTlsSettings = {
       caFile: "default-ca",
       caPath: "",
       certFile: "default-cert",
@@ -70,7 +70,7 @@ describe("tls.<interface>", () => {
     assert.deepEqual((await loadServerConfig(DEFAULTS)).tls, tls);
   });
 
-  it("can override the top-level verify_incoming with false, which verify_incoming_https cannot", async () => {
+  it("lets tls.https.verify_incoming, but not verify_incoming_https, turn off the top-level verify_incoming", async () => {
     assert.equal(
       (await loadServerConfig({ verify_incoming: true, verify_incoming_https: false })).tls.https
         .verifyIncoming,

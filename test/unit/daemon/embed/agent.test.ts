@@ -110,7 +110,7 @@ describe("loadConfig", () => {
     );
   });
 
-  it("must be used to create the configuration passed to startAgent", async () => {
+  it("makes startAgent reject a configuration that loadConfig did not create", async () => {
     const handBuilt = { nodeName: "", datacenter: "", server: true, dataDir: "", warnings: [] };
     await assert.rejects(startAgent({ config: handBuilt }), /must come from loadConfig/);
   });

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
 import type {
-  Assignments,
-  Backend,
   MethodRequest,
+  NodeAssignments,
+  RpcBackend,
   SwarmChange,
 } from "../../../../src/model/index.ts";
 import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";
@@ -34,7 +34,7 @@ function createFixture({ takesDeltas = true } = {}) {
     secret("s1", "s1"),
     secret("s2", "s2"),
   ]);
-  const sent: Assignments[] = [];
+  const sent: NodeAssignments[] = [];
   const call = (
     _method: string,
     { changesOnly, held, options }: MethodRequest<"Swarm.Assignments">,
@@ -51,13 +51,13 @@ function createFixture({ takesDeltas = true } = {}) {
   const { signal } = new AbortController();
   const clock = new ManualClock();
   const work = new AssignmentWatcher({
-    backend: { call } as unknown as Backend,
+    backend: { call } as unknown as RpcBackend,
     clock,
     nodeId: "n1",
     signal,
   });
   let index = 0;
-  const read = async (): Promise<Assignments> => {
+  const read = async (): Promise<NodeAssignments> => {
     const { value, meta } = await work.read(index, signal);
     index = meta.index;
     return value;
@@ -65,7 +65,7 @@ function createFixture({ takesDeltas = true } = {}) {
   return { fixture, sent, clock, read };
 }
 
-function summary({ tasks, secrets }: Assignments): readonly string[] {
+function summary({ tasks, secrets }: NodeAssignments): readonly string[] {
   return [
     ...tasks.map(({ id, desiredState }) => `${id} ${desiredState}`),
     ...secrets.map(({ id }) => id),
@@ -76,7 +76,7 @@ describe("assignment deltas", () => {
   it("include the secrets that tasks reference by name, and the volumes that are bound to the node", async () => {
     const { fixture, read } = createFixture();
     const next = createSeededRandom(11);
-    const toVersions = ({ secrets, volumes = [] }: Assignments): readonly string[] =>
+    const toVersions = ({ secrets, volumes = [] }: NodeAssignments): readonly string[] =>
       [...secrets, ...volumes].map(({ id, modifyIndex }) => `${id} ${modifyIndex}`).sort();
     let delivered = 0;
     for (let step = 0; step < 1_500; step++) {

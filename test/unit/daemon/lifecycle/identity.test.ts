@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { Rpc } from "../../../../src/cluster/rpc/index.ts";
-import { issueIdentity } from "../../../../src/daemon/lifecycle/identity.ts";
-import { type AgentIdentity, AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
+import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
+import { issueNodeCertificate } from "../../../../src/daemon/lifecycle/identity.ts";
+import {
+  type AgentIdentity,
+  AgentTlsManager,
+} from "../../../../src/daemon/roles/agent-security.ts";
 import { createCa, crossSign } from "../../../../src/lib/pki/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -27,16 +30,16 @@ describe("swarm certificates", () => {
   const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   let count = 0;
 
-  async function start(identity: AgentIdentity, bind = "127.0.0.1:0"): Promise<Rpc> {
+  async function start(identity: AgentIdentity, bind = "127.0.0.1:0"): Promise<RpcTransport> {
     count++;
-    const { current: security } = await AgentSecurity.open(
+    const { current: security } = await AgentTlsManager.open(
       createServerConfig(1),
       platform.files,
       identity,
     );
     const addresses = { bind, advertise: bind, datacenter: "dc1" };
     return scope.use(
-      await Rpc.start({
+      await RpcTransport.start({
         platform,
         id: testNodeId(count),
         name: `s${count}`,
@@ -48,10 +51,10 @@ describe("swarm certificates", () => {
 
   it("allows connections in both directions during a CA rotation, even with agents that have not seen the rotation", async () => {
     const next = await createCa("swarm-ca 2", now);
-    const issued = await issueIdentity(next, about);
+    const issued = await issueNodeCertificate(next, about);
     const certificate = issued.certificate + (await crossSign(authority, next, now));
     const [before, renewed] = [
-      await start(await issueIdentity(authority, about)),
+      await start(await issueNodeCertificate(authority, about)),
       await start({
         ...issued,
         certificate,
@@ -63,8 +66,8 @@ describe("swarm certificates", () => {
   });
 
   it("rejects agents of another swarm in both directions", async () => {
-    const other = await start(await issueIdentity(await createCa("swarm-ca", now), about));
-    const own = await start(await issueIdentity(authority, about));
+    const other = await start(await issueNodeCertificate(await createCa("swarm-ca", now), about));
+    const own = await start(await issueNodeCertificate(authority, about));
     const rejection = { code: "unavailable", message: /certificate signed by unknown authority/ };
     await assert.rejects(own.greet(other.address), rejection);
     await assert.rejects(other.greet(own.address), rejection);
@@ -80,7 +83,7 @@ describe("swarm certificates", () => {
     ["worker", 150, 100, false],
   ] as const)
     it(`${isAccepted ? "accepts" : "rejects"} a ${role} whose ${lifeDays}-day certificate expired ${daysAfterEnd} days ago`, async () => {
-      const old = await issueIdentity(authority, {
+      const old = await issueNodeCertificate(authority, {
         ...about,
         role,
         lifetimeMs: lifeDays * DAY_MS,
@@ -88,7 +91,7 @@ describe("swarm certificates", () => {
       });
       const [slept, awake] = [
         await start(old, role === "worker" ? "" : undefined),
-        await start(await issueIdentity(authority, about)),
+        await start(await issueNodeCertificate(authority, about)),
       ];
       const greeting = slept.greet(awake.address);
       if (isAccepted) assert.equal((await greeting).id, awake.self.id);

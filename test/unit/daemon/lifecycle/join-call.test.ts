@@ -15,7 +15,7 @@ import {
 const REQUEST = { certificateRequest: "csr" } as JoinRequest;
 
 describe("a join request", () => {
-  it("reaches only a listening manager whose CA matches the token", async (t) => {
+  it("is sent only if the manager's CA matches the join token", async (t) => {
     const now = Date.now();
     const authority = await createCa("test", now);
     const subject = { organization: "cluster", unit: "manager", commonName: "m1" };

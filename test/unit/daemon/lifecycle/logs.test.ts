@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Runner } from "../../../../src/agent/tasks/index.ts";
-import { gatherLogs } from "../../../../src/daemon/lifecycle/gather-logs.ts";
+import type { TaskRunner } from "../../../../src/agent/tasks/index.ts";
+import { streamClusterTaskLogs } from "../../../../src/daemon/lifecycle/gather-logs.ts";
 import { LogSender } from "../../../../src/daemon/lifecycle/log-sender.ts";
 import { type Clock, type MonotonicMs, realClock } from "../../../../src/lib/platform/index.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
 import type {
-  Backend,
   LogLine,
   NodeRow,
+  RpcBackend,
+  TaskLogEvent,
   TaskLogOptions,
-  TaskLogs,
   TaskRow,
 } from "../../../../src/model/index.ts";
-import { LogExchange } from "../../../../src/orchestrator/log-exchange.ts";
+import { TaskLogBroker } from "../../../../src/orchestrator/log-exchange.ts";
 import { until } from "../../../support/until.ts";
 
 /** A clock that runs 50 times faster than real time. */
@@ -36,13 +36,13 @@ const line = (text: string): LogLine => ({ stream: "stdout", at: 1, text: Buffer
 class Cluster {
   readonly tasks: TaskRow[] = [];
   readonly nodes: NodeRow[] = [];
-  readonly #logs = new LogExchange(clock);
+  readonly #logs = new TaskLogBroker(clock);
   readonly #senders: LogSender[] = [];
   readonly end = new AbortController();
 
   readonly backend = {
     call: async (method: string, request: never) => this.#handle(method, request),
-  } as unknown as Backend;
+  } as unknown as RpcBackend;
 
   /** Adds a node. If `output` is `undefined`, the node does not respond. */
   node(
@@ -57,7 +57,7 @@ class Cluster {
     });
   }
 
-  add(id: string, runner: Pick<Runner, "logs">): void {
+  add(id: string, runner: Pick<TaskRunner, "logs">): void {
     const logger = { debug: () => undefined } as never;
     this.#senders.push(
       new LogSender({
@@ -80,10 +80,13 @@ class Cluster {
     } as unknown as TaskRow);
   }
 
-  gather(wish: Partial<TaskLogOptions> = {}, signal = this.end.signal): AsyncIterable<TaskLogs> {
-    return gatherLogs(
+  gather(
+    options: Partial<TaskLogOptions> = {},
+    signal = this.end.signal,
+  ): AsyncIterable<TaskLogEvent> {
+    return streamClusterTaskLogs(
       { serviceId: "web" },
-      { logOptions: { ...ALL, ...wish }, signal },
+      { logOptions: { ...ALL, ...options }, signal },
       { backend: this.backend, clock, random: new SystemRandom() },
     );
   }
@@ -132,7 +135,7 @@ async function* silence(
   ended();
 }
 
-async function collectTexts(logs: AsyncIterable<TaskLogs>): Promise<readonly string[]> {
+async function collectTexts(logs: AsyncIterable<TaskLogEvent>): Promise<readonly string[]> {
   const texts: string[] = [];
   for await (const part of logs) {
     if (part.kind === "missing") texts.push(`missing ${part.nodes.map(({ name }) => name).join()}`);
@@ -240,13 +243,13 @@ describe("service logs", { timeout: 60_000 }, () => {
     await until("the node has stopped sending", () => stopped === 2);
   });
 
-  it("stops streaming an idle task after the reader has gone", async () => {
+  it("stops streaming the logs of an idle task after the reader disconnects", async () => {
     const cluster = new Cluster();
     let [begun, stopped] = [false, false];
     cluster.node("a", {});
     cluster.task("one", "a");
-    const runner: Pick<Runner, "logs"> = {
-      logs: (_of, _wish, signal) => {
+    const runner: Pick<TaskRunner, "logs"> = {
+      logs: (_of, _options, signal) => {
         begun = true;
         return [{ taskId: "one", lines: silence(signal, () => (stopped = true)) }];
       },
@@ -261,9 +264,9 @@ describe("service logs", { timeout: 60_000 }, () => {
   });
 });
 
-describe("LogExchange", () => {
+describe("TaskLogBroker", () => {
   it("makes a sender wait when the reader is behind, even if the lines are empty", async () => {
-    const exchange = new LogExchange(realClock);
+    const exchange = new TaskLogBroker(realClock);
     await exchange.take({ session: "s", begin: true, waitMs: 0 });
     const lines = Array.from({ length: 20_000 }, () => line(""));
     const sending = exchange.push("s", [{ taskId: "t", lines, isLast: false, fault: "" }]);

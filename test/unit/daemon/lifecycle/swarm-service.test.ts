@@ -35,7 +35,7 @@ describe("a manager without a leader", () => {
       state: { swarm: { view: () => swarm.view } },
     };
     const port = createSwarmService({ agent } as unknown as SwarmNode);
-    const ask = (path: string, query = "") =>
+    const request = (path: string, query = "") =>
       port.request({
         method: "GET",
         path,
@@ -46,7 +46,7 @@ describe("a manager without a leader", () => {
         registryAuth: "",
       });
     const names = async (query?: string): Promise<unknown> =>
-      ((await ask("/networks", query)).body as readonly { readonly Name: string }[]).map(
+      ((await request("/networks", query)).body as readonly { readonly Name: string }[]).map(
         ({ Name }) => Name,
       );
     assert.deepEqual(await names(), ["app"]);
@@ -54,6 +54,6 @@ describe("a manager without a leader", () => {
       await names(new URLSearchParams({ filters: '{"driver":["bridge"]}' }).toString()),
       [],
     );
-    await assert.rejects(ask("/services"), { code: "no-leader" });
+    await assert.rejects(request("/services"), { code: "no-leader" });
   });
 });

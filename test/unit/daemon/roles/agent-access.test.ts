@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  AgentAccess,
-  type AgentAccessOptions,
+  AgentAclResolver,
+  type AgentAclResolverOptions,
 } from "../../../../src/daemon/roles/access/agent-access.ts";
 import { AgentTokenStore } from "../../../../src/daemon/roles/access/tokens.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Backend } from "../../../../src/model/index.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
@@ -41,12 +41,12 @@ function createAccess(
     config,
     tokens,
     clock,
-    backend: { call } as unknown as Backend,
+    backend: { call } as unknown as RpcBackend,
     datacenter: "dc1",
     nodeName: "n1",
     isServer: false,
   };
-  return { clock, access: new AgentAccess(parts as unknown as AgentAccessOptions) };
+  return { clock, access: new AgentAclResolver(parts as unknown as AgentAclResolverOptions) };
 }
 
 const denied = (token: string) => ({
@@ -54,7 +54,7 @@ const denied = (token: string) => ({
   detail: `host: write, token ${token}`,
 });
 
-describe("AgentAccess.checkHost", () => {
+describe("AgentAclResolver.checkHost", () => {
   it("enforces the agent token's policies, even while no server responds", async () => {
     let servers: () => string | Promise<string> = () => 'host = "deny"';
     const { access, clock } = createAccess(() => servers());
@@ -62,12 +62,12 @@ describe("AgentAccess.checkHost", () => {
 
     servers = () => new Promise(() => undefined);
     clock.advanceTo(60_000);
-    const asked = assert.rejects(access.checkHost("", "write"), denied("of own"));
+    const requested = assert.rejects(access.checkHost("", "write"), denied("of own"));
     clock.advanceTo(62_000);
-    await asked;
+    await requested;
   });
 
-  it("allows only the agent token when no server is reachable, and denies even that token if the host policy is enabled", async () => {
+  it("when no server is reachable, allows only the agent token, or no token at all if the host policy is enabled", async () => {
     const silent = (): never => {
       throw new KvorumError("unavailable", "No known Consul servers");
     };

@@ -3,17 +3,17 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
-import { AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
-import { RealFiles } from "../../../../src/lib/platform/files.ts";
+import { AgentTlsManager } from "../../../../src/daemon/roles/agent-security.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { CLIENT_KEY, SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
-const folder = createTempDirectory("agent-security");
-after(() => removeDirectory(folder));
+const directory = createTempDirectory("agent-security");
+after(() => removeDirectory(directory));
 const writeTempFile = (name: string, content: string): string => {
-  writeFileSync(join(folder, name), content);
-  return join(folder, name);
+  writeFileSync(join(directory, name), content);
+  return join(directory, name);
 };
 const [certFile, keyFile, caFile] = [
   writeTempFile("cert.pem", SERVER_CERT),
@@ -21,12 +21,15 @@ const [certFile, keyFile, caFile] = [
   writeTempFile("ca.pem", TEST_CA_CERT),
 ];
 
-function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentSecurity> {
+function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentTlsManager> {
   const config = createServerConfig(1);
-  return AgentSecurity.open({ ...config, server, tls: { ...config.tls, ...tls } }, new RealFiles());
+  return AgentTlsManager.open(
+    { ...config, server, tls: { ...config.tls, ...tls } },
+    new LocalFileSystem(),
+  );
 }
 
-describe("AgentSecurity", () => {
+describe("AgentTlsManager", () => {
   // These messages were recorded from Consul 1.8.7 with the same settings.
   const invalidConfigs: readonly (readonly [
     tls: Partial<RuntimeConfig["tls"]>,
@@ -48,7 +51,7 @@ describe("AgentSecurity", () => {
     it(`rejects with: ${message}`, async () =>
       assert.rejects(open(tls), { code: "config", message }));
 
-  it("uses plaintext without TLS settings and keeps its context when a reload changes nothing", async () => {
+  it("uses plaintext if TLS is not configured, and reuses the TLS context if a reload changes nothing", async () => {
     const plain = await open({});
     assert.equal(plain.current.context, undefined);
     const security = await open({

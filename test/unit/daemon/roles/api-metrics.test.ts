@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ApiMetricsBackend } from "../../../../src/daemon/roles/api-metrics.ts";
-import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
+import { MetricsRegistry } from "../../../../src/lib/platform/metrics.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { Later } from "../../../../src/lib/util/later.ts";
-import type { Backend, MethodResponse } from "../../../../src/model/index.ts";
+import { SyncFuture } from "../../../../src/lib/util/later.ts";
+import type { MethodResponse, RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
 
 describe("ApiMetricsBackend", () => {
   it("counts catalog requests and their outcomes under Consul's metric names", async () => {
-    const metrics = new RealMetrics({
+    const metrics = new MetricsRegistry({
       clock: new ManualClock(),
       prefix: "consul",
       hostName: undefined,
@@ -42,7 +42,7 @@ describe("ApiMetricsBackend", () => {
   });
 
   it("passes synchronous and deferred results through and counts only catalog reads", () => {
-    const metrics = new RealMetrics({
+    const metrics = new MetricsRegistry({
       clock: new ManualClock(),
       prefix: "consul",
       hostName: undefined,
@@ -51,8 +51,8 @@ describe("ApiMetricsBackend", () => {
       value: {},
       meta: { index: 7, lastContactMs: 0, knownLeader: true },
     };
-    const soon = new Later<typeof now>();
-    const never = new Later<typeof now>();
+    const soon = new SyncFuture<typeof now>();
+    const never = new SyncFuture<typeof now>();
     const outcomes: Record<string, () => unknown> = {
       now: () => now,
       soon: () => soon,
@@ -62,23 +62,23 @@ describe("ApiMetricsBackend", () => {
       },
     };
     const call = ((_method: string, { options }: { options: { filter: string } }) =>
-      outcomes[options.filter]?.()) as Backend["call"];
+      outcomes[options.filter]?.()) as RpcBackend["call"];
     const calls = new ApiMetricsBackend({ ...createFakeBackend({}), call }, metrics);
-    const ask = (filter: string) =>
+    const request = (filter: string) =>
       calls.call("Catalog.Services", { nodeMeta: {}, options: { ...READ, filter } });
     const results: unknown[] = [];
-    const collect = (answer: ReturnType<typeof ask>): void => {
-      assert.ok(answer instanceof Later);
-      answer.on(
+    const collect = (response: ReturnType<typeof request>): void => {
+      assert.ok(response instanceof SyncFuture);
+      response.on(
         (value) => results.push(value),
         (error) => results.push(error),
       );
     };
 
-    assert.equal(ask("now"), now);
-    assert.throws(() => ask("thrown"), { code: "internal" });
-    collect(ask("soon"));
-    collect(ask("never"));
+    assert.equal(request("now"), now);
+    assert.throws(() => request("thrown"), { code: "internal" });
+    collect(request("soon"));
+    collect(request("never"));
     soon.settle(now);
     never.fail("gone");
     assert.deepEqual(results, [now, "gone"]);

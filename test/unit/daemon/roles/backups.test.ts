@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "n
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { type BackupOptions, BackupScheduler } from "../../../../src/daemon/roles/backups.ts";
-import { enforceRejoinAge } from "../../../../src/daemon/roles/rejoin-age.ts";
+import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/rejoin-age.ts";
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -134,12 +134,14 @@ describe("scheduled backups", () => {
 });
 
 describe("server_rejoin_age_max", () => {
-  it("refuses a server only if it was stopped for too long", async (t) => {
+  it("prevents a server from starting only if its downtime exceeds the limit", async (t) => {
     const { root, platform, state } = createFixture(t);
     mkdirSync(join(root, "raft"));
     const start = async (afterMs: number, serverRejoinAgeMaxMs = 6 * HOUR_MS): Promise<void> => {
       state.now += afterMs;
-      (await enforceRejoinAge({ dataDir: root, serverRejoinAgeMaxMs }, platform))[Symbol.dispose]();
+      (await enforceMaxRejoinAge({ dataDir: root, serverRejoinAgeMaxMs }, platform))[
+        Symbol.dispose
+      ]();
     };
     for (const ms of [0, 5 * HOUR_MS, 5 * HOUR_MS]) await start(ms);
     await assert.rejects(start(7 * HOUR_MS), { code: "config", message: /server_rejoin_age_max/ });

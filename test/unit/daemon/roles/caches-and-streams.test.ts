@@ -59,7 +59,10 @@ async function startServer({ tokenTtlMs = 3_600_000, dnsUsesCache = false } = {}
   const { SecretID: token = "", AccessorID: accessorId } = await manage("PUT", "acl/token", {
     Policies: [{ Name: "read" }],
   });
-  /** Returns the status, and the address that the response reveals. */
+  /**
+   * Sends a `?cached` request. Returns the HTTP status and the IP address in the response body, if
+   * any.
+   */
   const readCached = async (path: string, secret: string): Promise<string> => {
     const response = await send("GET", `${path}?cached`, secret);
     return `${response.status} ${/10\.0\.0\.\d/.exec(await response.text())?.[0] ?? "nothing"}`;
@@ -104,7 +107,7 @@ describe("caches with ACLs", { timeout: 120_000 }, () => {
     });
   }
 
-  it("never deliver a change made after the token was deleted", async () => {
+  it("do not serve data that changed after the client's token was deleted", async () => {
     await using server = await startServer();
     const refreshed = CACHED_PATHS.filter((path) => !path.startsWith("query"));
     for (const path of refreshed)
@@ -163,7 +166,7 @@ describe("large results on a server", { timeout: 120_000 }, () => {
     );
   });
 
-  it("a transaction returns a tree with more keys than fit on the call stack", async () => {
+  it("a transaction returns 150,000 keys without overflowing the call stack", async () => {
     await using server = await startServer();
     const options = { datacenter: "", token: ROOT };
     const set = (name: string) =>

@@ -7,7 +7,7 @@ import {
 } from "../../../../src/daemon/roles/certificate-signer.ts";
 import { createCa, createCsr } from "../../../../src/lib/pki/index.ts";
 import type { TlsPeer } from "../../../../src/lib/platform/index.ts";
-import type { SwarmView } from "../../../../src/server/state/index.ts";
+import type { SwarmStateView } from "../../../../src/server/state/index.ts";
 
 const NOW = Date.now();
 const peer = (name: string, fault?: string): TlsPeer =>
@@ -24,7 +24,7 @@ async function createSigner({ allowsClientRequests = false, introduces = true })
     getSettings: async ({ node }: { readonly node: string }) => ({ node_name: node }),
   } as unknown as AutoConfigServer;
   const options: CertificateSignerOptions = {
-    view: () => ({ cluster, nodes }) as unknown as SwarmView,
+    view: () => ({ cluster, nodes }) as unknown as SwarmStateView,
     clock: { wall: () => NOW as never },
     datacenter: "dc1",
     domain: "consul",
@@ -38,7 +38,7 @@ async function createSigner({ allowsClientRequests = false, introduces = true })
 describe("certificate signer", () => {
   const introduction = { node: "web-1", token: "jwt" };
 
-  it("issues a certificate and settings for an intro token, and renews only that agent's certificate", async () => {
+  it("issues a certificate and settings for a valid intro token, and lets an agent renew only its own certificate", async () => {
     const sign = await createSigner({});
     const { request } = await createCsr();
     const { certificate, settings } = await sign(

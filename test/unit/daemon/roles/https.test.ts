@@ -3,13 +3,13 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
-import { AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
+import { AgentTlsManager } from "../../../../src/daemon/roles/agent-security.ts";
 import {
   loadCheckTlsIdentity,
   loadHttpsCredentials,
   loadHttpsOptions,
 } from "../../../../src/daemon/roles/https.ts";
-import { RealFiles } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import {
   CLIENT_CERT,
@@ -21,16 +21,16 @@ import {
 import { createServerConfig } from "../../server/cluster.ts";
 import { loadServerConfig } from "../config/support.ts";
 
-const folder = createTempDirectory("https");
-after(() => removeDirectory(folder));
+const directory = createTempDirectory("https");
+after(() => removeDirectory(directory));
 const writeTempFile = (name: string, content: string): string => {
-  writeFileSync(join(folder, name), content);
-  return join(folder, name);
+  writeFileSync(join(directory, name), content);
+  return join(directory, name);
 };
 const certFile = writeTempFile("cert.pem", SERVER_CERT);
 const keyFile = writeTempFile("key.pem", SERVER_KEY);
 const caFile = writeTempFile("ca.pem", TEST_CA_CERT);
-const authorities = join(folder, "authorities");
+const authorities = join(directory, "authorities");
 mkdirSync(authorities);
 writeFileSync(join(authorities, "one.pem"), TEST_CA_CERT);
 
@@ -45,7 +45,7 @@ describe("loadHttpsOptions", () => {
     assert.equal(
       await loadHttpsOptions(
         { ...config, http: { ...config.http, secureListen: ["127.0.0.1:0"] } },
-        new RealFiles(),
+        new LocalFileSystem(),
       ),
       undefined,
     );
@@ -56,7 +56,7 @@ describe("loadHttpsOptions", () => {
     await assert.rejects(
       loadHttpsOptions(
         { ...config, http: { ...config.http, secureListen: ["127.0.0.1:0"] } },
-        new RealFiles(),
+        new LocalFileSystem(),
       ),
       { code: "config" },
     );
@@ -67,7 +67,7 @@ describe("loadHttpsCredentials", () => {
   it("loads the configured certificate and CAs", async () => {
     const credentials = await loadHttpsCredentials(
       withTls({ certFile, keyFile, caPath: authorities, verifyIncoming: true }),
-      new RealFiles(),
+      new LocalFileSystem(),
     );
     assert.equal(Buffer.from(credentials.cert).toString(), SERVER_CERT);
     assert.equal(credentials.authorities.length, 1);
@@ -80,7 +80,7 @@ describe("loadHttpsCredentials", () => {
   ])[] = [
     [{}, /^ports\.https needs cert_file and key_file$/],
     [
-      { certFile, keyFile: join(folder, "none") },
+      { certFile, keyFile: join(directory, "none") },
       /^key_file: open .*none: no such file or directory$/,
     ],
     [
@@ -94,7 +94,7 @@ describe("loadHttpsCredentials", () => {
   ];
   for (const [tls, message] of invalidConfigs)
     it(`rejects with ${message.source}`, async () =>
-      assert.rejects(loadHttpsCredentials(withTls(tls), new RealFiles()), {
+      assert.rejects(loadHttpsCredentials(withTls(tls), new LocalFileSystem()), {
         code: "config",
         message,
       }));
@@ -103,12 +103,12 @@ describe("loadHttpsCredentials", () => {
 describe("loadCheckTlsIdentity", () => {
   it("returns an identity only if enable_agent_tls_for_checks is set", async () => {
     assert.equal(
-      await loadCheckTlsIdentity(withTls({ certFile, keyFile, caFile }), new RealFiles()),
+      await loadCheckTlsIdentity(withTls({ certFile, keyFile, caFile }), new LocalFileSystem()),
       undefined,
     );
     const identity = await loadCheckTlsIdentity(
       withTls({ caFile, forChecks: true, serverName: "x" }),
-      new RealFiles(),
+      new LocalFileSystem(),
     );
     assert.deepEqual(
       [identity?.authorities.length, identity?.own, identity?.serverName],
@@ -138,7 +138,7 @@ describe("separate TLS settings for HTTPS and RPC", () => {
       enable_agent_tls_for_checks: true,
       tls: { defaults, https },
     });
-    const files = new RealFiles();
+    const files = new LocalFileSystem();
     const {
       cert,
       authorities: trusted,
@@ -148,7 +148,7 @@ describe("separate TLS settings for HTTPS and RPC", () => {
       [String(cert), trusted.map(String), requiresClientCertificate],
       [CLIENT_CERT, [CLIENT_CERT], false],
     );
-    const rpc = await AgentSecurity.open(config, files);
+    const rpc = await AgentTlsManager.open(config, files);
     assert.deepEqual(
       [rpc.configuredCas, rpc.current.verifyIncoming, rpc.current.verifyOutgoing],
       [[TEST_CA_CERT], true, true],

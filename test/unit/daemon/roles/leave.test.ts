@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Configuration } from "../../../../src/cluster/raft/index.ts";
+import type { RaftConfiguration } from "../../../../src/cluster/raft/index.ts";
 import { leaveAsServer } from "../../../../src/daemon/roles/leave.ts";
 import type { Logger } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
-import type { Backend } from "../../../../src/model/index.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-const servers = (...names: readonly string[]): Configuration => ({
+const servers = (...names: readonly string[]): RaftConfiguration => ({
   servers: names.map((name) => ({
     id: asNodeId(name),
     name,
@@ -30,17 +30,17 @@ function startLeave() {
     error() {},
     named: () => logger,
   };
-  const listeners = new Set<(configuration: Configuration) => void>();
+  const listeners = new Set<(configuration: RaftConfiguration) => void>();
   const raft = {
     status: () => ({ id: asNodeId("b"), configuration }),
-    onConfiguration: (listener: (configuration: Configuration) => void) => {
+    onConfiguration: (listener: (configuration: RaftConfiguration) => void) => {
       listeners.add(listener);
       return { [Symbol.dispose]: () => void listeners.delete(listener) };
     },
   };
   const denied = (): Promise<never> =>
     Promise.reject(new KvorumError("permission-denied", "Permission denied"));
-  const backend: Backend = { call: denied, saveSnapshot: denied, restoreSnapshot: denied };
+  const backend: RpcBackend = { call: denied, saveSnapshot: denied, restoreSnapshot: denied };
   let hasLeft = false;
   const left = leaveAsServer({
     raft,
@@ -51,7 +51,7 @@ function startLeave() {
     handOver: async () => undefined,
     drainMs: 0,
   }).then(() => (hasLeft = true));
-  const put = (next: Configuration): void => {
+  const put = (next: RaftConfiguration): void => {
     configuration = next;
     for (const listener of [...listeners]) listener(next);
   };

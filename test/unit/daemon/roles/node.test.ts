@@ -6,13 +6,13 @@ import { describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import {
   planRecovery,
-  type RunningNode,
+  type RunningServer,
   recoverCluster,
-  startNode,
+  startServerAgent,
 } from "../../../../src/daemon/roles/index.ts";
 import {
   createRealPlatform,
-  type Signals,
+  type OsSignalSource,
   type StopSignal,
 } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -22,19 +22,23 @@ import { createServerConfig, READ, TestCluster, WRITE } from "../../server/clust
 const HTTP = { ...createServerConfig(1).http, listen: ["127.0.0.1:0"] };
 
 /** Starts a node on the real platform, with signals supplied by the test. */
-async function start(scope: Scope, config: RuntimeConfig, signals?: Signals): Promise<RunningNode> {
+async function start(
+  scope: Scope,
+  config: RuntimeConfig,
+  signals?: OsSignalSource,
+): Promise<RunningServer> {
   const { signals: _own, ...platform } = createRealPlatform(scope, {
     log: { level: "error", write: (text) => process.stderr.write(text) },
   });
   return scope.use(
-    await startNode({
+    await startServerAgent({
       config,
       platform: signals === undefined ? platform : { ...platform, signals },
     }),
   );
 }
 
-async function waitForLeadership(node: RunningNode): Promise<void> {
+async function waitForLeadership(node: RunningServer): Promise<void> {
   await until(
     "the node is the leader",
     () => node.raft.status().role === "leader" && node.raft.holdsLease(),
@@ -52,7 +56,7 @@ async function withTempDir(run: (directory: string) => Promise<void>): Promise<v
   }
 }
 
-describe("startNode", () => {
+describe("startServerAgent", () => {
   it("accepts an HTTP write immediately after starting in dev mode", async () => {
     await using scope = new Scope();
     const node = await start(scope, createServerConfig(1, { devMode: true, http: HTTP }));
@@ -106,7 +110,7 @@ describe("startNode", () => {
       await using cluster = await TestCluster.start(2);
       await using scope = new Scope();
       let send: (signal: StopSignal) => void = () => undefined;
-      const signals: Signals = {
+      const signals: OsSignalSource = {
         onSignal: (listener) => {
           send = listener;
           return { [Symbol.dispose]: () => undefined };
@@ -205,10 +209,12 @@ describe("startNode", () => {
 
 describe("servers whose addresses have all changed", () => {
   it("reconnect through announced addresses and update the Raft configuration", async () => {
-    const folders = await Promise.all([1, 2, 3].map(() => mkdtemp(join(tmpdir(), "kvorum-move-"))));
+    const directories = await Promise.all(
+      [1, 2, 3].map(() => mkdtemp(join(tmpdir(), "kvorum-move-"))),
+    );
     try {
       const configs = [1, 2, 3].map((number, at) =>
-        createServerConfig(number, { dataDir: folders[at] ?? "", bootstrap: number === 1 }),
+        createServerConfig(number, { dataDir: directories[at] ?? "", bootstrap: number === 1 }),
       );
       {
         await using cluster = new TestCluster();
@@ -259,7 +265,7 @@ describe("servers whose addresses have all changed", () => {
       });
     } finally {
       await Promise.all(
-        folders.map((directory) => rm(directory, { recursive: true, force: true })),
+        directories.map((directory) => rm(directory, { recursive: true, force: true })),
       );
     }
   });

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { PeerGuard, Rpc, RpcPeer } from "../../../../src/cluster/rpc/index.ts";
-import { enforcePeerRules } from "../../../../src/daemon/roles/access/peer-guard.ts";
+import type { PeerAuthorizer, RpcPeer, RpcTransport } from "../../../../src/cluster/rpc/index.ts";
+import { enforcePeerAuthorization } from "../../../../src/daemon/roles/access/peer-guard.ts";
 import { CERTIFICATE_BACKDATE_MS } from "../../../../src/lib/pki/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import {
-  type Backend,
+  EMPTY_ASSIGNMENTS,
   type MethodName,
-  NO_ASSIGNMENTS,
   RPC_METHODS,
+  type RpcBackend,
 } from "../../../../src/model/index.ts";
 import { StateStore, type WatchSet } from "../../../../src/server/state/index.ts";
 import { classifyMethod, type MethodClass } from "../../../e2e/cluster/gate/classification.ts";
@@ -30,7 +30,7 @@ interface Setup {
   readonly certificates?: boolean;
 }
 
-function createGuard({ restricted, acls = false, certificates = true }: Setup): PeerGuard {
+function createGuard({ restricted, acls = false, certificates = true }: Setup): PeerAuthorizer {
   const cluster =
     restricted === undefined ? undefined : { restricted, removedAgents: { removed: REMOVED_AT } };
   const nodes = new Map([["n", { agentId: "owner" }]]);
@@ -43,22 +43,23 @@ function createGuard({ restricted, acls = false, certificates = true }: Setup): 
     cluster: (watch?: WatchSet) => ({ ...empty.swarm.cluster(watch), value: cluster }),
     view: () => ({ nodes, tasks }),
   };
-  const guards: PeerGuard[] = [];
+  const guards: PeerAuthorizer[] = [];
   const rpc = {
-    guard: (guard: PeerGuard) => void guards.push(guard),
+    guard: (guard: PeerAuthorizer) => void guards.push(guard),
     disconnect: () => undefined,
-  } as unknown as Rpc;
+  } as unknown as RpcTransport;
   const state = { swarm, lastIndex: 1 } as unknown as StateStore;
-  enforcePeerRules(rpc, {
+  enforcePeerAuthorization(rpc, {
     state,
     aclsDenyByDefault: acls,
     usesSwarmCertificates: () => certificates,
   })[Symbol.dispose]();
-  return guards[0] as PeerGuard;
+  return guards[0] as PeerAuthorizer;
 }
 
 /**
- * Creates a peer that claims to be the owner of node `n`. Peers differ only in their certificates.
+ * Creates a peer whose handshake always uses the agent ID of node `n`. Its certificate has the
+ * common name `name`.
  */
 function createPeer(
   name: string,
@@ -70,7 +71,7 @@ function createPeer(
   } as RpcPeer;
 }
 
-function createRestrictedBackend(setup: Setup, peer: RpcPeer): Backend {
+function createRestrictedBackend(setup: Setup, peer: RpcPeer): RpcBackend {
   const { restrictedOnLeader = setup.restricted } = setup;
   const call = async (
     method: MethodName,
@@ -82,7 +83,7 @@ function createRestrictedBackend(setup: Setup, peer: RpcPeer): Backend {
   };
   const stream = async (): Promise<unknown> => HANDLED;
   return createGuard(setup).restrict(
-    { call, saveSnapshot: stream, restoreSnapshot: stream } as Backend,
+    { call, saveSnapshot: stream, restoreSnapshot: stream } as RpcBackend,
     peer,
   );
 }
@@ -96,7 +97,7 @@ async function isHandled(run: () => unknown): Promise<boolean> {
   }
 }
 
-const call = (backend: Backend, method: MethodName, changes: object = {}): unknown =>
+const call = (backend: RpcBackend, method: MethodName, changes: object = {}): unknown =>
   backend.call(method, { ...buildRpcSample(method, TARGETS), sample: true, ...changes } as never);
 
 describe("every RPC method and stream", () => {
@@ -164,7 +165,7 @@ describe("every RPC method and stream", () => {
     });
 });
 
-describe("a worker of a restricted swarm", () => {
+describe("a worker in a swarm that limits administrative calls to administrators", () => {
   const admission = { secret: "", managerAddress: "", agentId: "owner" };
   for (const [what, expected, method, changes] of [
     ["enroll itself", true, "Swarm.Admit", { admission }],
@@ -213,7 +214,7 @@ describe("a removed node", () => {
       createRestrictedBackend({ restricted: true }, createPeer("removed")),
       "Swarm.Assignments",
     );
-    assert.deepEqual((response as { readonly value: unknown }).value, NO_ASSIGNMENTS);
+    assert.deepEqual((response as { readonly value: unknown }).value, EMPTY_ASSIGNMENTS);
   });
 
   it("cannot connect as a server, unless its certificate was issued after the removal", () => {

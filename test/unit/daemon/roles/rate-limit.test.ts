@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RateLimitedBackend } from "../../../../src/daemon/roles/rate-limit.ts";
-import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
+import { MetricsRegistry } from "../../../../src/lib/platform/metrics.ts";
 import { TokenBucket } from "../../../../src/lib/util/token-bucket.ts";
-import type { Backend } from "../../../../src/model/index.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
 
@@ -47,7 +47,7 @@ describe("TokenBucket", () => {
 describe("RateLimitedBackend", () => {
   it("rejects an excess call with Consul's message and counts it", async () => {
     const clock = new ManualClock();
-    const metrics = new RealMetrics({ clock, prefix: "consul", hostName: undefined });
+    const metrics = new MetricsRegistry({ clock, prefix: "consul", hostName: undefined });
     const inner = createFakeBackend({
       "Status.Leader": () => Promise.resolve("127.0.0.1:8300"),
       "Session.List": () =>
@@ -75,9 +75,9 @@ describe("RateLimitedBackend", () => {
 
   it("passes synchronous reads through and rejects an excess read", async () => {
     const clock = new ManualClock();
-    const metrics = new RealMetrics({ clock, prefix: "consul", hostName: undefined });
+    const metrics = new MetricsRegistry({ clock, prefix: "consul", hostName: undefined });
     const list = { value: [], meta: { index: 1, knownLeader: true, lastContactMs: 0 } };
-    const inner = { ...createFakeBackend({}), call: (() => list) as unknown as Backend["call"] };
+    const inner = { ...createFakeBackend({}), call: (() => list) as unknown as RpcBackend["call"] };
     const backend = new RateLimitedBackend(
       inner,
       new TokenBucket({ perSecond: 1, burst: 1 }, clock),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { Rpc } from "../../../../src/cluster/rpc/index.ts";
+import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import {
   RemoteBackend,
   type RemoteBackendOptions,
@@ -36,7 +36,7 @@ describe("ServerList", () => {
 
 describe("RemoteBackend", () => {
   let scope: Scope;
-  let servers: Rpc[];
+  let servers: RpcTransport[];
   let list: ServerList;
   let options: RemoteBackendOptions;
   let remote: RemoteBackend;
@@ -50,7 +50,7 @@ describe("RemoteBackend", () => {
       random,
     };
     const rpc = scope.use(
-      await Rpc.start({
+      await RpcTransport.start({
         platform,
         id: testNodeId(9),
         name: "c",
@@ -90,13 +90,13 @@ describe("RemoteBackend", () => {
   });
 
   it("fails over to the next server, even for writes, and keeps using that server", async () => {
-    const asked: number[] = [];
-    servers[0]?.serve(createFakeBackend({ "Session.Destroy": async () => void asked.push(1) }));
+    const requested: number[] = [];
+    servers[0]?.serve(createFakeBackend({ "Session.Destroy": async () => void requested.push(1) }));
     addServers();
     await servers[1]?.[Symbol.asyncDispose]();
     await destroy();
     await destroy();
-    assert.deepEqual(asked, [1, 1]);
+    assert.deepEqual(requested, [1, 1]);
     assert.equal(list.first?.name, "s1");
   });
 
@@ -121,7 +121,7 @@ describe("RemoteBackend", () => {
     });
   });
 
-  it("gives up after the hold time when no server is reachable", async () => {
+  it("fails after the retry timeout when no server is reachable", async () => {
     addServers();
     for (const server of servers) await server[Symbol.asyncDispose]();
     await assert.rejects(destroy(), {

@@ -12,7 +12,7 @@ const OPTIONS = { datacenter: "", token: "" };
 function createFixture(script: ConstructorParameters<typeof ScriptedBackend>[0] = {}) {
   const inner = new ScriptedBackend(script);
   const removed: unknown[] = [];
-  // This is the only agent method that the notifier calls.
+  // The fake agent needs only `verifyRemoval`, because the notifier calls no other method.
   const local = { verifyRemoval: (what: unknown) => removed.push(what) } as unknown as LocalAgent;
   const backend = new CatalogRemovalNotifier(
     inner,

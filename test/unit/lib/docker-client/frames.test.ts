@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  DockerFrameReader,
   encodeDockerFrame,
-  FrameReader,
   stripFrameHeaders,
 } from "../../../../src/lib/docker-client/index.ts";
 
@@ -15,7 +15,7 @@ describe("Docker stream frames", () => {
 
   it("parses frames across any chunk boundary", () => {
     for (let size = 1; size <= stream.length; size++) {
-      const reader = new FrameReader();
+      const reader = new DockerFrameReader();
       const found: string[] = [];
       for (let at = 0; at < stream.length; at += size) {
         for (const frame of reader.take(stream.subarray(at, at + size)))
@@ -26,9 +26,12 @@ describe("Docker stream frames", () => {
   });
 
   it("rejects an oversized frame", () => {
-    assert.throws(() => new FrameReader().take(Buffer.from([1, 0, 0, 0, 255, 255, 255, 255])), {
-      code: "internal",
-    });
+    assert.throws(
+      () => new DockerFrameReader().take(Buffer.from([1, 0, 0, 0, 255, 255, 255, 255])),
+      {
+        code: "internal",
+      },
+    );
   });
 
   it("concatenates the payloads of both streams in order", () => {

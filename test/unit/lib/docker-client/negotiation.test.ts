@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { Engine, parseDockerHost } from "../../../../src/lib/docker-client/index.ts";
+import { DockerClient, parseDockerHost } from "../../../../src/lib/docker-client/index.ts";
 import { API_VERSION } from "../../../../src/lib/docker-client/limits.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
@@ -16,7 +16,7 @@ async function negotiate(headers: Readonly<Record<string, string>>, minimum: str
   );
   await once(server.listen(path), "listening");
   try {
-    using engine = new Engine(parseDockerHost(`unix://${path}`), realClock);
+    using engine = new DockerClient(parseDockerHost(`unix://${path}`), realClock);
     return { version: await engine.version(), isPodman: engine.isPodman };
   } finally {
     server.close();

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { RealCgroups } from "../../../../src/lib/platform/cgroups.ts";
+import { LinuxCgroupManager } from "../../../../src/lib/platform/cgroups.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 
 describe("control groups", () => {
   const limits = { memoryBytes: 64 * 2 ** 20, processors: 0.5, processes: 20 };
 
-  it("use one group for all limits with cgroup v2, and enable the controllers in its parents", async () => {
+  it("apply all limits in one cgroup v2 group and enable the controllers in its parent groups", async () => {
     const root = createTempDirectory("groups");
     writeFileSync(join(root, "cgroup.controllers"), "cpu memory pids");
-    const groups = new RealCgroups({ root });
+    const groups = new LinuxCgroupManager({ root });
     await groups.put("task1", 4321, limits);
     const read = (...path: readonly string[]): string => readFileSync(join(root, ...path), "utf8");
     assert.deepEqual(
@@ -34,7 +34,7 @@ describe("control groups", () => {
     mkdirSync(task, { recursive: true });
     writeFileSync(join(root, "cgroup.controllers"), "cpu memory pids");
     writeFileSync(join(task, "memory.swap.max"), "max");
-    const groups = new RealCgroups({ root, delegated: "/tasks.service" });
+    const groups = new LinuxCgroupManager({ root, delegated: "/tasks.service" });
     await groups.put("task1", 4321, limits);
     assert.equal(readFileSync(join(task, "memory.swap.max"), "utf8"), "67108864");
     await groups.put("unlimited", 4322, {
@@ -51,7 +51,7 @@ describe("control groups", () => {
     const root = createTempDirectory("groups");
     mkdirSync(join(root, "pids/kvorum"), { recursive: true });
     writeFileSync(join(root, "pids/kvorum/cgroup.procs"), "");
-    assert.deepEqual(await new RealCgroups({ root }).checkLimits(), {
+    assert.deepEqual(await new LinuxCgroupManager({ root }).checkLimits(), {
       cause: "ENOENT",
       working: ["pids"],
     });
@@ -63,7 +63,7 @@ describe("control groups", () => {
     writeFileSync(join(root, "cgroup.controllers"), "cpu memory pids");
     // Writing to a directory fails, which simulates a permission error.
     mkdirSync(join(root, "cgroup.subtree_control"));
-    await assert.rejects(new RealCgroups({ root }).put("task1", 4321, limits), {
+    await assert.rejects(new LinuxCgroupManager({ root }).put("task1", 4321, limits), {
       code: "unavailable",
       message: /^Control groups cannot be used: /,
     });

@@ -5,8 +5,8 @@ import { describe, it } from "node:test";
 import {
   findSocketOwner,
   getConnectionOwner,
-  markAsHealthCheck,
-  REPORTS_CONNECTION_OWNERS,
+  markAsHealthCheckConnection,
+  SUPPORTS_SOCKET_OWNER_LOOKUP,
 } from "../../../../src/lib/platform/connection-owner.ts";
 
 describe("the owner of a TCP connection", () => {
@@ -30,19 +30,19 @@ describe("the owner of a TCP connection", () => {
   it("is privileged when it is the agent's own user", async () => {
     assert.equal(
       await identify(() => undefined),
-      REPORTS_CONNECTION_OWNERS ? "privileged" : "unsupported",
+      SUPPORTS_SOCKET_OWNER_LOOKUP ? "privileged" : "unsupported",
     );
   });
 
   it("is unknown once the client has closed its socket", async () => {
     assert.equal(
       await identify((client) => once(client.destroy(), "close")),
-      REPORTS_CONNECTION_OWNERS ? "unknown" : "unsupported",
+      SUPPORTS_SOCKET_OWNER_LOOKUP ? "unknown" : "unsupported",
     );
   });
 
   it("is not privileged when a health check opened the connection", async () => {
-    assert.equal(await identify(markAsHealthCheck), "health-check");
+    assert.equal(await identify(markAsHealthCheckConnection), "health-check");
   });
 
   const line = (local: string, remote: string, uid: number, inode: number): string =>

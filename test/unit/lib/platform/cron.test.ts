@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { nextCronTime } from "../../../../src/lib/platform/index.ts";
+import { getNextCronTime } from "../../../../src/lib/platform/index.ts";
 
 /** This date is a Friday. */
 const AFTER = Date.parse("2026-12-25T12:01:00Z");
@@ -22,7 +22,7 @@ const NEXT_TIMES: Readonly<Record<string, string | undefined>> = {
 describe("a cron schedule", () => {
   for (const [expression, expected] of Object.entries(NEXT_TIMES)) {
     it(`"${expression}" is next due ${expected ?? "never"}`, () => {
-      const next = nextCronTime({ expression, timeZone: "" }, AFTER);
+      const next = getNextCronTime({ expression, timeZone: "" }, AFTER);
       assert.equal(
         next === undefined ? undefined : new Date(next).toISOString().slice(0, 16),
         expected,

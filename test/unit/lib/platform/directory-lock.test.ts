@@ -5,10 +5,10 @@ import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { RealFiles } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
-const files = new RealFiles();
+const files = new LocalFileSystem();
 let directory: string;
 
 before(async () => {
@@ -19,8 +19,8 @@ after(() => rm(directory, { recursive: true }));
 describe("directory lock", () => {
   it("is taken over from a killed holder, but not from a live one", async (t) => {
     const script = `
-      import { RealFiles } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
-      await new RealFiles().lock(${JSON.stringify(directory)});
+      import { LocalFileSystem } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
+      await new LocalFileSystem().lock(${JSON.stringify(directory)});
       process.stdout.write("held");
       setInterval(() => {}, 1000);`;
     const child = spawn(
@@ -66,7 +66,7 @@ describe("directory lock", () => {
     await assert.rejects(files.lock(directory), { code: "disk" });
   });
 
-  it("is respected by a container that cannot see the holder's process", async () => {
+  it("is not taken over when the live holder is in another PID namespace", async () => {
     const longPath = join(directory, `deep-${"x".repeat(120)}`);
     await mkdir(longPath);
     const lock = await files.lock(longPath);
@@ -89,8 +89,8 @@ describe("directory lock", () => {
     )
       return cannotRun(t, "a C compiler");
     const script = `
-      import { RealFiles } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
-      const take = () => new RealFiles().lock(${JSON.stringify(directory)});
+      import { LocalFileSystem } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
+      const take = () => new LocalFileSystem().lock(${JSON.stringify(directory)});
       const lock = await take();
       await take().catch(() => process.stdout.write("held"));
       await lock[Symbol.asyncDispose]();`;

@@ -159,8 +159,8 @@ describe("gRPC client", () => {
         stream.on("error", () => undefined);
         serve(stream);
       });
-      const answer = await call(await listenOnFreePort(server));
-      assert.deepEqual([answer.code, answer.message, answer.reply], [code, words, undefined]);
+      const response = await call(await listenOnFreePort(server));
+      assert.deepEqual([response.code, response.message, response.reply], [code, words, undefined]);
     });
   }
 

@@ -6,10 +6,10 @@ import https from "node:https";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
 import { RealGrpcClient } from "../../../../src/lib/platform/grpc-client.ts";
-import { RealMachine } from "../../../../src/lib/platform/machine.ts";
-import { RealProcesses } from "../../../../src/lib/platform/processes.ts";
+import { OsHostInfoProvider } from "../../../../src/lib/platform/machine.ts";
+import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
 import { TailBuffer } from "../../../../src/lib/platform/tail-buffer.ts";
-import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/web-client.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
 import {
   CLIENT_CERT,
@@ -21,8 +21,8 @@ import {
   TEST_CA_CERT,
 } from "../../../support/tls.ts";
 
-describe("RealProcesses", () => {
-  const processes = new RealProcesses();
+describe("OsProcessRunner", () => {
+  const processes = new OsProcessRunner();
   const run = (
     script: string,
     changes: { readonly timeoutMs?: number; readonly keepBytes?: number } = {},
@@ -91,7 +91,7 @@ describe("RealProcesses", () => {
 });
 
 describe("HTTP client", () => {
-  const web = new RealWebClient();
+  const web = new NodeOutboundHttpClient();
 
   it("accepts an IPv6 address without brackets, as Go's client does", async () => {
     const server = http.createServer((request, response) =>
@@ -106,7 +106,7 @@ describe("HTTP client", () => {
   });
 
   const send = (url: string, changes: object = {}) =>
-    web.ask({ method: "GET", url, headers: [], timeoutMs: 60_000, keepBytes: 10, ...changes });
+    web.request({ method: "GET", url, headers: [], timeoutMs: 60_000, keepBytes: 10, ...changes });
 
   it("sends the method, headers and body unchanged, and retains the end of the response", async () => {
     const address = await listenOnFreePort(
@@ -207,9 +207,9 @@ describe("TLS client", () => {
     const address = await listenOnFreePort(
       https.createServer(options, (_, response) => void response.end("well")),
     );
-    const web = new RealWebClient();
+    const web = new NodeOutboundHttpClient();
     const send = (changes: object) =>
-      web.ask({
+      web.request({
         method: "GET",
         url: `https://${address}/`,
         headers: [],
@@ -240,9 +240,9 @@ describe("TLS client", () => {
   });
 
   it("reports certificate errors with Go's priority and messages, unless skipVerify is set", async () => {
-    const web = new RealWebClient();
+    const web = new NodeOutboundHttpClient();
     const send = (address: string, changes: object) =>
-      web.ask({
+      web.request({
         method: "GET",
         url: `https://${address}/`,
         headers: [],
@@ -290,9 +290,9 @@ describe("TLS client", () => {
     const address = await listenOnFreePort(
       https.createServer(old, (_, response) => void response.end("old")),
     );
-    const web = new RealWebClient();
+    const web = new NodeOutboundHttpClient();
     const send = (minVersion: "TLSv1" | "TLSv1.2") =>
-      web.ask({
+      web.request({
         method: "GET",
         url: `https://${address}/`,
         headers: [],
@@ -353,9 +353,9 @@ describe("TailBuffer", () => {
   });
 });
 
-describe("RealMachine", () => {
+describe("OsHostInfoProvider", () => {
   it("reports the fields of Consul's agent/host", async () => {
-    const report = await new RealMachine().report();
+    const report = await new OsHostInfoProvider().report();
     assert.deepEqual(Object.keys(report), [
       "Memory",
       "CPU",

@@ -4,8 +4,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, type TestContext } from "node:test";
 import { createTimeoutSignal, Timer } from "../../../../src/lib/platform/index.ts";
-import { RealProcesses } from "../../../../src/lib/platform/processes.ts";
-import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
+import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/web-client.ts";
 import { listProjectFiles, readProjectFile } from "../../../architecture/files.ts";
 
 const MONTH_MS = 720 * 3_600_000;
@@ -21,7 +21,13 @@ async function startEchoServer(t: TestContext) {
 }
 
 const get = (url: string) =>
-  new RealWebClient().ask({ method: "GET", url, headers: [], timeoutMs: MONTH_MS, keepBytes: 99 });
+  new NodeOutboundHttpClient().request({
+    method: "GET",
+    url,
+    headers: [],
+    timeoutMs: MONTH_MS,
+    keepBytes: 99,
+  });
 
 describe("a timeout of a month", () => {
   it("fires after a month", (t) => {
@@ -38,7 +44,7 @@ describe("a timeout of a month", () => {
 
   it("does not interrupt an HTTP request or a program", async (t) => {
     assert.equal((await get(`http://${await startEchoServer(t)}/`)).status, 200);
-    const { exitCode } = await new RealProcesses().run({
+    const { exitCode } = await new OsProcessRunner().run({
       command: ["sleep", "0.05"],
       timeoutMs: MONTH_MS,
       keepBytes: 0,

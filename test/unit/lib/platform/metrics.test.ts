@@ -6,13 +6,13 @@ import {
   type MonotonicMs,
   type UnixMs,
 } from "../../../../src/lib/platform/index.ts";
-import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
+import { MetricsRegistry } from "../../../../src/lib/platform/metrics.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 
 const START = Date.UTC(2026, 10, 20, 10, 48, 33);
 
 describe("metrics", () => {
-  it("include every registered series in JSON and Prometheus output before its first sample, without NaN", async () => {
+  it("report zeros rather than NaN in JSON and Prometheus output for series that have no samples yet", async () => {
     const { metrics } = createMetricsAt(START);
     metrics.counter("raft.apply", "Entries applied");
     metrics.gauge("session_ttl.active", "Sessions with a time to live");
@@ -132,7 +132,7 @@ describe("metrics", () => {
 });
 
 function createMetricsAt(start: number): {
-  readonly metrics: RealMetrics;
+  readonly metrics: MetricsRegistry;
   readonly clock: Clock & { set(ms: number): void };
 } {
   let now = start;
@@ -145,5 +145,5 @@ function createMetricsAt(start: number): {
       now = ms;
     },
   };
-  return { metrics: new RealMetrics({ clock, prefix: "consul", hostName: "vm" }), clock };
+  return { metrics: new MetricsRegistry({ clock, prefix: "consul", hostName: "vm" }), clock };
 }

@@ -78,7 +78,7 @@ describe("network", () => {
       onClose: (error) => void ends.push(`server ${error}`),
     }));
     assert.match(listener.address, /^127\.0\.0\.1:\d+$/);
-    const answered = new Promise<string>((resolve, reject) => {
+    const responded = new Promise<string>((resolve, reject) => {
       platform.network
         .connect(
           listener.address,
@@ -96,7 +96,7 @@ describe("network", () => {
           assert.equal(connection.write(Buffer.from("ping")), true);
         }, reject);
     });
-    assert.equal(await answered, "pong");
+    assert.equal(await responded, "pong");
     await listener[Symbol.asyncDispose]();
     await until("both sides report the close", () => ends.length === 2);
     assert.deepEqual(events, ["ping"]);
@@ -290,7 +290,8 @@ describe("loop lag", () => {
 
 describe("signals", () => {
   it("delivers signals to a listener until it is disposed", async (t) => {
-    // The test support exits on SIGHUP, and other test files share this process.
+    // Remove the existing SIGHUP listeners, because the test harness would exit on that signal.
+    // Restore them afterward, since other test files share this process.
     const otherListeners = process.rawListeners("SIGHUP") as (() => void)[];
     process.removeAllListeners("SIGHUP");
     t.after(() => {

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { RealPrivateFiles } from "../../../../src/lib/platform/private-files.ts";
+import { LocalPrivateFileWriter } from "../../../../src/lib/platform/private-files.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
 describe("a tmpfs directory", () => {
-  it("allows writing the first file during concurrent lookups of the directory", async (t) => {
-    const files = new RealPrivateFiles();
+  it("accepts its first write while other callers are looking up the same directory", async (t) => {
+    const files = new LocalPrivateFileWriter();
     const name = `kvorum-test-${randomUUID()}`;
     const directory = await files.createMemoryDirectory(name);
     if (directory === undefined) return cannotRun(t, "a tmpfs");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { PROCESS_LINGER_MS } from "../../../../src/lib/platform/limits.ts";
-import { RealProcesses } from "../../../../src/lib/platform/processes.ts";
+import { PROCESS_OUTPUT_DRAIN_TIMEOUT_MS } from "../../../../src/lib/platform/limits.ts";
+import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
 
 function stall(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -9,13 +9,13 @@ function stall(ms: number): void {
 
 describe("the output of a program", () => {
   it("is complete even if the event loop stalls after the program exits and before its pipe is read", async () => {
-    const processes = new RealProcesses();
+    const processes = new OsProcessRunner();
     const common = { timeoutMs: undefined, keepBytes: 100 };
     // The second program writes and exits while the first program's output is being handled. Node
     // then reaps both programs together, before it has polled the second program's pipe.
     const onOutput = (): undefined => {
       stall(600);
-      setImmediate(() => stall(PROCESS_LINGER_MS + 50));
+      setImmediate(() => stall(PROCESS_OUTPUT_DRAIN_TIMEOUT_MS + 50));
     };
     const first = processes.run({ ...common, command: ["/bin/echo", "first"], onOutput });
     const second = processes.run({

@@ -49,7 +49,7 @@ describe("RecurringTask", () => {
     assert.equal(failures.length, 1);
   });
 
-  it("can be rescheduled, counting from the end of a run in progress", async () => {
+  it("starts the new delay after the current run ends when it is rescheduled during a run", async () => {
     const { recurring, runs, turn } = createTask();
     recurring.next(10);
     recurring.next(20);

@@ -3,7 +3,7 @@ import { createServer, request } from "node:http";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import {
-  listenAtPath,
+  listenOnUnixSocket,
   startStandbyServer,
   stopStandbyServer,
 } from "../../../../src/lib/platform/index.ts";
@@ -36,7 +36,7 @@ describe("standby server", () => {
 
     await stopStandbyServer(path);
     const server = createServer((_request, response) => void response.end("back"));
-    await listenAtPath(server, path);
+    await listenOnUnixSocket(server, path);
     assert.equal(await post(path, "/hello"), "back");
     await stopStandbyServer(path); // An ordinary server is not affected.
     assert.equal(await post(path, "/hello"), "back");
@@ -48,7 +48,7 @@ describe("standby server", () => {
     const directory = createTempDirectory("stand-in");
     const path = join(directory, "s.sock");
     const server = createServer((request) => void request.socket.destroy());
-    await listenAtPath(server, path);
+    await listenOnUnixSocket(server, path);
     await stopStandbyServer(path);
     server.close();
     removeDirectory(directory);

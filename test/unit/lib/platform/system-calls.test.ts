@@ -39,7 +39,7 @@ describe("system calls", () => {
           },
           onSendFailed: (_to, error) => assert.fail(error),
         },
-        { answers: true },
+        { repliesOnly: true },
       );
       // A connected socket only receives from this address.
       client.connect(Number(socket.address.split(":").at(-1)), destination);
@@ -61,7 +61,7 @@ describe("system calls", () => {
     const handlers = { onMessage: () => undefined, onSendFailed: () => undefined };
     await assert.rejects(
       new RealNetwork().bindDatagrams(`0.0.0.0:${other.address().port}`, handlers, {
-        answers: true,
+        repliesOnly: true,
       }),
       {
         code: "unavailable",

@@ -7,7 +7,7 @@ import {
 } from "../../../../src/lib/platform/index.ts";
 import { TELEMETRY_SAMPLES_MAX } from "../../../../src/lib/platform/limits.ts";
 import { MetricFilter } from "../../../../src/lib/platform/metric-filter.ts";
-import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
+import { MetricsRegistry } from "../../../../src/lib/platform/metrics.ts";
 import {
   TelemetryExporter,
   type TelemetryTargets,
@@ -29,10 +29,10 @@ function createExportedMetrics(
   scope: Scope,
   targets: Partial<TelemetryTargets>,
   network?: Network,
-): { readonly metrics: RealMetrics; readonly turn: () => void } {
+): { readonly metrics: MetricsRegistry; readonly turn: () => void } {
   const clock = new ManualClock();
   const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
-  const metrics = new RealMetrics({ clock, prefix: "consul", hostName: "vm" });
+  const metrics = new MetricsRegistry({ clock, prefix: "consul", hostName: "vm" });
   const style = { prefix: "consul", hostName: "vm" };
   const logger = platform.log.logger;
   metrics.setSink(
@@ -64,19 +64,19 @@ async function startUdpReceiver(
   const { network } = createRealPlatform(scope, {
     log: { level: "error", write: () => undefined },
   });
-  const heard: string[] = [];
+  const received: string[] = [];
   const socket = await network.bindDatagrams("127.0.0.1:0", {
-    onMessage: (bytes) => heard.push(bytes.toString()),
+    onMessage: (bytes) => received.push(bytes.toString()),
     onSendFailed: () => undefined,
   });
   scope.use(socket);
-  return { address: socket.address, heard };
+  return { address: socket.address, heard: received };
 }
 
 describe("StatsD exporter", () => {
   it("sums counters, adds the host name to gauges, and batches individual samples in one datagram", async () => {
     await using scope = new Scope();
-    const { address, heard } = await startUdpReceiver(scope);
+    const { address, heard: received } = await startUdpReceiver(scope);
     const { metrics, turn } = createExportedMetrics(scope, { statsdAddress: address });
     metrics.counter("rpc.request", "h").add(2);
     metrics.counter("rpc.request", "h").add(1);
@@ -87,10 +87,10 @@ describe("StatsD exporter", () => {
 
     await until("the metrics arrive", () => {
       turn();
-      return heard.length > 0;
+      return received.length > 0;
     });
 
-    assert.deepEqual(heard[0]?.split("\n"), [
+    assert.deepEqual(received[0]?.split("\n"), [
       "consul.rpc.request:3.000000|c",
       "consul.fsm.session.create:1.000000|c",
       "consul.vm.session_ttl.active:4.000000|g",
@@ -98,19 +98,19 @@ describe("StatsD exporter", () => {
       "consul.raft.commitTime:2.000000|ms",
       "",
     ]);
-    const before = heard.length;
+    const before = received.length;
     turn();
     metrics.counter("rpc.request", "h").add(1);
     await until("the next datagram arrives", () => {
       turn();
-      return heard.length > before;
+      return received.length > before;
     });
-    assert.equal(heard[before], "consul.rpc.request:1.000000|c\n");
+    assert.equal(received[before], "consul.rpc.request:1.000000|c\n");
   });
 
   it("sends tags and no host name to DogStatsD", async () => {
     await using scope = new Scope();
-    const { address, heard } = await startUdpReceiver(scope);
+    const { address, heard: received } = await startUdpReceiver(scope);
     const { metrics, turn } = createExportedMetrics(scope, {
       dogstatsdAddress: address,
       dogstatsdTags: ["env:test"],
@@ -120,10 +120,10 @@ describe("StatsD exporter", () => {
 
     await until("the metrics arrive", () => {
       turn();
-      return heard.length > 0;
+      return received.length > 0;
     });
 
-    assert.deepEqual(heard[0]?.split("\n"), [
+    assert.deepEqual(received[0]?.split("\n"), [
       "consul.fsm.session:1|c|#env:test,op:create",
       "consul.session_ttl.active:3.000000|g|#env:test",
       "",
@@ -146,14 +146,14 @@ describe("StatsD exporter", () => {
 
   it("drops and counts samples beyond the buffer limit without blocking", async () => {
     await using scope = new Scope();
-    const { address, heard } = await startUdpReceiver(scope);
+    const { address, heard: received } = await startUdpReceiver(scope);
     const { metrics, turn } = createExportedMetrics(scope, { statsdAddress: address });
     const sample = metrics.histogram("raft.commitTime", "h");
     for (let at = 0; at < TELEMETRY_SAMPLES_MAX + 7; at++) sample.observe(1);
 
     await until("the dropped count is reported", () => {
       turn();
-      return heard.some((text) => text.includes("consul.telemetry.dropped:7.000000|c"));
+      return received.some((text) => text.includes("consul.telemetry.dropped:7.000000|c"));
     });
   });
 });
@@ -164,13 +164,13 @@ describe("statsite exporter", () => {
     const { network } = createRealPlatform(scope, {
       log: { level: "error", write: () => undefined },
     });
-    const heard: string[] = [];
+    const received: string[] = [];
     let open: Connection | undefined;
     let connections = 0;
     const server = await network.listen("127.0.0.1:0", (connection) => {
       open = connection;
       connections++;
-      return { onData: (bytes) => heard.push(bytes.toString()), onClose: () => undefined };
+      return { onData: (bytes) => received.push(bytes.toString()), onClose: () => undefined };
     });
     scope.use(server);
     const { metrics, turn } = createExportedMetrics(scope, { statsiteAddress: server.address });
@@ -178,7 +178,7 @@ describe("statsite exporter", () => {
     const waitForText = (text: string): Promise<unknown> =>
       until(`${text} arrives`, () => {
         turn();
-        return heard.join("").includes(text);
+        return received.join("").includes(text);
       });
     await waitForText("consul.rpc.request:1.000000|c\n");
 
@@ -213,8 +213,12 @@ describe("MetricFilter", () => {
     it(`${passes ? "allows" : "blocks"} ${name} with rules ${JSON.stringify(rules)} and default ${passByDefault ? "allow" : "block"}`, () =>
       assert.equal(new MetricFilter({ passByDefault, rules }).passes([name]), passes));
 
-  it("removes series from both outputs and restores them when the filter changes", async () => {
-    const metrics = new RealMetrics({ clock: new ManualClock(), prefix: "consul", hostName: "vm" });
+  it("hides blocked series from the JSON and Prometheus output, and shows them again once they are allowed", async () => {
+    const metrics = new MetricsRegistry({
+      clock: new ManualClock(),
+      prefix: "consul",
+      hostName: "vm",
+    });
     metrics.counter("raft.apply", "h").add(1);
     metrics.gauge("raft.last_index", "h").set(7);
     const shown = async (): Promise<readonly unknown[]> => {

@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { after, describe, it } from "node:test";
 import type { Logger } from "../../../../src/lib/platform/index.ts";
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
-import { UnixSender } from "../../../../src/lib/platform/telemetry/unix-sender.ts";
+import { UnixSocketMetricSender } from "../../../../src/lib/platform/telemetry/unix-sender.ts";
 import { cannotRun } from "../../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
@@ -18,17 +18,17 @@ s.bind(sys.argv[1])
 print("ready", flush=True)
 while True: print(s.recv(9999).decode().replace("\\n", "|"), flush=True)`;
 
-describe("UnixSender", () => {
-  const folder = createTempDirectory("unix-sender");
-  after(() => removeDirectory(folder));
+describe("UnixSocketMetricSender", () => {
+  const directory = createTempDirectory("unix-sender");
+  after(() => removeDirectory(directory));
 
   it("warns once while the receiver is absent, and delivers as soon as it starts", async (t) => {
     if ((await loadSystemCalls()) === undefined)
       return cannotRun(t, "Linux with the package koffi");
     const warnings: string[] = [];
     const logger = { warn: (message: string) => void warnings.push(message) } as unknown as Logger;
-    const path = join(folder, "dsd.socket");
-    await using sender = new UnixSender(path, logger);
+    const path = join(directory, "dsd.socket");
+    await using sender = new UnixSocketMetricSender(path, logger);
     await until("the sender is ready", () => sender.ready);
     assert.deepEqual([sender.send(["a:1|c"]), sender.send(["a:1|c"])], [false, false]);
     assert.equal(warnings.length, 1);

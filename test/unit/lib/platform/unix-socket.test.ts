@@ -4,7 +4,7 @@ import { lstatSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { listenAtPath } from "../../../../src/lib/platform/index.ts";
+import { listenOnUnixSocket } from "../../../../src/lib/platform/index.ts";
 import {
   createTempDirectory,
   RunningProgram,
@@ -12,7 +12,7 @@ import {
 } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
-describe("listenAtPath", () => {
+describe("listenOnUnixSocket", () => {
   let directory = "";
   before(() => {
     directory = createTempDirectory("unix");
@@ -34,11 +34,11 @@ describe("listenAtPath", () => {
         probe.unref();
       });
     await until("the child process listens", isOpen);
-    await assert.rejects(listenAtPath(createServer(), path), { code: "EADDRINUSE" });
+    await assert.rejects(listenOnUnixSocket(createServer(), path), { code: "EADDRINUSE" });
     killed.signal("SIGKILL");
     await killed.exited;
     const server = createServer((socket) => socket.end());
-    await listenAtPath(server, path);
+    await listenOnUnixSocket(server, path);
     assert.equal(await isOpen(), true);
     server.close();
     await once(server, "close");
@@ -48,16 +48,16 @@ describe("listenAtPath", () => {
     const path = join(directory, "own");
     const server = createServer();
     const [user, group] = [String(process.getuid?.()), String(process.getgid?.())];
-    await listenAtPath(server, path, { user, group, mode: "0600" });
+    await listenOnUnixSocket(server, path, { user, group, mode: "0600" });
     const { mode, uid, gid } = lstatSync(path);
     assert.deepEqual([mode & 0o777, String(uid), String(gid)], [0o600, user, group]);
     server.close();
     await assert.rejects(
-      listenAtPath(createServer(), path, { user: "", group: "", mode: "rw" }),
+      listenOnUnixSocket(createServer(), path, { user: "", group: "", mode: "rw" }),
       /invalid unix_sockets.mode "rw": expected an octal number such as 0660/,
     );
     await assert.rejects(
-      listenAtPath(createServer(), path, { user: "", group: "no such group", mode: "" }),
+      listenOnUnixSocket(createServer(), path, { user: "", group: "no such group", mode: "" }),
       /invalid unix_sockets.group: .*no such group/,
     );
   });

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
-import { computeTaskMark } from "../../../../src/lib/platform/detached.ts";
-import { createUsageMeter } from "../../../../src/lib/platform/usage/meter.ts";
+import { computeTaskProcessMarker } from "../../../../src/lib/platform/detached.ts";
+import { createResourceUsageReader } from "../../../../src/lib/platform/usage/meter.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 
 type Files = Readonly<Record<string, string>>;
@@ -71,7 +71,10 @@ for (const [version, { group, membership }] of Object.entries(VERSIONS))
       ["systemd", `/system.slice/docker-${ID}.scope`],
     ] as const)
       it(`reads a container of the ${driver} driver without its PID`, () => {
-        assert.deepEqual(createUsageMeter(createRoot(group(path))).readContainer(ID, 0), EXPECTED);
+        assert.deepEqual(
+          createResourceUsageReader(createRoot(group(path))).readContainer(ID, 0),
+          EXPECTED,
+        );
       });
 
     it("finds a container under a custom parent through a process in a child cgroup", () => {
@@ -80,12 +83,12 @@ for (const [version, { group, membership }] of Object.entries(VERSIONS))
         ...group(path),
         "proc/7/cgroup": membership(`${path}/init.scope`),
       });
-      assert.deepEqual(createUsageMeter(root).readContainer(ID, 7), EXPECTED);
+      assert.deepEqual(createResourceUsageReader(root).readContainer(ID, 7), EXPECTED);
     });
 
     it("reads nothing if the PID belongs to another cgroup", () => {
       const root = createRoot({ ...group("/other"), "proc/7/cgroup": membership("/other") });
-      assert.equal(createUsageMeter(root).readContainer(ID, 7), undefined);
+      assert.equal(createResourceUsageReader(root).readContainer(ID, 7), undefined);
     });
 
     it("reads the working set of a process that has its own cgroup", async () => {
@@ -95,7 +98,7 @@ for (const [version, { group, membership }] of Object.entries(VERSIONS))
         "proc/7/cgroup": membership("/kvorum/task1"),
         "task1/pid": "7\n",
       });
-      const trees = await createUsageMeter(root).readProcessTrees([join(root, "task1")]);
+      const trees = await createResourceUsageReader(root).readProcessTrees([join(root, "task1")]);
       assert.deepEqual([...trees.values()], [EXPECTED]);
     });
   });
@@ -108,11 +111,11 @@ describe("usage of a process tree", () => {
       ...describeProcess(8, { parent: 7, ticks: 200 }),
       ...describeProcess(6, { parent: 1, ticks: 9_000 }),
     });
-    const meter = createUsageMeter(root);
+    const meter = createResourceUsageReader(root);
     const directory = join(root, "task");
     const read = async (): Promise<unknown> =>
       (await meter.readProcessTrees([directory])).get(directory);
-    return { root, read, mark: computeTaskMark(directory) };
+    return { root, read, mark: computeTaskProcessMarker(directory) };
   }
 
   it("counts a reaped child once", async () => {
@@ -125,7 +128,7 @@ describe("usage of a process tree", () => {
 
   it("includes a daemonized process, and retains its CPU time after it exits", async () => {
     const { root, mark, read } = createTree();
-    const parent = mark === "" ? 7 : 1; // Only Linux has marks.
+    const parent = mark === "" ? 7 : 1; // Task markers exist only on Linux.
     writeFiles(root, describeProcess(9, { parent, ticks: 100, mark }));
     assert.deepEqual(await read(), { cpuSeconds: 4, memoryBytes: 307_200 });
     removeDirectory(join(root, "proc/9"));
@@ -148,7 +151,7 @@ describe("usage of the host", () => {
     "docker0: 2 0 0 0 0 0 0 0 2 0 0 0 0 0 0 0\n",
   ].join("\n");
 
-  it("counts physical devices only, and neither idle nor stolen CPU time", async () => {
+  it("counts only physical devices, and excludes idle and steal time from CPU usage", async () => {
     const root = createRoot({
       "proc/stat": "cpu  100 20 30 9000 500 4 6 700 0 0\ncpu0 1\ncpu1 1\nintr 1\n",
       "proc/meminfo": "MemTotal: 1000 kB\nMemFree: 100 kB\nMemAvailable: 600 kB\n",
@@ -157,7 +160,7 @@ describe("usage of the host", () => {
       "sys/block/sda/device": "",
       "sys/class/net/eth0/device": "",
     });
-    const { disk, ...counters } = await createUsageMeter(root).readHost(root);
+    const { disk, ...counters } = await createResourceUsageReader(root).readHost(root);
     assert.deepEqual(counters, {
       cores: 2,
       cpuSeconds: 1.6,
@@ -174,13 +177,13 @@ describe("usage of the host", () => {
   it("uses the interface of the default route inside a container", async () => {
     const route = "Iface\tDestination\ndocker0\t000011AC\neth0\t00000000\n";
     const root = createRoot({ "proc/net/dev": NET_DEV, "proc/net/route": route });
-    const { networkReceived } = await createUsageMeter(root).readHost(root);
+    const { networkReceived } = await createResourceUsageReader(root).readHost(root);
     assert.deepEqual([...networkReceived.keys()], ["eth0"]);
   });
 
   it("reports CPU and capacity on a system without /proc", async () => {
     const root = createRoot({});
-    const host = await createUsageMeter(root).readHost(join(root, "absent"));
+    const host = await createResourceUsageReader(root).readHost(join(root, "absent"));
     assert(host.cores > 0 && host.cpuSeconds > 0 && host.totalMemoryBytes > 0);
     assert.deepEqual([host.memoryBytes, host.disk, host.diskRead.size], [undefined, undefined, 0]);
   });

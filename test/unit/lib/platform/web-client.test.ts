@@ -3,13 +3,13 @@ import http from "node:http";
 import https from "node:https";
 import { connect, createServer } from "node:net";
 import { after, describe, it } from "node:test";
-import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/web-client.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
 import { SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 
-const web = new RealWebClient();
+const web = new NodeOutboundHttpClient();
 const send = (url: string, changes: object = {}) =>
-  web.ask({ method: "GET", url, headers: [], timeoutMs: 20_000, keepBytes: 100, ...changes });
+  web.request({ method: "GET", url, headers: [], timeoutMs: 20_000, keepBytes: 100, ...changes });
 
 describe("lenient response parsing, as in Go's client", () => {
   const responses: readonly (readonly [what: string, answer: string, body: string])[] = [

@@ -1,7 +1,7 @@
 // Triggers a `BugError` in the context named by the argument, and prints "still alive" if the
 // process survives.
 
-import { startHttp } from "../../../../src/api/consul/index.ts";
+import { startHttpServer } from "../../../../src/api/consul/index.ts";
 import { RecurringTask, realClock } from "../../../../src/lib/platform/index.ts";
 import { assert } from "../../../../src/lib/util/assert.ts";
 import { runInBackground } from "../../../../src/lib/util/background.ts";
@@ -33,7 +33,7 @@ const CONTEXTS: Readonly<Record<string, () => unknown>> = {
       .catch(ignore);
   },
   "a request of HTTP": async () => {
-    const server = await startHttp({
+    const server = await startHttpServer({
       ...testOptions(new ScriptedBackend({ "KV.Get": triggerBug })),
       listenAddresses: ["127.0.0.1:0"],
     });

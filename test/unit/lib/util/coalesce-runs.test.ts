@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { coalesceRuns } from "../../../../src/lib/util/coalesce-runs.ts";
+import { coalesceConcurrentCalls } from "../../../../src/lib/util/coalesce-runs.ts";
 
-describe("coalesceRuns", () => {
+describe("coalesceConcurrentCalls", () => {
   it("coalesces all calls made during a run into one follow-up run", async () => {
     const log: string[] = [];
     const finish: (() => void)[] = [];
     let wanted = "first";
-    const run = coalesceRuns(async () => {
+    const run = coalesceConcurrentCalls(async () => {
       const read = wanted;
       log.push(`reads ${read}`);
       await new Promise<void>((resolve) => finish.push(resolve));
@@ -28,7 +28,7 @@ describe("coalesceRuns", () => {
 
   it("rejects only the callers of a failed run, and continues", async () => {
     const outcomes = [() => Promise.reject(new Error("no")), () => Promise.resolve()];
-    const run = coalesceRuns(async () => outcomes.shift()?.());
+    const run = coalesceConcurrentCalls(async () => outcomes.shift()?.());
     const [first, second] = await Promise.allSettled([run(), run()]);
     assert.deepEqual([first?.status, second?.status], ["rejected", "fulfilled"]);
     await run();

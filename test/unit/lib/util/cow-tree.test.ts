@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CowTree, prefixEnd } from "../../../../src/lib/util/cow-tree.ts";
+import { CowTree, getPrefixRangeEnd } from "../../../../src/lib/util/cow-tree.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
 class Model {
@@ -113,10 +113,10 @@ describe("CowTree", () => {
   });
 
   it("computes the upper bound of a prefix, or undefined if there is none", () => {
-    assert.equal(prefixEnd("a/"), "a0");
-    assert.equal(prefixEnd("a\xff"), "a\u0100");
-    assert.equal(prefixEnd("a\uffff"), "b");
-    assert.equal(prefixEnd("\uffff"), undefined);
-    assert.equal(prefixEnd(""), undefined);
+    assert.equal(getPrefixRangeEnd("a/"), "a0");
+    assert.equal(getPrefixRangeEnd("a\xff"), "a\u0100");
+    assert.equal(getPrefixRangeEnd("a\uffff"), "b");
+    assert.equal(getPrefixRangeEnd("\uffff"), undefined);
+    assert.equal(getPrefixRangeEnd(""), undefined);
   });
 });

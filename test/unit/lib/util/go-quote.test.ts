@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import { goQuote, goQuoteBytes } from "../../../../src/lib/util/go-quote.ts";
+import { quoteGoBytes, quoteGoString } from "../../../../src/lib/util/go-quote.ts";
 
-describe("goQuote (Go strconv.Quote)", () => {
+describe("quoteGoString (Go strconv.Quote)", () => {
   for (const [text, quoted] of [
     ["plain/key", '"plain/key"'],
     ['a "b" \\', '"a \\"b\\" \\\\"'],
@@ -14,13 +14,13 @@ describe("goQuote (Go strconv.Quote)", () => {
     ["\ufffd", '"\ufffd"'],
   ] as const) {
     it(`produces ${quoted}`, () => {
-      assert.equal(goQuote(text), quoted);
-      assert.equal(goQuoteBytes(utf8ToByteString(text)), quoted);
+      assert.equal(quoteGoString(text), quoted);
+      assert.equal(quoteGoBytes(utf8ToByteString(text)), quoted);
     });
   }
 
   it("escapes invalid UTF-8 bytes in hex", () => {
-    assert.equal(goQuoteBytes("a\xff\xc3(\xe2\x82" as ByteString), '"a\\xff\\xc3(\\xe2\\x82"');
-    assert.equal(goQuoteBytes("\xed\xa0\x80" as ByteString), '"\\xed\\xa0\\x80"');
+    assert.equal(quoteGoBytes("a\xff\xc3(\xe2\x82" as ByteString), '"a\\xff\\xc3(\\xe2\\x82"');
+    assert.equal(quoteGoBytes("\xed\xa0\x80" as ByteString), '"\\xed\\xa0\\x80"');
   });
 });

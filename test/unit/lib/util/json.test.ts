@@ -8,7 +8,7 @@ import {
   quoteJsonBytes,
   writeJson,
 } from "../../../../src/lib/util/json.ts";
-import { parseJson, parseWholeJson } from "../../../../src/lib/util/json-parse.ts";
+import { parseJson, parseSingleJsonValue } from "../../../../src/lib/util/json-parse.ts";
 
 describe("writeJson (Go encoding/json)", () => {
   const cases: readonly (readonly [JsonValue, string])[] = [
@@ -106,12 +106,12 @@ describe("parseJson (Go json.Decoder)", () => {
     assert.throws(() => parseJson("[".repeat(5_000)), /exceeded max depth/));
 });
 
-describe("parseWholeJson (Go json.Unmarshal)", () => {
+describe("parseSingleJsonValue (Go json.Unmarshal)", () => {
   it("rejects trailing text and empty input", () => {
-    assert.deepEqual(parseWholeJson(" {} "), Object.create(null));
-    assert.throws(() => parseWholeJson("{} x"), {
+    assert.deepEqual(parseSingleJsonValue(" {} "), Object.create(null));
+    assert.throws(() => parseSingleJsonValue("{} x"), {
       message: "invalid character 'x' after top-level value",
     });
-    assert.throws(() => parseWholeJson(""), { message: "unexpected end of JSON input" });
+    assert.throws(() => parseSingleJsonValue(""), { message: "unexpected end of JSON input" });
   });
 });

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Later, mapWhenReady, toAwaitable } from "../../../../src/lib/util/later.ts";
+import { mapWhenReady, SyncFuture, toAwaitable } from "../../../../src/lib/util/later.ts";
 
-describe("Later", () => {
+describe("SyncFuture", () => {
   it("delivers its value synchronously and only once, whether settled before or after subscribing", () => {
     for (const early of [true, false]) {
-      const later = new Later<number>();
+      const later = new SyncFuture<number>();
       const results: unknown[] = [];
       const settleRepeatedly = (): void => {
         later.settle(1);
@@ -23,7 +23,7 @@ describe("Later", () => {
   });
 
   it("delivers a failure synchronously through map", () => {
-    const later = new Later<number>();
+    const later = new SyncFuture<number>();
     const results: unknown[] = [];
     later
       .map((value) => value + 1)
@@ -36,7 +36,7 @@ describe("Later", () => {
   });
 
   it("fails when a map callback throws", () => {
-    const later = new Later<number>();
+    const later = new SyncFuture<number>();
     const results: unknown[] = [];
     later
       .map((value) => {
@@ -52,7 +52,7 @@ describe("Later", () => {
   });
 
   it("converts to a promise", async () => {
-    const later = new Later<number>();
+    const later = new SyncFuture<number>();
     const promise = toAwaitable(mapWhenReady(later, (value) => value * 2));
     later.settle(21);
     assert.equal(await promise, 42);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LinearPattern } from "../../../../src/lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../../../../src/lib/util/linear-pattern.ts";
 
 // Each case is [pattern, text].
 const GROUPS: readonly (readonly [string, string])[] = [
@@ -65,10 +65,10 @@ const BROKEN = [
   "((((a{100}){100}){100}){100})",
 ];
 
-describe("LinearPattern (Go's regexp syntax)", () => {
+describe("Re2Pattern (Go's regexp syntax)", () => {
   for (const [pattern, yes, no] of CASES) {
     it(`/${pattern}/`, () => {
-      const compiled = LinearPattern.parse(pattern);
+      const compiled = Re2Pattern.parse(pattern);
       assert.ok(compiled !== undefined);
       for (const text of yes) assert.ok(compiled.test(text), JSON.stringify(text));
       for (const text of no) assert.ok(!compiled.test(text), JSON.stringify(text));
@@ -76,7 +76,7 @@ describe("LinearPattern (Go's regexp syntax)", () => {
   }
 
   it("rejects patterns that are invalid in Go or exceed the limits", () => {
-    for (const pattern of BROKEN) assert.equal(LinearPattern.parse(pattern), undefined, pattern);
+    for (const pattern of BROKEN) assert.equal(Re2Pattern.parse(pattern), undefined, pattern);
   });
 
   for (const [pattern, text] of GROUPS) {
@@ -84,7 +84,7 @@ describe("LinearPattern (Go's regexp syntax)", () => {
       const expected = new RegExp(pattern.replace("?P<", "?<"), "u").exec(text);
 
       assert.deepEqual(
-        LinearPattern.parse(pattern)?.exec(text),
+        Re2Pattern.parse(pattern)?.exec(text),
         expected === null ? undefined : [...expected],
       );
     });
@@ -99,15 +99,15 @@ describe("LinearPattern (Go's regexp syntax)", () => {
       "[".repeat(100_000),
       "(".repeat(100_000),
     ])
-      assert.match(LinearPattern.validate(pattern) ?? "", /^error parsing regexp: /);
+      assert.match(Re2Pattern.validate(pattern) ?? "", /^error parsing regexp: /);
     assert.ok(performance.now() - began < 10_000);
-    assert.equal(LinearPattern.validate("^[a-z]{1,63}(\\.[a-z]{1,63}){1,4}$"), undefined);
+    assert.equal(Re2Pattern.validate("^[a-z]{1,63}(\\.[a-z]{1,63}){1,4}$"), undefined);
   });
 
   it("matches in linear time where backtracking would be exponential", () => {
     const began = performance.now();
-    assert.equal(LinearPattern.parse("^(a+)+(a|aa)+(a|a)*$")?.test(`${"a".repeat(2000)}b`), false);
-    assert.equal(LinearPattern.parse("(x+x+)+y")?.test("x".repeat(2000)), false);
+    assert.equal(Re2Pattern.parse("^(a+)+(a|aa)+(a|a)*$")?.test(`${"a".repeat(2000)}b`), false);
+    assert.equal(Re2Pattern.parse("(x+x+)+y")?.test("x".repeat(2000)), false);
     assert.ok(performance.now() - began < 30_000);
   });
 });

@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { ConcurrencyLimiter } from "../../../../src/lib/util/slots.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-describe("Slots", () => {
+describe("ConcurrencyLimiter", () => {
   it("releases the slot after a failure", async () => {
     const run = new ConcurrencyLimiter({
       count: 1,

@@ -7,12 +7,12 @@ import {
   buildServiceIdentityRules,
   createAuthorizer,
   DENY_ALL,
-  parseRules,
+  parseAclRules,
 } from "../../../../src/model/acl/index.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
 
 const of = (...texts: readonly string[]): ReturnType<typeof createAuthorizer> =>
-  createAuthorizer(texts.map(parseRules), "deny");
+  createAuthorizer(texts.map(parseAclRules), "deny");
 
 describe("Authorizer", () => {
   it("prefers an exact rule, then the longest prefix, then the default policy", () => {
@@ -67,7 +67,7 @@ describe("Authorizer", () => {
 
   it("allows host access when no host rule exists, unless the host policy is enabled", () => {
     const host = (rules: string, needsHost: boolean): readonly boolean[] => {
-      const authorizer = createAuthorizer([parseRules(rules)], "deny", { needsHost });
+      const authorizer = createAuthorizer([parseAclRules(rules)], "deny", { needsHost });
       return [authorizer.allowsGlobal("host", "read"), authorizer.allowsGlobal("host", "write")];
     };
     assert.deepEqual(host('operator = "write"', false), [true, true]);
@@ -111,7 +111,7 @@ describe("Authorizer", () => {
       const denial = policy(["deny"]);
       const [byDefault, needsHost] = [one(["allow", "deny"] as const), one([true, false])];
       const decided = (texts: readonly string[]) =>
-        decisions(createAuthorizer(texts.map(parseRules), byDefault, { needsHost }));
+        decisions(createAuthorizer(texts.map(parseAclRules), byDefault, { needsHost }));
       const before = decided(rules);
       const more = decided([...rules, denial]).findIndex(
         (allowed, at) => allowed && before[at] !== true,
@@ -121,7 +121,7 @@ describe("Authorizer", () => {
   });
 
   it("records the last denial and the token's accessor ID", () => {
-    const authorizer = createAuthorizer([parseRules('key "a" { policy = "read" }')], "deny", {
+    const authorizer = createAuthorizer([parseAclRules('key "a" { policy = "read" }')], "deny", {
       accessorId: "7c5a",
     });
     authorizer.allows("key", "a", "read");
@@ -150,9 +150,9 @@ describe("Authorizer", () => {
   });
 });
 
-describe("parseRules", () => {
+describe("parseAclRules", () => {
   it("parses JSON and ignores unknown resource types", () => {
-    const { named, whole } = parseRules(
+    const { named, global: whole } = parseAclRules(
       '{"key_prefix":{"a/":{"policy":"read"}},"keys":{"x":{"policy":"odd"}},"keyring":"deny"}',
     );
     assert.deepEqual(named, [{ resource: "key", name: "a/", isPrefix: true, access: "read" }]);
@@ -178,5 +178,5 @@ describe("parseRules", () => {
   ];
   for (const [rules, message] of invalidRules)
     it(`rejects ${rules}`, () =>
-      assert.throws(() => parseRules(rules), { code: "internal", message }));
+      assert.throws(() => parseAclRules(rules), { code: "internal", message }));
 });

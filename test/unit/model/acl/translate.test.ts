@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { translateRules } from "../../../../src/model/acl/index.ts";
+import { translateLegacyAclRules } from "../../../../src/model/acl/index.ts";
 
-describe("translateRules", () => {
+describe("translateLegacyAclRules", () => {
   it("translates legacy rules to the current syntax with Consul's formatting", () => {
     const old =
       'key "a" { policy = "read" } # a comment\nservice "x" { policy="write" }\noperator = "read"\nagent "" { policy = "read" }';
@@ -19,10 +19,13 @@ operator = "read"
 agent_prefix "" {
   policy = "read"
 }`;
-    assert.equal(translateRules(old), expected);
+    assert.equal(translateLegacyAclRules(old), expected);
   });
 
   it("rejects rules that cannot be parsed", () => {
-    assert.throws(() => translateRules('key "" {'), /^KvorumError: Failed to parse ACL rules/);
+    assert.throws(
+      () => translateLegacyAclRules('key "" {'),
+      /^KvorumError: Failed to parse ACL rules/,
+    );
   });
 });

@@ -4,11 +4,11 @@ import {
   decideReplicas,
   type ScalingInput,
 } from "../../../../src/orchestrator/autoscale/decide.ts";
-import { summarizeDecision } from "../../../../src/orchestrator/autoscale/describe.ts";
-import { startHistory } from "../../../../src/orchestrator/autoscale/history.ts";
+import { summarizeScalingDecision } from "../../../../src/orchestrator/autoscale/describe.ts";
+import { createScalingHistory } from "../../../../src/orchestrator/autoscale/history.ts";
 import {
-  DEFAULT_DOWN_RULES,
-  DEFAULT_UP_RULES,
+  DEFAULT_SCALE_DOWN_RULES,
+  DEFAULT_SCALE_UP_RULES,
   type ScalingPolicy,
 } from "../../../../src/orchestrator/autoscale/policy.ts";
 import { buildSample } from "./support.ts";
@@ -24,8 +24,8 @@ const POLICY: ScalingPolicy = {
   max: 20,
   metrics: [CPU],
   unsupportedMetrics: [],
-  up: DEFAULT_UP_RULES,
-  down: DEFAULT_DOWN_RULES,
+  up: DEFAULT_SCALE_UP_RULES,
+  down: DEFAULT_SCALE_DOWN_RULES,
 };
 
 /** Returns the summary of a decision. A number stands for a task that uses that many cores. */
@@ -48,7 +48,7 @@ function decide(
     now: NOW,
     ...more,
   });
-  return summarizeDecision(decision, policy);
+  return summarizeScalingDecision(decision, policy);
 }
 
 describe("the scaling decision", () => {
@@ -111,7 +111,7 @@ describe("the scaling decision", () => {
 
   it("scales down no further than the highest recommendation in the window", () => {
     const after = (replicas: number, ageMs: number): string =>
-      decide([0, 0, 0, 0], {}, { history: startHistory(replicas, NOW - ageMs) });
+      decide([0, 0, 0, 0], {}, { history: createScalingHistory(replicas, NOW - ageMs) });
     assert.match(after(4, 200_000), /^keeping 4 .*delays scaling down for another 1m40s/);
     assert.match(after(3, 200_000), /^scaling from 4 to 3 .*highest need/);
     assert.match(after(4, 300_000), /^scaling from 4 to 1 /);
@@ -124,7 +124,11 @@ describe("the scaling decision", () => {
     ] as const;
     const history = { recommendations: [], changes: [{ at: NOW - 30_000, delta: -2 }] };
     const select = (select: "max" | "min" | "disabled"): string =>
-      decide(Array(10).fill(0), { down: { ...DEFAULT_DOWN_RULES, rates, select } }, { history });
+      decide(
+        Array(10).fill(0),
+        { down: { ...DEFAULT_SCALE_DOWN_RULES, rates, select } },
+        { history },
+      );
     assert.match(select("max"), /to 6 .*rate of scaling down is limited/);
     assert.match(select("min"), /to 9 /);
     assert.match(select("disabled"), /^keeping 10 .*scaling down is disabled/);

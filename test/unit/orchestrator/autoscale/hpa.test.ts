@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { AnyObject } from "../../../../src/model/kubernetes/index.ts";
+import type { AnyKubeObject } from "../../../../src/model/kubernetes/index.ts";
 import { validateObject } from "../../../../src/server/resource-store/validation/index.ts";
 import { until } from "../../../support/until.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "../kubernetes/support.ts";
@@ -121,7 +121,7 @@ describe("a HorizontalPodAutoscaler", () => {
       },
     };
     const header = { apiVersion: "autoscaling/v2", kind: KIND, metadata: { name: "web" } };
-    const object = { ...header, ...buildHpa("Deployment", spec) } as AnyObject;
+    const object = { ...header, ...buildHpa("Deployment", spec) } as AnyKubeObject;
     assert.deepEqual(
       validateObject(object, undefined).map(({ field }) => field),
       [

@@ -1,20 +1,20 @@
 import type { NodeRow, TaskRow } from "../../../../src/model/index.ts";
 import {
   getTaskStateRank,
-  hasEnded,
+  isTaskTerminal,
   shouldTaskRun,
 } from "../../../../src/orchestrator/plan/index.ts";
-import type { SwarmView } from "../../../../src/server/state/index.ts";
+import type { SwarmStateView } from "../../../../src/server/state/index.ts";
 
 /** Checks scheduler invariants between consecutive views of the store. */
 export class SchedulerInvariants {
-  #before: SwarmView | undefined;
+  #before: SwarmStateView | undefined;
 
   /**
    * Returns the first violation, or `undefined`. `touched` lists the services and nodes changed by
    * a user or a fault since the last stable state.
    */
-  findViolation(view: SwarmView, touched: ReadonlySet<string>): string | undefined {
+  findViolation(view: SwarmStateView, touched: ReadonlySet<string>): string | undefined {
     const before = this.#before;
     this.#before = view;
     for (const [, task] of view.tasks.entries()) {
@@ -37,7 +37,7 @@ const ASSIGNED = getTaskStateRank("assigned");
  * the scheduler.
  */
 function checkPlacement(
-  view: SwarmView,
+  view: SwarmStateView,
   old: TaskRow | undefined,
   task: TaskRow,
 ): string | undefined {
@@ -60,7 +60,7 @@ function checkPlacement(
 
 /** Detects a healthy task that was stopped although its service and nodes were unchanged. */
 function checkUnexpectedStop(
-  view: SwarmView,
+  view: SwarmStateView,
   touched: ReadonlySet<string>,
   old: TaskRow | undefined,
   task: TaskRow,
@@ -69,7 +69,7 @@ function checkUnexpectedStop(
     old?.status.state !== "running" ||
     !shouldTaskRun(old) ||
     shouldTaskRun(task) ||
-    hasEnded(task)
+    isTaskTerminal(task)
   )
     return undefined;
   const slot = view.tasksOfService(task.serviceId).filter((other) => other.slot === task.slot);
@@ -83,13 +83,13 @@ function checkUnexpectedStop(
  * Detects a slot in which too many tasks have the desired state `running`. The update order
  * determines the limit. One extra task is allowed if a lost node has returned.
  */
-function checkSlotCounts(view: SwarmView, touched: ReadonlySet<string>): string | undefined {
+function checkSlotCounts(view: SwarmStateView, touched: ReadonlySet<string>): string | undefined {
   for (const [id, service] of view.services.entries()) {
     const slots = new Map<string, TaskRow[]>();
     for (const task of view.tasksOfService(id)) {
       if (
         task.desiredState !== "running" ||
-        hasEnded(task) ||
+        isTaskTerminal(task) ||
         view.nodes.get(task.nodeId)?.status.state === "down"
       )
         continue;
@@ -108,11 +108,11 @@ function checkSlotCounts(view: SwarmView, touched: ReadonlySet<string>): string 
 }
 
 /** Detects a node with overcommitted memory or a host port assigned twice. */
-function checkCapacity(view: SwarmView): string | undefined {
+function checkCapacity(view: SwarmStateView): string | undefined {
   for (const [id, node] of view.nodes.entries()) {
     const tasks = view
       .tasksOfNode(id)
-      .filter((task) => !hasEnded(task) && getTaskStateRank(task.status.state) >= ASSIGNED);
+      .filter((task) => !isTaskTerminal(task) && getTaskStateRank(task.status.state) >= ASSIGNED);
     const reserved = tasks.reduce(
       (sum, { spec }) => sum + (spec.Resources?.Reservations?.MemoryBytes ?? 0),
       0,

@@ -4,13 +4,17 @@ import {
   type SwarmChange,
   type TaskRow,
 } from "../../../../src/model/index.ts";
-import { hasEnded, isUnplaced, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
-import type { SwarmView } from "../../../../src/server/state/index.ts";
+import {
+  isTaskTerminal,
+  needsScheduling,
+  shouldTaskRun,
+} from "../../../../src/orchestrator/plan/index.ts";
+import type { SwarmStateView } from "../../../../src/server/state/index.ts";
 
 /** Returns the first violation of identity, volume or affinity rules in a view of the store. */
-export function findModelViolation(view: SwarmView): string | undefined {
+export function findModelViolation(view: SwarmStateView): string | undefined {
   for (const [id, { spec }] of view.services.entries()) {
-    const live = view.tasksOfService(id).filter((task) => !hasEnded(task));
+    const live = view.tasksOfService(id).filter((task) => !isTaskTerminal(task));
     const placed = live.filter(({ status }) => !["new", "pending"].includes(status.state));
     if (spec.Identity !== undefined && hasDuplicates(live.map(({ slot }) => slot)))
       return `${spec.Name} has two live tasks in one slot`;
@@ -33,7 +37,7 @@ export function findModelViolation(view: SwarmView): string | undefined {
  * there is no violation.
  */
 export function findPlanViolation(
-  view: SwarmView,
+  view: SwarmStateView,
   changes: readonly SwarmChange[],
 ): string | undefined {
   const written = changes.flatMap((change) =>
@@ -52,7 +56,7 @@ export function findPlanViolation(
 }
 
 function checkBudget(
-  view: SwarmView,
+  view: SwarmStateView,
   { id, spec }: ServiceRow,
   written: readonly TaskRow[],
 ): string | undefined {
@@ -76,7 +80,11 @@ function checkBudget(
 }
 
 /** Checks the conditions under which a task may be created or scheduled. */
-function checkStart(view: SwarmView, { id, spec }: ServiceRow, task: TaskRow): string | undefined {
+function checkStart(
+  view: SwarmStateView,
+  { id, spec }: ServiceRow,
+  task: TaskRow,
+): string | undefined {
   const stored = view.tasks.get(task.id);
   const siblings = view.tasksOfService(id);
   if (stored === undefined && spec.Suspended === true) return "creates a task while suspended";
@@ -85,7 +93,7 @@ function checkStart(view: SwarmView, { id, spec }: ServiceRow, task: TaskRow): s
     if (lower.length < task.slot - 1) return `starts slot ${task.slot} too early`;
   }
   const isAssigned =
-    task.status.state === "assigned" && (stored === undefined || isUnplaced(stored));
+    task.status.state === "assigned" && (stored === undefined || needsScheduling(stored));
   const getImage = (one: TaskRow): string | undefined => one.spec.ContainerSpec?.Image;
   if (!isAssigned) return undefined;
   const isOld = (other: TaskRow): boolean =>
@@ -103,11 +111,11 @@ function checkStart(view: SwarmView, { id, spec }: ServiceRow, task: TaskRow): s
   return isMigrated ? undefined : "starts before its migration has completed";
 }
 
-function isServing(view: SwarmView, task: TaskRow): boolean {
+function isServing(view: SwarmStateView, task: TaskRow): boolean {
   return shouldTaskRun(task) && isTaskReady(task) && isReachable(view, task);
 }
 
-function isReachable(view: SwarmView, { nodeId }: TaskRow): boolean {
+function isReachable(view: SwarmStateView, { nodeId }: TaskRow): boolean {
   return view.nodes.get(nodeId)?.status.state !== "down";
 }
 

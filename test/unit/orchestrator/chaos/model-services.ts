@@ -1,6 +1,6 @@
 import { isTaskReady, type ServiceSpec, type TaskSpec } from "../../../../src/model/index.ts";
-import { hasEnded, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
-import type { SwarmView } from "../../../../src/server/state/index.ts";
+import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
+import type { SwarmStateView } from "../../../../src/server/state/index.ts";
 import type { Behaviour } from "../support/fake-node.ts";
 import { budget, replicas, updateConfig } from "../support/workloads.ts";
 
@@ -64,7 +64,7 @@ export function completeJobs(jobMs: number, ends: Behaviour["ends"]): Behaviour[
  * `undefined` if all services match.
  */
 export function findUnconvergedService(
-  view: SwarmView,
+  view: SwarmStateView,
   names: readonly string[],
 ): string | undefined {
   for (const name of names) {
@@ -73,7 +73,7 @@ export function findUnconvergedService(
     const { Mode, TaskTemplate, Suspended } = service.spec;
     const nodes = [...view.nodes.entries()].filter(([, { status }]) => status.state === "ready");
     const expected = Suspended === true ? 0 : (Mode.Replicated?.Replicas ?? nodes.length);
-    const live = view.tasksOfService(service.id).filter((task) => !hasEnded(task));
+    const live = view.tasksOfService(service.id).filter((task) => !isTaskTerminal(task));
     const good = live.filter(
       (task) =>
         shouldTaskRun(task) &&

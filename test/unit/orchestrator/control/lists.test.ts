@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ReadContext } from "../../../../src/api/docker/swarm/call.ts";
+import type { SwarmReadContext } from "../../../../src/api/docker/swarm/call.ts";
 import { respondWithList } from "../../../../src/api/docker/swarm/list.ts";
 import { type JsonValue, writeJson, writeLargeJson } from "../../../../src/lib/util/json.ts";
 import { ApiSwarm } from "./support.ts";
@@ -41,7 +41,7 @@ describe("large list responses", () => {
     const clock = { now: () => shown, soon: setImmediate };
     const meanwhile = new Promise<number>((resolve) => setImmediate(() => resolve(shown)));
     await respondWithList(
-      { context: { platform: { clock } }, request: {} } as unknown as ReadContext,
+      { context: { platform: { clock } }, request: {} } as unknown as SwarmReadContext,
       Array(5_000).fill(0),
       () => ({ at: shown++ }),
     );

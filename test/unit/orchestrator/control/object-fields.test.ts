@@ -33,7 +33,7 @@ function describeData(kind: "secret" | "config", verb: "create" | "update"): Req
   const isCreate = verb === "create";
   const drivers = kind === "secret" ? [{ Driver: DRIVER }] : [];
   return {
-    schema: kind === "secret" ? schemas.secretSpec : schemas.configSpec,
+    schema: kind === "secret" ? schemas.secretSpecGoSchema : schemas.configSpecGoSchema,
     base: DATA,
     async prepare(swarm) {
       const read = () => [...swarm.view[`${kind}s`].entries()][0]?.[1];
@@ -51,7 +51,7 @@ function describeData(kind: "secret" | "config", verb: "create" | "update"): Req
 
 const BODIES: Readonly<Record<string, RequestBody>> = {
   "network create": {
-    schema: schemas.networkCreate,
+    schema: schemas.networkCreateRequestSchema,
     base: { Name: "net", Driver: "overlay" },
     prepare: async (swarm) => [
       "/networks/create",
@@ -83,7 +83,7 @@ const BODIES: Readonly<Record<string, RequestBody>> = {
   "config create": describeData("config", "create"),
   "config update": describeData("config", "update"),
   "node update": {
-    schema: schemas.nodeSpec,
+    schema: schemas.nodeSpecGoSchema,
     base: { Role: "worker", Availability: "active" },
     async prepare(swarm) {
       swarm.addNode("n1");
@@ -97,7 +97,7 @@ const BODIES: Readonly<Record<string, RequestBody>> = {
     },
   },
   "swarm update": {
-    schema: schemas.swarmUpdate,
+    schema: schemas.swarmSpecUpdateSchema,
     base: {},
     async prepare(swarm) {
       // Rotating the CA requires a real one.

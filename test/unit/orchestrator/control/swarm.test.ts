@@ -20,7 +20,7 @@ async function createSwarm(): Promise<ApiSwarm> {
   return swarm;
 }
 
-const index = (answer: JsonResponse): number => Number(answer["Version"]?.["Index"]);
+const index = (response: JsonResponse): number => Number(response["Version"]?.["Index"]);
 
 describe("swarm API", () => {
   it("returns the settings, CA and join tokens", async () => {
@@ -70,9 +70,9 @@ describe("swarm API", () => {
       );
       return swarm.requestOk("GET /swarm");
     };
-    const root = (answer: JsonResponse): string => String(answer["TLSInfo"]?.["TrustRoot"]);
-    const token = (answer: JsonResponse): readonly string[] =>
-      String(answer["JoinTokens"]?.["Worker"]).split("-");
+    const root = (response: JsonResponse): string => String(response["TLSInfo"]?.["TrustRoot"]);
+    const token = (response: JsonResponse): readonly string[] =>
+      String(response["JoinTokens"]?.["Worker"]).split("-");
     const [before, after] = [await swarm.requestOk("GET /swarm"), await rotated(1)];
     assert.notEqual(root(after), root(before));
     assert.notEqual(token(after)[2], token(before)[2]);

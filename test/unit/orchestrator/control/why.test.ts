@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { SwarmExplanation } from "../../../../src/model/index.ts";
+import type { SwarmExplainResponse } from "../../../../src/model/index.ts";
 import { ApiSwarm } from "./support.ts";
 
-async function why(swarm: ApiSwarm, query: string): Promise<SwarmExplanation> {
-  return (await swarm.requestOk(`GET /swarm/why?${query}`)) as unknown as SwarmExplanation;
+async function why(swarm: ApiSwarm, query: string): Promise<SwarmExplainResponse> {
+  return (await swarm.requestOk(`GET /swarm/why?${query}`)) as unknown as SwarmExplainResponse;
 }
 
 describe("GET /swarm/why", () => {
@@ -43,12 +43,12 @@ describe("GET /swarm/why", () => {
       fault: "Cannot listen on it",
     });
     assert.equal(
-      (body as SwarmExplanation).summary,
+      (body as SwarmExplainResponse).summary,
       "1 of 1 replica runs; port 8080 is closed on n1: Cannot listen on it",
     );
     // With only one node, the placement needs no explanation.
     assert.match(
-      (body as SwarmExplanation).tasks[0]?.text ?? "",
+      (body as SwarmExplainResponse).tasks[0]?.text ?? "",
       /^Runs on n1; the service asks for 1 replica$/,
     );
   });
@@ -158,33 +158,33 @@ describe("GET /swarm/why", () => {
     });
     swarm.addService("inner");
     await swarm.run(1_000);
-    const asked = async (query: string, fault = ""): Promise<SwarmExplanation> =>
+    const requested = async (query: string, fault = ""): Promise<SwarmExplainResponse> =>
       (await swarm.request(`GET /swarm/why?${query}`, undefined, { node: "n1", fault }))
-        .body as SwarmExplanation;
+        .body as SwarmExplainResponse;
 
-    const { kind, name, summary, tasks } = await asked("port=8080");
+    const { kind, name, summary, tasks } = await requested("port=8080");
     assert.deepEqual(
       [kind, name, summary],
       ["port", "web:8080", "Port 8080 of n1 leads to 2 tasks (round-robin)"],
     );
     assert.match(tasks[0]?.text ?? "", /^Takes connections at .+:\d+ on n[12]$/);
     assert.match(
-      (await asked("name=web&port=80", "address in use")).summary,
+      (await requested("name=web&port=80", "address in use")).summary,
       /^Port 8080 is closed on n1: address in use\. Free it, or use another node: leads to 2 tasks/,
     );
     assert.equal(
-      (await asked("name=own&port=9090")).summary,
+      (await requested("name=own&port=9090")).summary,
       "Port 9090 is closed on n1: since it is published with mode=host, it is open only on nodes with a task, such as n2",
     );
-    assert.equal((await asked("name=inner&port=80")).summary, "It is not published");
+    assert.equal((await requested("name=inner&port=80")).summary, "It is not published");
     assert.equal(
-      (await asked("name=web&port=81")).summary,
+      (await requested("name=web&port=81")).summary,
       "It is not published: the service publishes 8080 for port 80",
     );
 
     for (const node of ["n1", "n2"]) swarm.setNode(node, { Availability: "drain" });
     await swarm.run(2_000);
-    const none = await asked("port=8080");
+    const none = await requested("port=8080");
     assert.equal(
       none.summary,
       "Port 8080 of n1 leads nowhere: no task takes connections, and clients wait up to ten seconds for one",

@@ -1,14 +1,17 @@
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { getResource, listResources, putResource } from "../../../../src/model/index.ts";
+import { buildResourcePutChange, getResource, listResources } from "../../../../src/model/index.ts";
 import {
-  type AnyObject,
+  type AnyKubeObject,
   formatTime,
   getApiVersion,
-  KINDS,
   type Kind,
-  type ObjectOf,
+  type KubeObjectOfKind,
+  RESOURCE_KINDS,
 } from "../../../../src/model/kubernetes/index.ts";
-import { getKindType, normalizeObject } from "../../../../src/model/kubernetes/schema/index.ts";
+import {
+  getSchemaForKind,
+  normalizeObject,
+} from "../../../../src/model/kubernetes/schema/index.ts";
 import { createDefaultNetworks } from "../../../../src/orchestrator/control/networks/defaults.ts";
 import { KubernetesController } from "../../../../src/orchestrator/kubernetes/controller.ts";
 import { FakeSwarm, type FakeSwarmOptions } from "../support/fake-swarm.ts";
@@ -47,7 +50,7 @@ export class KubeSwarm extends FakeSwarm {
     const apiVersion = getApiVersion(kind);
     const header = {
       name,
-      ...(KINDS[kind].namespaced && { namespace: "default" }),
+      ...(RESOURCE_KINDS[kind].namespaced && { namespace: "default" }),
       uid: `uid-${++this.#uids}`,
       creationTimestamp: formatTime(this.clock.wall()),
       ...before?.metadata,
@@ -55,13 +58,13 @@ export class KubeSwarm extends FakeSwarm {
       ...metadata,
     };
     const input = { ...before, ...fields, apiVersion, kind, metadata: header };
-    const object: object = normalizeObject(input, getKindType(apiVersion, kind));
-    this.write([{ ...putResource(object as AnyObject, 0), seen: undefined }]);
+    const object: object = normalizeObject(input, getSchemaForKind(apiVersion, kind));
+    this.write([{ ...buildResourcePutChange(object as AnyKubeObject, 0), seen: undefined }]);
   }
 
   /** Deletes an object as the API server does. */
   delete(kind: Kind, name: string, finalizers?: readonly string[]): void {
-    const id = `${kind}/${KINDS[kind].namespaced ? "default" : ""}/${name}`;
+    const id = `${kind}/${RESOURCE_KINDS[kind].namespaced ? "default" : ""}/${name}`;
     const waits =
       kind === "Pod" ||
       finalizers !== undefined ||
@@ -76,12 +79,16 @@ export class KubeSwarm extends FakeSwarm {
       );
   }
 
-  get<K extends Kind>(kind: K, name: string): ObjectOf<K> | undefined {
-    return getResource(this.view.resources, kind, KINDS[kind].namespaced ? "default" : "", name)
-      ?.object;
+  get<K extends Kind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
+    return getResource(
+      this.view.resources,
+      kind,
+      RESOURCE_KINDS[kind].namespaced ? "default" : "",
+      name,
+    )?.object;
   }
 
-  list<K extends Kind>(kind: K): readonly ObjectOf<K>[] {
+  list<K extends Kind>(kind: K): readonly KubeObjectOfKind<K>[] {
     return listResources(this.view.resources, kind).map(({ object }) => object);
   }
 

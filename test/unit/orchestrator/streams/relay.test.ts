@@ -9,10 +9,10 @@ import {
 } from "../../../../src/model/index.ts";
 import {
   MAX_STREAM_BUFFER_BYTES,
+  MAX_STREAM_NOTIFY_ATTEMPTS,
   MAX_STREAMS,
   STREAM_IDLE_TIMEOUT_MS,
-  STREAM_OFFER_ATTEMPTS,
-  STREAM_OFFER_INTERVAL_MS,
+  STREAM_NOTIFY_RETRY_INTERVAL_MS,
 } from "../../../../src/orchestrator/streams/limits.ts";
 import { StreamRelay } from "../../../../src/orchestrator/streams/relay.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -116,9 +116,9 @@ describe("stream relay", () => {
     const timedOut = assert.rejects(harness.open(), { code: "timeout" });
     const other = harness.relay.accept("other");
     const [offer] = await harness.relay.accept("node");
-    await harness.advance(STREAM_OFFER_ATTEMPTS * STREAM_OFFER_INTERVAL_MS);
+    await harness.advance(MAX_STREAM_NOTIFY_ATTEMPTS * STREAM_NOTIFY_RETRY_INTERVAL_MS);
     await timedOut;
-    assert.equal(harness.wakeUps, STREAM_OFFER_ATTEMPTS);
+    assert.equal(harness.wakeUps, MAX_STREAM_NOTIFY_ATTEMPTS);
     assert.deepEqual(await other, []);
     await assert.rejects(harness.relay.send(offer?.key ?? "", []), { code: "permission-denied" });
   });

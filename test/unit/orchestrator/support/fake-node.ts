@@ -2,7 +2,7 @@ import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
 import type { NodeReport, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
 import {
   getTaskStateRank,
-  hasEnded,
+  isTaskTerminal,
   shouldTaskRun,
 } from "../../../../src/orchestrator/plan/index.ts";
 
@@ -92,7 +92,7 @@ export class FakeNode {
       task.status.containers,
     );
     if (advance < 0 || (advance === 0 && isUnchanged)) return undefined;
-    const exitCode = hasEnded({ status: { ...task.status, state: container.state } })
+    const exitCode = isTaskTerminal({ status: { ...task.status, state: container.state } })
       ? container.state === "failed"
         ? 1
         : 0

@@ -11,7 +11,7 @@ import type {
   TaskUsageSample,
 } from "../../../../src/model/index.ts";
 import { SWARM_TABLES } from "../../../../src/model/index.ts";
-import { Controllers } from "../../../../src/orchestrator/controllers.ts";
+import { ControllerManager } from "../../../../src/orchestrator/controllers.ts";
 import {
   applyServiceSpecUpdate,
   omitStoreMetadata,
@@ -23,7 +23,7 @@ import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import {
   encodeCommand,
   StateStore,
-  type SwarmView,
+  type SwarmStateView,
   WatchSet,
 } from "../../../../src/server/state/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -62,7 +62,7 @@ export class FakeSwarm implements AsyncDisposable {
   /** The context passed to the leader's components. */
   readonly context: OrchestratorContext;
   /** The current leader's controllers. */
-  controllers!: Controllers;
+  controllers!: ControllerManager;
   readonly #reports: StatusReportBatcher;
   #behaviour: Behaviour;
   readonly #tamper: (changes: readonly SwarmChange[]) => readonly SwarmChange[];
@@ -78,7 +78,7 @@ export class FakeSwarm implements AsyncDisposable {
     this.electLeader();
   }
 
-  get view(): SwarmView {
+  get view(): SwarmStateView {
     return this.store.swarm.view();
   }
 
@@ -88,7 +88,7 @@ export class FakeSwarm implements AsyncDisposable {
     this.#term = new Scope((_name, error) => {
       throw error;
     });
-    this.controllers = new Controllers(this.context);
+    this.controllers = new ControllerManager(this.context);
     this.controllers.start(this.#term);
   }
 

@@ -8,7 +8,7 @@ import {
 import {
   evictTask,
   explainPlacement,
-  hasEnded,
+  isTaskTerminal,
   omitStoreMetadata,
   shouldTaskRun,
 } from "../../../../src/orchestrator/plan/index.ts";
@@ -50,7 +50,7 @@ export function budget(MaxSurge: number, MaxUnavailable: number): UpdateConfig {
 export function listActive(swarm: FakeSwarm, service: string): readonly TaskRow[] {
   return swarm
     .tasks(service)
-    .filter((task) => shouldTaskRun(task) && !hasEnded(task))
+    .filter((task) => shouldTaskRun(task) && !isTaskTerminal(task))
     .sort((a, b) => a.slot - b.slot);
 }
 

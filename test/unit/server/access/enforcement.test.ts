@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
-import { type RunningNode, startNode } from "../../../../src/daemon/roles/index.ts";
+import { type RunningServer, startServerAgent } from "../../../../src/daemon/roles/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { Overview } from "../../../../src/model/index.ts";
+import type { ClusterOverview } from "../../../../src/model/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, WRITE } from "../cluster.ts";
@@ -13,7 +13,7 @@ const ROOT = "00000000-0000-4000-8000-0000000000aa";
 
 describe("a server with ACLs", { timeout: 120_000 }, () => {
   const scope = new Scope();
-  let node: RunningNode;
+  let node: RunningServer;
 
   async function call(
     method: string,
@@ -59,7 +59,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     };
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     node = scope.use(
-      await startNode({
+      await startServerAgent({
         config,
         platform,
         orchestrator: (context) => createOrchestrator(context, {}, createEngineAdapter),
@@ -110,7 +110,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
       TaskTemplate: { ContainerSpec: { Image: "app" } },
     });
     const listProblems = async (token: string): Promise<readonly string[]> => {
-      const overview: Overview = JSON.parse(
+      const overview: ClusterOverview = JSON.parse(
         (await call("GET", "internal/ui/overview", token)).text,
       );
       assert.notEqual(overview.Quorum.Leader, "");

@@ -3,7 +3,12 @@ import { describe, it } from "node:test";
 import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { AclRows, Backend, MethodRequest, TableChange } from "../../../../src/model/index.ts";
+import type {
+  AclRows,
+  MethodRequest,
+  RpcBackend,
+  TableChange,
+} from "../../../../src/model/index.ts";
 import type { ServerContext } from "../../../../src/server/context.ts";
 import { shouldForwardAclDelete } from "../../../../src/server/endpoints/acl/primary.ts";
 import { readAcl } from "../../../../src/server/endpoints/acl/read.ts";
@@ -68,7 +73,9 @@ describe("AclReplicator", () => {
       raft,
       logVersions: { common: 2 },
     } as unknown as ServerContext;
-    const replicator = new AclReplicator(context, { of: () => ({ call }) as unknown as Backend });
+    const replicator = new AclReplicator(context, {
+      of: () => ({ call }) as unknown as RpcBackend,
+    });
     await using term = new Scope((name, error) => assert.fail(`${name}: ${String(error)}`));
 
     replicator.start(term);

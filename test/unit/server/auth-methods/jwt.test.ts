@@ -5,7 +5,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, type TestContext } from "node:test";
 import { CompactSign } from "jose";
-import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/web-client.ts";
 import { createAuthMethods } from "../../../../src/server/auth-methods/index.ts";
 
 const NOW = 1_800_000_000;
@@ -33,7 +33,7 @@ function sign(
 
 function setUp() {
   const clock = { seconds: NOW, wall: () => (clock.seconds * 1_000) as never };
-  const methods = createAuthMethods(clock, new RealWebClient());
+  const methods = createAuthMethods(clock, new NodeOutboundHttpClient());
   const login = async (config: Record<string, unknown>, token: string | Promise<string>) =>
     methods.authenticate({ type: "jwt", config }, await token);
   const check = async (config: Record<string, unknown>, offline = false) =>

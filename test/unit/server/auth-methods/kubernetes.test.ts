@@ -4,7 +4,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
-import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/web-client.ts";
 import { createKubernetesMethod } from "../../../../src/server/auth-methods/kubernetes.ts";
 import { EXPIRED_CERT, SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 
@@ -28,7 +28,7 @@ describe("Kubernetes auth method", () => {
   before(() => once(server.listen(0, "127.0.0.1"), "listening"));
   after(() => server.close());
   const login = (token: string, CACert = TEST_CA_CERT): Promise<unknown> =>
-    createKubernetesMethod(new RealWebClient()).authenticate(
+    createKubernetesMethod(new NodeOutboundHttpClient()).authenticate(
       {
         Host: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
         CACert,

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { JournalEvent, JournalPayload, JournalRequest } from "../../../../src/model/index.ts";
 import { Journal } from "../../../../src/server/event-log/index.ts";
-import { MAX_BUFFER_EVENTS, MERGE_WINDOW_MS } from "../../../../src/server/event-log/limits.ts";
+import {
+  EVENT_DEDUP_WINDOW_MS,
+  MAX_JOURNAL_BUFFER_EVENTS,
+} from "../../../../src/server/event-log/limits.ts";
 
 const DEPLOYED = { kind: "deployment", service: "db", change: "changed", message: "" } as const;
 const SCALED = {
@@ -35,7 +38,7 @@ describe("repeated journal events", () => {
     const clock = { now: 0 };
     const journal = createJournal(clock);
     journal.record(DEPLOYED);
-    const count = MAX_BUFFER_EVENTS + 1;
+    const count = MAX_JOURNAL_BUFFER_EVENTS + 1;
     for (clock.now = 1; clock.now <= count; clock.now++) journal.record(failure(`t${clock.now}`));
     assert.deepEqual(read(journal), [
       { id: 1, at: 0, what: DEPLOYED },
@@ -59,7 +62,7 @@ describe("repeated journal events", () => {
     const clock = { now: 0 };
     const journal = createJournal(clock);
     for (const what of [failure("a"), failure("b", 2), DEPLOYED, DEPLOYED]) journal.record(what);
-    clock.now = MERGE_WINDOW_MS;
+    clock.now = EVENT_DEDUP_WINDOW_MS;
     journal.record(failure("c"));
     assert.equal(read(journal).length, 5);
   });

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
-import { RealFiles } from "../../../../src/lib/platform/files.ts";
-import { asIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import { asLogIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
 import {
   checkStateFormat,
   inspectArchive,
@@ -15,7 +15,7 @@ import {
 } from "../../../../src/server/snapshot-archive/index.ts";
 
 const META = {
-  index: asIndex(42),
+  index: asLogIndex(42),
   term: asTerm(3),
   configuration: {
     servers: [
@@ -23,10 +23,10 @@ const META = {
       { id: asNodeId("b"), address: "10.0.0.2:8300", suffrage: "learner", name: "n2" },
     ],
   },
-  configurationIndex: asIndex(7),
+  configurationIndex: asLogIndex(7),
 } as const;
 const STATE = Buffer.alloc(3_000_000, "some state, ");
-const files = new RealFiles();
+const files = new LocalFileSystem();
 let directory: string;
 
 before(async () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Indexed, WatchSet } from "../../../../src/server/state/index.ts";
+import type { IndexedResult, WatchSet } from "../../../../src/server/state/index.ts";
 import { StoreHarness } from "./harness.ts";
 
 /** Registers `web` and `side` on n1 and `other` on n2, with checks for each service and node. */
@@ -22,7 +22,7 @@ function setUp(): StoreHarness {
 }
 
 const WEB = { service: "web", connect: false, tags: [], nodeMeta: {} };
-type Read = (bench: StoreHarness, watch?: WatchSet) => Indexed<unknown>;
+type Read = (bench: StoreHarness, watch?: WatchSet) => IndexedResult<unknown>;
 
 /** Blocking reads, in the order of the columns below. */
 const READS: readonly (readonly [name: string, read: Read])[] = [
@@ -150,7 +150,7 @@ const TABLE: readonly (readonly [
 ];
 
 describe("a blocking query", () => {
-  for (const [change, applyChange, answered] of TABLE) {
+  for (const [change, applyChange, responded] of TABLE) {
     it(`returns only if the change affects its result: ${change}`, () => {
       const seen = READS.map(([name, read]) => {
         const bench = setUp();
@@ -173,7 +173,7 @@ describe("a blocking query", () => {
 
       const named = (marks: string): readonly string[] =>
         READS.flatMap(([name], at) => (marks[at] === "x" ? [name] : []));
-      assert.deepEqual(named(seen.join("")), named(answered));
+      assert.deepEqual(named(seen.join("")), named(responded));
     });
   }
 
@@ -186,11 +186,11 @@ describe("a blocking query", () => {
     ] as const) {
       const bench = setUp();
       const before = read(bench).index;
-      const answered = bench.wakes(
+      const responded = bench.wakes(
         (watch) => read(bench, watch),
         () => bench.service(service),
       );
-      assert.equal(answered && read(bench).index > before, woken, service);
+      assert.equal(responded && read(bench).index > before, woken, service);
     }
   });
 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { downgradeBody } from "../../../../src/server/state/downgrade.ts";
+import { downgradeCommandBody } from "../../../../src/server/state/downgrade.ts";
 
-describe("downgradeBody", () => {
+describe("downgradeCommandBody", () => {
   const task = {
     id: "t",
     status: { state: "running", extra: 1 },
@@ -18,14 +18,16 @@ describe("downgradeBody", () => {
 
   it("omits a newer field from the rows of its table only, without modifying the input", () => {
     const original = structuredClone(batch);
-    const result = downgradeBody("swarm.write", batch, 1, { "tasks/networks.extra": [2, "omit"] });
+    const result = downgradeCommandBody("swarm.write", batch, 1, {
+      "tasks/networks.extra": [2, "omit"],
+    });
     const stripped = { table: "tasks", put: { ...task, networks: [{ networkId: "n" }] } };
     assert.deepEqual(result, { changes: [stripped, ...batch.changes.slice(1)] });
     assert.deepEqual(batch, original);
   });
 
   it("applies a task status field's downgrade policy to status reports too", () => {
-    const result = downgradeBody("swarm.report", { reports: [{ status: task.status }] }, 1, {
+    const result = downgradeCommandBody("swarm.report", { reports: [{ status: task.status }] }, 1, {
       "tasks/status.extra": [2, "omit"],
     });
     assert.deepEqual(result, { reports: [{ status: { state: "running" } }] });
@@ -33,11 +35,11 @@ describe("downgradeBody", () => {
 
   it('preserves a field when its policy is "keep" or every server supports it', () => {
     assert.deepEqual(
-      downgradeBody("swarm.write", batch, 1, { "tasks/status.extra": [2, "keep"] }),
+      downgradeCommandBody("swarm.write", batch, 1, { "tasks/status.extra": [2, "keep"] }),
       batch,
     );
     assert.deepEqual(
-      downgradeBody("swarm.write", batch, 2, { "tasks/status.extra": [2, "reject"] }),
+      downgradeCommandBody("swarm.write", batch, 2, { "tasks/status.extra": [2, "reject"] }),
       batch,
     );
   });
@@ -48,9 +50,9 @@ describe("downgradeBody", () => {
       "txn/ops.labels.*.extra": [2, "reject"],
     } as const;
     const compatible = { ops: [{ verb: "set", labels: { a: {} } }] };
-    assert.deepEqual(downgradeBody("txn", compatible, 1, fields), compatible);
+    assert.deepEqual(downgradeCommandBody("txn", compatible, 1, fields), compatible);
     for (const op of [{ verb: "move" }, { verb: "set", labels: { a: { extra: false } } }]) {
-      assert.throws(() => downgradeBody("txn", { ops: [op] }, 1, fields), {
+      assert.throws(() => downgradeCommandBody("txn", { ops: [op] }, 1, fields), {
         code: "unavailable",
         message: /older version/,
       });

@@ -3,7 +3,7 @@ import { type ByteString, utf8ToByteString } from "../../../../src/lib/util/byte
 import type {
   CatalogNode,
   Check,
-  KvWrite,
+  KvWriteOp,
   ServiceInstance,
   Session,
 } from "../../../../src/model/index.ts";
@@ -45,7 +45,7 @@ export class StoreHarness {
     return this.store.apply(this.index, encodeCommand({ type, body })) as CommandResults[T];
   }
 
-  write(write: KvWrite): boolean {
+  write(write: KvWriteOp): boolean {
     const outcome = this.run("kv.write", write);
     assert.equal(outcome.kind, "done");
     return outcome.kind === "done" && outcome.value;

@@ -1,14 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  IGNORE_REMOVALS_CUTOFF,
-  type Registration,
-  type RemovalCutoffs,
+  type CatalogRegistration,
+  type DeregistrationCutoffs,
+  IGNORE_TOMBSTONES_TIMESTAMP,
 } from "../../../../src/model/index.ts";
-import { MAX_REMOVALS, REMOVALS_AFTER_EVICTION } from "../../../../src/server/state/limits.ts";
+import {
+  CATALOG_TOMBSTONE_LOW_WATERMARK,
+  MAX_CATALOG_TOMBSTONES,
+} from "../../../../src/server/state/limits.ts";
 import { assertDone, check, node, StoreHarness, service } from "./harness.ts";
 
-const WEB: Registration = {
+const WEB: CatalogRegistration = {
   node: node("n1"),
   skipNodeUpdate: true,
   service: service("web"),
@@ -31,7 +34,11 @@ function remove(
   );
 }
 
-function sync(harness: StoreHarness, registration: Registration, heeds: RemovalCutoffs): unknown {
+function sync(
+  harness: StoreHarness,
+  registration: CatalogRegistration,
+  heeds: DeregistrationCutoffs,
+): unknown {
   const outcome = harness.run("catalog.sync", { registration, heeds });
   return outcome.kind === "done" ? outcome.value : outcome.message;
 }
@@ -42,7 +49,7 @@ function listRegistered({ store }: StoreHarness): string {
 }
 
 const NOTHING = { services: [], checks: [] };
-const CHECK_OF_WEB: Registration = {
+const CHECK_OF_WEB: CatalogRegistration = {
   ...WEB,
   service: undefined,
   checks: [check("up", { serviceId: "web", status: "warning" })],
@@ -76,7 +83,7 @@ describe("catalog removal records", () => {
     ],
     [
       "it is explicitly re-registered",
-      { service: IGNORE_REMOVALS_CUTOFF, checks: [IGNORE_REMOVALS_CUTOFF, 0] },
+      { service: IGNORE_TOMBSTONES_TIMESTAMP, checks: [IGNORE_TOMBSTONES_TIMESTAMP, 0] },
       "web,hot,up",
       NOTHING,
     ],
@@ -107,8 +114,8 @@ describe("catalog removal records", () => {
     remove(harness, { serviceId: "web" });
     assert.deepEqual(
       sync(harness, CHECK_OF_WEB, {
-        service: IGNORE_REMOVALS_CUTOFF,
-        checks: [IGNORE_REMOVALS_CUTOFF],
+        service: IGNORE_TOMBSTONES_TIMESTAMP,
+        checks: [IGNORE_TOMBSTONES_TIMESTAMP],
       }),
       { services: ["web"], checks: [] },
     );
@@ -183,13 +190,16 @@ describe("catalog removal records", () => {
 
   it("are bounded in number, evicting the oldest first", () => {
     const harness = setUp();
-    for (let at = 1; at <= MAX_REMOVALS + 1; at++) {
+    for (let at = 1; at <= MAX_CATALOG_TOMBSTONES + 1; at++) {
       assertDone(
         harness.run("catalog.register", { ...WEB, service: service(`s${at}`), checks: [] }),
       );
       remove(harness, { serviceId: `s${at}` }, at);
     }
-    assert.equal(harness.store.oldestRemoval(), MAX_REMOVALS + 2 - REMOVALS_AFTER_EVICTION);
+    assert.equal(
+      harness.store.oldestRemoval(),
+      MAX_CATALOG_TOMBSTONES + 2 - CATALOG_TOMBSTONE_LOW_WATERMARK,
+    );
   });
 
   it("survive a snapshot and restore, and add no snapshot records when there are none", async () => {
@@ -219,7 +229,7 @@ describe("catalog removal records", () => {
     remove(harness, { checkId: "hot" });
     const bad = { ...WEB, checks: [...WEB.checks, check("orphan", { serviceId: "nobody" })] };
     assert.match(
-      String(sync(harness, bad, { service: 0, checks: [0, IGNORE_REMOVALS_CUTOFF, 0] })),
+      String(sync(harness, bad, { service: 0, checks: [0, IGNORE_TOMBSTONES_TIMESTAMP, 0] })),
       /Missing service registration/,
     );
     assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
-import { shareEqualValues } from "../../../../src/lib/util/share-equal.ts";
+import { dedupeEqualValues } from "../../../../src/lib/util/share-equal.ts";
 import { RowEncoder } from "../../../../src/server/state/objects/row-encoder.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { Fixture, task } from "./swarm-fixture.ts";
@@ -21,7 +21,8 @@ function* rows(seed: number): Generator<object> {
     if (kind === 0) return LEAVES[next(LEAVES.length)];
     return kind === 1 ? fields(depth - 1) : Array.from({ length: next(3) }, () => value(depth - 1));
   };
-  for (let made = 0; made < 5_000; made++) yield decodeMsgpack(encodeMsgpack(fields(2))) as object;
+  for (let created = 0; created < 5_000; created++)
+    yield decodeMsgpack(encodeMsgpack(fields(2))) as object;
 }
 
 describe("similar rows", () => {
@@ -29,7 +30,7 @@ describe("similar rows", () => {
     let previous: unknown;
     for (const row of rows(1)) {
       const bytes = encodeMsgpack([previous, row]);
-      const shared = shareEqualValues(row, previous);
+      const shared = dedupeEqualValues(row, previous);
       assert.deepEqual(encodeMsgpack([previous, shared]), bytes);
       previous = shared;
     }

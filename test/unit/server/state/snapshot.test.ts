@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { KvWrite, TxnOp } from "../../../../src/model/index.ts";
+import type { KvWriteOp, TxnOp } from "../../../../src/model/index.ts";
 import { inspectSnapshot, StateStore, WatchSet } from "../../../../src/server/state/index.ts";
 import {
-  END_RECORD,
-  HEADER_RECORD,
-  STAGED_RECORD,
+  END_RECORD_TYPE,
+  HEADER_RECORD_TYPE,
+  STAGED_RESTORE_RECORD_TYPE,
 } from "../../../../src/server/state/snapshot-format.ts";
-import { ChunkWriter } from "../../../../src/server/state/snapshot-writer.ts";
-import { Tables } from "../../../../src/server/state/tables/tables.ts";
+import { SnapshotChunkWriter } from "../../../../src/server/state/snapshot-writer.ts";
+import { StateTables } from "../../../../src/server/state/tables/tables.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { SAMPLE_AUTOPILOT } from "../../../support/samples.ts";
 import { assertDone, bytes, check, key, node, StoreHarness, service, session } from "./harness.ts";
@@ -19,13 +19,13 @@ function scramble(bench: StoreHarness, randomInt: (below: number) => number, ste
   const id = (): string => `00000000-0000-0000-0000-0000000000${10 + randomInt(10)}`;
   const text = (): string =>
     Array.from({ length: randomInt(40) }, () => String.fromCharCode(randomInt(256))).join("");
-  const kv = (): KvWrite => {
+  const kv = (): KvWriteOp => {
     const at = {
       key: key(`${randomInt(4)}/${randomInt(60)}`),
       value: Buffer.from(text(), "latin1"),
       flags: randomInt(3) === 0 ? 18446744073709551615n : BigInt(randomInt(9)),
     };
-    const writes: readonly KvWrite[] = [
+    const writes: readonly KvWriteOp[] = [
       { verb: "set", ...at },
       { verb: "set", ...at },
       { verb: "cas", ...at, index: randomInt(3) },
@@ -223,11 +223,11 @@ describe("state snapshots", () => {
   });
 
   it("keep record type numbers stable", () => {
-    const tables = new Tables().stored.map(([name, { record }]) => `${record} ${name}`);
+    const tables = new StateTables().stored.map(([name, { record }]) => `${record} ${name}`);
     const inOrder =
       "2 indexes,3 nodes,4 services,5 checks,6 sessions,7 queries,8 coordinates,9 autopilot,10 tombstones,13 removals,14 objects,11 kv";
     assert.deepEqual(
-      [tables.join(), HEADER_RECORD, STAGED_RECORD, END_RECORD],
+      [tables.join(), HEADER_RECORD_TYPE, STAGED_RESTORE_RECORD_TYPE, END_RECORD_TYPE],
       [inOrder, 1, 12, 255],
     );
   });
@@ -237,23 +237,23 @@ describe("state snapshots", () => {
     scramble(bench, createSeededRandom(3), 200);
     const whole = Buffer.concat([...bench.store.snapshot().chunks()]);
     const hash = bench.store.stateHash();
-    const newer = encodeRecord(HEADER_RECORD, { format: 99, index: 1 });
+    const newer = encodeRecord(HEADER_RECORD_TYPE, { format: 99, index: 1 });
     const corruptions: readonly (readonly [string, Buffer, RegExp])[] = [
       ["truncated inside a record", whole.subarray(0, whole.length - 3), /cut short/],
       [
         "missing the end record",
-        whole.subarray(0, whole.length - encodeRecord(END_RECORD, { records: 999 }).length),
+        whole.subarray(0, whole.length - encodeRecord(END_RECORD_TYPE, { records: 999 }).length),
         /cut short/,
       ],
       ["empty", Buffer.alloc(0), /cut short/],
       ["with trailing data", Buffer.concat([whole, whole]), /after the end record/],
-      ["without a header", encodeRecord(END_RECORD, { records: 0 }), /header/],
+      ["without a header", encodeRecord(END_RECORD_TYPE, { records: 0 }), /header/],
       ["with a newer format", newer, /format 99 is newer than/],
       ["with an unknown record type", Buffer.from([77, 0, 0, 0, 1, 0xc0]), /unknown record 77/],
       [
         "with an invalid row",
         Buffer.concat([
-          encodeRecord(HEADER_RECORD, { format: 1, index: 1, ahead: 0 }),
+          encodeRecord(HEADER_RECORD_TYPE, { format: 1, index: 1, ahead: 0 }),
           encodeRecord(3, { id: 5 }),
         ]),
         /nodes\.id is not text/,
@@ -321,7 +321,7 @@ describe("state snapshots", () => {
 });
 
 function encodeRecord(record: number, value: unknown): Buffer {
-  const writer = new ChunkWriter();
+  const writer = new SnapshotChunkWriter();
   writer.add(record, value);
   return writer.take();
 }

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { KvRead, KvWrite, TxnOp } from "../../../../src/model/index.ts";
+import type { KvReadOp, KvWriteOp, TxnOp } from "../../../../src/model/index.ts";
 import { bytes, check, key, node, OTHER, SESSION, StoreHarness, service } from "./harness.ts";
 
-const kv = (op: KvWrite | KvRead): TxnOp => ({ kind: "kv", op });
+const kv = (op: KvWriteOp | KvReadOp): TxnOp => ({ kind: "kv", op });
 const set = (name: string, value: string): TxnOp =>
   kv({ verb: "set", key: key(name), value: bytes(value), flags: 0n });
 const get = (name: string): TxnOp => kv({ verb: "get", key: key(name) });

@@ -12,7 +12,7 @@ const SPACES = {
 /**
  * Allocates addresses for standalone containers. Networks are identified by their cluster-wide IDs.
  */
-export interface AddressSource {
+export interface IpamBackend {
   /** Reports whether the address is already allocated to a task on this node. */
   isTaskAddress(networkId: string, address: string): boolean;
   /**
@@ -24,7 +24,7 @@ export interface AddressSource {
 }
 
 /** Creates the handlers of a Docker IPAM driver. The cluster allocates all addresses. */
-export function createIpamDriver(source: AddressSource): PluginHandlers {
+export function createIpamDriver(source: IpamBackend): PluginHandlers {
   /** Gateway addresses, which all nodes share. */
   const gateways = new Set<string>();
   return {

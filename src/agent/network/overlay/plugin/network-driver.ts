@@ -7,7 +7,7 @@ import { deriveContainerMac } from "../forwarding-table.ts";
 import type { PluginHandlers } from "./server.ts";
 
 /** The operations that the network driver delegates. IDs are Docker Engine's local IDs. */
-export interface NetworkHost {
+export interface NetworkDriverBackend {
   created(networkId: string, network: EngineNetwork): Promise<void>;
   deleted(networkId: string): Promise<void>;
   /**
@@ -28,7 +28,7 @@ const CONNECTED = 1;
  * Creates the handlers of a Docker network driver, which connects each container to its network's
  * bridge with a veth pair. The engine still handles published ports on its own bridge.
  */
-export function createNetworkDriver(host: NetworkHost): PluginHandlers {
+export function createNetworkDriver(host: NetworkDriverBackend): PluginHandlers {
   /** Addresses of containers that are about to join, by endpoint. */
   const endpoints = new Map<string, readonly string[]>();
   return {

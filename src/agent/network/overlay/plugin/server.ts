@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { type Logger, listenAtPath } from "../../../../lib/platform/index.ts";
+import { type Logger, listenOnUnixSocket } from "../../../../lib/platform/index.ts";
 import { collectBytes } from "../../../../lib/util/byte-collector.ts";
 import { BadRequestError, getErrorMessage } from "../../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
@@ -44,7 +44,7 @@ export async function servePlugin(
       send(200, buildPluginError(getErrorMessage(error)));
     }
   };
-  await listenAtPath(server, path);
+  await listenOnUnixSocket(server, path);
   return {
     [Symbol.asyncDispose]: () =>
       new Promise((resolve) => {

@@ -1,16 +1,16 @@
 import { writeJson } from "../../../../lib/util/json.ts";
 import {
   type AclLink,
+  type AclPermissions,
   type AclRows,
   type AclTokenRow,
-  type Grants,
   writePolicy,
   writeRole,
 } from "../../../../model/index.ts";
-import type { Call } from "../../call.ts";
-import { readBackend, readOptions } from "../../reads.ts";
+import type { HttpApiRequest } from "../../call.ts";
+import { parseReadOptions, readFromBackend } from "../../reads.ts";
 import type { RouteContext } from "../../route.ts";
-import { type AclRowSerializer, getAclJsonHelpers, getAclRows } from "./shared.ts";
+import { type AclRowSerializer, createAclEncodeContext, getAclRows } from "./shared.ts";
 import { describeSyntheticPolicy } from "./templates.ts";
 
 interface LinkedRow<T extends keyof AclRows> {
@@ -22,12 +22,12 @@ interface LinkedRow<T extends keyof AclRows> {
  * Returns the fields that `?expanded` adds to a token, as JSON without the enclosing braces: its
  * roles, and every policy that it has directly, through a role or through an identity.
  */
-export async function writeTokenExpansion(
+export async function encodeExpandedTokenFields(
   token: AclTokenRow,
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
 ): Promise<string> {
-  const options = { ...readOptions(call, context), minIndex: 0 };
+  const options = { ...parseReadOptions(call, context), minIndex: 0 };
   async function readLinked<T extends "aclRoles" | "aclPolicies">(
     table: T,
     links: readonly AclLink[],
@@ -36,15 +36,15 @@ export async function writeTokenExpansion(
     const linked: LinkedRow<T>[] = [];
     for (const id of new Set(links.map((link) => link.id))) {
       const query = { table, by: "id", of: id, options } as const;
-      const { value } = await readBackend(call, context, "Acl.Read", query);
+      const { value } = await readFromBackend(call, context, "Acl.Read", query);
       for (const row of getAclRows(value, table))
-        linked.push({ row, json: write(row, getAclJsonHelpers(value)) });
+        linked.push({ row, json: write(row, createAclEncodeContext(value)) });
     }
     return linked;
   }
 
   const roles = await readLinked("aclRoles", token.roles, writeRole);
-  const grants: readonly Grants[] = [token, ...roles.map(({ row }) => row)];
+  const grants: readonly AclPermissions[] = [token, ...roles.map(({ row }) => row)];
   const policyLinks = grants.flatMap(({ policies }) => policies);
   const stored = await readLinked("aclPolicies", policyLinks, writePolicy);
   const policies = new Set([...stored.map(({ json }) => json), ...grants.flatMap(writeIdentities)]);
@@ -61,7 +61,7 @@ export async function writeTokenExpansion(
  * Encodes the policies that are generated from service identities, node identities and policy
  * templates.
  */
-function writeIdentities(grants: Grants): readonly string[] {
+function writeIdentities(grants: AclPermissions): readonly string[] {
   return [
     ...grants.serviceIdentities.map(({ serviceName, datacenters }) => ({
       templateName: "builtin/service",

@@ -1,5 +1,5 @@
 import type { Route } from "../../route.ts";
-import { legacyRoutes } from "./legacy.ts";
+import { legacyAclRoutes } from "./legacy.ts";
 import { authMethodRoutes } from "./methods.ts";
 import { policyRoutes, roleRoutes } from "./policies.ts";
 import { templateRoutes } from "./templates.ts";
@@ -11,5 +11,5 @@ export const aclRoutes: readonly Route[] = [
   ...roleRoutes,
   ...authMethodRoutes,
   ...templateRoutes,
-  ...legacyRoutes,
+  ...legacyAclRoutes,
 ];

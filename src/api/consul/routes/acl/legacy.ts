@@ -1,46 +1,46 @@
-import { goJsonTime } from "../../../../lib/platform/index.ts";
+import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 import { utf8ToByteString } from "../../../../lib/util/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../../lib/util/json.ts";
-import { type Authorizer, translateRules } from "../../../../model/acl/index.ts";
+import { type Authorizer, translateLegacyAclRules } from "../../../../model/acl/index.ts";
 import {
   type AclReplicationStatus,
-  type AclWrite,
+  type AclWriteRequest,
   decodeAuthorizations,
   decodeLegacyToken,
   writeLegacyToken,
 } from "../../../../model/index.ts";
-import { decodeBody, jsonBody } from "../../body.ts";
-import type { Call } from "../../call.ts";
-import { badRequest } from "../../errors.ts";
+import { createJsonBodyRule, decodeBody } from "../../body.ts";
+import type { HttpApiRequest } from "../../call.ts";
+import { createBadRequestError } from "../../errors.ts";
 import { requirePermission } from "../../guarded-agent.ts";
 import {
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
+  readFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
-  writeOptions,
 } from "../../reads.ts";
 import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
 import {
+  buildQueryMetaHeaders,
   jsonResponse,
-  metaHeaders,
   type RouteResponse,
   TRUE_RESPONSE,
   textResponse,
 } from "../../route-response.ts";
-import { aclRoute, getAclRows } from "./shared.ts";
+import { createAclRoute, getAclRows } from "./shared.ts";
 
 const ID = pathParam("id", "The token's secret");
-const BODY = jsonBody("ID, Name, Type, Rules");
+const BODY = createJsonBodyRule("ID, Name, Type, Rules");
 const NO_ID = new BadRequestError("Missing ACL");
 const LIST_RESPONSES = { 200: "A list of legacy tokens" };
 const WRITE_RESPONSES = { 200: "The token's ID" };
 
 /** Routes for legacy tokens (before Consul 1.4) and for migrating away from them. */
-export const legacyRoutes: readonly Route[] = [
-  aclRoute({
+export const legacyAclRoutes: readonly Route[] = [
+  createAclRoute({
     method: "PUT",
     path: "/v1/acl/create",
     description: "Create a legacy token",
@@ -49,7 +49,7 @@ export const legacyRoutes: readonly Route[] = [
     responses: WRITE_RESPONSES,
     handle: (call, context) => write(call, context, { kind: "legacy", token: legacyToken(call) }),
   }),
-  aclRoute({
+  createAclRoute({
     method: "PUT",
     path: "/v1/acl/update",
     description: "Update a legacy token",
@@ -62,7 +62,7 @@ export const legacyRoutes: readonly Route[] = [
       return write(call, context, { kind: "legacy", token });
     },
   }),
-  aclRoute({
+  createAclRoute({
     method: "PUT",
     path: "/v1/acl/destroy/*id",
     description: "Delete a legacy token",
@@ -71,19 +71,19 @@ export const legacyRoutes: readonly Route[] = [
     responses: { 200: "true", 400: "The ID is missing" },
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
-      const options = writeOptions(call, context);
+      const options = parseWriteOptions(call, context);
       const { value } = await context.backend.call("Acl.Read", {
         table: "aclTokens",
         by: "name",
         of: call.name,
-        options: readOptions(call, context),
+        options: parseReadOptions(call, context),
       });
       for (const { id } of getAclRows(value, "aclTokens"))
         await context.backend.call("Acl.Delete", { table: "aclTokens", id, options });
       return TRUE_RESPONSE;
     },
   }),
-  aclRoute({
+  createAclRoute({
     method: "GET",
     path: "/v1/acl/info/*id",
     description: "Read a legacy token; knowing its secret is sufficient",
@@ -93,13 +93,13 @@ export const legacyRoutes: readonly Route[] = [
     handle(call, context) {
       if (call.rest === "") throw NO_ID;
       return listLegacyTokens(() =>
-        readBackend(call, context, "Acl.Self", {
-          options: { ...readOptions(call, context), token: call.name },
+        readFromBackend(call, context, "Acl.Self", {
+          options: { ...parseReadOptions(call, context), token: call.name },
         }),
       );
     },
   }),
-  aclRoute({
+  createAclRoute({
     method: "PUT",
     path: "/v1/acl/clone/*id",
     description: "Clone a legacy token",
@@ -109,15 +109,15 @@ export const legacyRoutes: readonly Route[] = [
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
       const { value, meta } = await context.backend.call("Acl.Self", {
-        options: { ...readOptions(call, context), token: call.name },
+        options: { ...parseReadOptions(call, context), token: call.name },
       });
       if (getAclRows(value, "aclTokens").length === 0)
-        return textResponse(403, "Permission denied", metaHeaders(meta));
+        return textResponse(403, "Permission denied", buildQueryMetaHeaders(meta));
       const { body } = await write(call, context, { kind: "legacy-clone", secretId: call.name });
-      return jsonResponse(String(body), metaHeaders(meta));
+      return jsonResponse(String(body), buildQueryMetaHeaders(meta));
     },
   }),
-  aclRoute({
+  createAclRoute({
     method: "GET",
     path: "/v1/acl/list",
     description: "List legacy tokens",
@@ -126,15 +126,15 @@ export const legacyRoutes: readonly Route[] = [
     responses: LIST_RESPONSES,
     handle: (call, context) =>
       listLegacyTokens(() =>
-        readBackend(call, context, "Acl.Read", {
+        readFromBackend(call, context, "Acl.Read", {
           table: "aclTokens",
           by: "all",
           of: "",
-          options: readOptions(call, context),
+          options: parseReadOptions(call, context),
         }),
       ),
   }),
-  aclRoute({
+  createAclRoute({
     method: "GET",
     path: "/v1/acl/replication",
     description: "Get the status of ACL replication from the primary datacenter",
@@ -144,16 +144,18 @@ export const legacyRoutes: readonly Route[] = [
     handle: async (call, context) =>
       jsonResponse(
         replicationJson(
-          await context.backend.call("Acl.Replication", { options: writeOptions(call, context) }),
+          await context.backend.call("Acl.Replication", {
+            options: parseWriteOptions(call, context),
+          }),
         ),
       ),
   }),
-  aclRoute({
+  createAclRoute({
     method: "POST",
     path: "/v1/acl/rules/translate",
     description: "Translate legacy rules to the current syntax",
     parameters: [],
-    body: jsonBody("The legacy rules as plain text"),
+    body: createJsonBodyRule("The legacy rules as plain text"),
     responses: { 200: "The translated rules", 400: "The rules are invalid" },
     handle: async (call, { access }) => {
       const authorizer = await access.authorizer(call.token);
@@ -161,7 +163,7 @@ export const legacyRoutes: readonly Route[] = [
       return translateRulesResponse(call.body.toString("utf8"));
     },
   }),
-  aclRoute({
+  createAclRoute({
     method: "GET",
     path: "/v1/acl/rules/translate/*id",
     description: "Translate a legacy token's rules to the current syntax",
@@ -172,28 +174,29 @@ export const legacyRoutes: readonly Route[] = [
       400: "The token has no legacy rules, or they are invalid",
     },
     handle(call, context) {
-      if (call.rest === "") throw badRequest("Missing token ID");
-      const options = readOptions(call, context);
+      if (call.rest === "") throw createBadRequestError("Missing token ID");
+      const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Acl.Read", {
+        const { value, meta } = await readFromBackend(call, context, "Acl.Read", {
           table: "aclTokens",
           by: "id",
           of: call.name,
           options,
         });
         const [token] = getAclRows(value, "aclTokens");
-        if (token === undefined) return textResponse(403, "ACL not found", metaHeaders(meta));
-        if (token.legacyRules === "") throw badRequest("No rules to translate");
+        if (token === undefined)
+          return textResponse(403, "ACL not found", buildQueryMetaHeaders(meta));
+        if (token.legacyRules === "") throw createBadRequestError("No rules to translate");
         return translateRulesResponse(token.legacyRules);
       });
     },
   }),
-  aclRoute({
+  createAclRoute({
     method: "POST",
     path: "/v1/internal/acl/authorize",
     description: "Check the permissions of the request's token",
     parameters: [],
-    body: jsonBody("A list of Resource, Segment, Access"),
+    body: createJsonBodyRule("A list of Resource, Segment, Access"),
     responses: { 200: "The same list, each with Allow" },
     async handle(call, context) {
       const requests = decodeBody(
@@ -261,7 +264,7 @@ function replicationJson({
   lastError,
 }: AclReplicationStatus): string {
   const time = (ms: number): string =>
-    ms === 0 ? "0001-01-01T00:00:00Z" : goJsonTime(Math.floor(ms / 1_000) * 1_000);
+    ms === 0 ? "0001-01-01T00:00:00Z" : formatGoJsonTime(Math.floor(ms / 1_000) * 1_000);
   return writeJson({
     Enabled: source !== "",
     Running: running,
@@ -275,36 +278,40 @@ function replicationJson({
   });
 }
 
-const legacyToken = (call: Call): ReturnType<typeof decodeLegacyToken> =>
+const legacyToken = (call: HttpApiRequest): ReturnType<typeof decodeLegacyToken> =>
   decodeBody(
     call.body.length === 0 ? Buffer.from("{}") : call.body,
     decodeLegacyToken,
     "Request decode failed: ",
   );
 
-async function write(call: Call, context: RouteContext, input: AclWrite): Promise<RouteResponse> {
+async function write(
+  call: HttpApiRequest,
+  context: RouteContext,
+  input: AclWriteRequest,
+): Promise<RouteResponse> {
   const found = await context.backend.call("Acl.Write", {
     input,
-    options: writeOptions(call, context),
+    options: parseWriteOptions(call, context),
   });
   return jsonResponse(`{"ID":${quoteJson(getAclRows(found, "aclTokens")[0]?.secretId ?? "")}}`);
 }
 
 function listLegacyTokens(
-  read: () => ReturnType<typeof readBackend<"Acl.Read">>,
+  read: () => ReturnType<typeof readFromBackend<"Acl.Read">>,
 ): Promise<RouteResponse> {
   return withReadErrorHeaders(async () => {
     const { value, meta } = await read();
     const old = getAclRows(value, "aclTokens").filter(({ legacyType }) => legacyType !== "");
-    return jsonResponse(`[${old.map(writeLegacyToken).join(",")}]`, metaHeaders(meta));
+    return jsonResponse(`[${old.map(writeLegacyToken).join(",")}]`, buildQueryMetaHeaders(meta));
   });
 }
 
 function translateRulesResponse(rules: string): RouteResponse {
   try {
-    return textResponse(200, translateRules(rules));
+    return textResponse(200, translateLegacyAclRules(rules));
   } catch (error) {
-    if (error instanceof KvorumError) throw badRequest(error.message);
+    if (error instanceof KvorumError) throw createBadRequestError(error.message);
     throw error;
   }
 }

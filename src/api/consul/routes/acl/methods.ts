@@ -5,26 +5,26 @@ import {
   type BindingRuleInput,
   decodeAuthMethod,
   decodeBindingRule,
-  decodeLogin,
+  decodeLoginRequest,
   type RowInput,
   writeAuthMethod,
   writeBindingRule,
   writeToken,
 } from "../../../../model/index.ts";
-import { jsonBody } from "../../body.ts";
-import { badRequest } from "../../errors.ts";
-import { READ_PARAMETERS, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
+import { createJsonBodyRule } from "../../body.ts";
+import { createBadRequestError } from "../../errors.ts";
+import { parseWriteOptions, READ_PARAMETERS, WRITE_PARAMETERS } from "../../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
 import { TRUE_RESPONSE } from "../../route-response.ts";
 import {
   type AclTableCodec,
-  aclRoute,
   createAclDeleteRoute,
   createAclListRoute,
+  createAclRoute,
   createAclWriteRoute,
   decodeAclBody,
-  firstRowResponse,
   readAclRow,
+  respondWithFirstAclRow,
 } from "./shared.ts";
 
 const ID = pathParam("id", "The binding rule's ID");
@@ -49,26 +49,26 @@ const rules: AclTableCodec<"aclBindingRules", BindingRuleInput> = {
 
 /** Routes for auth methods, binding rules, login and logout. */
 export const authMethodRoutes: readonly Route[] = [
-  aclRoute({
+  createAclRoute({
     method: "POST",
     path: "/v1/acl/login",
     description: "Exchange an auth method's bearer token for an ACL token",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody("AuthMethod, BearerToken, Meta"),
+    body: createJsonBodyRule("AuthMethod, BearerToken, Meta"),
     responses: { 200: "The token", 400: "The request body is invalid" },
     async handle(call, context) {
-      const input = decodeAclBody(call, decodeLogin, "Failed to decode request body: ");
-      return firstRowResponse(
+      const input = decodeAclBody(call, decodeLoginRequest, "Failed to decode request body: ");
+      return respondWithFirstAclRow(
         await context.backend.call("Acl.Login", {
           ...input,
-          options: { ...writeOptions(call, context), token: "" },
+          options: { ...parseWriteOptions(call, context), token: "" },
         }),
         "aclTokens",
         writeToken,
       );
     },
   }),
-  aclRoute({
+  createAclRoute({
     method: "POST",
     path: "/v1/acl/logout",
     description: "Delete the request's token, which must have been created by a login",
@@ -76,7 +76,7 @@ export const authMethodRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "true" },
     async handle(call, context) {
-      await context.backend.call("Acl.Logout", { options: writeOptions(call, context) });
+      await context.backend.call("Acl.Logout", { options: parseWriteOptions(call, context) });
       return TRUE_RESPONSE;
     },
   }),
@@ -92,11 +92,11 @@ export const authMethodRoutes: readonly Route[] = [
     rules,
     (rule) => {
       if (rule.id !== "")
-        throw badRequest("Cannot specify the ID when creating a new binding rule");
+        throw createBadRequestError("Cannot specify the ID when creating a new binding rule");
       return { kind: "rule", rule };
     },
   ),
-  aclRoute({
+  createAclRoute({
     method: "GET",
     path: "/v1/acl/binding-rule/*id",
     description: "Read a binding rule",
@@ -121,7 +121,7 @@ export const authMethodRoutes: readonly Route[] = [
     rules,
     (rule, call) => {
       if (rule.id !== "" && rule.id !== call.name)
-        throw badRequest("Binding Rule ID in URL and payload do not match");
+        throw createBadRequestError("Binding Rule ID in URL and payload do not match");
       return { kind: "rule", rule: { ...rule, id: call.name } };
     },
   ),
@@ -142,7 +142,7 @@ export const authMethodRoutes: readonly Route[] = [
     methods,
     (method) => ({ kind: "method", method }),
   ),
-  aclRoute({
+  createAclRoute({
     method: "GET",
     path: "/v1/acl/auth-method/*name",
     description: "Read an auth method",
@@ -167,7 +167,7 @@ export const authMethodRoutes: readonly Route[] = [
     methods,
     (method, call) => {
       if (method.id !== "" && method.id !== call.name)
-        throw badRequest("AuthMethod Name in URL and payload do not match");
+        throw createBadRequestError("AuthMethod Name in URL and payload do not match");
       return { kind: "method", method: { ...method, id: call.name } };
     },
   ),

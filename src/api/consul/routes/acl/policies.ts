@@ -7,14 +7,14 @@ import {
   writePolicy,
   writeRole,
 } from "../../../../model/index.ts";
-import { badRequest } from "../../errors.ts";
+import { createBadRequestError } from "../../errors.ts";
 import { READ_PARAMETERS } from "../../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
 import {
   type AclTableCodec,
-  aclRoute,
   createAclDeleteRoute,
   createAclListRoute,
+  createAclRoute,
   createAclWriteRoute,
   readAclRow,
 } from "./shared.ts";
@@ -47,7 +47,8 @@ export const policyRoutes: readonly Route[] = [
     { method: "PUT", path: "/v1/acl/policy", description: "Create a policy" },
     policies,
     (policy) => {
-      if (policy.id !== "") throw badRequest("Cannot specify the ID when creating a new policy");
+      if (policy.id !== "")
+        throw createBadRequestError("Cannot specify the ID when creating a new policy");
       return { kind: "policy", policy };
     },
   ),
@@ -61,7 +62,7 @@ export const policyRoutes: readonly Route[] = [
     policies,
     (policy, call) => {
       if (policy.id !== "" && policy.id !== call.name)
-        throw badRequest("Policy ID in URL and payload do not match");
+        throw createBadRequestError("Policy ID in URL and payload do not match");
       return { kind: "policy", policy: { ...policy, id: call.name } };
     },
   ),
@@ -86,7 +87,8 @@ export const roleRoutes: readonly Route[] = [
     { method: "PUT", path: "/v1/acl/role", description: "Create a role" },
     roles,
     (role) => {
-      if (role.id !== "") throw badRequest("Cannot specify the ID when creating a new role");
+      if (role.id !== "")
+        throw createBadRequestError("Cannot specify the ID when creating a new role");
       return { kind: "role", role };
     },
   ),
@@ -105,7 +107,7 @@ export const roleRoutes: readonly Route[] = [
     roles,
     (role, call) => {
       if (role.id !== "" && role.id !== call.name)
-        throw badRequest("Role ID in URL and payload do not match");
+        throw createBadRequestError("Role ID in URL and payload do not match");
       return { kind: "role", role: { ...role, id: call.name } };
     },
   ),
@@ -127,7 +129,7 @@ function createReadRoute<T extends "aclPolicies" | "aclRoles">(
     readonly missing: string;
   },
 ): Route {
-  return aclRoute({
+  return createAclRoute({
     method: "GET",
     path,
     description,

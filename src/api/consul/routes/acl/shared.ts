@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { goJsonTime } from "../../../../lib/platform/index.ts";
+import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
 import type {
   AclEncodeContext,
@@ -7,25 +7,31 @@ import type {
   AclQueryResult,
   AclRows,
   AclTable,
-  AclWrite,
+  AclWriteRequest,
   ReadMeta,
 } from "../../../../model/index.ts";
-import { decodeBody, jsonBody } from "../../body.ts";
-import type { Call } from "../../call.ts";
-import { badRequest } from "../../errors.ts";
+import { createJsonBodyRule, decodeBody } from "../../body.ts";
+import type { HttpApiRequest } from "../../call.ts";
+import { createBadRequestError } from "../../errors.ts";
 import {
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
+  readFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
-  writeOptions,
 } from "../../reads.ts";
-import { NO_BODY, type Parameter, pathParam, type Route, type RouteContext } from "../../route.ts";
 import {
+  NO_BODY,
+  pathParam,
+  type Route,
+  type RouteContext,
+  type RouteParameter,
+} from "../../route.ts";
+import {
+  buildQueryMetaHeaders,
   emptyResponse,
   jsonResponse,
-  metaHeaders,
   type RouteResponse,
   TRUE_RESPONSE,
   textResponse,
@@ -35,7 +41,7 @@ import { requireUpgradedServers } from "../../upgrade.ts";
 const ACL_DISABLED = "ACL support disabled";
 
 /** Wraps a route so that it responds with 401 when ACLs are disabled. */
-export function aclRoute(route: Route): Route {
+export function createAclRoute(route: Route): Route {
   return {
     ...route,
     responses: {
@@ -49,10 +55,10 @@ export function aclRoute(route: Route): Route {
 }
 
 /** Returns the helpers for serializing ACL rows as JSON. */
-export function getAclJsonHelpers({ names }: AclQueryResult): AclEncodeContext {
+export function createAclEncodeContext({ names }: AclQueryResult): AclEncodeContext {
   return {
     names,
-    time: goJsonTime,
+    time: formatGoJsonTime,
     hash: (input) => createHash("sha256").update(input).digest("base64"),
   };
 }
@@ -71,7 +77,7 @@ export type AclRowSerializer<T extends AclTable> = (
 ) => string;
 
 /** Responds with the first row of the result, or with 404 if there is none. */
-export function firstRowResponse<T extends AclTable>(
+export function respondWithFirstAclRow<T extends AclTable>(
   found: AclQueryResult,
   table: T,
   write: AclRowSerializer<T>,
@@ -79,21 +85,21 @@ export function firstRowResponse<T extends AclTable>(
   const [row] = getAclRows(found, table);
   return row === undefined
     ? emptyResponse(404)
-    : jsonResponse(write(row, getAclJsonHelpers(found)));
+    : jsonResponse(write(row, createAclEncodeContext(found)));
 }
 
 /** Reads one row. As in Consul, the status for a missing row depends on the table. */
 export function readAclRow<T extends AclTable>(
-  call: Call,
+  call: HttpApiRequest,
   context: RouteContext,
   query: AclQuery & { readonly table: T },
   rowOptions: SingleRowOptions<T>,
 ): Promise<RouteResponse> {
-  if (query.of === "") throw badRequest(`Missing ${rowOptions.missing}`);
-  const options = readOptions(call, context);
+  if (query.of === "") throw createBadRequestError(`Missing ${rowOptions.missing}`);
+  const options = parseReadOptions(call, context);
   return withReadErrorHeaders(async () => {
-    const { value, meta } = await readBackend(call, context, "Acl.Read", { ...query, options });
-    return singleRowResponse(value, meta, rowOptions.write, query.table, rowOptions.none);
+    const { value, meta } = await readFromBackend(call, context, "Acl.Read", { ...query, options });
+    return respondWithAclRow(value, meta, rowOptions.write, query.table, rowOptions.none);
   });
 }
 interface SingleRowOptions<T extends AclTable> {
@@ -102,7 +108,7 @@ interface SingleRowOptions<T extends AclTable> {
   readonly missing: string;
 }
 
-export function singleRowResponse<T extends AclTable>(
+export function respondWithAclRow<T extends AclTable>(
   found: AclQueryResult,
   meta: ReadMeta,
   write: AclRowSerializer<T>,
@@ -111,15 +117,17 @@ export function singleRowResponse<T extends AclTable>(
 ): RouteResponse {
   const [row] = getAclRows(found, table);
   if (row !== undefined)
-    return jsonResponse(write(row, getAclJsonHelpers(found)), metaHeaders(meta));
-  return none === 403 ? textResponse(403, "ACL not found", metaHeaders(meta)) : emptyResponse(404);
+    return jsonResponse(write(row, createAclEncodeContext(found)), buildQueryMetaHeaders(meta));
+  return none === 403
+    ? textResponse(403, "ACL not found", buildQueryMetaHeaders(meta))
+    : emptyResponse(404);
 }
 
 /**
  * A query parameter that filters rows. Rows are looked up through the index `by`, and then filtered
  * with `matches` if it is set.
  */
-interface AclListFilter<T extends AclTable> extends Parameter {
+interface AclListFilter<T extends AclTable> extends RouteParameter {
   readonly by: AclQuery["by"];
   readonly matches?: (row: AclRows[T], value: string) => boolean;
 }
@@ -134,7 +142,7 @@ export function createAclListRoute<T extends AclTable>(
   write: AclRowSerializer<T>,
   filters: readonly AclListFilter<T>[] = [],
 ): Route {
-  return aclRoute({
+  return createAclRoute({
     method: "GET",
     path,
     description,
@@ -142,10 +150,10 @@ export function createAclListRoute<T extends AclTable>(
     body: NO_BODY,
     responses: { 200: "A list of the matching entries" },
     handle(call, context) {
-      const options = readOptions(call, context);
+      const options = parseReadOptions(call, context);
       const [filter, ...others] = filters.filter(({ name }) => call.query.get(name) !== "");
       if (others.length > 0)
-        throw badRequest(
+        throw createBadRequestError(
           `can only filter by one of ${filters.map(({ name }) => name).join(", ")} at a time`,
         );
       const query: AclQuery =
@@ -153,14 +161,17 @@ export function createAclListRoute<T extends AclTable>(
           ? { table, by: "all", of: "" }
           : { table, by: filter.by, of: call.query.get(filter.name) };
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Acl.Read", { ...query, options });
-        const encodeContext = getAclJsonHelpers(value);
+        const { value, meta } = await readFromBackend(call, context, "Acl.Read", {
+          ...query,
+          options,
+        });
+        const encodeContext = createAclEncodeContext(value);
         return jsonResponse(
           `[${getAclRows(value, table)
             .filter((row) => filter?.matches?.(row, query.of) ?? true)
             .map((row) => write(row, encodeContext))
             .join(",")}]`,
-          metaHeaders(meta),
+          buildQueryMetaHeaders(meta),
         );
       });
     },
@@ -180,15 +191,15 @@ export interface AclTableCodec<T extends AclTable, Input> {
 /** Creates a route that decodes the body, writes the row and responds with the stored result. */
 export function createAclWriteRoute<T extends AclTable, Input>(
   head: Pick<Route, "method" | "path" | "description"> & {
-    readonly parameters?: readonly Parameter[];
+    readonly parameters?: readonly RouteParameter[];
   },
   codec: AclTableCodec<T, Input>,
-  toAclWrite: (input: Input, call: Call) => AclWrite,
+  toAclWrite: (input: Input, call: HttpApiRequest) => AclWriteRequest,
 ): Route {
-  return aclRoute({
+  return createAclRoute({
     ...head,
     parameters: [...(head.parameters ?? []), ...WRITE_PARAMETERS],
-    body: jsonBody(codec.fields),
+    body: createJsonBodyRule(codec.fields),
     responses: {
       200: "The created or updated entry",
       400: "The request body is invalid",
@@ -200,24 +211,24 @@ export function createAclWriteRoute<T extends AclTable, Input>(
         await requireUpgradedServers(call, context, "templated policies");
       const found = await context.backend.call("Acl.Write", {
         input,
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
-      return firstRowResponse(found, codec.table, codec.write);
+      return respondWithFirstAclRow(found, codec.table, codec.write);
     },
   });
 }
 
-function hasTemplatedPolicies(write: AclWrite): boolean {
+function hasTemplatedPolicies(write: AclWriteRequest): boolean {
   if (write.kind === "token") return write.token.templatedPolicies !== undefined;
   return write.kind === "role" && write.role.templatedPolicies !== undefined;
 }
 
 export function decodeAclBody<Input>(
-  call: Call,
+  call: HttpApiRequest,
   decode: (body: JsonValue) => Input,
   errorPrefix: string,
 ): Input {
-  if (call.body.length === 0) throw badRequest(`${errorPrefix}EOF`);
+  if (call.body.length === 0) throw createBadRequestError(`${errorPrefix}EOF`);
   return decodeBody(call.body, decode, `Bad request: ${errorPrefix}`);
 }
 
@@ -227,7 +238,7 @@ export function createAclDeleteRoute(
   table: AclTable,
   missing: string,
 ): Route {
-  return aclRoute({
+  return createAclRoute({
     method: "DELETE",
     path,
     description,
@@ -241,11 +252,11 @@ export function createAclDeleteRoute(
       500: "Built-in entries cannot be deleted",
     },
     async handle(call, context) {
-      if (call.rest === "") throw badRequest(`Missing ${missing}`);
+      if (call.rest === "") throw createBadRequestError(`Missing ${missing}`);
       await context.backend.call("Acl.Delete", {
         table,
         id: call.name,
-        options: writeOptions(call, context),
+        options: parseWriteOptions(call, context),
       });
       return TRUE_RESPONSE;
     },

@@ -10,12 +10,12 @@ import {
   withDenialDetail,
 } from "../../../../model/acl/index.ts";
 import { decodeTemplateVariable, type TemplatedPolicy } from "../../../../model/index.ts";
-import { jsonBody } from "../../body.ts";
-import type { Call } from "../../call.ts";
-import { badRequest } from "../../errors.ts";
+import { createJsonBodyRule } from "../../body.ts";
+import type { HttpApiRequest } from "../../call.ts";
+import { createBadRequestError } from "../../errors.ts";
 import { NO_BODY, pathParam, type Route } from "../../route.ts";
 import { jsonResponse } from "../../route-response.ts";
-import { aclRoute, decodeAclBody } from "./shared.ts";
+import { createAclRoute, decodeAclBody } from "./shared.ts";
 
 const NAME = pathParam("name", "The template's name, such as builtin/service");
 const NAME_SCHEMA = writeJson({
@@ -49,7 +49,8 @@ export const templateRoutes: readonly Route[] = [
     },
     ({ name }) => {
       const template = POLICY_TEMPLATES.get(name);
-      if (template === undefined) throw badRequest(`Invalid templated policy Name: ${name}`);
+      if (template === undefined)
+        throw createBadRequestError(`Invalid templated policy Name: ${name}`);
       return describeTemplate(name, template);
     },
   ),
@@ -59,7 +60,7 @@ export const templateRoutes: readonly Route[] = [
       path: "/v1/acl/templated-policy/preview/*name",
       description: "Show the policy that a template generates",
       parameters: [NAME],
-      body: jsonBody("Name"),
+      body: createJsonBodyRule("Name"),
     },
     previewTemplate,
   ),
@@ -68,9 +69,9 @@ export const templateRoutes: readonly Route[] = [
 /** Creates a route that requires `acl:read`. */
 function createTemplateRoute(
   head: Omit<Route, "handle" | "responses">,
-  respond: (call: Call) => JsonObject,
+  respond: (call: HttpApiRequest) => JsonObject,
 ): Route {
-  return aclRoute({
+  return createAclRoute({
     ...head,
     responses: {
       200: "The templates or the policy",
@@ -96,14 +97,14 @@ function describeTemplate(name: string, template: PolicyTemplate): JsonObject {
   };
 }
 
-function previewTemplate(call: Call): JsonObject {
+function previewTemplate(call: HttpApiRequest): JsonObject {
   const name =
     call.body.length === 0
       ? ""
       : decodeAclBody(call, decodeTemplateVariable, "Failed to decode request body: ");
   const policy = { templateName: call.name, name, datacenters: [] };
   const error = getTemplatedPolicyError(policy);
-  if (error !== undefined) throw badRequest(error);
+  if (error !== undefined) throw createBadRequestError(error);
   return describeSyntheticPolicy(policy);
 }
 

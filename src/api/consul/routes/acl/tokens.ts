@@ -1,4 +1,4 @@
-import { parseTime } from "../../../../lib/platform/index.ts";
+import { parseRfc3339Time } from "../../../../lib/platform/index.ts";
 import {
   type AclTokenInput,
   decodeBootstrapSecret,
@@ -6,33 +6,33 @@ import {
   writeBootstrapToken,
   writeToken,
 } from "../../../../model/index.ts";
-import { jsonBody } from "../../body.ts";
-import type { Call } from "../../call.ts";
-import { badRequest, MethodNotAllowedError } from "../../errors.ts";
+import { createJsonBodyRule } from "../../body.ts";
+import type { HttpApiRequest } from "../../call.ts";
+import { createBadRequestError, MethodNotAllowedError } from "../../errors.ts";
 import { parseBool } from "../../numbers.ts";
 import {
+  parseReadOptions,
+  parseWriteOptions,
   READ_PARAMETERS,
-  readBackend,
-  readOptions,
+  readFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
-  writeOptions,
 } from "../../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 import type { RouteResponse } from "../../route-response.ts";
 import { requireUpgradedServers } from "../../upgrade.ts";
-import { writeTokenExpansion } from "./expanded-token.ts";
+import { encodeExpandedTokenFields } from "./expanded-token.ts";
 import {
   type AclTableCodec,
-  aclRoute,
   createAclDeleteRoute,
   createAclListRoute,
+  createAclRoute,
   createAclWriteRoute,
   decodeAclBody,
-  firstRowResponse,
   getAclRows,
   readAclRow,
-  singleRowResponse,
+  respondWithAclRow,
+  respondWithFirstAclRow,
 } from "./shared.ts";
 
 const ID = pathParam(
@@ -41,7 +41,7 @@ const ID = pathParam(
 );
 const tokenCodec: AclTableCodec<"aclTokens", AclTokenInput> = {
   table: "aclTokens",
-  decode: (body) => decodeToken(body, parseTime),
+  decode: (body) => decodeToken(body, parseRfc3339Time),
   errorPrefix: "Token decoding failed: ",
   write: writeToken,
   fields:
@@ -50,12 +50,12 @@ const tokenCodec: AclTableCodec<"aclTokens", AclTokenInput> = {
 const CLONE = "/clone";
 
 export const tokenRoutes: readonly Route[] = [
-  aclRoute({
+  createAclRoute({
     method: "PUT",
     path: "/v1/acl/bootstrap",
     description: "Create the initial management token; allowed only once",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody("BootstrapSecret (optional)"),
+    body: createJsonBodyRule("BootstrapSecret (optional)"),
     responses: {
       200: "The token",
       403: "ACLs are already bootstrapped; the message contains the reset index",
@@ -66,10 +66,10 @@ export const tokenRoutes: readonly Route[] = [
           ? ""
           : decodeAclBody(call, decodeBootstrapSecret, "Request decode failed: ");
       if (secretId !== "") await requireUpgradedServers(call, context, "BootstrapSecret");
-      return firstRowResponse(
+      return respondWithFirstAclRow(
         await context.backend.call("Acl.Bootstrap", {
           secretId,
-          options: writeOptions(call, context),
+          options: parseWriteOptions(call, context),
         }),
         "aclTokens",
         writeBootstrapToken,
@@ -104,7 +104,7 @@ export const tokenRoutes: readonly Route[] = [
     tokenCodec,
     (token) => ({ kind: "token", isNew: true, token }),
   ),
-  aclRoute({
+  createAclRoute({
     method: "GET",
     path: "/v1/acl/token/self",
     description: "Read the token used for the request",
@@ -112,14 +112,14 @@ export const tokenRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The token", 403: "The token does not exist" },
     handle(call, context) {
-      const options = readOptions(call, context);
+      const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Acl.Self", { options });
-        return singleRowResponse(value, meta, writeToken, "aclTokens", 403);
+        const { value, meta } = await readFromBackend(call, context, "Acl.Self", { options });
+        return respondWithAclRow(value, meta, writeToken, "aclTokens", 403);
       });
     },
   }),
-  aclRoute({
+  createAclRoute({
     method: "GET",
     path: "/v1/acl/token/*id",
     description: "Read a token",
@@ -157,32 +157,33 @@ export const tokenRoutes: readonly Route[] = [
           description: token.description,
         };
       if (token.accessorId !== "" && token.accessorId !== call.name)
-        throw badRequest("Token Accessor ID in URL and payload do not match");
+        throw createBadRequestError("Token Accessor ID in URL and payload do not match");
       return { kind: "token", isNew: false, token: { ...token, accessorId: call.name } };
     },
   ),
   createAclDeleteRoute("/v1/acl/token/*id", "Delete a token", "aclTokens", "token ID"),
 ];
 
-function isClone(call: Call): boolean {
+function isClone(call: HttpApiRequest): boolean {
   return call.name.endsWith(CLONE);
 }
 
-function isExpanded({ query }: Call): boolean {
+function isExpanded({ query }: HttpApiRequest): boolean {
   if (!query.has("expanded")) return false;
   const value = parseBool(query.get("expanded") || "true");
-  if (typeof value === "string") throw badRequest("Invalid value for ?expanded");
+  if (typeof value === "string") throw createBadRequestError("Invalid value for ?expanded");
   return value;
 }
 
-function readExpandedToken(call: Call, context: RouteContext): Promise<RouteResponse> {
-  const options = readOptions(call, context);
+function readExpandedToken(call: HttpApiRequest, context: RouteContext): Promise<RouteResponse> {
+  const options = parseReadOptions(call, context);
   return withReadErrorHeaders(async () => {
     const query = { table: "aclTokens", by: "id", of: call.name, options } as const;
-    const { value, meta } = await readBackend(call, context, "Acl.Read", query);
+    const { value, meta } = await readFromBackend(call, context, "Acl.Read", query);
     const [token] = getAclRows(value, "aclTokens");
-    const expansion = token === undefined ? "" : await writeTokenExpansion(token, call, context);
-    return singleRowResponse(
+    const expansion =
+      token === undefined ? "" : await encodeExpandedTokenFields(token, call, context);
+    return respondWithAclRow(
       value,
       meta,
       (row, encodeContext) => `{${expansion},${writeToken(row, encodeContext).slice(1)}`,

@@ -1,4 +1,4 @@
-import { goJsonTime } from "../../../../lib/platform/index.ts";
+import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 
 interface Versioned {
   readonly id: string;
@@ -17,8 +17,8 @@ export function serializeObjectMeta({
   return {
     ID: id,
     Version: { Index: modifyIndex },
-    CreatedAt: goJsonTime(createdAt),
-    UpdatedAt: goJsonTime(updatedAt),
+    CreatedAt: formatGoJsonTime(createdAt),
+    UpdatedAt: formatGoJsonTime(updatedAt),
   };
 }
 

@@ -1,4 +1,4 @@
-import { goJsonTime } from "../../../../lib/platform/index.ts";
+import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 import type { NetworkIpam, NetworkRow } from "../../../../model/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
@@ -16,7 +16,7 @@ export function serializeNetwork(
   return {
     Name: spec.Name,
     Id: row.id,
-    Created: goJsonTime(row.createdAt),
+    Created: formatGoJsonTime(row.createdAt),
     Scope: "swarm",
     Driver: allocated || isLocal ? spec.Driver : "",
     ...(!isOlderApiVersion(version, "1.48") && { EnableIPv4: true }),

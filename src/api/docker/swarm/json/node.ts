@@ -1,5 +1,5 @@
 import type { NodeDescription, NodeRow } from "../../../../model/index.ts";
-import { getNodeHostname, type Managers } from "../../../../orchestrator/index.ts";
+import { getNodeHostname, type ManagerMembership } from "../../../../orchestrator/index.ts";
 import { omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** The port on which managers accept join requests, as in Docker Swarm. */
@@ -8,7 +8,7 @@ const MANAGER_PORT = 2377;
 interface NodeContext {
   /** The CA that nodes trust. */
   readonly tls: Readonly<Record<string, string>>;
-  readonly managers: Managers;
+  readonly managers: ManagerMembership;
 }
 
 /** Serializes a node for `GET /nodes/{id}`. */
@@ -46,7 +46,7 @@ function dockerDescription({
 
 function managerJson(
   { agentId, spec, status, managerAddress = "" }: NodeRow,
-  managers: Managers,
+  managers: ManagerMembership,
 ): Readonly<Record<string, unknown>> {
   const member = managers.byAgent.get(agentId);
   // A demoted node is offline while it restarts as a worker. Do not report it as an unreachable

@@ -1,4 +1,4 @@
-import { goJsonTime } from "../../../../lib/platform/index.ts";
+import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 import type {
   ContainerSpec,
   PortConfig,
@@ -8,7 +8,7 @@ import type {
   UpdateStatus,
 } from "../../../../model/index.ts";
 import { selectKnownFields } from "../shapes/go-schema.ts";
-import { endpointSpec, serviceSpec, taskSpec } from "../shapes/service.ts";
+import { endpointSpecGoSchema, serviceSpecGoSchema, taskSpecGoSchema } from "../shapes/service.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** Serializes a service for `GET /services/{id}`. */
@@ -22,7 +22,7 @@ export function serializeService(row: ServiceRow): Readonly<Record<string, unkno
     Spec: serializeServiceSpec(spec),
     ...(previousSpec === undefined ? {} : { PreviousSpec: serializeServiceSpec(previousSpec) }),
     Endpoint: {
-      Spec: selectKnownFields(endpointSpec, endpoint.spec),
+      Spec: selectKnownFields(endpointSpecGoSchema, endpoint.spec),
       ...omitEmptyList("Ports", serializePorts(endpoint.ports)),
       ...omitEmptyList("VirtualIPs", virtualIps),
     },
@@ -32,7 +32,7 @@ export function serializeService(row: ServiceRow): Readonly<Record<string, unkno
       : {
           JobStatus: {
             JobIteration: omitZeroValues({ Index: job.iteration }),
-            LastExecution: goJsonTime(job.startedAt),
+            LastExecution: formatGoJsonTime(job.startedAt),
           },
         }),
   };
@@ -44,14 +44,17 @@ export function serializeServiceVersions({
 }: ServiceRow): readonly Readonly<Record<string, unknown>>[] {
   return versions.map(({ number, at, spec }) => ({
     Number: number,
-    ReplacedAt: goJsonTime(at),
+    ReplacedAt: formatGoJsonTime(at),
     Spec: serializeServiceSpec(spec),
   }));
 }
 
 /** Serializes the fields of a service spec that Docker has. */
 export function serializeServiceSpec({ TaskTemplate, ...spec }: ServiceSpec): ServiceSpec {
-  return { ...selectKnownFields(serviceSpec, spec), TaskTemplate: serializeTaskSpec(TaskTemplate) };
+  return {
+    ...selectKnownFields(serviceSpecGoSchema, spec),
+    TaskTemplate: serializeTaskSpec(TaskTemplate),
+  };
 }
 
 /**
@@ -59,25 +62,28 @@ export function serializeServiceSpec({ TaskTemplate, ...spec }: ServiceSpec): Se
  * omitted.
  */
 export function serializeTaskSpec(spec: TaskSpec): TaskSpec {
-  const known = selectKnownFields(taskSpec, spec);
+  const known = selectKnownFields(taskSpecGoSchema, spec);
   const container = known.ContainerSpec;
   if (container === undefined) return known;
   const { Privileges } = container;
   const privileges = Privileges && { CredentialSpec: null, SELinuxContext: null, ...Privileges };
   return {
     ...known,
-    ContainerSpec: { ...omitTaskMounts(container), ...(privileges && { Privileges: privileges }) },
+    ContainerSpec: {
+      ...omitTaskVolumeMounts(container),
+      ...(privileges && { Privileges: privileges }),
+    },
   };
 }
 
 /** Omits the mounts of task volumes, which Docker does not have. */
-export function omitTaskMounts({ Mounts = [], ...container }: ContainerSpec): ContainerSpec {
+export function omitTaskVolumeMounts({ Mounts = [], ...container }: ContainerSpec): ContainerSpec {
   const mounts = Mounts.filter(({ Type }) => Type !== "task");
   return mounts.length === 0 ? container : { ...container, Mounts: mounts };
 }
 
 export function serializePorts(Ports: readonly PortConfig[]): readonly PortConfig[] {
-  return Ports.length === 0 ? Ports : selectKnownFields(endpointSpec, { Ports }).Ports;
+  return Ports.length === 0 ? Ports : selectKnownFields(endpointSpecGoSchema, { Ports }).Ports;
 }
 
 function updateStatusJson({
@@ -88,8 +94,8 @@ function updateStatusJson({
 }: UpdateStatus): Readonly<Record<string, unknown>> {
   return {
     State: state,
-    StartedAt: goJsonTime(startedAt),
-    ...(completedAt === undefined ? {} : { CompletedAt: goJsonTime(completedAt) }),
+    StartedAt: formatGoJsonTime(startedAt),
+    ...(completedAt === undefined ? {} : { CompletedAt: formatGoJsonTime(completedAt) }),
     ...omitZeroValues({ Message: message }),
   };
 }

@@ -1,12 +1,15 @@
-import { goJsonTime } from "../../../../lib/platform/index.ts";
+import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 import type { PortConfig, TaskRow } from "../../../../model/index.ts";
-import type { SwarmView } from "../../../../server/state/index.ts";
+import type { SwarmStateView } from "../../../../server/state/index.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 import { serializeAttachedNetwork } from "./network.ts";
 import { serializePorts, serializeTaskSpec } from "./service.ts";
 
 /** Serializes a task for `GET /tasks/{id}`. */
-export function serializeTask(view: SwarmView, row: TaskRow): Readonly<Record<string, unknown>> {
+export function serializeTask(
+  view: SwarmStateView,
+  row: TaskRow,
+): Readonly<Record<string, unknown>> {
   const { Runtime: _, ...spec } = serializeTaskSpec(row.spec);
   // Docker numbers the slots of a job from 0, and its CLI relies on that numbering when it waits
   // for a job.
@@ -46,7 +49,7 @@ function statusJson({ status, ports: published }: TaskRow): Readonly<Record<stri
   const ports = serializePorts(status.ports.filter(isShown));
   const container = { ContainerID: containerId, PID: pid, ExitCode: exitCode ?? 0 };
   return {
-    Timestamp: goJsonTime(at),
+    Timestamp: formatGoJsonTime(at),
     // As in Swarm, report a task as `starting` until it can receive traffic, so that clients wait
     // until the task is ready.
     State: state === "running" && status.ready === false ? "starting" : state,

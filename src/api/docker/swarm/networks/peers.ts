@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import type { NetworkRow, NodeRow, TaskRow } from "../../../../model/index.ts";
 import { formatTaskName, listRows } from "../../../../orchestrator/index.ts";
-import { hasEnded } from "../../../../orchestrator/plan/index.ts";
-import type { SwarmView } from "../../../../server/state/index.ts";
+import { isTaskTerminal } from "../../../../orchestrator/plan/index.ts";
+import type { SwarmStateView } from "../../../../server/state/index.ts";
 
 interface ServiceOnNetwork {
   readonly VIP: string;
@@ -18,12 +18,13 @@ interface ServiceOnNetwork {
 
 /** Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name. */
 export function serializeNetworkPeers(
-  view: SwarmView,
+  view: SwarmStateView,
   network: NetworkRow,
   verbose: boolean,
 ): Readonly<Record<string, unknown>> {
   const tasks = listRows(view.tasks).filter(
-    (task) => task.nodeId !== "" && !hasEnded(task) && getTaskAddress(network, task) !== undefined,
+    (task) =>
+      task.nodeId !== "" && !isTaskTerminal(task) && getTaskAddress(network, task) !== undefined,
   );
   const nodes = [...new Set(tasks.map(({ nodeId }) => nodeId))].flatMap(
     (id) => view.nodes.get(id) ?? [],
@@ -37,7 +38,7 @@ export function serializeNetworkPeers(
 }
 
 function withTask(
-  view: SwarmView,
+  view: SwarmStateView,
   network: NetworkRow,
   task: TaskRow,
   service: ServiceOnNetwork | undefined,

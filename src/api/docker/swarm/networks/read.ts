@@ -1,10 +1,15 @@
 import { type EngineResponse, isPredefinedNetwork } from "../../../../model/index.ts";
 import { listRows, requireNetwork } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
-import { buildResponse, type ReadContext, type ReadHandler } from "../call.ts";
-import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
+import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../call.ts";
+import {
+  matchesFilter,
+  matchesLabelFilter,
+  matchesPrefixFilter,
+  parseFilters,
+} from "../filters.ts";
 import { serializeNetwork } from "../json/network.ts";
-import { parseBool, parseStrictFlag } from "../query.ts";
+import { parseBool, parseStrictBoolParam } from "../query.ts";
 import { serializeNetworkPeers } from "./peers.ts";
 import { serializeNetworkStatus } from "./status.ts";
 
@@ -15,7 +20,7 @@ const FILTERS = ["driver", "type", "name", "id", "label", "scope", "dangling"];
  * network as user-defined and unused.
  */
 export function listNetworks(
-  call: Pick<ReadContext, "view" | "query" | "request">,
+  call: Pick<SwarmReadContext, "view" | "query" | "request">,
 ): EngineResponse {
   const filters = parseFilters(call, FILTERS);
   const networks = listRows(call.view.networks).filter(
@@ -23,7 +28,7 @@ export function listNetworks(
       !isPredefinedNetwork({ spec }) &&
       matchesFilter(filters, "name", spec.Name) &&
       matchesPrefixFilter(filters, "id", id) &&
-      hasLabels(filters, "label", spec.Labels) &&
+      matchesLabelFilter(filters, "label", spec.Labels) &&
       matchesFilter(filters, "driver", spec.Driver) &&
       matchesFilter(filters, "scope", "swarm") &&
       matchesFilter(filters, "type", "custom") &&
@@ -36,13 +41,13 @@ export function listNetworks(
 }
 
 /** `GET /networks/{id}` */
-export const inspectNetwork: ReadHandler = (call) => {
+export const inspectNetwork: SwarmReadHandler = (call) => {
   const network = requireNetwork(call.view, call.id);
   return buildResponse(200, {
     ...serializeNetwork(network, call.request.version),
     ...(!isOlderApiVersion(call.request.version, "1.52") && {
       Status: serializeNetworkStatus(call.view, network),
     }),
-    ...serializeNetworkPeers(call.view, network, parseStrictFlag(call, "verbose")),
+    ...serializeNetworkPeers(call.view, network, parseStrictBoolParam(call, "verbose")),
   });
 };

@@ -7,7 +7,7 @@ import {
 } from "../../../../lib/util/subnet.ts";
 import type { NetworkRow } from "../../../../model/index.ts";
 import { listRows } from "../../../../orchestrator/index.ts";
-import type { SwarmView } from "../../../../server/state/index.ts";
+import type { SwarmStateView } from "../../../../server/state/index.ts";
 
 interface SubnetStatus {
   readonly IPsInUse: number;
@@ -15,7 +15,7 @@ interface SubnetStatus {
 }
 
 /** Serializes a network's `Status`, which counts the used and free addresses of each subnet. */
-export function serializeNetworkStatus(view: SwarmView, network: NetworkRow): object {
+export function serializeNetworkStatus(view: SwarmStateView, network: NetworkRow): object {
   const assigned = listAssignedAddresses(view, network);
   const subnets: Record<string, SubnetStatus> = {};
   for (const { Subnet: cidr = "", IPRange = "", Gateway = "" } of network.ipam.Config) {
@@ -27,7 +27,10 @@ export function serializeNetworkStatus(view: SwarmView, network: NetworkRow): ob
   return { IPAM: { Subnets: subnets } };
 }
 
-function listAssignedAddresses(view: SwarmView, { id, containers = [] }: NetworkRow): string[] {
+function listAssignedAddresses(
+  view: SwarmStateView,
+  { id, containers = [] }: NetworkRow,
+): string[] {
   const attachments = listRows(view.tasks).flatMap(({ networks }) => networks);
   const virtualIps = listRows(view.services).flatMap(({ endpoint }) => endpoint?.virtualIps ?? []);
   return [

@@ -1,25 +1,29 @@
 import type { LabelSelector, NetworkIpam, NetworkSpec } from "../../../../model/index.ts";
-import { badRequest } from "../../../../orchestrator/index.ts";
-import type { WriteHandler } from "../call.ts";
+import { createBadRequestError } from "../../../../orchestrator/index.ts";
+import type { SwarmWriteHandler } from "../call.ts";
 import { buildResponse, decodeBodyWithWarnings, NO_CONTENT } from "../call.ts";
-import { internalError, SwarmApiError } from "../errors.ts";
+import { createInternalServerError, SwarmApiError } from "../errors.ts";
 import { parseFilters } from "../filters.ts";
-import type { Decoded } from "../shapes/go-schema.ts";
-import { networkCreate } from "../shapes/objects.ts";
+import type { InferGoSchemaType } from "../shapes/go-schema.ts";
+import { networkCreateRequestSchema } from "../shapes/objects.ts";
 
-type CreateNetworkRequest = Decoded<typeof networkCreate>;
+type CreateNetworkRequest = InferGoSchemaType<typeof networkCreateRequestSchema>;
 
 /** Handles `POST /networks/create` for a swarm-scoped network. */
-export const createNetwork: WriteHandler = async (call) => {
-  const { value: input, warnings: unknown } = decodeBodyWithWarnings(call, networkCreate);
+export const createNetwork: SwarmWriteHandler = async (call) => {
+  const { value: input, warnings: unknown } = decodeBodyWithWarnings(
+    call,
+    networkCreateRequestSchema,
+  );
   // Match Docker's errors for an empty name, which Docker resolves to its default bridge network.
   if (input.Name === "")
     throw input.CheckDuplicate
       ? new SwarmApiError(409, "network with name  already exists")
-      : internalError("invalid name: ");
+      : createInternalServerError("invalid name: ");
   if (input.Scope === "local")
     throw new SwarmApiError(403, "cannot downgrade network scope for overlay networks");
-  if (input.EnableIPv4 === false) throw badRequest("IPv4 cannot be disabled on a swarm network");
+  if (input.EnableIPv4 === false)
+    throw createBadRequestError("IPv4 cannot be disabled on a swarm network");
   const { id, warnings } = await call.control("Network.Create", { spec: toNetworkSpec(input) });
   const ignored = [
     ...(input.ConfigOnly ? [CONFIG_ONLY_WARNING] : []),
@@ -29,13 +33,13 @@ export const createNetwork: WriteHandler = async (call) => {
 };
 
 /** `DELETE /networks/{id}` */
-export const removeNetwork: WriteHandler = async ({ control, id }) => {
+export const removeNetwork: SwarmWriteHandler = async ({ control, id }) => {
   await control("Network.Remove", { target: id });
   return NO_CONTENT;
 };
 
 /** Handles `POST /networks/prune`, which removes unused networks. */
-export const pruneNetworks: WriteHandler = async (call) => {
+export const pruneNetworks: SwarmWriteHandler = async (call) => {
   const filters = parseFilters(call, ["label", "label!", "until"]);
   const seconds = Number(filters.get("until")?.[0]);
   const selector = [

@@ -1,5 +1,5 @@
 import type { ConfigReference, ContainerSpec, Mount, Privileges } from "../../../../model/index.ts";
-import { badRequest } from "../../../../orchestrator/index.ts";
+import { createBadRequestError } from "../../../../orchestrator/index.ts";
 import type { ContainerSpecInput, MountInput } from "../shapes/service.ts";
 
 const MOUNT_TYPES = ["bind", "volume", "tmpfs", "npipe"];
@@ -31,9 +31,11 @@ export function normalizeContainerSpec(input: ContainerSpecInput): ContainerSpec
 function normalizeMount(input: MountInput): Mount {
   const { Type, Consistency: _, BindOptions, VolumeOptions, ...rest } = input;
   if (BindOptions?.ReadOnlyForceRecursive === true)
-    throw badRequest("BindOptions.ReadOnlyForceRecursive is not supported: remove the option");
+    throw createBadRequestError(
+      "BindOptions.ReadOnlyForceRecursive is not supported: remove the option",
+    );
   if (input.TmpfsOptions?.Options !== undefined)
-    throw badRequest("TmpfsOptions.Options is not supported: remove the option");
+    throw createBadRequestError("TmpfsOptions.Options is not supported: remove the option");
   const type = Type === undefined ? "bind" : parseEnum(MOUNT_TYPES, Type, "MountType");
   const bind = BindOptions === undefined ? undefined : normalizeBindOptions(BindOptions);
   return {
@@ -66,9 +68,9 @@ function validateConfigReference(
   input: NonNullable<ContainerSpecInput["Configs"]>[number],
 ): ConfigReference {
   if (input.Runtime === undefined && input.File === undefined)
-    throw badRequest("invalid Config: either File or Runtime should be set");
+    throw createBadRequestError("invalid Config: either File or Runtime should be set");
   if (input.Runtime !== undefined && input.File !== undefined)
-    throw badRequest("invalid Config: cannot specify both File and Runtime");
+    throw createBadRequestError("invalid Config: cannot specify both File and Runtime");
   return input;
 }
 
@@ -89,15 +91,15 @@ function normalizePrivileges({
       .map((source) => `"${source.toLowerCase()}"`);
     const last = sources.at(-1);
     if (last === undefined)
-      throw badRequest(
+      throw createBadRequestError(
         'invalid CredentialSpec: must either provide "file", "registry", or "config" for credential spec',
       );
     if (sources.length === 2)
-      throw badRequest(
+      throw createBadRequestError(
         `invalid CredentialSpec: cannot specify both ${sources[0]} and ${last} credential specs`,
       );
     if (sources.length > 2)
-      throw badRequest(
+      throw createBadRequestError(
         `invalid CredentialSpec: cannot specify both ${sources.slice(0, -1).join(", ")}, and ${last} credential specs`,
       );
   }
@@ -119,6 +121,6 @@ function normalizePrivileges({
 
 function parseEnum<W extends string>(words: readonly W[], input: string, what: string): W {
   const word = words.find((known) => known === input.toLowerCase());
-  if (word === undefined) throw badRequest(`invalid ${what}: "${input}"`);
+  if (word === undefined) throw createBadRequestError(`invalid ${what}: "${input}"`);
   return word;
 }

@@ -2,16 +2,16 @@ import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import {
   ENDPOINT_DOMAIN,
   listContainers,
-  listLabelRoutes,
   type Mount,
+  parseRoutesFromLabels,
   type ServiceEndpointSpec,
   type ServiceRow,
   type ServiceSpec,
 } from "../../../../model/index.ts";
 import { findService, listRows } from "../../../../orchestrator/index.ts";
-import type { SwarmView } from "../../../../server/state/index.ts";
-import { buildResponse, type ReadHandler } from "../call.ts";
-import { getModeName, getServiceStatus } from "./read.ts";
+import type { SwarmStateView } from "../../../../server/state/index.ts";
+import { buildResponse, type SwarmReadHandler } from "../call.ts";
+import { getServiceModeName, getServiceStatus } from "./read.ts";
 
 const STACK_LABEL = "com.docker.stack.namespace";
 /** Maximum number of nodes listed for one volume. */
@@ -28,7 +28,7 @@ interface ServiceRoute {
  * Handles `GET /services/{id}/details`, a Kvorum extension. It describes Docker, Compose and
  * Kubernetes services in one format, including settings that Docker's JSON cannot represent.
  */
-export const getServiceDetails: ReadHandler = (call) => {
+export const getServiceDetails: SwarmReadHandler = (call) => {
   const { view } = call;
   const service = findService(view, call.id);
   const { spec, updateStatus } = service;
@@ -36,7 +36,7 @@ export const getServiceDetails: ReadHandler = (call) => {
   return buildResponse(200, {
     ID: service.id,
     Name: spec.Name,
-    Mode: getModeName(spec),
+    Mode: getServiceModeName(spec),
     Owner: describeOwner(spec),
     Image: getImage(spec),
     Command: [...(main?.Command ?? []), ...(main?.Args ?? [])],
@@ -61,8 +61,8 @@ function getImage({ TaskTemplate }: ServiceSpec): string {
   return TaskTemplate.ContainerSpec?.Image?.replace(/(?<=:[^/]+)@sha256:\w+$/, "") ?? "";
 }
 
-function listRoutes(view: SwarmView, { spec, endpoint }: ServiceRow): readonly ServiceRoute[] {
-  const labeled = listLabelRoutes(spec.Labels).map(({ host, path, port }) =>
+function listRoutes(view: SwarmStateView, { spec, endpoint }: ServiceRow): readonly ServiceRoute[] {
+  const labeled = parseRoutesFromLabels(spec.Labels).map(({ host, path, port }) =>
     toHttpRoute(host, path, port),
   );
   const published = endpoint.ports.map(
@@ -96,7 +96,10 @@ function selectsService(
 }
 
 /** Lists an endpoint's DNS name, its published ports and the ingress rules that lead to it. */
-function listEndpointRoutes(view: SwarmView, spec: ServiceEndpointSpec): readonly ServiceRoute[] {
+function listEndpointRoutes(
+  view: SwarmStateView,
+  spec: ServiceEndpointSpec,
+): readonly ServiceRoute[] {
   const rules = listRows(view.routes)
     .flatMap((route) => route.spec.Rules)
     .filter(({ Backend }) => Backend.Kind === "endpoint" && Backend.Name === spec.Name);
@@ -114,7 +117,7 @@ function listEndpointRoutes(view: SwarmView, spec: ServiceEndpointSpec): readonl
   });
 }
 
-function listVolumes(view: SwarmView, service: ServiceRow): readonly object[] {
+function listVolumes(view: SwarmStateView, service: ServiceRow): readonly object[] {
   return listContainers(service.spec.TaskTemplate)
     .flatMap(({ Mounts = [] }) => Mounts)
     .map((mount) => {
@@ -131,7 +134,7 @@ function listVolumes(view: SwarmView, service: ServiceRow): readonly object[] {
 
 /** Returns what a mount refers to and, for a local volume, the nodes that hold its data. */
 function resolveMount(
-  view: SwarmView,
+  view: SwarmStateView,
   { id, spec, volumeBindings = {} }: ServiceRow,
   { Type: type = "bind", Source: source = "" }: Mount,
 ): { readonly type: string; readonly source: string; readonly nodes?: readonly string[] } {

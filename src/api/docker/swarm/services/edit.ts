@@ -2,9 +2,9 @@ import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
 import type { ContainerSpec, ServiceSpec } from "../../../../model/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
-import { omitTaskMounts, serializeServiceSpec } from "../json/service.ts";
+import { omitTaskVolumeMounts, serializeServiceSpec } from "../json/service.ts";
 import { decodeGoJson, selectKnownFields } from "../shapes/go-schema.ts";
-import { serviceSpec } from "../shapes/service.ts";
+import { serviceSpecGoSchema } from "../shapes/service.ts";
 import { normalizeServiceSpec } from "./spec.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -13,13 +13,23 @@ type Fields = Readonly<Record<string, unknown>>;
  * Applies a Docker client's update to a service spec. Fields and mounts that the client's API
  * version cannot represent are preserved.
  */
-export function applyEdit(stored: ServiceSpec, edited: ServiceSpec, version: string): ServiceSpec {
-  const known: unknown = selectKnownFields(serviceSpec, serializeServiceSpec(stored), (since) =>
-    isOlderApiVersion(version, since),
+export function mergeServiceSpecUpdate(
+  stored: ServiceSpec,
+  edited: ServiceSpec,
+  version: string,
+): ServiceSpec {
+  const known: unknown = selectKnownFields(
+    serviceSpecGoSchema,
+    serializeServiceSpec(stored),
+    (since) => isOlderApiVersion(version, since),
   );
-  const visible = normalizeServiceSpec(decodeGoJson(serviceSpec, known as JsonValue).value);
+  const visible = normalizeServiceSpec(decodeGoJson(serviceSpecGoSchema, known as JsonValue).value);
   const main = stored.TaskTemplate.ContainerSpec ?? {};
-  const merged = merge(withMain(stored, omitTaskMounts(main)), visible, edited) as ServiceSpec;
+  const merged = merge(
+    withMain(stored, omitTaskVolumeMounts(main)),
+    visible,
+    edited,
+  ) as ServiceSpec;
   const hidden = (main.Mounts ?? []).filter(({ Type }) => Type === "task");
   if (hidden.length === 0) return merged;
   const container = merged.TaskTemplate.ContainerSpec ?? {};

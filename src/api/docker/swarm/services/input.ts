@@ -4,7 +4,7 @@ import type { EngineRequest, ServiceSpec } from "../../../../model/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { decodeGoJson, selectKnownFields } from "../shapes/go-schema.ts";
 import type { ServiceSpecInput } from "../shapes/service.ts";
-import { serviceSpec } from "../shapes/service.ts";
+import { serviceSpecGoSchema } from "../shapes/service.ts";
 
 /** Removes fields that did not exist in the client's API version. */
 export function restrictToApiVersion(version: string, input: ServiceSpecInput): ServiceSpecInput {
@@ -58,7 +58,7 @@ export function restrictToApiVersion(version: string, input: ServiceSpecInput): 
 }
 
 /** Adds registry credentials to the spec. They are sent to nodes but never returned by the API. */
-export function withPullOptions(spec: ServiceSpec, registryAuth: string | undefined): ServiceSpec {
+export function addRegistryAuth(spec: ServiceSpec, registryAuth: string | undefined): ServiceSpec {
   const { ContainerSpec } = spec.TaskTemplate;
   if (registryAuth === undefined || registryAuth === "" || ContainerSpec === undefined) return spec;
   return {
@@ -71,11 +71,11 @@ export function withPullOptions(spec: ServiceSpec, registryAuth: string | undefi
 }
 
 /** Reports whether a valid request sets a service field that was added after API 1.41. */
-export function usesNewerFields({ method, path, body }: EngineRequest): boolean {
+export function requiresNewerApiVersion({ method, path, body }: EngineRequest): boolean {
   if (method !== "POST" || !/^\/services\/(create|.+\/update)$/.test(path)) return false;
-  const { value } = decodeGoJson(serviceSpec, body as JsonValue);
+  const { value } = decodeGoJson(serviceSpecGoSchema, body as JsonValue);
   return !deepEqual(
-    selectKnownFields(serviceSpec, value, () => true),
+    selectKnownFields(serviceSpecGoSchema, value, () => true),
     value,
   );
 }

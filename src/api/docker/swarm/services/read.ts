@@ -1,25 +1,31 @@
 import type { ServiceRow, ServiceSpec } from "../../../../model/index.ts";
 import { findService, listRows } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
-import { buildResponse, type ReadContext, type ReadHandler } from "../call.ts";
-import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
+import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../call.ts";
+import {
+  matchesFilter,
+  matchesLabelFilter,
+  matchesPrefixFilter,
+  parseFilters,
+} from "../filters.ts";
 import { serializeService, serializeServiceVersions } from "../json/service.ts";
-import { parseStrictFlag } from "../query.ts";
+import { parseStrictBoolParam } from "../query.ts";
 import { applyServiceDefaults } from "./defaults.ts";
 
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
 /** `GET /services` */
-export const listServices: ReadHandler = (call) => {
+export const listServices: SwarmReadHandler = (call) => {
   const { view, request } = call;
   const filters = parseFilters(call, FILTERS, 400);
-  const status = !isOlderApiVersion(request.version, "1.41") && parseStrictFlag(call, "status");
+  const status =
+    !isOlderApiVersion(request.version, "1.41") && parseStrictBoolParam(call, "status");
   const services = listRows(view.services).filter(
     ({ id, spec }) =>
       matchesPrefixFilter(filters, "name", spec.Name) &&
       matchesPrefixFilter(filters, "id", id) &&
-      hasLabels(filters, "label", spec.Labels) &&
-      matchesFilter(filters, "mode", getModeName(spec)) &&
+      matchesLabelFilter(filters, "label", spec.Labels) &&
+      matchesFilter(filters, "mode", getServiceModeName(spec)) &&
       matchesFilter(filters, "runtime", "container"),
   );
   return buildResponse(
@@ -33,8 +39,8 @@ export const listServices: ReadHandler = (call) => {
 };
 
 /** `GET /services/{id}` */
-export const inspectService: ReadHandler = (call) => {
-  const defaults = parseStrictFlag(call, "insertDefaults");
+export const inspectService: SwarmReadHandler = (call) => {
+  const defaults = parseStrictBoolParam(call, "insertDefaults");
   const service = findService(call.view, call.id);
   return buildResponse(
     200,
@@ -43,7 +49,7 @@ export const inspectService: ReadHandler = (call) => {
 };
 
 /** Handles `GET /services/{id}/versions`: lists the versions available to `rollback=NUMBER`. */
-export const listVersions: ReadHandler = ({ view, id }) =>
+export const listServiceVersions: SwarmReadHandler = ({ view, id }) =>
   buildResponse(200, serializeServiceVersions(findService(view, id)));
 
 const MODES = {
@@ -53,13 +59,13 @@ const MODES = {
   GlobalJob: "global-job",
 } as const;
 
-export function getModeName({ Mode }: ServiceSpec): string {
+export function getServiceModeName({ Mode }: ServiceSpec): string {
   return MODES[Object.keys(Mode)[0] as keyof typeof MODES];
 }
 
 /** Returns the running, desired and completed task counts that `docker service ls` shows. */
 export function getServiceStatus(
-  { view, taskCounts }: ReadContext,
+  { view, taskCounts }: SwarmReadContext,
   service: ServiceRow,
 ): Readonly<Record<string, number>> {
   const { running, completed, wanted } = taskCounts.of(view, service);

@@ -1,4 +1,4 @@
-import { goQuote } from "../../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../../lib/util/go-quote.ts";
 import type {
   EndpointSpec,
   PortConfig,
@@ -8,7 +8,7 @@ import type {
   TaskSpec,
   UpdateConfig,
 } from "../../../../model/index.ts";
-import { badRequest } from "../../../../orchestrator/index.ts";
+import { createBadRequestError } from "../../../../orchestrator/index.ts";
 import type { ServiceSpecInput, TaskSpecInput } from "../shapes/service.ts";
 import { normalizeContainerSpec } from "./container.ts";
 
@@ -45,11 +45,12 @@ function normalizeTaskSpec(input: TaskSpecInput): TaskSpec {
     ...rest
   } = input;
   const runtime = Runtime ?? "container";
-  if (runtime !== "container" && runtime !== "plugin") throw badRequest("unsupported runtime");
+  if (runtime !== "container" && runtime !== "plugin")
+    throw createBadRequestError("unsupported runtime");
   if (runtime === "container" ? ContainerSpec === undefined : PluginSpec === undefined)
-    throw badRequest("mismatched Runtime and *Spec fields");
+    throw createBadRequestError("mismatched Runtime and *Spec fields");
   if (runtime === "plugin" || ContainerSpec === undefined)
-    throw badRequest('runtime type "plugin" only supported in experimental');
+    throw createBadRequestError('runtime type "plugin" only supported in experimental');
   const container = normalizeContainerSpec(ContainerSpec);
   return {
     ContainerSpec: container,
@@ -65,7 +66,7 @@ function normalizeTaskSpec(input: TaskSpecInput): TaskSpec {
 function normalizeRestartPolicy(input: NonNullable<TaskSpecInput["RestartPolicy"]>): RestartPolicy {
   const condition = input.Condition ?? "any";
   if (condition !== "none" && condition !== "on-failure" && condition !== "any")
-    throw badRequest(`invalid RestartCondition: ${goQuote(condition)}`);
+    throw createBadRequestError(`invalid RestartCondition: ${quoteGoString(condition)}`);
   return { ...input, Condition: condition, MaxAttempts: input.MaxAttempts ?? 0 };
 }
 
@@ -80,10 +81,10 @@ function normalizePlacement(
 function normalizeUpdateConfig(input: NonNullable<ServiceSpecInput["UpdateConfig"]>): UpdateConfig {
   const action = input.FailureAction ?? "pause";
   if (action !== "pause" && action !== "continue" && action !== "rollback")
-    throw badRequest(`unrecognized update failure action ${action}`);
+    throw createBadRequestError(`unrecognized update failure action ${action}`);
   const order = input.Order === "" ? "stop-first" : input.Order;
   if (order !== "stop-first" && order !== "start-first")
-    throw badRequest(`unrecognized update order ${order}`);
+    throw createBadRequestError(`unrecognized update order ${order}`);
   return { ...input, FailureAction: action, Order: order };
 }
 
@@ -93,7 +94,7 @@ function normalizeEndpointSpec({
 }: NonNullable<ServiceSpecInput["EndpointSpec"]>): EndpointSpec {
   const mode = Mode ?? "vip";
   if (mode !== "vip" && mode !== "dnsrr")
-    throw badRequest(`invalid resolution mode: ${goQuote(mode)}`);
+    throw createBadRequestError(`invalid resolution mode: ${quoteGoString(mode)}`);
   return { Mode: mode, ...(Ports === undefined ? {} : { Ports: Ports.map(normalizePort) }) };
 }
 
@@ -117,7 +118,7 @@ function normalizeMode(input: ServiceSpecInput["Mode"]): ServiceMode {
   if (
     [Replicated, Global, ReplicatedJob, GlobalJob].filter((mode) => mode !== undefined).length > 1
   )
-    throw badRequest("must specify only one service mode");
+    throw createBadRequestError("must specify only one service mode");
   if (Global !== undefined) return { Global: {} };
   if (GlobalJob !== undefined) return { GlobalJob: {} };
   if (ReplicatedJob !== undefined) {

@@ -1,14 +1,14 @@
 import { diffTrees } from "../../../../lib/util/cow-diff.ts";
 import { CowTree } from "../../../../lib/util/cow-tree.ts";
 import {
-  isOnLostNode,
+  isTaskNodeUnreachable,
   isTaskReady,
   type NodeRow,
   type ServiceRow,
   type TaskRow,
 } from "../../../../model/index.ts";
 import { shouldTaskRun } from "../../../../orchestrator/plan/index.ts";
-import type { SwarmView } from "../../../../server/state/index.ts";
+import type { SwarmStateView } from "../../../../server/state/index.ts";
 
 interface Counts {
   running: number;
@@ -21,16 +21,16 @@ interface Counts {
  * Counts the tasks of each service. Tasks on lost nodes are excluded from the running and desired
  * counts. Updates are incremental, because recounting 100,000 tasks would block the event loop.
  */
-export class TaskCounts {
+export class ServiceTaskCounter {
   readonly #counts = new Map<string, Counts>();
-  #lastView: SwarmView | undefined;
+  #lastView: SwarmStateView | undefined;
 
   /**
    * Returns a service's task counts. For a job, only the latest run is counted. `wanted`, the
    * desired count, is 0 for replicated services.
    */
   of(
-    view: SwarmView,
+    view: SwarmStateView,
     { id, job }: Pick<ServiceRow, "id" | "job">,
   ): { readonly running: number; readonly completed: number; readonly wanted: number } {
     if (
@@ -46,7 +46,7 @@ export class TaskCounts {
     };
   }
 
-  #advance(view: SwarmView): void {
+  #advance(view: SwarmStateView): void {
     const seen = this.#lastView;
     this.#lastView = view;
     for (const { key, before, after } of seen === undefined
@@ -75,7 +75,7 @@ export class TaskCounts {
       wantedByNode: new Map<string, number>(),
     };
     if (status.state === "complete") counts.completed += by;
-    else if (!isOnLostNode(task, node)) {
+    else if (!isTaskNodeUnreachable(task, node)) {
       if (isTaskReady(task)) counts.running += by;
       if (slot === 0 && shouldTaskRun(task))
         counts.wantedByNode.set(nodeId, (counts.wantedByNode.get(nodeId) ?? 0) + by);

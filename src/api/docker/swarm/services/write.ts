@@ -1,35 +1,35 @@
-import { badRequest } from "../../../../orchestrator/index.ts";
+import { createBadRequestError } from "../../../../orchestrator/index.ts";
 import {
   buildResponse,
   decodeBodyWithWarnings,
   EMPTY_OK_RESPONSE,
   NO_CONTENT,
-  type WriteContext,
-  type WriteHandler,
+  type SwarmWriteContext,
+  type SwarmWriteHandler,
 } from "../call.ts";
-import { internalError } from "../errors.ts";
+import { createInternalServerError } from "../errors.ts";
 import { parseVersionParam } from "../query.ts";
-import { serviceSpec } from "../shapes/service.ts";
-import { applyEdit } from "./edit.ts";
-import { listIgnoredFields, restrictToApiVersion, withPullOptions } from "./input.ts";
+import { serviceSpecGoSchema } from "../shapes/service.ts";
+import { mergeServiceSpecUpdate } from "./edit.ts";
+import { addRegistryAuth, listIgnoredFields, restrictToApiVersion } from "./input.ts";
 import { normalizeServiceSpec } from "./spec.ts";
 
 /** `POST /services/create` */
-export const createService: WriteHandler = async (call) => {
+export const createService: SwarmWriteHandler = async (call) => {
   const { request, control } = call;
-  const body = decodeBodyWithWarnings(call, serviceSpec);
+  const body = decodeBodyWithWarnings(call, serviceSpecGoSchema);
   const input = normalizeServiceSpec(restrictToApiVersion(request.version, body.value));
   const created = await control("Service.Create", {
-    spec: withPullOptions(input, request.registryAuth),
+    spec: addRegistryAuth(input, request.registryAuth),
   });
   const warnings = [...body.warnings, ...listIgnoredFields(body.value), ...created.warnings];
   return buildResponse(201, { ID: created.id, ...(warnings.length > 0 && { Warnings: warnings }) });
 };
 
 /** `POST /services/{id}/update` */
-export const updateService: WriteHandler = async (call) => {
+export const updateService: SwarmWriteHandler = async (call) => {
   const { request, control, id: target } = call;
-  const body = decodeBodyWithWarnings(call, serviceSpec);
+  const body = decodeBodyWithWarnings(call, serviceSpecGoSchema);
   const version = parseVersionParam(call, "service");
   const edited = normalizeServiceSpec(restrictToApiVersion(request.version, body.value));
   // If the service changes after this read, the version check rejects the update.
@@ -37,7 +37,10 @@ export const updateService: WriteHandler = async (call) => {
   const updated = await control("Service.Update", {
     target,
     version,
-    spec: withPullOptions(applyEdit(stored, edited, request.version), request.registryAuth),
+    spec: addRegistryAuth(
+      mergeServiceSpecUpdate(stored, edited, request.version),
+      request.registryAuth,
+    ),
     credentialsFrom: parseCredentialsSource(call),
     rollback: parseRollbackTarget(call),
   });
@@ -46,13 +49,13 @@ export const updateService: WriteHandler = async (call) => {
 };
 
 /** `DELETE /services/{id}` */
-export const removeService: WriteHandler = async ({ control, id }) => {
+export const removeService: SwarmWriteHandler = async ({ control, id }) => {
   await control("Service.Remove", { target: id });
   return EMPTY_OK_RESPONSE;
 };
 
 /** Handles `POST /services/{id}/promote`: resumes an update that paused after its canaries. */
-export const promoteServiceUpdate: WriteHandler = async ({ control, id }) => {
+export const promoteServiceUpdate: SwarmWriteHandler = async ({ control, id }) => {
   await control("Service.Promote", { target: id });
   return NO_CONTENT;
 };
@@ -63,19 +66,19 @@ export const promoteServiceUpdate: WriteHandler = async ({ control, id }) => {
  * selected. With `node=NAME`, the slots are rebound to the named node instead of being left
  * unbound.
  */
-export const releaseSlots: WriteHandler = async ({ control, id, query }) => {
+export const unbindSlotsFromNodes: SwarmWriteHandler = async ({ control, id, query }) => {
   const text = query.get("slot");
   if (text !== null && !/^[1-9]\d{0,8}$/.test(text))
-    throw badRequest(`invalid slot "${text}": expected a replica number, starting at 1`);
+    throw createBadRequestError(`invalid slot "${text}": expected a replica number, starting at 1`);
   const slot = text === null ? undefined : Number(text);
   const node = query.get("node") ?? undefined;
   return buildResponse(200, await control("Service.Release", { target: id, slot, node }));
 };
 
-function parseCredentialsSource({ request, query }: WriteContext): "spec" | "previous-spec" {
+function parseCredentialsSource({ request, query }: SwarmWriteContext): "spec" | "previous-spec" {
   const source = request.registryAuth === "" ? query.get("registryAuthFrom") || "spec" : "spec";
   if (source !== "spec" && source !== "previous-spec")
-    throw internalError("unsupported registryAuthFrom value");
+    throw createInternalServerError("unsupported registryAuthFrom value");
   return source;
 }
 
@@ -83,10 +86,11 @@ function parseCredentialsSource({ request, query }: WriteContext): "spec" | "pre
  * Parses the rollback target: the previous spec or a version number. Returns `undefined` if no
  * rollback was requested.
  */
-function parseRollbackTarget({ query }: WriteContext): "previous" | number | undefined {
+function parseRollbackTarget({ query }: SwarmWriteContext): "previous" | number | undefined {
   const text = query.get("rollback") ?? "";
   if (text === "" || text === "none") return undefined;
   if (text === "previous") return text;
-  if (!/^\d{1,9}$/.test(text)) throw internalError(`unrecognized rollback option ${text}`);
+  if (!/^\d{1,9}$/.test(text))
+    throw createInternalServerError(`unrecognized rollback option ${text}`);
   return Number(text);
 }

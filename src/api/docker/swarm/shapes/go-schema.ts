@@ -6,7 +6,7 @@ import {
   type JsonObject,
   type JsonValue,
 } from "../../../../lib/util/json.ts";
-import { badRequest } from "../../../../orchestrator/index.ts";
+import { createBadRequestError } from "../../../../orchestrator/index.ts";
 
 /**
  * Decodes JSON like Go's `encoding/json` and keeps only what Go would encode again: field names are
@@ -43,19 +43,19 @@ export interface DecodeContext {
  */
 export interface StructField<T, Kind extends "always" | "filled" | "given"> {
   readonly kind: Kind;
-  readonly shape: GoSchema<T>;
+  readonly schema: GoSchema<T>;
 }
-export const alwaysEmitted = <T>(schema: GoSchema<T>): StructField<T, "always"> => ({
+export const alwaysEncodedField = <T>(schema: GoSchema<T>): StructField<T, "always"> => ({
   kind: "always",
-  shape: schema,
+  schema,
 });
 export const omitEmpty = <T>(schema: GoSchema<T>): StructField<T, "filled"> => ({
   kind: "filled",
-  shape: schema,
+  schema,
 });
 export const optionalField = <T>(schema: GoSchema<T>): StructField<T, "given"> => ({
   kind: "given",
-  shape: schema,
+  schema,
 });
 
 type StructFields = Readonly<Record<string, StructField<unknown, "always" | "filled" | "given">>>;
@@ -64,11 +64,13 @@ type Always<M extends StructFields> = {
 }[keyof M];
 type ValueOf<M> = M extends StructField<infer T, infer _> ? T : never;
 /** The decoded type of a struct with these fields. */
-export type Struct<M extends StructFields> = { readonly [K in Always<M>]: ValueOf<M[K]> } & {
+export type DecodedGoStruct<M extends StructFields> = {
+  readonly [K in Always<M>]: ValueOf<M[K]>;
+} & {
   readonly [K in Exclude<keyof M, Always<M>>]?: ValueOf<M[K]>;
 };
 /** The type that a schema decodes to. */
-export type Decoded<S> = S extends GoSchema<infer T> ? T : never;
+export type InferGoSchemaType<S> = S extends GoSchema<infer T> ? T : never;
 
 /** Decodes a request body. `unknown` lists the paths of unrecognized fields. */
 export function decodeGoJson<T>(
@@ -83,7 +85,7 @@ export function decodeGoJson<T>(
 }
 
 /** Marks the type of a field that was added in a later API version than 1.41. */
-export function addedIn<T>(since: string, schema: GoSchema<T>): GoSchema<T> {
+export function addedInApiVersion<T>(since: string, schema: GoSchema<T>): GoSchema<T> {
   return { ...schema, since };
 }
 
@@ -108,18 +110,21 @@ export function selectKnownFields<V>(
   return known as V;
 }
 
-export function goStruct<M extends StructFields>(type: string, fields: M): GoSchema<Struct<M>> {
+export function goStruct<M extends StructFields>(
+  type: string,
+  fields: M,
+): GoSchema<DecodedGoStruct<M>> {
   const names = new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
   const zero = Object.fromEntries(
-    Object.entries(fields).flatMap(([name, { kind, shape: schema }]) =>
+    Object.entries(fields).flatMap(([name, { kind, schema }]) =>
       kind === "always" ? [[name, schema.zero]] : [],
     ),
   );
   const bare = type.slice(type.lastIndexOf(".") + 1);
   return {
     type,
-    zero: zero as Struct<M>,
-    fields: new Map(Object.entries(fields).map(([name, field]) => [name, field.shape])),
+    zero: zero as DecodedGoStruct<M>,
+    fields: new Map(Object.entries(fields).map(([name, field]) => [name, field.schema])),
     read(value, context) {
       if (!isJsonObject(value)) throw typeMismatchError(value, type, context);
       const found: Record<string, unknown> = { ...zero };
@@ -130,11 +135,11 @@ export function goStruct<M extends StructFields>(type: string, fields: M): GoSch
         if (known === undefined || field === undefined) {
           if (member !== null && !isZero(member)) context.unknown.push(path.join("."));
         } else if (member !== null)
-          found[known] = field.shape.read(member, { ...context, struct: bare, path });
+          found[known] = field.schema.read(member, { ...context, struct: bare, path });
         if (known !== undefined && field?.kind === "filled" && isZero(found[known]))
           delete found[known];
       }
-      return found as Struct<M>;
+      return found as DecodedGoStruct<M>;
     },
   };
 }
@@ -203,7 +208,8 @@ export const goBytes: GoSchema<string> = {
   read(value, context) {
     if (typeof value !== "string") throw typeMismatchError(value, "[]uint8", context);
     const error = findInvalidBase64Offset(value);
-    if (error !== undefined) throw badRequest(`illegal base64 data at input byte ${error}`);
+    if (error !== undefined)
+      throw createBadRequestError(`illegal base64 data at input byte ${error}`);
     return value.replace(/[\r\n]/g, "");
   },
 };
@@ -255,7 +261,7 @@ function typeMismatchError(
   context: DecodeContext,
   { showsNumber = false } = {},
 ): Error {
-  return badRequest(
+  return createBadRequestError(
     formatGoTypeError(value, {
       type,
       struct: context.struct,

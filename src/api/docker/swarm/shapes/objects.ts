@@ -1,5 +1,5 @@
 import {
-  alwaysEmitted,
+  alwaysEncodedField,
   goBool,
   goBytes,
   goDuration,
@@ -14,25 +14,25 @@ import {
 
 /** Request body schemas for all objects except services, matching Docker API 1.52. */
 const labels = goMap(goString());
-const annotations = { Name: omitEmpty(goString()), Labels: alwaysEmitted(labels) } as const;
+const annotations = { Name: omitEmpty(goString()), Labels: alwaysEncodedField(labels) } as const;
 const driver = goStruct("swarm.Driver", {
   Name: omitEmpty(goString()),
   Options: omitEmpty(labels),
 });
 
-export const secretSpec = goStruct("swarm.SecretSpec", {
+export const secretSpecGoSchema = goStruct("swarm.SecretSpec", {
   ...annotations,
   Data: omitEmpty(goBytes),
   Driver: optionalField(driver),
   Templating: optionalField(driver),
 });
-export const configSpec = goStruct("swarm.ConfigSpec", {
+export const configSpecGoSchema = goStruct("swarm.ConfigSpec", {
   ...annotations,
   Data: omitEmpty(goBytes),
   Templating: optionalField(driver),
 });
 
-export const nodeSpec = goStruct("swarm.NodeSpec", {
+export const nodeSpecGoSchema = goStruct("swarm.NodeSpec", {
   ...annotations,
   Role: omitEmpty(goString("swarm.NodeRole")),
   Availability: omitEmpty(goString("swarm.NodeAvailability")),
@@ -44,62 +44,62 @@ const ipamConfig = goStruct("network.IPAMConfig", {
   Gateway: omitEmpty(goString()),
   AuxiliaryAddresses: omitEmpty(labels),
 });
-export const networkCreate = goStruct("types.NetworkCreateRequest", {
-  Name: alwaysEmitted(goString()),
-  CheckDuplicate: alwaysEmitted(goBool),
-  Driver: alwaysEmitted(goString()),
-  Scope: alwaysEmitted(goString()),
+export const networkCreateRequestSchema = goStruct("types.NetworkCreateRequest", {
+  Name: alwaysEncodedField(goString()),
+  CheckDuplicate: alwaysEncodedField(goBool),
+  Driver: alwaysEncodedField(goString()),
+  Scope: alwaysEncodedField(goString()),
   EnableIPv4: optionalField(goBool),
-  EnableIPv6: alwaysEmitted(goBool),
+  EnableIPv6: alwaysEncodedField(goBool),
   IPAM: optionalField(
     goStruct("network.IPAM", {
-      Driver: alwaysEmitted(goString()),
-      Options: alwaysEmitted(labels),
-      Config: alwaysEmitted(goSlice(ipamConfig)),
+      Driver: alwaysEncodedField(goString()),
+      Options: alwaysEncodedField(labels),
+      Config: alwaysEncodedField(goSlice(ipamConfig)),
     }),
   ),
-  Internal: alwaysEmitted(goBool),
-  Attachable: alwaysEmitted(goBool),
-  Ingress: alwaysEmitted(goBool),
-  ConfigOnly: alwaysEmitted(goBool),
+  Internal: alwaysEncodedField(goBool),
+  Attachable: alwaysEncodedField(goBool),
+  Ingress: alwaysEncodedField(goBool),
+  ConfigOnly: alwaysEncodedField(goBool),
   ConfigFrom: optionalField(
-    goStruct("network.ConfigReference", { Network: alwaysEmitted(goString()) }),
+    goStruct("network.ConfigReference", { Network: alwaysEncodedField(goString()) }),
   ),
-  Options: alwaysEmitted(labels),
-  Labels: alwaysEmitted(labels),
+  Options: alwaysEncodedField(labels),
+  Labels: alwaysEncodedField(labels),
 });
 
 /** The swarm spec, and the Kvorum-specific field `NewUnlockKey`. */
-export const swarmUpdate = goStruct("swarm.Spec", {
+export const swarmSpecUpdateSchema = goStruct("swarm.Spec", {
   ...annotations,
   NewUnlockKey: optionalField(goString()),
-  Orchestration: alwaysEmitted(
+  Orchestration: alwaysEncodedField(
     goStruct("swarm.OrchestrationConfig", {
       TaskHistoryRetentionLimit: optionalField(goInteger("int64")),
     }),
   ),
-  Raft: alwaysEmitted(
+  Raft: alwaysEncodedField(
     goStruct("swarm.RaftConfig", {
       SnapshotInterval: omitEmpty(goInteger("uint64")),
       KeepOldSnapshots: optionalField(goInteger("uint64")),
       LogEntriesForSlowFollowers: omitEmpty(goInteger("uint64")),
-      ElectionTick: alwaysEmitted(goInteger("int")),
-      HeartbeatTick: alwaysEmitted(goInteger("int")),
+      ElectionTick: alwaysEncodedField(goInteger("int")),
+      HeartbeatTick: alwaysEncodedField(goInteger("int")),
     }),
   ),
-  Dispatcher: alwaysEmitted(
+  Dispatcher: alwaysEncodedField(
     goStruct("swarm.DispatcherConfig", { HeartbeatPeriod: omitEmpty(goDuration) }),
   ),
-  CAConfig: alwaysEmitted(
+  CAConfig: alwaysEncodedField(
     goStruct("swarm.CAConfig", {
       NodeCertExpiry: omitEmpty(goDuration),
       ExternalCAs: omitEmpty(
         goSlice(
           goStruct("swarm.ExternalCA", {
-            Protocol: alwaysEmitted(goString()),
-            URL: alwaysEmitted(goString()),
+            Protocol: alwaysEncodedField(goString()),
+            URL: alwaysEncodedField(goString()),
             Options: omitEmpty(labels),
-            CACert: alwaysEmitted(goString()),
+            CACert: alwaysEncodedField(goString()),
           }),
           "[]*swarm.ExternalCA",
         ),
@@ -109,8 +109,10 @@ export const swarmUpdate = goStruct("swarm.Spec", {
       ForceRotate: omitEmpty(goInteger("uint64")),
     }),
   ),
-  TaskDefaults: alwaysEmitted(goStruct("swarm.TaskDefaults", { LogDriver: optionalField(driver) })),
-  EncryptionConfig: alwaysEmitted(
-    goStruct("swarm.EncryptionConfig", { AutoLockManagers: alwaysEmitted(goBool) }),
+  TaskDefaults: alwaysEncodedField(
+    goStruct("swarm.TaskDefaults", { LogDriver: optionalField(driver) }),
+  ),
+  EncryptionConfig: alwaysEncodedField(
+    goStruct("swarm.EncryptionConfig", { AutoLockManagers: alwaysEncodedField(goBool) }),
   ),
 });

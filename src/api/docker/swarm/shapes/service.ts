@@ -1,7 +1,6 @@
 import {
-  addedIn,
-  alwaysEmitted,
-  type Decoded,
+  addedInApiVersion,
+  alwaysEncodedField,
   goBool,
   goBytes,
   goDuration,
@@ -11,6 +10,7 @@ import {
   goSlice,
   goString,
   goStruct,
+  type InferGoSchemaType,
   omitEmpty,
   optionalField,
 } from "./go-schema.ts";
@@ -21,7 +21,10 @@ import {
  */
 const strings = goSlice(goString());
 const labels = goMap(goString());
-export const annotations = { Name: omitEmpty(goString()), Labels: alwaysEmitted(labels) } as const;
+export const annotationFields = {
+  Name: omitEmpty(goString()),
+  Labels: alwaysEncodedField(labels),
+} as const;
 
 const driver = goStruct("swarm.Driver", {
   Name: omitEmpty(goString()),
@@ -33,7 +36,7 @@ const healthcheck = goStruct("container.HealthConfig", {
   Interval: omitEmpty(goDuration),
   Timeout: omitEmpty(goDuration),
   StartPeriod: omitEmpty(goDuration),
-  StartInterval: omitEmpty(addedIn("1.44", goDuration)),
+  StartInterval: omitEmpty(addedInApiVersion("1.44", goDuration)),
   Retries: omitEmpty(goInteger("int")),
 });
 
@@ -47,14 +50,14 @@ const mount = goStruct("mount.Mount", {
     goStruct("mount.BindOptions", {
       Propagation: omitEmpty(goString("mount.Propagation")),
       NonRecursive: omitEmpty(goBool),
-      CreateMountpoint: omitEmpty(addedIn("1.42", goBool)),
-      ReadOnlyForceRecursive: omitEmpty(addedIn("1.44", goBool)),
+      CreateMountpoint: omitEmpty(addedInApiVersion("1.42", goBool)),
+      ReadOnlyForceRecursive: omitEmpty(addedInApiVersion("1.44", goBool)),
     }),
   ),
   VolumeOptions: optionalField(
     goStruct("mount.VolumeOptions", {
       NoCopy: omitEmpty(goBool),
-      Subpath: omitEmpty(addedIn("1.45", goString())),
+      Subpath: omitEmpty(addedInApiVersion("1.45", goString())),
       Labels: omitEmpty(labels),
       DriverConfig: optionalField(
         goStruct("mount.Driver", { Name: omitEmpty(goString()), Options: omitEmpty(labels) }),
@@ -65,48 +68,48 @@ const mount = goStruct("mount.Mount", {
     goStruct("mount.TmpfsOptions", {
       SizeBytes: omitEmpty(goInteger("int64")),
       Mode: omitEmpty(goInteger("uint32", "fs.FileMode")),
-      Options: omitEmpty(addedIn("1.46", goSlice(strings))),
+      Options: omitEmpty(addedInApiVersion("1.46", goSlice(strings))),
     }),
   ),
 });
 
 const fileFields = {
-  Name: alwaysEmitted(goString()),
-  UID: alwaysEmitted(goString()),
-  GID: alwaysEmitted(goString()),
-  Mode: alwaysEmitted(goInteger("uint32", "fs.FileMode")),
+  Name: alwaysEncodedField(goString()),
+  UID: alwaysEncodedField(goString()),
+  GID: alwaysEncodedField(goString()),
+  Mode: alwaysEncodedField(goInteger("uint32", "fs.FileMode")),
 } as const;
 const secretReference = goStruct("swarm.SecretReference", {
   File: optionalField(goStruct("swarm.SecretReferenceFileTarget", fileFields)),
-  SecretID: alwaysEmitted(goString()),
-  SecretName: alwaysEmitted(goString()),
+  SecretID: alwaysEncodedField(goString()),
+  SecretName: alwaysEncodedField(goString()),
 });
 const configReference = goStruct("swarm.ConfigReference", {
   File: optionalField(goStruct("swarm.ConfigReferenceFileTarget", fileFields)),
   Runtime: optionalField(goStruct("swarm.ConfigReferenceRuntimeTarget", {})),
-  ConfigID: alwaysEmitted(goString()),
-  ConfigName: alwaysEmitted(goString()),
+  ConfigID: alwaysEncodedField(goString()),
+  ConfigName: alwaysEncodedField(goString()),
 });
 
 const privileges = goStruct("swarm.Privileges", {
   CredentialSpec: optionalField(
     goStruct("swarm.CredentialSpec", {
-      Config: alwaysEmitted(goString()),
-      File: alwaysEmitted(goString()),
-      Registry: alwaysEmitted(goString()),
+      Config: alwaysEncodedField(goString()),
+      File: alwaysEncodedField(goString()),
+      Registry: alwaysEncodedField(goString()),
     }),
   ),
   SELinuxContext: optionalField(
     goStruct("swarm.SELinuxContext", {
-      Disable: alwaysEmitted(goBool),
-      User: alwaysEmitted(goString()),
-      Role: alwaysEmitted(goString()),
-      Type: alwaysEmitted(goString()),
-      Level: alwaysEmitted(goString()),
+      Disable: alwaysEncodedField(goBool),
+      User: alwaysEncodedField(goString()),
+      Role: alwaysEncodedField(goString()),
+      Type: alwaysEncodedField(goString()),
+      Level: alwaysEncodedField(goString()),
     }),
   ),
   Seccomp: optionalField(
-    addedIn(
+    addedInApiVersion(
       "1.44",
       goStruct("swarm.SeccompOpts", {
         Mode: omitEmpty(goString("swarm.SeccompMode")),
@@ -115,12 +118,12 @@ const privileges = goStruct("swarm.Privileges", {
     ),
   ),
   AppArmor: optionalField(
-    addedIn(
+    addedInApiVersion(
       "1.44",
       goStruct("swarm.AppArmorOpts", { Mode: omitEmpty(goString("swarm.AppArmorMode")) }),
     ),
   ),
-  NoNewPrivileges: omitEmpty(addedIn("1.44", goBool)),
+  NoNewPrivileges: omitEmpty(addedInApiVersion("1.44", goBool)),
 });
 
 const containerSpec = goStruct("swarm.ContainerSpec", {
@@ -156,13 +159,13 @@ const containerSpec = goStruct("swarm.ContainerSpec", {
   Sysctls: omitEmpty(labels),
   CapabilityAdd: omitEmpty(strings),
   CapabilityDrop: omitEmpty(strings),
-  OomScoreAdj: omitEmpty(addedIn("1.46", goInteger("int64"))),
+  OomScoreAdj: omitEmpty(addedInApiVersion("1.46", goInteger("int64"))),
   Ulimits: omitEmpty(
     goSlice(
       goStruct("units.Ulimit", {
-        Name: alwaysEmitted(goString()),
-        Hard: alwaysEmitted(goInteger("int64")),
-        Soft: alwaysEmitted(goInteger("int64")),
+        Name: alwaysEncodedField(goString()),
+        Hard: alwaysEncodedField(goInteger("int64")),
+        Soft: alwaysEncodedField(goInteger("int64")),
       }),
       "[]*units.Ulimit",
     ),
@@ -172,14 +175,14 @@ const containerSpec = goStruct("swarm.ContainerSpec", {
 const genericResource = goStruct("swarm.GenericResource", {
   NamedResourceSpec: optionalField(
     goStruct("swarm.NamedGenericResource", {
-      Kind: alwaysEmitted(goString()),
-      Value: alwaysEmitted(goString()),
+      Kind: alwaysEncodedField(goString()),
+      Value: alwaysEncodedField(goString()),
     }),
   ),
   DiscreteResourceSpec: optionalField(
     goStruct("swarm.DiscreteGenericResource", {
-      Kind: alwaysEmitted(goString()),
-      Value: alwaysEmitted(goInteger("int64")),
+      Kind: alwaysEncodedField(goString()),
+      Value: alwaysEncodedField(goInteger("int64")),
     }),
   ),
 });
@@ -198,8 +201,8 @@ const resources = goStruct("swarm.ResourceRequirements", {
       GenericResources: omitEmpty(goSlice(genericResource)),
     }),
   ),
-  SwapBytes: optionalField(addedIn("1.52", goInteger("int64"))),
-  MemorySwappiness: optionalField(addedIn("1.52", goInteger("int64"))),
+  SwapBytes: optionalField(addedInApiVersion("1.52", goInteger("int64"))),
+  MemorySwappiness: optionalField(addedInApiVersion("1.52", goInteger("int64"))),
 });
 
 const networkAttachments = omitEmpty(
@@ -212,7 +215,7 @@ const networkAttachments = omitEmpty(
   ),
 );
 
-export const taskSpec = goStruct("swarm.TaskSpec", {
+export const taskSpecGoSchema = goStruct("swarm.TaskSpec", {
   ContainerSpec: optionalField(containerSpec),
   PluginSpec: optionalField(
     goStruct("runtime.PluginSpec", {
@@ -223,7 +226,7 @@ export const taskSpec = goStruct("swarm.TaskSpec", {
     }),
   ),
   NetworkAttachmentSpec: optionalField(
-    goStruct("swarm.NetworkAttachmentSpec", { ContainerID: alwaysEmitted(goString()) }),
+    goStruct("swarm.NetworkAttachmentSpec", { ContainerID: alwaysEncodedField(goString()) }),
   ),
   Resources: optionalField(resources),
   RestartPolicy: optionalField(
@@ -241,7 +244,7 @@ export const taskSpec = goStruct("swarm.TaskSpec", {
         goSlice(
           goStruct("swarm.PlacementPreference", {
             Spread: optionalField(
-              goStruct("swarm.SpreadOver", { SpreadDescriptor: alwaysEmitted(goString()) }),
+              goStruct("swarm.SpreadOver", { SpreadDescriptor: alwaysEncodedField(goString()) }),
             ),
           }),
         ),
@@ -259,20 +262,20 @@ export const taskSpec = goStruct("swarm.TaskSpec", {
   ),
   Networks: networkAttachments,
   LogDriver: optionalField(driver),
-  ForceUpdate: alwaysEmitted(goInteger("uint64")),
+  ForceUpdate: alwaysEncodedField(goInteger("uint64")),
   Runtime: omitEmpty(goString("swarm.RuntimeType")),
 });
 
 const updateConfig = goStruct("swarm.UpdateConfig", {
-  Parallelism: alwaysEmitted(goInteger("uint64")),
+  Parallelism: alwaysEncodedField(goInteger("uint64")),
   Delay: omitEmpty(goDuration),
   FailureAction: omitEmpty(goString()),
   Monitor: omitEmpty(goDuration),
-  MaxFailureRatio: alwaysEmitted(goFloat32),
-  Order: alwaysEmitted(goString()),
+  MaxFailureRatio: alwaysEncodedField(goFloat32),
+  Order: alwaysEncodedField(goString()),
 });
 
-export const endpointSpec = goStruct("swarm.EndpointSpec", {
+export const endpointSpecGoSchema = goStruct("swarm.EndpointSpec", {
   Mode: omitEmpty(goString("swarm.ResolutionMode")),
   Ports: omitEmpty(
     goSlice(
@@ -301,16 +304,16 @@ const mode = goStruct("swarm.ServiceMode", {
   GlobalJob: optionalField(goStruct("swarm.GlobalJob", {})),
 });
 
-export const serviceSpec = goStruct("swarm.ServiceSpec", {
-  ...annotations,
-  TaskTemplate: alwaysEmitted(taskSpec),
-  Mode: alwaysEmitted(mode),
+export const serviceSpecGoSchema = goStruct("swarm.ServiceSpec", {
+  ...annotationFields,
+  TaskTemplate: alwaysEncodedField(taskSpecGoSchema),
+  Mode: alwaysEncodedField(mode),
   UpdateConfig: optionalField(updateConfig),
   RollbackConfig: optionalField(updateConfig),
   Networks: networkAttachments,
-  EndpointSpec: optionalField(endpointSpec),
+  EndpointSpec: optionalField(endpointSpecGoSchema),
 });
-export type ServiceSpecInput = Decoded<typeof serviceSpec>;
+export type ServiceSpecInput = InferGoSchemaType<typeof serviceSpecGoSchema>;
 export type TaskSpecInput = ServiceSpecInput["TaskTemplate"];
 export type ContainerSpecInput = NonNullable<TaskSpecInput["ContainerSpec"]>;
 export type MountInput = NonNullable<ContainerSpecInput["Mounts"]>[number];

@@ -21,10 +21,10 @@ function classifyAddress(address: string): Kind {
 }
 
 /**
- * Sorts addresses by precedence. Address classes in which this host has a local address come first
- * (RFC 6724, section 6, rules 1, 5 and 6).
+ * Sorts addresses by their RFC 6724 precedence (section 6, rules 1, 5 and 6). An address is
+ * preferred if this host has a local address of the same class.
  */
-export function sortByPreference(
+export function sortAddressesByPrecedence(
   addresses: readonly string[],
   own: () => readonly string[] = listLocalAddresses,
 ): readonly string[] {

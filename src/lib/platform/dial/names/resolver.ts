@@ -6,7 +6,7 @@ import { domainToASCII } from "node:url";
 import { RESOLVER_CONFIG_CHECK_INTERVAL_MS } from "../limits.ts";
 import { type HostsFile, parseHosts } from "./hosts-file.ts";
 import { LookupError } from "./lookup-error.ts";
-import { sortByPreference } from "./order.ts";
+import { sortAddressesByPrecedence } from "./order.ts";
 import { expandSearchNames, parseResolvConf, type ResolvConf } from "./resolv-conf.ts";
 
 /**
@@ -49,7 +49,7 @@ class CachedFile<T> {
   }
 }
 
-export interface NameSources {
+export interface HostResolverSources {
   hosts(): HostsFile;
   resolvConf(): ResolvConf;
   /** Queries other name services as a last resort. Returns an empty list if there are none. */
@@ -62,9 +62,9 @@ export interface NameSources {
  * would block all lookups.
  */
 export class HostResolver {
-  readonly #sources: NameSources;
+  readonly #sources: HostResolverSources;
 
-  constructor(sources: NameSources) {
+  constructor(sources: HostResolverSources) {
     this.#sources = sources;
   }
 
@@ -77,12 +77,12 @@ export class HostResolver {
     const name = host.toLowerCase();
     const bare = name.replace(/\.$/, "");
     const listed = this.#sources.hosts().get(bare);
-    if (listed !== undefined) return sortByPreference(listed);
+    if (listed !== undefined) return sortAddressesByPrecedence(listed);
     if (bare === "localhost" || bare.endsWith(".localhost"))
-      return sortByPreference(["127.0.0.1", "::1"]); // RFC 6761, section 6.3
+      return sortAddressesByPrecedence(["127.0.0.1", "::1"]); // RFC 6761, section 6.3
     if (domainToASCII(bare) === "") throw new LookupError("unknown", host);
     try {
-      return sortByPreference(await this.#queryDns(host, name, signal));
+      return sortAddressesByPrecedence(await this.#queryDns(host, name, signal));
     } catch (error) {
       if (!(error instanceof LookupError) || error.code !== "ENOTFOUND" || signal?.aborted === true)
         throw error;

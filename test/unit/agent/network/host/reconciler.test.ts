@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as tick } from "node:timers/promises";
 import {
-  canonicalCidr,
+  canonicalizeCidr,
   parseIptablesSave,
   planIptablesChanges,
   Reconciler,
-  runTool,
+  runNetworkCommand,
 } from "../../../../../src/agent/network/host/index.ts";
 import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
@@ -56,18 +56,18 @@ describe("Reconciler", () => {
   });
 });
 
-describe("runTool", () => {
+describe("runNetworkCommand", () => {
   it("returns only standard output, and reports standard error when the tool fails", async () => {
     await using scope = new Scope();
     const { processes } = createRealPlatform(scope, {
       log: { level: "error", write: () => undefined },
     });
     assert.equal(
-      await runTool(processes, ["sh", "-c", "echo Error: stale >&2; cat"], ["[]"]),
+      await runNetworkCommand(processes, ["sh", "-c", "echo Error: stale >&2; cat"], ["[]"]),
       "[]\n",
     );
     await assert.rejects(
-      runTool(processes, ["sh", "-c", 'echo out; echo "$0" >&2; exit 1', "denied"]),
+      runNetworkCommand(processes, ["sh", "-c", 'echo out; echo "$0" >&2; exit 1', "denied"]),
       { code: "unavailable", message: /: denied$/ },
     );
   });
@@ -113,7 +113,7 @@ describe("planIptablesChanges", () => {
 
   it("formats addresses as iptables-save does", () => {
     const inputs = ["10.0.0.9/24", "10.0.0.9", "FD00:0::1/64", "10.0.0.0/33", "node-1"];
-    assert.deepEqual(inputs.map(canonicalCidr), [
+    assert.deepEqual(inputs.map(canonicalizeCidr), [
       "10.0.0.0/24",
       "10.0.0.9/32",
       "fd00::/64",

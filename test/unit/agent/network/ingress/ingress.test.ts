@@ -11,7 +11,7 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import type { TLSSocket } from "node:tls";
 import { WebSocket, WebSocketServer } from "ws";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
-import type { TrafficIngress, TrafficTask } from "../../../../../src/model/index.ts";
+import type { IngressProxyConfig, TaskRoutingInfo } from "../../../../../src/model/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
 import { CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../../support/tls.ts";
@@ -24,7 +24,7 @@ import {
   TestRouter,
 } from "../proxy/test-router.ts";
 
-const ROUTES: TrafficIngress["routes"] = [
+const ROUTES: IngressProxyConfig["routes"] = [
   { host: "shop.test", path: "/app", match: "prefix", backend: { id: "web", port: 80 } },
 ];
 
@@ -49,7 +49,7 @@ describe("the ingress proxy", () => {
     return { server, stop, info: buildTask(name, host, (server.address() as AddressInfo).port) };
   }
 
-  async function route(...tasks: readonly TrafficTask[]): Promise<void> {
+  async function route(...tasks: readonly TaskRoutingInfo[]): Promise<void> {
     await node.set([buildEndpoint("web", tasks)], { routes: ROUTES });
     await node.waitForLog("Opened an ingress port");
   }

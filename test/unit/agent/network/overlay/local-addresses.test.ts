@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LocalAddresses } from "../../../../../src/agent/network/overlay/local-addresses.ts";
+import { ContainerAddressTracker } from "../../../../../src/agent/network/overlay/local-addresses.ts";
 import type { NodeNetworks } from "../../../../../src/model/index.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 
 const attachNode = (): Promise<void> => Promise.resolve();
 
-describe("LocalAddresses", () => {
+describe("ContainerAddressTracker", () => {
   const containers = [
     { nodeId: "n1", address: "10.0.1.5/24" },
     { nodeId: "n1", address: "10.0.1.6/24" },
     { nodeId: "n2", address: "10.0.1.7/24" },
   ];
   const network = { id: "app", containers };
-  const said = {
+  const output = {
     attachable: [network],
     networks: [{ network, members: { n1: ["10.0.1.2"] } }],
   } as unknown as NodeNetworks;
@@ -25,10 +25,10 @@ describe("LocalAddresses", () => {
       if (unreachable) throw new Error("nobody there");
       released.push(address);
     };
-    const own = new LocalAddresses({
+    const own = new ContainerAddressTracker({
       clock: new ManualClock(),
       cluster: () => ({ nodeId: "n1", attachNode, attach: async () => "10.0.1.8/24", detach }),
-      getLatestNetworks: () => said,
+      getLatestNetworks: () => output,
     });
     own.expect("app", "10.0.1.3");
     assert.deepEqual(
@@ -46,7 +46,7 @@ describe("LocalAddresses", () => {
 
   it("reserves a task's address for a minute after its container stops, to allow a restart", async () => {
     const clock = new ManualClock();
-    const own = new LocalAddresses({
+    const own = new ContainerAddressTracker({
       clock,
       cluster: () => ({
         nodeId: "n1",
@@ -54,7 +54,7 @@ describe("LocalAddresses", () => {
         attach: async () => "",
         detach: async () => undefined,
       }),
-      getLatestNetworks: () => said,
+      getLatestNetworks: () => output,
     });
     own.expect("app", "10.0.1.3");
     await own.release("app", "10.0.1.3");
@@ -75,10 +75,10 @@ describe("LocalAddresses", () => {
     const released: string[] = [];
     const detach = async (_network: string, address: string): Promise<void> =>
       void released.push(address);
-    const own = new LocalAddresses({
+    const own = new ContainerAddressTracker({
       clock: new ManualClock(),
       cluster: () => ({ nodeId: "n1", attachNode, attach: async () => "10.0.1.5/24", detach }),
-      getLatestNetworks: () => said,
+      getLatestNetworks: () => output,
     });
     // This container has just started, so the engine does not list it yet.
     await own.allocate("app", "");

@@ -8,10 +8,10 @@ import {
 import {
   adoptExistingServiceRules,
   buildServiceRules,
-  buildVirtualAddresses,
+  buildServiceVirtualIps,
   isServiceChain,
 } from "../../../../../src/agent/network/overlay/service-rules.ts";
-import type { TrafficService } from "../../../../../src/model/index.ts";
+import type { ServiceRoutingInfo } from "../../../../../src/model/index.ts";
 
 const NOTHING = adoptExistingServiceRules({}).chains;
 const planChanges = (before: IptablesTables, after: IptablesTables): readonly string[] =>
@@ -19,7 +19,7 @@ const planChanges = (before: IptablesTables, after: IptablesTables): readonly st
 const NETWORKS = new Map([["net", { id: "net", vxlanId: 7, gateways: ["10.0.0.1/24"] }]]);
 
 /** Builds a service on one local and one remote network. Its first task runs on this node. */
-function service(...tasks: readonly string[]): TrafficService {
+function service(...tasks: readonly string[]): ServiceRoutingInfo {
   const on = (networkId: string, address: string) => ({
     networkId,
     aliases: [],
@@ -44,7 +44,7 @@ function service(...tasks: readonly string[]): TrafficService {
 }
 
 const rules = (before: IptablesTables, turn: number, ...tasks: readonly string[]): IptablesTables =>
-  buildServiceRules(buildVirtualAddresses(service(...tasks), turn), {
+  buildServiceRules(buildServiceVirtualIps(service(...tasks), turn), {
     networks: NETWORKS,
     nodeId: "here",
     before,

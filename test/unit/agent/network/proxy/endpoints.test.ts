@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
-import { EndpointNames } from "../../../../../src/agent/network/proxy/endpoint-names.ts";
+import { EndpointDnsResolver } from "../../../../../src/agent/network/proxy/endpoint-names.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { until } from "../../../../support/until.ts";
 import { TestDns } from "../../../api/dns/support.ts";
@@ -10,7 +10,7 @@ import { buildEndpoint, buildTask } from "./test-router.ts";
 
 describe("endpoints on a node", () => {
   it("resolve under cluster.local as in Kubernetes", async () => {
-    const names = new EndpointNames({ work: true });
+    const names = new EndpointDnsResolver({ work: true });
     assert.equal(names.find("web.shop.svc.cluster.local"), undefined, "the domain is unused");
     const tasks = [buildTask("db-0", "10.244.0.2", 5432), buildTask("db-1", "10.244.0.3", 5432)];
     for (const endpoint of [

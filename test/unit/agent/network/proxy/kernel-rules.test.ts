@@ -6,17 +6,21 @@ import {
   planIptablesChanges,
 } from "../../../../../src/agent/network/host/index.ts";
 import {
-  buildKernelRules,
   buildPortChains,
-  isPublishChain,
+  buildPublishedPortRules,
+  isPublishedPortChain,
   type KernelRoute,
-  type PortChains,
+  type RoutesByIptablesChain,
 } from "../../../../../src/agent/network/proxy/kernel-rules.ts";
 
-const plan = (before: IptablesTables, after: PortChains, version: 4 | 6) =>
-  planIptablesChanges(before, { ...buildKernelRules(after, version), hooks: [] }, isPublishChain);
+const plan = (before: IptablesTables, after: RoutesByIptablesChain, version: 4 | 6) =>
+  planIptablesChanges(
+    before,
+    { ...buildPublishedPortRules(after, version), hooks: [] },
+    isPublishedPortChain,
+  );
 
-describe("buildKernelRules", () => {
+describe("buildPublishedPortRules", () => {
   const at = (host: string, port: number) => ({
     taskId: `${host}:${port}`,
     host,
@@ -67,12 +71,12 @@ describe("buildKernelRules", () => {
 
   it("rewrites only the port whose tasks changed and removes stale chains", () => {
     assert.deepEqual(
-      plan(buildKernelRules(chains, 4).chains, buildPortChains([{ ...web }, dns], 4), 4),
+      plan(buildPublishedPortRules(chains, 4).chains, buildPortChains([{ ...web }, dns], 4), 4),
       [],
     );
     assert.deepEqual(
       plan(
-        buildKernelRules(chains, 4).chains,
+        buildPublishedPortRules(chains, 4).chains,
         buildPortChains([web, { ...dns, backends: [at("10.0.0.9", 53)] }], 4),
         4,
       ),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ForwardingPathSelector } from "../../../../../src/agent/network/proxy/path-selector.ts";
-import { createRealPlatform, type Processes } from "../../../../../src/lib/platform/index.ts";
+import { createRealPlatform, type ProcessRunner } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 
 describe("ForwardingPathSelector", () => {
@@ -11,7 +11,7 @@ describe("ForwardingPathSelector", () => {
     const platform = createRealPlatform(scope, {
       log: { level: "warn", write: (line) => log.push(line) },
     });
-    const processes: Processes = {
+    const processes: ProcessRunner = {
       shell: (line) => platform.processes.shell(line),
       scriptFile: (script) => platform.processes.scriptFile(script),
       run: (request) => platform.processes.run({ ...request, command: ["no-such-program"] }),

@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { TrafficRouter } from "../../../../../src/agent/network/proxy/index.ts";
-import { createRealPlatform, type MetricsView } from "../../../../../src/lib/platform/index.ts";
+import { createRealPlatform, type MetricsReader } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import type {
   PortConfig,
-  TrafficChanges,
-  TrafficService,
-  TrafficTask,
+  RoutingTableUpdate,
+  ServiceRoutingInfo,
+  TaskRoutingInfo,
 } from "../../../../../src/model/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { until } from "../../../../support/until.ts";
@@ -30,13 +30,13 @@ export class PublishedService implements AsyncDisposable {
   readonly log: string[] = [];
   readonly traffic: TrafficRouter;
   readonly host: string;
-  readonly #metrics: MetricsView;
+  readonly #metrics: MetricsReader;
   /** The node's most recent request to the leader. */
   lastRequest: { readonly seen: string; readonly busy: readonly string[] } = { seen: "", busy: [] };
   /** Whether to simulate that no server is reachable. */
   away: boolean;
   #version = 0;
-  #service: TrafficService;
+  #service: ServiceRoutingInfo;
   #notifyChange: () => void = () => undefined;
 
   private constructor(
@@ -79,7 +79,7 @@ export class PublishedService implements AsyncDisposable {
   }
 
   /** Sets the healthy tasks of the service. */
-  setTasks(tasks: readonly Task[], change: Partial<TrafficService> = {}): void {
+  setTasks(tasks: readonly Task[], change: Partial<ServiceRoutingInfo> = {}): void {
     this.#version += 1;
     this.#service = { ...this.#service, ...change, tasks: tasks.map((task) => task.info) };
     this.#notifyChange();
@@ -134,7 +134,7 @@ export class PublishedService implements AsyncDisposable {
     readonly seen: string;
     readonly busy: readonly string[];
     readonly waitMs: number;
-  }): Promise<TrafficChanges> {
+  }): Promise<RoutingTableUpdate> {
     this.lastRequest = request;
     if (this.away) throw new KvorumError("no-leader", "No server answers");
     if (request.seen === String(this.#version)) {
@@ -162,7 +162,7 @@ export class Task implements AsyncDisposable {
   readonly id: string;
   readonly sockets = new Set<Socket>();
   /** The task as the leader reports it. */
-  info: TrafficTask;
+  info: TaskRoutingInfo;
   readonly #server: Server;
 
   private constructor(id: string, host: string, serve: (socket: Socket) => void) {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ServiceNames } from "../../../../../src/agent/network/proxy/service-names.ts";
-import type { TrafficService, TrafficTask } from "../../../../../src/model/index.ts";
+import { ServiceNameResolver } from "../../../../../src/agent/network/proxy/service-names.ts";
+import type { ServiceRoutingInfo, TaskRoutingInfo } from "../../../../../src/model/index.ts";
 
 type Attachment = readonly [networkId: string, address: string, ...aliases: string[]];
 
-function task(id: string, ...attachments: readonly Attachment[]): TrafficTask {
+function task(id: string, ...attachments: readonly Attachment[]): TaskRoutingInfo {
   const networks = attachments.map(([networkId, address, ...aliases]) => ({
     networkId,
     aliases,
@@ -22,7 +22,11 @@ function task(id: string, ...attachments: readonly Attachment[]): TrafficTask {
   };
 }
 
-function service(id: string, name: string, ...tasks: readonly TrafficTask[]): TrafficService {
+function service(
+  id: string,
+  name: string,
+  ...tasks: readonly TaskRoutingInfo[]
+): ServiceRoutingInfo {
   return {
     id,
     name,
@@ -33,9 +37,9 @@ function service(id: string, name: string, ...tasks: readonly TrafficTask[]): Tr
   };
 }
 
-describe("ServiceNames", () => {
+describe("ServiceNameResolver", () => {
   it("resolves Swarm services, but not Kubernetes workloads, as NAME.cluster.local", () => {
-    const names = new ServiceNames();
+    const names = new ServiceNameResolver();
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3"])));
     names.update("s2", {
       ...service("s2", "db", task("b", ["front", "10.1.0.4"])),
@@ -49,7 +53,7 @@ describe("ServiceNames", () => {
   });
 
   it("resolves service names, aliases and task names on networks shared with the client", () => {
-    const names = new ServiceNames();
+    const names = new ServiceNameResolver();
     names.update(
       "s1",
       service(
@@ -104,8 +108,8 @@ describe("ServiceNames", () => {
       [c, b],
       [task("a", ["front", "10.1.0.6", "api"]), b],
     ];
-    const resolveAfter = (...steps: readonly (readonly TrafficTask[])[]): unknown => {
-      const names = new ServiceNames();
+    const resolveAfter = (...steps: readonly (readonly TaskRoutingInfo[])[]): unknown => {
+      const names = new ServiceNameResolver();
       for (const tasks of steps) names.update("s1", service("s1", "web", ...tasks));
       return ["web", "www", "api", "host-a", "web.1.b", "host-c"].map((name) =>
         names.find(name, "10.1.0.9"),
@@ -119,7 +123,7 @@ describe("ServiceNames", () => {
 
   it("resolves service names and aliases to the virtual IP when available, and task names to tasks", () => {
     const balance = { work: true };
-    const names = new ServiceNames(balance);
+    const names = new ServiceNameResolver(balance);
     names.update(
       "s1",
       service(
@@ -148,7 +152,7 @@ describe("ServiceNames", () => {
   });
 
   it("removes a task name when its last task is removed, and a service name when the service is removed", () => {
-    const names = new ServiceNames();
+    const names = new ServiceNameResolver();
     names.clients = [task("x", ["front", "10.1.0.9"])];
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "www"])));
     names.update("s1", service("s1", "web"));
@@ -161,7 +165,7 @@ describe("ServiceNames", () => {
   });
 
   it("resolves standalone containers on any node for clients on the same network", () => {
-    const names = new ServiceNames();
+    const names = new ServiceNameResolver();
     names.clients = [
       task("x", ["front", "10.1.0.9"], ["back", "10.2.0.9"]),
       task("y", ["other", "10.3.0.9"]),

@@ -1,4 +1,4 @@
-import { Ingress } from "../../../../../src/agent/network/ingress/index.ts";
+import { HttpIngressProxy } from "../../../../../src/agent/network/ingress/index.ts";
 import {
   TrafficRouter,
   type TrafficRouterOptions,
@@ -6,12 +6,12 @@ import {
 import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import type { Scope } from "../../../../../src/lib/util/scope.ts";
 import type {
-  TrafficChanges,
-  TrafficEndpoint,
-  TrafficIngress,
-  TrafficRequest,
-  TrafficService,
-  TrafficTask,
+  EndpointRoutingInfo,
+  IngressProxyConfig,
+  RoutingTableUpdate,
+  RoutingUpdateRequest,
+  ServiceRoutingInfo,
+  TaskRoutingInfo,
 } from "../../../../../src/model/index.ts";
 import { until } from "../../../../support/until.ts";
 
@@ -19,7 +19,7 @@ export const HTTP_PORT = 8080;
 export const HTTPS_PORT = 8443;
 
 /** Builds a task that serves port 80 of an endpoint at `host` and `port`. */
-export function buildTask(name: string, host: string, port: number): TrafficTask {
+export function buildTask(name: string, host: string, port: number): TaskRoutingInfo {
   const ports = [{ Protocol: "tcp", TargetPort: 80, PublishedPort: port }] as const;
   return { id: name, name, hostname: "", nodeId: "n1", host, ports, networks: [] };
 }
@@ -27,10 +27,13 @@ export function buildTask(name: string, host: string, port: number): TrafficTask
 /** Builds an endpoint with the port 80, named `http`. */
 export function buildEndpoint(
   name: string,
-  tasks: readonly TrafficTask[],
-  { published = [], ...details }: Partial<TrafficEndpoint> & { published?: readonly number[] } = {},
-): TrafficService {
-  const endpoint: TrafficEndpoint = {
+  tasks: readonly TaskRoutingInfo[],
+  {
+    published = [],
+    ...details
+  }: Partial<EndpointRoutingInfo> & { published?: readonly number[] } = {},
+): ServiceRoutingInfo {
+  const endpoint: EndpointRoutingInfo = {
     createIndex: 1,
     networkId: "",
     address: "",
@@ -48,8 +51,8 @@ export function buildEndpoint(
 export class TestRouter {
   readonly log: string[] = [];
   readonly router: TrafficRouter;
-  lastRequest: Omit<TrafficRequest, "nodeId"> | undefined;
-  #table: TrafficChanges = { seen: "0", whole: true, services: [], removed: [] };
+  lastRequest: Omit<RoutingUpdateRequest, "nodeId"> | undefined;
+  #table: RoutingTableUpdate = { seen: "0", whole: true, services: [], removed: [] };
   #wake: () => void = () => undefined;
 
   constructor(scope: Scope, host: string, options: Partial<TrafficRouterOptions> = {}) {
@@ -65,7 +68,7 @@ export class TestRouter {
         firewall: undefined,
         ingress: {
           ports: { http: HTTP_PORT, https: HTTPS_PORT },
-          load: async (ingressOptions) => new Ingress(ingressOptions),
+          load: async (ingressOptions) => new HttpIngressProxy(ingressOptions),
         },
         ...options,
       }),
@@ -75,8 +78,8 @@ export class TestRouter {
 
   /** Replaces the routing table and waits until the node has acknowledged it. */
   async set(
-    services: readonly TrafficService[],
-    ingress: Partial<TrafficIngress> = {},
+    services: readonly ServiceRoutingInfo[],
+    ingress: Partial<IngressProxyConfig> = {},
   ): Promise<void> {
     const seen = String(Number(this.#table.seen) + 1);
     const full = { routes: [], certificates: [], ...ingress };
@@ -89,7 +92,7 @@ export class TestRouter {
     return until(`the log has "${text}"`, () => this.log.some((line) => line.includes(text)));
   }
 
-  async #poll(request: Omit<TrafficRequest, "nodeId">): Promise<TrafficChanges> {
+  async #poll(request: Omit<RoutingUpdateRequest, "nodeId">): Promise<RoutingTableUpdate> {
     this.lastRequest = request;
     if (request.seen === this.#table.seen)
       await new Promise<void>((resolve) => {

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  clientTags,
+  buildClientTags,
+  buildLanServerTags,
+  buildWanServerTags,
   createLanMergeGuard,
   createWanMergeGuard,
   decodeUserEvent,
   encodeUserEvent,
+  formatWanNodeName,
   getPoolFilePaths,
-  lanServerTags,
   type MergeCandidate,
+  matchesUserEventFilters,
   parseServerTags,
-  userEventMatches,
-  wanName,
-  wanServerTags,
 } from "../../../../../src/cluster/gossip/index.ts";
 import { decodeMessage } from "../../../../../src/cluster/gossip/wire/memberlist.ts";
-import { decodeSerf } from "../../../../../src/cluster/gossip/wire/serf.ts";
+import { decodeSerfMessage } from "../../../../../src/cluster/gossip/wire/serf.ts";
 import messages from "../vectors/messages.json" with { type: "json" };
 
 const SERVER = { datacenter: "dc1", id: "id-1", port: 8300 };
@@ -34,16 +34,16 @@ const withTag = (
 
 describe("Consul agent tags", () => {
   it("parse as server info only if all tags are valid", () => {
-    const tags = lanServerTags({ ...SERVER, wanJoinPort: 8302, expect: 3 });
+    const tags = buildLanServerTags({ ...SERVER, wanJoinPort: 8302, expect: 3 });
     const info = parseServerTags({ name: "a", ip: "10.0.0.1", tags, status: "alive" });
     assert.deepEqual(
       [info?.port, info?.wanJoinPort, info?.expect, info?.bootstrap, info?.featureFlags.get("fs")],
       [8300, 8302, 3, false, 1],
     );
     const wan = parseServerTags({
-      name: wanName("a", "dc1"),
+      name: formatWanNodeName("a", "dc1"),
       ip: "10.0.0.1",
-      tags: wanServerTags(SERVER),
+      tags: buildWanServerTags(SERVER),
       status: "alive",
     });
     assert.deepEqual([wan?.shortName, wan?.wanJoinPort], ["a", undefined]);
@@ -71,11 +71,11 @@ describe("Consul agent tags", () => {
 
   it("determine which nodes may join each pool", () => {
     const guard = createLanMergeGuard({ datacenter: "dc1", name: "us", id: "ours" });
-    const client = clientTags({ datacenter: "dc1", id: "theirs" });
+    const client = buildClientTags({ datacenter: "dc1", id: "theirs" });
     assert.equal(guard.refuse(node("a", client)), undefined);
     assert.equal(guard.refuse(node("bare", new Map())), undefined);
     assert.match(
-      guard.refuse(node("a", clientTags({ datacenter: "dc2", id: "x" }))) ?? "",
+      guard.refuse(node("a", buildClientTags({ datacenter: "dc2", id: "x" }))) ?? "",
       /datacenter is "dc2"/,
     );
     assert.match(guard.refuse(node("a", withTag(client, "segment", "s"))) ?? "", /segment/);
@@ -90,14 +90,16 @@ describe("Consul agent tags", () => {
     );
     assert.equal(guard.refuseList?.([node("a", client, true), node("b", client)]), undefined);
     assert.equal(
-      createWanMergeGuard().refuse(node("a.dc2", wanServerTags({ ...SERVER, datacenter: "dc2" }))),
+      createWanMergeGuard().refuse(
+        node("a.dc2", buildWanServerTags({ ...SERVER, datacenter: "dc2" })),
+      ),
       undefined,
     );
     assert.match(createWanMergeGuard().refuse(node("a", client)) ?? "", /not a server/);
   });
 
   it("reject a clone of a running member, but accept a renamed or replaced member", () => {
-    const tags = clientTags({ datacenter: "dc1", id: "shared" });
+    const tags = buildClientTags({ datacenter: "dc1", id: "shared" });
     const original = { ...node("original", tags), status: "alive" };
     const pool = {
       member: (name: string) => (name === "original" ? original : undefined),
@@ -135,7 +137,7 @@ describe("Consul user events", () => {
     assert.ok(captured.length > 0);
     for (const bytes of captured) {
       const message = decodeMessage(bytes);
-      const event = message.kind === "user" ? decodeSerf(message.payload) : assert.fail();
+      const event = message.kind === "user" ? decodeSerfMessage(message.payload) : assert.fail();
       assert.ok(event.kind === "event");
       const body = decodeUserEvent({
         name: event.name,
@@ -174,7 +176,7 @@ describe("Consul user events", () => {
       ],
     };
     const matches = (nodeFilter: string, serviceFilter = "", tagFilter = ""): boolean =>
-      userEventMatches({ nodeFilter, serviceFilter, tagFilter }, agent);
+      matchesUserEventFilters({ nodeFilter, serviceFilter, tagFilter }, agent);
     assert.ok(matches("") && matches("^web") && matches("", "db") && matches("", "web", "bl.e"));
     assert.ok(
       !matches("^db") &&

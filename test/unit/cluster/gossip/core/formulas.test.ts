@@ -3,18 +3,18 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import {
   CoordinateClient,
-  distanceSeconds,
+  estimateRttSeconds,
   ORIGIN_COORDINATE,
 } from "../../../../../src/cluster/gossip/core/coordinates.ts";
 import type { Coordinate } from "../../../../../src/cluster/gossip/core/messages.ts";
 import {
-  expectedConfirmations,
+  computeExpectedConfirmations,
+  computeMaxSuspicionTimeoutMs,
+  computeMinSuspicionTimeoutMs,
+  computeRetransmitLimit,
+  computeSuspicionTimeoutMs,
   LAN_TIMING,
-  retransmitLimit,
   scalePushPullInterval,
-  suspicionMaxMs,
-  suspicionMinMs,
-  suspicionTotalMs,
   WAN_TIMING,
 } from "../../../../../src/cluster/gossip/core/timing.ts";
 
@@ -50,7 +50,7 @@ describe("gossip timing compared with memberlist", () => {
   it("shortens a suspicion with every confirmation (Lifeguard, §IV-B)", () => {
     for (const { elapsedMs, remainingMs, ...suspicion } of timing.remainingSuspicion) {
       assert.equal(
-        Math.max(suspicionTotalMs(suspicion) - elapsedMs, Math.min(remainingMs, 0)),
+        Math.max(computeSuspicionTimeoutMs(suspicion) - elapsedMs, Math.min(remainingMs, 0)),
         remainingMs,
         JSON.stringify(suspicion),
       );
@@ -58,21 +58,21 @@ describe("gossip timing compared with memberlist", () => {
   });
   it("scales the retransmit limit with pool size (SWIM, §4.1)", () => {
     for (const { limit, mult, n } of timing.retransmitLimit)
-      assert.equal(retransmitLimit(mult, n), limit, `n=${n}`);
+      assert.equal(computeRetransmitLimit(mult, n), limit, `n=${n}`);
   });
   it("computes the minimum and maximum suspicion timeouts (SWIM, §4.2)", () => {
     for (const { intervalMs, mult, n, minMs, maxMs } of timing.suspicionTimeout) {
       const config = { ...LAN_TIMING, probeIntervalMs: intervalMs, suspicionMult: mult };
-      assert.ok(Math.abs(suspicionMinMs(config, n) - minMs) < 1, `min, n=${n}`);
-      assert.ok(Math.abs(suspicionMaxMs(config, n) - maxMs) < 6, `max, n=${n}`);
+      assert.ok(Math.abs(computeMinSuspicionTimeoutMs(config, n) - minMs) < 1, `min, n=${n}`);
+      assert.ok(Math.abs(computeMaxSuspicionTimeoutMs(config, n) - maxMs) < 6, `max, n=${n}`);
     }
   });
   it("expects no confirmations when the pool is too small", () => {
     assert.deepEqual(
-      [2, 3, 4, 5].map((n) => expectedConfirmations(LAN_TIMING, n)),
+      [2, 3, 4, 5].map((n) => computeExpectedConfirmations(LAN_TIMING, n)),
       [0, 0, 2, 2],
     );
-    assert.equal(expectedConfirmations(WAN_TIMING, 5), 0);
+    assert.equal(computeExpectedConfirmations(WAN_TIMING, 5), 0);
   });
 });
 
@@ -111,7 +111,7 @@ describe("CoordinateClient compared with Serf", () => {
 
   it("estimates the distance", () => {
     assert.equal(
-      distanceSeconds(toCoordinate(file.distance.a), toCoordinate(file.distance.b)),
+      estimateRttSeconds(toCoordinate(file.distance.a), toCoordinate(file.distance.b)),
       file.distance.seconds,
     );
   });

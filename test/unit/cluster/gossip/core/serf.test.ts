@@ -8,9 +8,9 @@ import {
   type SerfOptions,
 } from "../../../../../src/cluster/gossip/core/index.ts";
 import {
-  decodeSerf,
+  decodeSerfMessage,
   decodeTags,
-  encodeSerf,
+  encodeSerfMessage,
   encodeTags,
 } from "../../../../../src/cluster/gossip/wire/serf.ts";
 
@@ -47,7 +47,7 @@ class Harness {
         retransmitMult: 4,
         gossipIntervalMs: 200,
         random: () => 0,
-        wrap: (message) => Buffer.concat([Uint8Array.of(8), encodeSerf(message)]),
+        wrap: (message) => Buffer.concat([Uint8Array.of(8), encodeSerfMessage(message)]),
         decodeTags,
         poolSize: () => 3,
         matches: (filters) => filters === undefined,
@@ -67,8 +67,8 @@ class Harness {
   }
 
   /** Returns the next batch of broadcasts. */
-  told(): readonly SerfMessage[] {
-    return this.core.broadcasts(10_000).map((message) => decodeSerf(message.subarray(1)));
+  reported(): readonly SerfMessage[] {
+    return this.core.broadcasts(10_000).map((message) => decodeSerfMessage(message.subarray(1)));
   }
 
   status(name: string): string | undefined {
@@ -126,12 +126,12 @@ describe("SerfCore: members", () => {
     const harness = new Harness();
     harness.member("join", member("a"));
     harness.receive({ kind: "join", ltime: 9n, node: "a" });
-    harness.told();
+    harness.reported();
     harness.receive({ kind: "leave", ltime: 9n, node: "a", prune: false });
     assert.equal(harness.status("a"), "alive");
     harness.receive({ kind: "leave", ltime: 10n, node: "a", prune: false });
     assert.deepEqual(
-      harness.told().filter(({ kind }) => kind === "leave"),
+      harness.reported().filter(({ kind }) => kind === "leave"),
       [{ kind: "leave", ltime: 10n, node: "a", prune: false }],
     );
   });
@@ -139,7 +139,7 @@ describe("SerfCore: members", () => {
   it("refutes a false leave intent about itself", () => {
     const harness = new Harness();
     harness.receive({ kind: "leave", ltime: 20n, node: "self", prune: false });
-    assert.deepEqual(harness.told(), [{ kind: "join", ltime: 21n, node: "self" }]);
+    assert.deepEqual(harness.reported(), [{ kind: "join", ltime: 21n, node: "self" }]);
     assert.equal(harness.status("self"), "alive");
   });
 
@@ -148,9 +148,10 @@ describe("SerfCore: members", () => {
     harness.member("join", member("a"));
     harness.core.step({ kind: "leave" }, 0);
     const done: string[] = [];
-    for (let round = 0; round < 4; round++) done.push(...harness.told().map(({ kind }) => kind));
+    for (let round = 0; round < 4; round++)
+      done.push(...harness.reported().map(({ kind }) => kind));
     assert.deepEqual(done, ["leave", "leave", "leave", "leave"]);
-    assert.deepEqual(harness.told(), []);
+    assert.deepEqual(harness.reported(), []);
   });
 
   it("tries to reconnect to a failed member until it is reaped", () => {
@@ -230,7 +231,7 @@ describe("SerfCore: events and queries", () => {
     } as const;
     assert.deepEqual(harness.receive(event), [{ kind: "event", event }]);
     assert.deepEqual(harness.receive(event), []);
-    assert.equal(harness.told().length, 1);
+    assert.equal(harness.reported().length, 1);
     assert.deepEqual(harness.receive({ ...event, ltime: 400n }), []);
     assert.equal(harness.receive({ ...event, name: "other" }).length, 1);
   });
@@ -257,13 +258,13 @@ describe("SerfCore: events and queries", () => {
     );
   });
 
-  it("stamps fired events with increasing Lamport times", () => {
+  it("assigns increasing Lamport times to outgoing events", () => {
     const harness = new Harness();
     for (const name of ["one", "two"])
       harness.core.step({ kind: "fire", name, payload: bytes(""), coalesce: false }, 0);
     assert.deepEqual(
       harness
-        .told()
+        .reported()
         .map((message) => message.kind === "event" && message.ltime)
         .sort(),
       [1n, 2n],
@@ -286,7 +287,7 @@ describe("SerfCore: events and queries", () => {
       own.map(({ kind }) => kind),
       ["send", "asked"],
     );
-    const answer = {
+    const response = {
       kind: "response",
       ltime: 1n,
       id: 7,
@@ -294,10 +295,10 @@ describe("SerfCore: events and queries", () => {
       flags: 0,
       payload: bytes("0.5"),
     } as const;
-    assert.equal(harness.receive(answer).length, 1);
-    assert.equal(harness.receive(answer).length, 0);
-    assert.equal(harness.receive({ ...answer, flags: 1 }).length, 1);
-    assert.equal(harness.receive({ ...answer, ltime: 2n, from: "b" }).length, 0);
+    assert.equal(harness.receive(response).length, 1);
+    assert.equal(harness.receive(response).length, 0);
+    assert.equal(harness.receive({ ...response, flags: 1 }).length, 1);
+    assert.equal(harness.receive({ ...response, ltime: 2n, from: "b" }).length, 0);
     assert.deepEqual(harness.core.step({ kind: "tick" }, 3_200), [{ kind: "asking-done", id: 7 }]);
   });
 
@@ -317,7 +318,7 @@ describe("SerfCore: events and queries", () => {
       payload: undefined,
     } as const;
     assert.deepEqual(harness.receive({ ...query, filters: [bytes("x")] }), []);
-    assert.equal(harness.told().length, 1);
+    assert.equal(harness.reported().length, 1);
     assert.deepEqual(
       harness.receive({ ...query, id: 2, filters: undefined }).map(({ kind }) => kind),
       ["send", "asked"],

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  type Gossip,
+  type GossipService,
   type GossipTiming,
   LAN_TIMING,
   startGossip,
@@ -26,7 +26,7 @@ class World {
   readonly links: Links;
   readonly internet: SimInternet;
   readonly processes: SimProcess[] = [];
-  readonly pools = new Map<number, Gossip>();
+  readonly pools = new Map<number, GossipService>();
   readonly #images = new Map<number, FileImage>();
   readonly #timing: GossipTiming;
 
@@ -151,7 +151,7 @@ describe("gossip pools on a simulated platform", () => {
     });
   }
 
-  it("rejoin through previously failed members when no others remain", async () => {
+  it("rejoin after a restart by contacting failed members when no live member responds", async () => {
     const world = await createConvergedWorld(9);
     for (const at of [2, 3, 4]) world.kill(at);
     await world.until("the others see it", 60_000, () =>

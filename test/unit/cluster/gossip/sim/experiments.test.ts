@@ -21,7 +21,7 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
     });
   }
 
-  it("detects a killed member among a hundred", () => {
+  it("detects a killed member within 30 s in a pool of 100", () => {
     const { firstMs, allMs } = measureDetection({ n: 100, loss: 0, seed: 3 });
     assert.ok(firstMs >= 8_000 && allMs <= 30_000, `${firstMs} ms, ${allMs} ms`);
   });
@@ -45,7 +45,7 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
     );
   });
 
-  it("extends suspicions for a bounded time when an unhealthy node sees most of the pool fail", () => {
+  it("extends suspicion timeouts for a limited time when a node loses contact with the whole pool", () => {
     const pool = new Pool({ seed: 5, size: 12, timing: LAN_TIMING, formed: true });
     pool.run(5_000);
     const from = pool.nowMs;

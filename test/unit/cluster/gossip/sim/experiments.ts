@@ -72,8 +72,8 @@ export function measureSpread(options: {
 
 export interface Detection {
   /**
-   * The time from the kill until the first member detected the failure, and until all members
-   * detected it.
+   * Time until the first member detected the killed node. `allMs` is the time until all members
+   * did.
    */
   readonly firstMs: number;
   readonly allMs: number;

@@ -1,6 +1,6 @@
 import {
-  type Address,
   type DatagramMessage,
+  type GossipAddress,
   GossipCore,
   type GossipEffect,
   type GossipTiming,
@@ -281,7 +281,7 @@ export class Pool {
     }
   }
 
-  #send(node: Node, to: Address, parts: readonly Uint8Array[]): void {
+  #send(node: Node, to: GossipAddress, parts: readonly Uint8Array[]): void {
     this.datagrams++;
     for (const part of parts) this.bytes += part.length;
     if (this.random(1_000_000) < (this.#options.loss ?? 0) * 1_000_000) return;
@@ -350,11 +350,11 @@ function getNodeName(at: number): string {
   return `m${at}`;
 }
 
-function getNodeAddress(at: number): Address {
+function getNodeAddress(at: number): GossipAddress {
   return { ip: Uint8Array.of(10, (at >> 16) & 0xff, (at >> 8) & 0xff, at & 0xff), port: 8301 };
 }
 
-function getNodeIndex(address: Address): number {
+function getNodeIndex(address: GossipAddress): number {
   const [, a = 0, b = 0, c = 0] = address.ip;
   return (a << 16) | (b << 8) | c;
 }

@@ -25,16 +25,16 @@ export class ConsulAgent implements AsyncDisposable {
   static async start(options: {
     readonly name: string;
     readonly host: string;
-    readonly folder: string;
+    readonly directory: string;
     readonly args: readonly string[];
   }): Promise<ConsulAgent> {
-    const { name, host, folder, args } = options;
+    const { name, host, directory, args } = options;
     const common = [
       "agent",
       `-node=${name}`,
       `-bind=${host}`,
       `-client=${host}`,
-      `-data-dir=${join(folder, name)}`,
+      `-data-dir=${join(directory, name)}`,
       "-log-level=debug",
     ];
     const agent = new ConsulAgent(
@@ -43,7 +43,7 @@ export class ConsulAgent implements AsyncDisposable {
       new RunningProgram({
         command: CONSUL ?? "",
         args: [...common, ...args],
-        logFile: join(folder, `${name}.log`),
+        logFile: join(directory, `${name}.log`),
       }),
     );
     await until(`consul ${name} responds`, () => agent.get("/v1/agent/self"));

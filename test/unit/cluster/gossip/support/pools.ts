@@ -1,9 +1,9 @@
 import {
-  type Gossip,
+  type GossipService,
   type GossipSettings,
+  type GossipUserEvent,
   LAN_TIMING,
   type MemberEvent,
-  type PoolEvent,
   startGossip,
 } from "../../../../../src/cluster/gossip/index.ts";
 import { createRealPlatform, type RealPlatform } from "../../../../../src/lib/platform/index.ts";
@@ -11,11 +11,11 @@ import { Scope } from "../../../../../src/lib/util/scope.ts";
 
 /** An in-process Kvorum gossip member that records its events and log. */
 export interface TestGossipMember extends AsyncDisposable {
-  readonly gossip: Gossip;
+  readonly gossip: GossipService;
   readonly platform: RealPlatform;
   /** The member changes in order, each formatted as `change name`. */
   readonly changes: string[];
-  readonly events: PoolEvent[];
+  readonly events: GossipUserEvent[];
   readonly log: string[];
   /** Returns a counter's current value. */
   getCounter(name: string): Promise<number>;
@@ -42,7 +42,7 @@ export async function startTestMember(
     ),
   );
   const changes: string[] = [];
-  const events: PoolEvent[] = [];
+  const events: GossipUserEvent[] = [];
   gossip.onMember(
     ({ change, member }: MemberEvent) => void changes.push(`${change} ${member.name}`),
   );

@@ -15,7 +15,7 @@ export const SERF =
 export interface SerfOptions {
   readonly name: string;
   readonly host: string;
-  readonly folder: string;
+  readonly directory: string;
   readonly args?: readonly string[];
   /** Name of the network namespace to run in. */
   readonly namespace?: string;
@@ -33,7 +33,7 @@ export class SerfAgent implements AsyncDisposable {
   private constructor(options: SerfOptions) {
     this.name = options.name;
     this.host = options.host;
-    this.#directory = options.folder;
+    this.#directory = options.directory;
     this.#args = options.args ?? [];
     this.#namespace = options.namespace;
     this.#process = this.#spawn([]);

@@ -16,12 +16,12 @@ import { lzwCompress, lzwDecompress } from "../../../../../src/cluster/gossip/wi
 import { decodeMessage, encodeMessage } from "../../../../../src/cluster/gossip/wire/memberlist.ts";
 import {
   decodeCoordinate,
-  decodeFilter,
-  decodeSerf,
+  decodeQueryFilter,
+  decodeSerfMessage,
   decodeTags,
   encodeCoordinate,
-  encodeFilter,
-  encodeSerf,
+  encodeQueryFilter,
+  encodeSerfMessage,
   encodeTags,
 } from "../../../../../src/cluster/gossip/wire/serf.ts";
 
@@ -78,20 +78,20 @@ describe("decoding gossip messages captured from real agents", () => {
       const message = decodeMessage(hex(vector.hex));
       compareFields(message, vector.decoded);
       if (message.kind === "user") {
-        const serf = decodeSerf(message.payload);
+        const serf = decodeSerfMessage(message.payload);
         if (vector.rewriteGivesSameBytes)
           assert.equal(
-            Buffer.from(encodeSerf(serf)).toString("hex"),
+            Buffer.from(encodeSerfMessage(serf)).toString("hex"),
             vector.hex.slice(2),
             vector.kind,
           );
         if (serf.kind === "query")
           for (const filter of serf.filters ?? [])
             assert.deepEqual(
-              encodeFilter(decodeFilter(filter) ?? fail(new Error("no filter"))),
+              encodeQueryFilter(decodeQueryFilter(filter) ?? fail(new Error("no filter"))),
               Buffer.from(filter ?? []),
             );
-        if (serf.kind === "relay") assert.notEqual(decodeSerf(serf.inner).kind, "relay");
+        if (serf.kind === "relay") assert.notEqual(decodeSerfMessage(serf.inner).kind, "relay");
       }
       if (message.kind === "ack" && message.payload !== undefined) {
         const coordinate = decodeCoordinate(message.payload) ?? fail(new Error("no coordinate"));
@@ -107,12 +107,12 @@ describe("decoding gossip messages captured from real agents", () => {
       const message = decodeMessage(hex(vector.hex));
       assert.equal(message.kind, "user");
       if (message.kind !== "user") continue;
-      const serf = decodeSerf(message.payload);
+      const serf = decodeSerfMessage(message.payload);
       const inner = serf.kind === "query" || serf.kind === "response" ? serf.payload : undefined;
-      if (inner !== undefined) assert.match(decodeSerf(inner).kind, /^key-/u);
+      if (inner !== undefined) assert.match(decodeSerfMessage(inner).kind, /^key-/u);
       if (vector.rewriteGivesSameBytes)
         assert.equal(
-          encodeMessage({ kind: "user", payload: encodeSerf(serf) }).toString("hex"),
+          encodeMessage({ kind: "user", payload: encodeSerfMessage(serf) }).toString("hex"),
           vector.hex,
         );
     }
@@ -178,7 +178,7 @@ describe("decoding TCP streams captured from real agents", () => {
         const message = read(side.hex, plain) ?? fail(new Error("not whole"));
         compareFields(message, side.decoded);
         if (message.kind === "push-pull" && message.userState.length > 0)
-          assert.equal(decodeSerf(message.userState).kind, "state");
+          assert.equal(decodeSerfMessage(message.userState).kind, "state");
         assert.deepEqual(
           read(
             encodeStream(message, { compress: true, sealing: undefined }).toString("hex"),

@@ -6,8 +6,8 @@ import {
   decodeRaftMessage,
 } from "../../../../../src/cluster/raft/core/decode.ts";
 import {
-  MAX_DECODED_CHUNK_BYTES,
-  MAX_DECODED_ENTRIES,
+  MAX_ENTRIES_PER_RECEIVED_MESSAGE,
+  MAX_RECEIVED_CHUNK_BYTES,
   MAX_SERVERS,
 } from "../../../../../src/cluster/raft/core/limits.ts";
 import { BadRequestError } from "../../../../../src/lib/util/errors.ts";
@@ -68,7 +68,10 @@ describe("decodeRaftMessage", () => {
     ["entries with decreasing terms", { ...append, prevTerm: 3 }],
     ["a command without data", { ...append, entries: [{ kind: "command", term: 3, index: 5 }] }],
     ["an entry of unknown kind", { ...append, entries: [{ kind: "surprise", term: 3, index: 5 }] }],
-    ["too many entries", { ...append, entries: Array.from({ length: MAX_DECODED_ENTRIES + 1 }) }],
+    [
+      "too many entries",
+      { ...append, entries: Array.from({ length: MAX_ENTRIES_PER_RECEIVED_MESSAGE + 1 }) },
+    ],
     [
       "a chunk beyond the end",
       { kind: "snapshot", term: 1, meta, sizeBytes: 10, offset: 9, data: Buffer.from("abc") },
@@ -81,7 +84,7 @@ describe("decodeRaftMessage", () => {
         meta,
         sizeBytes: 1e9,
         offset: 0,
-        data: Buffer.alloc(MAX_DECODED_CHUNK_BYTES + 1),
+        data: Buffer.alloc(MAX_RECEIVED_CHUNK_BYTES + 1),
       },
     ],
   ] as const) {

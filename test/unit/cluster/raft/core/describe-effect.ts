@@ -1,13 +1,13 @@
-import type { Effect, PersistEffect } from "../../../../../src/cluster/raft/core/effects.ts";
+import type { PersistEffect, RaftEffect } from "../../../../../src/cluster/raft/core/effects.ts";
 import type { RaftMessage } from "../../../../../src/cluster/raft/core/messages.ts";
 import type {
-  Configuration,
-  Entry,
+  RaftConfiguration,
+  RaftLogEntry,
   SnapshotMeta,
 } from "../../../../../src/cluster/raft/core/types.ts";
 
 /** Formats an effect as one transcript line. */
-export function describeEffect(name: string, effect: Effect): string {
+export function describeEffect(name: string, effect: RaftEffect): string {
   switch (effect.kind) {
     case "persist":
       return `${name} writes ${describeWrite(effect)}`;
@@ -45,7 +45,7 @@ function describeWrite({ hardState, truncateFrom, entries }: PersistEffect): str
   return parts.join("; ");
 }
 
-export function describeEntry(entry: Entry): string {
+export function describeEntry(entry: RaftLogEntry): string {
   const at = `${entry.index}/${entry.term}`;
   switch (entry.kind) {
     case "command":
@@ -57,7 +57,7 @@ export function describeEntry(entry: Entry): string {
   }
 }
 
-export function describeConfiguration({ servers }: Configuration): string {
+export function describeConfiguration({ servers }: RaftConfiguration): string {
   return (
     servers
       .map((server) => (server.suffrage === "voter" ? server.id : `${server.id}(learner)`))

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
+import { asLogIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, id, Server, voters } from "./cluster.ts";
 import {
   append,
@@ -30,7 +30,13 @@ describe("RaftCore, terms (Raft paper §5.1)", () => {
       const a = cluster.at("a");
       assert.equal(a.core.role, role);
 
-      receive(a, "c", { kind: "heartbeat", term: asTerm(9), commit: asIndex(0), sent: 1, read: 0 });
+      receive(a, "c", {
+        kind: "heartbeat",
+        term: asTerm(9),
+        commit: asLogIndex(0),
+        sent: 1,
+        read: 0,
+      });
 
       assert.deepEqual([a.core.role, a.core.term, a.core.leader], ["follower", 9, "c"]);
       assert.deepEqual(a.disk.hardState, { term: 9, votedFor: undefined });
@@ -41,7 +47,7 @@ describe("RaftCore, terms (Raft paper §5.1)", () => {
     const a = new Server("a", buildDisk([1, 5], ["a", "b", "c"]), {});
     for (const stale of [
       append(4, [2, 5], [4]),
-      { kind: "heartbeat", term: asTerm(4), commit: asIndex(2), sent: 1, read: 0 } as const,
+      { kind: "heartbeat", term: asTerm(4), commit: asLogIndex(2), sent: 1, read: 0 } as const,
     ]) {
       const [response, ...more] = receive(a, "b", stale);
       assert.equal(more.length, 0);

@@ -7,12 +7,12 @@ import {
   MAX_INFLIGHT_BYTES,
   MAX_INFLIGHT_MESSAGES,
 } from "../../../../../src/cluster/raft/core/limits.ts";
-import type { Append } from "../../../../../src/cluster/raft/core/messages.ts";
+import type { AppendEntriesRequest } from "../../../../../src/cluster/raft/core/messages.ts";
 import { Cluster, id, text } from "./cluster.ts";
 
 const { heartbeatTicks } = DEFAULT_TIMING;
 
-function appends(cluster: Cluster, to = "b"): Append[] {
+function appends(cluster: Cluster, to = "b"): AppendEntriesRequest[] {
   return cluster.inFlight.flatMap((letter) =>
     letter.to === to && letter.message.kind === "append" ? [letter.message] : [],
   );

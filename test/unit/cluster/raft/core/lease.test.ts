@@ -73,7 +73,7 @@ describe("RaftCore, pre-vote and leader stickiness (thesis §9.6, §4.2.3)", () 
     assert.equal(b.core.term, term + 5);
   });
 
-  it("rejects vote requests right after a restart, because it may have confirmed a leader's lease", () => {
+  it("rejects vote requests right after a restart, because a leader lease may still be valid", () => {
     const cluster = Cluster.of(3).elect("a");
     const b = cluster.at("b");
     b.crash();
@@ -101,7 +101,7 @@ describe("RaftCore, pre-vote and leader stickiness (thesis §9.6, §4.2.3)", () 
     );
   });
 
-  it("campaigns as soon as the leader's lease can have expired when the leader connection breaks", () => {
+  it("starts an election right after the lease period if the connection to the leader breaks", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.isolate("a");
     cluster.step("b", { kind: "unreachable", id: id("a") });
@@ -173,7 +173,7 @@ describe("RaftCore, lease (thesis §6.4.1)", () => {
     assert.equal(cluster.at("a").core.holdsLease(0), true);
   });
 
-  it("is invalid during a leadership transfer, and after a failed transfer until the target responds", () => {
+  it("is invalid from the start of a leadership transfer until the target responds, even if the transfer fails", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.cut.add("a>b");
     cluster.step("a", { kind: "transfer", to: id("b") });

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ENTRY_OVERHEAD_BYTES } from "../../../../../src/cluster/raft/core/limits.ts";
-import { EntryLog, entryBytes } from "../../../../../src/cluster/raft/core/log.ts";
-import { entriesConsistentWithSnapshot } from "../../../../../src/cluster/raft/core/state.ts";
-import type { Entry, SnapshotMeta } from "../../../../../src/cluster/raft/core/types.ts";
-import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
+import { getEntrySizeBytes, InMemoryRaftLog } from "../../../../../src/cluster/raft/core/log.ts";
+import { dropEntriesIfSnapshotConflicts } from "../../../../../src/cluster/raft/core/state.ts";
+import type { RaftLogEntry, SnapshotMeta } from "../../../../../src/cluster/raft/core/types.ts";
+import { asLogIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { voters } from "./cluster.ts";
 
 /** Builds ten-byte entries with these terms, starting at index `first`. */
-function entries(terms: readonly number[], first = 1): Entry[] {
+function entries(terms: readonly number[], first = 1): RaftLogEntry[] {
   return terms.map((term, at) => ({
     kind: "command",
     term: asTerm(term),
-    index: asIndex(first + at),
+    index: asLogIndex(first + at),
     data: Buffer.alloc(10),
   }));
 }
@@ -20,19 +20,19 @@ const EACH = 10 + ENTRY_OVERHEAD_BYTES;
 const at = (
   index: number,
   term: number,
-): { readonly index: ReturnType<typeof asIndex>; readonly term: ReturnType<typeof asTerm> } => ({
-  index: asIndex(index),
+): { readonly index: ReturnType<typeof asLogIndex>; readonly term: ReturnType<typeof asTerm> } => ({
+  index: asLogIndex(index),
   term: asTerm(term),
 });
 const meta = (index: number, term: number): SnapshotMeta => ({
   ...at(index, term),
   configuration: voters("a"),
-  configurationIndex: asIndex(1),
+  configurationIndex: asLogIndex(1),
 });
 
-describe("EntryLog", () => {
+describe("InMemoryRaftLog", () => {
   it("begins empty, at index 0 of term 0", () => {
-    const log = new EntryLog([], undefined);
+    const log = new InMemoryRaftLog([], undefined);
     assert.deepEqual(
       [log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(0), log.termAt(1), log.bytes],
       [1, 0, 0, 0, undefined, 0],
@@ -40,15 +40,15 @@ describe("EntryLog", () => {
   });
 
   it("continues after a snapshot", () => {
-    const log = new EntryLog([], at(7, 3));
+    const log = new InMemoryRaftLog([], at(7, 3));
     assert.deepEqual(
       [log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(6)],
       [8, 7, 3, undefined],
     );
   });
 
-  it("does not know the term before its first entry when the log overlaps the snapshot", () => {
-    const log = new EntryLog(entries([2, 2, 3], 5), at(6, 2));
+  it("returns no term for the index before the first entry when the log overlaps the snapshot", () => {
+    const log = new InMemoryRaftLog(entries([2, 2, 3], 5), at(6, 2));
     assert.deepEqual([log.firstIndex, log.termAt(4), log.termAt(5)], [5, undefined, 2]);
   });
 
@@ -61,8 +61,8 @@ describe("EntryLog", () => {
   ] as const) {
     it(`considers a log ending at index ${lastIndex}, term ${lastTerm} ${upToDate ? "" : "not "}up to date when its own ends at index 3, term 2 (Raft paper §5.4.1)`, () => {
       assert.equal(
-        new EntryLog(entries([1, 1, 2]), undefined).isUpToDate(
-          asIndex(lastIndex),
+        new InMemoryRaftLog(entries([1, 1, 2]), undefined).isUpToDate(
+          asLogIndex(lastIndex),
           asTerm(lastTerm),
         ),
         upToDate,
@@ -79,32 +79,33 @@ describe("EntryLog", () => {
   ] as const) {
     it(`returns ${count} of 4 entries when a slice is limited to ${maxEntries} entries and ${maxBytes} bytes`, () => {
       assert.equal(
-        new EntryLog(entries([1, 1, 1, 1, 1]), undefined).slice(2, maxEntries, maxBytes).length,
+        new InMemoryRaftLog(entries([1, 1, 1, 1, 1]), undefined).slice(2, maxEntries, maxBytes)
+          .length,
         count,
       );
     });
   }
 
   it("tracks its size across append, truncate, compact and reset", () => {
-    const log = new EntryLog(entries([1, 1, 1]), undefined);
+    const log = new InMemoryRaftLog(entries([1, 1, 1]), undefined);
     log.append(entries([2, 2], 4));
     log.truncateFrom(5);
-    log.compact(asIndex(2));
+    log.compact(asLogIndex(2));
     assert.deepEqual([log.firstIndex, log.lastIndex, log.bytes], [3, 4, 2 * EACH]);
     assert.equal(log.termAt(2), 1);
-    log.reset(asIndex(9), asTerm(4));
+    log.reset(asLogIndex(9), asTerm(4));
     assert.deepEqual([log.firstIndex, log.lastIndex, log.lastTerm, log.bytes], [10, 9, 4, 0]);
   });
 
   it("asserts on gaps and out-of-range truncation or compaction", () => {
-    const log = new EntryLog(entries([1]), undefined);
+    const log = new InMemoryRaftLog(entries([1]), undefined);
     assert.throws(() => log.append(entries([1], 3)), /without a gap/);
     assert.throws(() => log.truncateFrom(0), /never truncated/);
-    assert.throws(() => log.compact(asIndex(5)), /only what is in the log/);
+    assert.throws(() => log.compact(asLogIndex(5)), /only what is in the log/);
   });
 
   it("finds the first index of a term and the last index at or below a term (Raft paper §5.3)", () => {
-    const log = new EntryLog(entries([1, 1, 2, 2, 2, 5]), undefined);
+    const log = new InMemoryRaftLog(entries([1, 1, 2, 2, 2, 5]), undefined);
     assert.deepEqual([log.firstOfTermAt(5), log.firstOfTermAt(2), log.firstOfTermAt(6)], [3, 1, 6]);
     assert.deepEqual(
       [
@@ -125,9 +126,9 @@ describe("EntryLog", () => {
   ] as const) {
     it(`compacts up to index ${cut} when retaining ${tail.entries} entries or ${tail.bytes} bytes, with a maximum index of ${limit}`, () => {
       assert.equal(
-        new EntryLog(entries([1, 1, 1, 1, 1, 1]), undefined).getCompactionIndex(
+        new InMemoryRaftLog(entries([1, 1, 1, 1, 1, 1]), undefined).getCompactionIndex(
           tail,
-          asIndex(limit),
+          asLogIndex(limit),
         ),
         cut,
       );
@@ -135,11 +136,11 @@ describe("EntryLog", () => {
   }
 
   it("counts only the overhead for a no-op entry", () => {
-    assert.equal(entryBytes({ kind: "noop", ...at(1, 1) }), ENTRY_OVERHEAD_BYTES);
+    assert.equal(getEntrySizeBytes({ kind: "noop", ...at(1, 1) }), ENTRY_OVERHEAD_BYTES);
   });
 });
 
-describe("entriesConsistentWithSnapshot", () => {
+describe("dropEntriesIfSnapshotConflicts", () => {
   for (const [terms, first, snapshot, kept] of [
     [[1, 1], 1, undefined, 2],
     [[1, 1, 2], 1, meta(2, 1), 3],
@@ -149,7 +150,7 @@ describe("entriesConsistentWithSnapshot", () => {
     [[1, 2], 4, meta(5, 2), 2],
   ] as const) {
     it(`keeps ${kept} of ${terms.length} entries when the log starts at index ${first} and there is ${snapshot === undefined ? "no snapshot" : `a snapshot at index ${snapshot.index}`}`, () => {
-      assert.equal(entriesConsistentWithSnapshot(entries(terms, first), snapshot).length, kept);
+      assert.equal(dropEntriesIfSnapshotConflicts(entries(terms, first), snapshot).length, kept);
     });
   }
 });

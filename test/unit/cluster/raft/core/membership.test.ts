@@ -7,8 +7,8 @@ import {
   planMembershipChange,
   validateRaftConfiguration,
 } from "../../../../../src/cluster/raft/core/membership.ts";
-import type { Entry, MembershipChange } from "../../../../../src/cluster/raft/core/types.ts";
-import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
+import type { MembershipChange, RaftLogEntry } from "../../../../../src/cluster/raft/core/types.ts";
+import { asLogIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, emptyDisk, id, server, text, voters } from "./cluster.ts";
 
 const { electionTicks, withholdTicks } = DEFAULT_TIMING;
@@ -81,10 +81,10 @@ describe("planMembershipChange (thesis §4.1)", () => {
 });
 
 describe("ConfigurationHistory (thesis §4.1)", () => {
-  const config = (index: number, ...names: string[]): Entry => ({
+  const config = (index: number, ...names: string[]): RaftLogEntry => ({
     kind: "config",
     term: asTerm(1),
-    index: asIndex(index),
+    index: asLogIndex(index),
     configuration: voters(...names),
   });
 
@@ -95,22 +95,22 @@ describe("ConfigurationHistory (thesis §4.1)", () => {
       config(9, "a", "b", "c"),
     ]);
     assert.deepEqual([history.currentIndex, history.current], [9, voters("a", "b", "c")]);
-    assert.deepEqual(history.at(asIndex(8)).index, 5);
+    assert.deepEqual(history.at(asLogIndex(8)).index, 5);
 
     history.truncateFrom(9);
     assert.deepEqual([history.currentIndex, history.current], [5, voters("a", "b")]);
 
-    history.compact(asIndex(7));
+    history.compact(asLogIndex(7));
     history.truncateFrom(5);
     assert.equal(history.currentIndex, 5);
   });
 
   it("prefers the snapshot's configuration to older log entries", () => {
     const meta = {
-      index: asIndex(6),
+      index: asLogIndex(6),
       term: asTerm(1),
       configuration: voters("z"),
-      configurationIndex: asIndex(6),
+      configurationIndex: asLogIndex(6),
     };
     assert.deepEqual(
       new ConfigurationHistory(meta, [config(5, "a", "b"), config(7, "y")]).current,
@@ -263,7 +263,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     cluster.step("a", {
       kind: "receive",
       from: id("stranger"),
-      message: { kind: "append-ok", term: asTerm(99), match: asIndex(1000) },
+      message: { kind: "append-ok", term: asTerm(99), match: asLogIndex(1000) },
     });
     cluster.step("a", {
       kind: "receive",
@@ -284,10 +284,10 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
       message: {
         kind: "append",
         term: asTerm(3),
-        prevIndex: asIndex(0),
+        prevIndex: asLogIndex(0),
         prevTerm: asTerm(0),
-        commit: asIndex(1),
-        entries: [{ kind: "command", term: asTerm(1), index: asIndex(1), data: text("x") }],
+        commit: asLogIndex(1),
+        entries: [{ kind: "command", term: asTerm(1), index: asLogIndex(1), data: text("x") }],
       },
     });
     joining.settle();

@@ -1,7 +1,7 @@
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
 import type { RaftMessage } from "../../../../../src/cluster/raft/core/messages.ts";
-import type { Entry } from "../../../../../src/cluster/raft/core/types.ts";
-import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
+import type { RaftLogEntry } from "../../../../../src/cluster/raft/core/types.ts";
+import { asLogIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { type Disk, id, type Server, text, voters } from "./server.ts";
 
 const { withholdTicks } = DEFAULT_TIMING;
@@ -12,8 +12,8 @@ export function buildDisk(
   names: readonly string[],
   term = terms.at(-1) ?? 0,
 ): Disk {
-  const entries = terms.map((each, at): Entry => {
-    const position = { term: asTerm(each), index: asIndex(at + 1) };
+  const entries = terms.map((each, at): RaftLogEntry => {
+    const position = { term: asTerm(each), index: asLogIndex(at + 1) };
     return at === 0
       ? { kind: "config", ...position, configuration: voters(...names) }
       : { kind: "command", ...position, data: text(`${each}.${at + 1}`) };
@@ -48,13 +48,13 @@ export function append(
   return {
     kind: "append",
     term: asTerm(term),
-    prevIndex: asIndex(prevIndex),
+    prevIndex: asLogIndex(prevIndex),
     prevTerm: asTerm(prevTerm),
-    commit: asIndex(commit),
+    commit: asLogIndex(commit),
     entries: entries.map((each, at) => ({
       kind: "command",
       term: asTerm(each),
-      index: asIndex(prevIndex + 1 + at),
+      index: asLogIndex(prevIndex + 1 + at),
       data: text("x"),
     })),
   };
@@ -69,7 +69,7 @@ export const voteRequest = (
   term: asTerm(term),
   pre: false,
   force: false,
-  lastIndex: asIndex(last[0]),
+  lastIndex: asLogIndex(last[0]),
   lastTerm: asTerm(last[1]),
   ...extra,
 });

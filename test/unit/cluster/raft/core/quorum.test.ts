@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { majority, quorumValue, tallyVotes } from "../../../../../src/cluster/raft/core/quorum.ts";
+import {
+  computeQuorumValue,
+  getQuorumSize,
+  tallyVotes,
+} from "../../../../../src/cluster/raft/core/quorum.ts";
 
 describe("majority", () => {
   for (const [voters, needed] of [
@@ -12,11 +16,11 @@ describe("majority", () => {
     [6, 4],
     [7, 4],
   ] as const) {
-    it(`of ${voters} is ${needed}`, () => assert.equal(majority(voters), needed));
+    it(`of ${voters} is ${needed}`, () => assert.equal(getQuorumSize(voters), needed));
   }
 });
 
-describe("quorumValue", () => {
+describe("computeQuorumValue", () => {
   for (const [values, reached] of [
     [[], 0],
     [[7], 7],
@@ -29,18 +33,18 @@ describe("quorumValue", () => {
     [[-1, -1, 5], -1],
   ] as const) {
     it(`of ${JSON.stringify(values)} is ${reached}`, () =>
-      assert.equal(quorumValue([...values], values.length), reached));
+      assert.equal(computeQuorumValue([...values], values.length), reached));
   }
 
   it("considers only the first `count` values", () =>
-    assert.equal(quorumValue([1, 2, 3, 99, 99, 99], 3), 2));
+    assert.equal(computeQuorumValue([1, 2, 3, 99, 99, 99], 3), 2));
 
   it("returns the median for every permutation of five values", () => {
     const orders = (rest: readonly number[]): number[][] =>
       rest.length === 0
         ? [[]]
         : rest.flatMap((each, at) => orders(rest.toSpliced(at, 1)).map((tail) => [each, ...tail]));
-    for (const order of orders([1, 2, 2, 4, 5])) assert.equal(quorumValue(order, 5), 2);
+    for (const order of orders([1, 2, 2, 4, 5])) assert.equal(computeQuorumValue(order, 5), 2);
   });
 });
 

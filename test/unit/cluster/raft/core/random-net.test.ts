@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import type { Entry } from "../../../../../src/cluster/raft/core/types.ts";
+import type { RaftLogEntry } from "../../../../../src/cluster/raft/core/types.ts";
 import { bootstrapped, Cluster, emptyDisk, id, type Server, voters } from "./cluster.ts";
 
 /** Returns a seeded xorshift generator. */
@@ -19,7 +19,7 @@ function createRandom(seed: number): (below: number) => number {
 /** Checks the safety properties in figure 3 of the Raft paper over the whole run. */
 class Checker {
   readonly #leaderOf = new Map<number, string>();
-  readonly #committed = new Map<number, Entry>();
+  readonly #committed = new Map<number, RaftLogEntry>();
 
   checkLeaders(servers: Iterable<Server>): void {
     const all = [...servers];
@@ -90,7 +90,7 @@ class Checker {
   }
 }
 
-function plain(entry: Entry): unknown {
+function plain(entry: RaftLogEntry): unknown {
   return entry.kind === "command" ? { ...entry, data: Buffer.from(entry.data).toString() } : entry;
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
+import { asLogIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { Cluster, emptyDisk, Server } from "./cluster.ts";
 import {
   append,
@@ -37,7 +37,7 @@ describe("RaftCore, log replication (Raft paper §5.3)", () => {
     assert.deepEqual(a.content, ["x"]);
   });
 
-  it("commits before the leader's own write when a quorum of followers has it (thesis §10.2.1)", () => {
+  it("commits an entry that a quorum of followers has persisted, even if the leader's disk is stalled (thesis §10.2.1)", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.stuck.add("a");
     cluster.propose("a", "x").settle();
@@ -48,11 +48,11 @@ describe("RaftCore, log replication (Raft paper §5.3)", () => {
     const b = new Server("b", buildDisk([1, 1, 1], ["a", "b", "c"], 1), {});
     receive(b, "a", append(2, [3, 1], [2], 3));
     assert.equal(b.core.commitIndex, 3);
-    receive(b, "a", { kind: "commit", term: asTerm(2), commit: asIndex(4) });
+    receive(b, "a", { kind: "commit", term: asTerm(2), commit: asLogIndex(4) });
     assert.equal(b.core.commitIndex, 4);
   });
 
-  it("commits only up to the last entry that the append matched (§5.3, figure 2: AppendEntries 5)", () => {
+  it("does not advance the commit index past the last entry known to match the leader's log (§5.3, figure 2: AppendEntries 5)", () => {
     const b = new Server("b", buildDisk([1, 1, 1, 1], ["a", "b", "c"], 1), {});
     receive(b, "a", append(2, [2, 1], [], 4));
     assert.equal(b.core.commitIndex, 2);
@@ -142,8 +142,8 @@ describe("RaftCore, safety (Raft paper §5.4)", () => {
 
   it("never commits an older term's entry by counting replicas (§5.4.2, figure 8)", () => {
     const names = ["a", "b", "c", "d", "e"];
-    // S1 has been leader of term 2, and is elected again for term 4; S5 has an entry of term 3 at
-    // index 3.
+    // Server a (S1 in figure 8) was the leader in term 2 and is elected again in term 4. Server e
+    // (S5) has an entry from term 3 at index 3.
     const cluster = new Cluster({
       a: buildDisk([1, 1, 2], names, 3),
       b: buildDisk([1, 1, 2], names, 3),

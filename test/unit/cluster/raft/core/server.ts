@@ -1,4 +1,4 @@
-import type { Effect, PersistEffect } from "../../../../../src/cluster/raft/core/effects.ts";
+import type { PersistEffect, RaftEffect } from "../../../../../src/cluster/raft/core/effects.ts";
 import type { RaftEvent } from "../../../../../src/cluster/raft/core/events.ts";
 import {
   DEFAULT_TIMING,
@@ -7,24 +7,27 @@ import {
 } from "../../../../../src/cluster/raft/core/index.ts";
 import { buildRaftConfiguration } from "../../../../../src/cluster/raft/core/membership.ts";
 import type { RaftMessage } from "../../../../../src/cluster/raft/core/messages.ts";
-import { entriesConsistentWithSnapshot } from "../../../../../src/cluster/raft/core/state.ts";
+import { dropEntriesIfSnapshotConflicts } from "../../../../../src/cluster/raft/core/state.ts";
 import type {
-  Configuration,
-  Entry,
   HardState,
-  ServerEntry,
+  RaftConfiguration,
+  RaftConfigurationServer,
+  RaftLogEntry,
   SnapshotMeta,
 } from "../../../../../src/cluster/raft/core/types.ts";
-import { asIndex, asNodeId, asTerm, type NodeId } from "../../../../../src/lib/util/ids.ts";
+import { asLogIndex, asNodeId, asTerm, type NodeId } from "../../../../../src/lib/util/ids.ts";
 
 export const id = (name: string): NodeId => asNodeId(name);
 export const text = (value: string): Uint8Array => Buffer.from(value);
 
-export function server(name: string, suffrage: "voter" | "learner" = "voter"): ServerEntry {
+export function server(
+  name: string,
+  suffrage: "voter" | "learner" = "voter",
+): RaftConfigurationServer {
   return { id: id(name), address: `${name}:8300`, suffrage, name };
 }
 
-export function voters(...names: string[]): Configuration {
+export function voters(...names: string[]): RaftConfiguration {
   return buildRaftConfiguration(names.map((name) => server(name)));
 }
 
@@ -32,7 +35,7 @@ export function voters(...names: string[]): Configuration {
 export interface Disk {
   hardState: HardState;
   snapshot: { meta: SnapshotMeta; sizeBytes: number; content: readonly string[] } | undefined;
-  entries: Entry[];
+  entries: RaftLogEntry[];
 }
 
 export function emptyDisk(): Disk {
@@ -40,8 +43,13 @@ export function emptyDisk(): Disk {
 }
 
 /** Builds a disk that was bootstrapped with this configuration. */
-export function bootstrapped(configuration: Configuration): Disk {
-  const entry: Entry = { kind: "config", term: asTerm(1), index: asIndex(1), configuration };
+export function bootstrapped(configuration: RaftConfiguration): Disk {
+  const entry: RaftLogEntry = {
+    kind: "config",
+    term: asTerm(1),
+    index: asLogIndex(1),
+    configuration,
+  };
   return {
     hardState: { term: asTerm(1), votedFor: undefined },
     snapshot: undefined,
@@ -52,7 +60,10 @@ export function bootstrapped(configuration: Configuration): Disk {
 export interface Settings {
   readonly timing?: RaftTiming;
   readonly tail?: { readonly entries: number; readonly bytes: number };
-  /** Random source for election timeouts. Defaults to 0 so that timing is predictable. */
+  /**
+   * Random source for election timeouts. The default always returns 0, so that timing is
+   * predictable.
+   */
   readonly random?: (name: string, below: number) => number;
 }
 
@@ -65,10 +76,10 @@ export class Server {
   applied = 0;
   content: string[] = [];
   /** Effects emitted so far. */
-  effects: Effect[] = [];
-  onEffect: (effect: Effect) => void = () => {};
+  effects: RaftEffect[] = [];
+  onEffect: (effect: RaftEffect) => void = () => {};
   /** Pending disk operations, in order. */
-  readonly writes: (PersistEffect | (Effect & { readonly kind: "compact" }))[] = [];
+  readonly writes: (PersistEffect | (RaftEffect & { readonly kind: "compact" }))[] = [];
   /** Messages waiting for a write to complete. */
   held: { readonly after: number; readonly to: NodeId; readonly message: RaftMessage }[] = [];
   incoming: { meta: SnapshotMeta; bytes: Buffer[] } | undefined;
@@ -106,7 +117,7 @@ export class Server {
       random = () => 0,
     } = this.settings;
     this.disk.entries = [
-      ...entriesConsistentWithSnapshot(this.disk.entries, this.disk.snapshot?.meta),
+      ...dropEntriesIfSnapshotConflicts(this.disk.entries, this.disk.snapshot?.meta),
     ];
     const { hardState, snapshot, entries } = this.disk;
     return new RaftCore({
@@ -131,7 +142,11 @@ export class Server {
     return out;
   }
 
-  #perform(effect: Effect, out: { to: NodeId; message: RaftMessage }[], later: RaftEvent[]): void {
+  #perform(
+    effect: RaftEffect,
+    out: { to: NodeId; message: RaftMessage }[],
+    later: RaftEvent[],
+  ): void {
     switch (effect.kind) {
       case "persist":
         this.lastSequence = effect.sequence;
@@ -230,7 +245,7 @@ export class Server {
   snapshot(): RaftEvent | undefined {
     const meta =
       this.applied <= this.core.stableIndex
-        ? this.core.snapshotMetaAt(asIndex(this.applied))
+        ? this.core.snapshotMetaAt(asLogIndex(this.applied))
         : undefined;
     if (meta === undefined) return undefined;
     const content = [...this.content];

@@ -6,13 +6,16 @@ import {
   SNAPSHOT_WINDOW_BYTES,
 } from "../../../../../src/cluster/raft/core/limits.ts";
 import type { SnapshotChunk } from "../../../../../src/cluster/raft/core/messages.ts";
-import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
+import { asLogIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, emptyDisk, id, voters } from "./cluster.ts";
 
 const { electionTicks, heartbeatTicks, withholdTicks } = DEFAULT_TIMING;
 const TAIL = { tail: { entries: 2, bytes: 1e6 } };
 
-/** Builds a cluster in which a leads, c is partitioned, and the leader's log is compacted. */
+/**
+ * Builds a cluster in which server `a` is the leader and has compacted its log, and server `c` is
+ * partitioned.
+ */
 function createLaggingCluster(commands = 12, size = 1): Cluster {
   const cluster = Cluster.of(3, TAIL).elect("a");
   cluster.isolate("c");
@@ -69,10 +72,10 @@ describe("RaftCore, log compaction (Raft paper §7)", () => {
     cluster.step("a", {
       kind: "snapshot-saved",
       meta: {
-        index: asIndex(3),
+        index: asLogIndex(3),
         term: asTerm(2),
         configuration: voters("z"),
-        configurationIndex: asIndex(1),
+        configurationIndex: asLogIndex(1),
       },
       sizeBytes: 1,
     });
@@ -90,7 +93,7 @@ describe("RaftCore, log compaction (Raft paper §7)", () => {
       voters("a", "b", "c"),
     );
     assert.equal(
-      cluster.at("a").core.snapshotMetaAt(asIndex(index + 1)),
+      cluster.at("a").core.snapshotMetaAt(asLogIndex(index + 1)),
       undefined,
       "not committed",
     );
@@ -141,10 +144,10 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     const b = cluster.at("b");
     const last = b.core.lastIndex;
     const meta = {
-      index: asIndex(4),
+      index: asLogIndex(4),
       term: asTerm(2),
       configuration: voters("a", "b", "c"),
-      configurationIndex: asIndex(1),
+      configurationIndex: asLogIndex(1),
     };
     const { term } = b.core;
     const out = b.step({

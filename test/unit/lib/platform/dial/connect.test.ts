@@ -4,7 +4,10 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import net from "node:net";
 import { describe, it } from "node:test";
-import { connectTo, connectToAny } from "../../../../../src/lib/platform/dial/connect.ts";
+import {
+  connectToAnyAddress,
+  connectToHost,
+} from "../../../../../src/lib/platform/dial/connect.ts";
 import { listenOnFreePort } from "../../../../support/listening.ts";
 import { until } from "../../../../support/until.ts";
 
@@ -29,17 +32,17 @@ describe("connecting", () => {
       (await listenOnFreePort(net.createServer((socket) => socket.end()))).split(":")[1],
     );
     for (const refusing of ["127.0.0.77", "::1"]) {
-      const socket = await connectToAny([refusing, "127.0.0.1"], port, attempt(60_000));
+      const socket = await connectToAnyAddress([refusing, "127.0.0.1"], port, attempt(60_000));
       assert.equal(socket.remoteAddress, "127.0.0.1");
       socket.destroy();
     }
-    await assert.rejects(connectToAny(["127.0.0.77", "127.0.0.78"], port, attempt(60_000)), {
+    await assert.rejects(connectToAnyAddress(["127.0.0.77", "127.0.0.78"], port, attempt(60_000)), {
       address: "127.0.0.77",
       code: "ECONNREFUSED",
     });
   });
 
-  it("waits for a slow address even though the next one refuses immediately", async () => {
+  it("keeps waiting for a slow first address even if the second address refuses the connection", async () => {
     const script =
       "const s=require('net').createServer(c=>c.end()).listen({port:0,host:'127.0.0.1',backlog:1},()=>console.log(s.address().port))";
     const busy = spawn(process.execPath, ["-e", script], { stdio: ["ignore", "pipe", "inherit"] });
@@ -54,7 +57,7 @@ describe("connecting", () => {
         await once(filler, "connect");
       }
       const before = countListenOverflows();
-      const connected = connectToAny(["127.0.0.1", "127.0.0.77"], port, attempt(60_000));
+      const connected = connectToAnyAddress(["127.0.0.1", "127.0.0.77"], port, attempt(60_000));
       await until("the listen queue overflows", () => countListenOverflows() > before);
       busy.kill("SIGCONT");
       const socket = await connected;
@@ -68,7 +71,7 @@ describe("connecting", () => {
 
   it("rejects when aborted", async () => {
     const end = new AbortController();
-    const connecting = connectTo("localhost", 1, { timeoutMs: 60_000, signal: end.signal });
+    const connecting = connectToHost("localhost", 1, { timeoutMs: 60_000, signal: end.signal });
     end.abort(new Error("enough"));
     await assert.rejects(connecting, { message: "enough" });
   });

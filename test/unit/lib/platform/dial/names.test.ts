@@ -3,7 +3,7 @@ import dgram from "node:dgram";
 import { after, describe, it } from "node:test";
 import { type Answer, decode, encode, type Question } from "dns-packet";
 import { parseHosts } from "../../../../../src/lib/platform/dial/names/hosts-file.ts";
-import { sortByPreference } from "../../../../../src/lib/platform/dial/names/order.ts";
+import { sortAddressesByPrecedence } from "../../../../../src/lib/platform/dial/names/order.ts";
 import {
   expandSearchNames,
   parseResolvConf,
@@ -26,7 +26,7 @@ async function startNameServer(
     if (question === undefined || names === undefined) return;
     queries.push(`${question.name} ${question.type}`);
     const data = names[question.name];
-    const answers: Answer[] =
+    const responses: Answer[] =
       data !== undefined && question.type === "A"
         ? [{ type: "A", name: question.name, data, ttl: 0 }]
         : [];
@@ -36,7 +36,7 @@ async function startNameServer(
         id: id ?? 0,
         flags: data === undefined ? 3 : 0,
         questions: [question],
-        answers,
+        answers: responses,
       }),
       from.port,
       from.address,
@@ -119,18 +119,18 @@ describe("host name resolution", () => {
     assert.deepEqual(parseResolvConf("", "box.corp.test").search, ["corp.test"]);
   });
 
-  it("prefers addresses in a class for which the host has a local address (RFC 6724)", () => {
+  it("prefers destination addresses of the same class as one of the host's own addresses (RFC 6724)", () => {
     const [six, local, four] = ["2001:db8::1", "fd00::1", "10.0.0.1"];
     assert.deepEqual(
-      sortByPreference([six, local, four], () => ["10.0.0.5", "::1"]),
+      sortAddressesByPrecedence([six, local, four], () => ["10.0.0.5", "::1"]),
       [four, six, local],
     );
     assert.deepEqual(
-      sortByPreference([four, six], () => ["10.0.0.5", "2001:db8::5"]),
+      sortAddressesByPrecedence([four, six], () => ["10.0.0.5", "2001:db8::5"]),
       [six, four],
     );
     assert.deepEqual(
-      sortByPreference(["127.0.0.1", "::1"], () => ["127.0.0.1", "::1"]),
+      sortAddressesByPrecedence(["127.0.0.1", "::1"], () => ["127.0.0.1", "::1"]),
       ["::1", "127.0.0.1"],
     );
   });

@@ -4,7 +4,7 @@ import { getProxyForUrl } from "../../../../../src/lib/platform/dial/index.ts";
 
 const BOTH = { HTTP_PROXY: "proxy:3128", HTTPS_PROXY: "https://secure:1" };
 
-describe("proxyFor", () => {
+describe("getProxyForUrl", () => {
   const cases: readonly (readonly [
     url: string,
     env: Readonly<Record<string, string>>,

@@ -115,8 +115,8 @@ export async function createClientFromFlags(flags: FlagSet, terminal: Terminal):
 }
 
 /**
- * Loads TLS options from flags and environment variables. Rejects with `config` if a file cannot be
- * read.
+ * Loads TLS options from flags and environment variables. Rejects with code `config` if a file
+ * cannot be read.
  */
 async function loadTlsOptions(flags: FlagSet, terminal: Terminal): Promise<TlsClientOptions> {
   const env = readTlsFilesFromEnv(terminal.env);

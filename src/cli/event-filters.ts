@@ -1,4 +1,4 @@
-import { Re2Pattern } from "../lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../lib/util/re2-pattern.ts";
 import type { FlagSet } from "./flags.ts";
 
 /**

@@ -6,9 +6,9 @@ import {
   type LeafCommand,
   type UnimplementedCommand,
 } from "./commands.ts";
-import { formatGroupHelp, formatTopLevelHelp, suggestCommand } from "./overview.ts";
-import { redactProcessTitle } from "./process-list.ts";
+import { formatGroupHelp, formatTopLevelHelp, suggestCommand } from "./help.ts";
 import { createProcessTerminal } from "./process-terminal.ts";
+import { redactProcessTitle } from "./redact-arguments.ts";
 import { installGoSignalDefaults } from "./signals.ts";
 
 const UNKNOWN_COMMAND = 127;
@@ -68,11 +68,11 @@ async function dispatch(
   if (found.kind === "missing") {
     if (args.some(isHelpFlag)) {
       terminal.write(
-        `Usage: kvorum ${name} [options] [args]\n\n  ${found.synopsis}\n\n  Kvorum does not have this command of Consul.\n`,
+        `Usage: kvorum ${name} [options] [args]\n\n  ${found.synopsis}\n\n  Kvorum does not support this Consul command.\n`,
       );
       return 0;
     }
-    terminal.error(`${name}: Kvorum does not have this command of Consul`);
+    terminal.error(`${name}: Kvorum does not support this Consul command`);
     return 1;
   }
   if (found.kind === "command") return runLeaf(found, args, terminal);

@@ -1,4 +1,4 @@
-import type { MaybeAsync } from "../lib/util/later.ts";
+import type { MaybeAsync } from "../lib/util/maybe-async.ts";
 import type { MethodName, MethodRequest, MethodResponse } from "./methods.ts";
 import type { ReadOptions, WriteOptions } from "./options.ts";
 

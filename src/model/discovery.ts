@@ -39,8 +39,8 @@ export interface InstancePage {
 /** The origin of a prepared query request. */
 export interface QuerySource {
   /**
-   * The node by whose network distance the results are sorted. If empty, the prepared query's
-   * `Near` setting applies.
+   * Sorts the results by network distance from this node. If empty, the prepared query's `Near`
+   * setting applies.
    */
   readonly near: string;
   /** The client's address, used when `near` is `_ip`. */

@@ -2,6 +2,13 @@ export { isProcessImage } from "../lib/util/process-image.ts";
 export * from "./acl.ts";
 export type * from "./acl-calls.ts";
 export { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
+export {
+  type AdvertisedAddresses,
+  getEffectivePort,
+  getNodeAddresses,
+  getPreferredAddress,
+  getServiceAddresses,
+} from "./advertised-addresses.ts";
 export type * from "./agent.ts";
 export type * from "./backend.ts";
 export type * from "./catalog.ts";
@@ -28,13 +35,6 @@ export {
   type MethodsByHandlerRole,
   RPC_METHODS,
 } from "./methods.ts";
-export {
-  type AdvertisedAddresses,
-  getEffectivePort,
-  getNodeAddresses,
-  getPreferredAddress,
-  getServiceAddresses,
-} from "./offered-addresses.ts";
 export type * from "./operator.ts";
 export type * from "./options.ts";
 export * from "./overview.ts";
@@ -60,8 +60,8 @@ export {
 } from "./service-rules.ts";
 export type * from "./session.ts";
 export type * from "./txn.ts";
+export * from "./usage/buffers.ts";
 export * from "./usage/limits.ts";
-export * from "./usage/log.ts";
 export * from "./usage/methods.ts";
 export * from "./usage/series.ts";
 export * from "./usage/types.ts";

@@ -342,13 +342,13 @@ export const RPC_METHODS = {
   "Query.Create": defineWriteMethod({ query: queryInputSchema }, declareResponseType<string>()),
   "Query.Update": defineWriteMethod({ query: queryInputSchema }, declareResponseType<void>()),
   "Query.Delete": defineWriteMethod({ id: stringSchema }, declareResponseType<void>()),
-  /** Rejects with `not-found` if the query does not exist. */
+  /** Rejects with code `not-found` if the query does not exist. */
   "Query.Get": defineReadMethod({ id: stringSchema }, declareResponseType<PreparedQuery>()),
   "Query.List": defineReadMethod({}, declareResponseType<readonly PreparedQuery[]>()),
   /**
    * Resolves a prepared query by ID or name. If `connect` is set, Connect-capable instances are
    * selected even if the query does not request them. The caller sets `explain` if it will return
-   * the query definition to the client. Rejects with `not-found` if the query does not exist.
+   * the query definition to the client. Rejects with code `not-found` if the query does not exist.
    */
   "Query.Resolve": defineReadMethod(
     { idOrName: stringSchema, connect: booleanSchema, explain: optional(booleanSchema) },
@@ -364,8 +364,8 @@ export const RPC_METHODS = {
   ),
   /**
    * Executes a query locally and fails over to other datacenters if there are no instances. A
-   * `limit` of 0 means no limit. Performs only reads. Rejects with `not-found` if there is no such
-   * query.
+   * `limit` of 0 means no limit. Performs only reads. Rejects with code `not-found` if there is no
+   * such query.
    */
   "Query.Execute": defineLocalMethod(
     {
@@ -443,7 +443,7 @@ export const RPC_METHODS = {
   /** Deletes the caller's token, if it was created by a login or issued to a joining node. */
   "Acl.Logout": defineWriteMethod({}, declareResponseType<void>()),
   /**
-   * Returns the permissions of the caller's token in the given datacenter. Rejects with
+   * Returns the permissions of the caller's token in the given datacenter. Rejects with code
    * `permission-denied` if the token does not exist.
    */
   "Acl.Resolve": defineReadMethod(
@@ -475,8 +475,8 @@ export const RPC_METHODS = {
     declareResponseType<{ readonly known: boolean }>(),
   ),
   /**
-   * Admits a node that presents a join token secret. Rejects with `permission-denied` if the secret
-   * is invalid.
+   * Admits a node that presents a join token secret. Rejects with code `permission-denied` if the
+   * secret is invalid.
    */
   "Swarm.Admit": defineWriteMethod({ admission }, declareResponseType<NodeAdmissionResult>()),
   /**
@@ -561,7 +561,7 @@ export const RPC_METHODS = {
   "Swarm.Networks": defineReadMethod({ nodeId: stringSchema }, declareResponseType<NodeNetworks>()),
   /**
    * Allocates an address on a network for a standalone container. `address` optionally requests a
-   * specific one. Rejects with `bad-request` and the reason on failure.
+   * specific one. Rejects with code `bad-request` and the reason on failure.
    */
   "Swarm.Attach": defineWriteMethod(
     {
@@ -606,7 +606,9 @@ export const RPC_METHODS = {
   "Status.Leader": defineLocalMethod({ datacenter: stringSchema }, declareResponseType<string>(), {
     isReadOnly: true,
   }),
-  /** Returns the log version that all servers support. Older servers reject with `not-found`. */
+  /**
+   * Returns the log version that all servers support. Older servers reject with code `not-found`.
+   */
   "Status.LogVersion": defineWriteMethod({}, declareResponseType<number>()),
   "Status.Peers": defineLocalMethod(
     { datacenter: stringSchema },
@@ -689,8 +691,8 @@ export const RPC_METHODS = {
   ),
   /**
    * Removes the server with the specified `address`, or with the specified `id` if `address` is
-   * empty. If both are empty, `byAddress` selects lookup by address. Rejects with `unknown-server`
-   * if no server matches.
+   * empty. If both are empty, `byAddress` selects lookup by address. Rejects with code
+   * `unknown-server` if no server matches.
    */
   "Operator.RaftRemovePeer": defineWriteMethod(
     { id: stringSchema, address: stringSchema, byAddress: optional(booleanSchema) },

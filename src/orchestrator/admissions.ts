@@ -121,8 +121,8 @@ export class NodeAdmissionQueue {
 
 /**
  * Admits an agent to the cluster as a new node, or returns the agent's existing node. Rejects with
- * `permission-denied` if the join secret is wrong or the node was removed, and with `unavailable`
- * if the cluster is not ready.
+ * code `permission-denied` if the join secret is wrong or the node was removed, and with
+ * `unavailable` if the cluster is not ready.
  */
 export function admitNode(
   context: OrchestratorContext,
@@ -217,7 +217,7 @@ function getMemberIdentity(
   if (cluster.removedAgents?.[agentId] !== undefined)
     throw new KvorumError(
       "permission-denied",
-      "This node was removed from the swarm: let it leave, then join with a token",
+      "This node was removed from the swarm. It must leave and then rejoin with a join token",
     );
   const member = context.members().find(({ id, status }) => id === agentId && status === "alive");
   if (member === undefined)
@@ -226,8 +226,8 @@ function getMemberIdentity(
 }
 
 /**
- * Throws `unavailable` unless the agent is a Raft voter. Any node can claim to be a server in
- * gossip, but a node needs a manager certificate to become a voter.
+ * Throws an error with code `unavailable` unless the agent is a Raft voter. Any node can claim to
+ * be a server in gossip, but a node needs a manager certificate to become a voter.
  */
 function requireVoter(context: OrchestratorContext, { agentId }: NodeAdmissionRequest): void {
   if (context.members().some(({ id, voter }) => id === agentId && voter)) return;
@@ -262,7 +262,7 @@ function rejectDuplicateAgentId(
   if (taken === undefined) return;
   throw new KvorumError(
     "permission-denied",
-    `Agent ${agentId} is in this cluster already, as node ${taken.id}: let it leave, or give this one an ID of its own`,
+    `Agent ${agentId} is already in this cluster as node ${taken.id}: make that node leave, or give this agent a unique ID`,
   );
 }
 

@@ -24,8 +24,8 @@ export class NetworkAttachmentManager {
   }
 
   /**
-   * Allocates an address and returns it with its prefix length. Rejects with `bad-request` and a
-   * user-facing reason.
+   * Allocates an address and returns it with its prefix length. Rejects with code `bad-request` and
+   * a user-facing reason.
    */
   async attach(request: Request & { readonly isNode?: boolean | undefined }): Promise<string> {
     const { nodeId, networkId, address, isNode } = request;

@@ -4,8 +4,8 @@ import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmStateView } from "../server/state/index.ts";
+import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
-import { InterruptibleSleeper } from "./waker.ts";
 
 /**
  * Completes a CA rotation once every node presents a certificate from the new CA. Runs until the

@@ -3,6 +3,7 @@ import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
+import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { MAX_PLAN_CHANGES, PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
 import { NodeChangeTracker } from "./node-watch.ts";
@@ -14,7 +15,6 @@ import {
 } from "./plan/index.ts";
 import { TaskIdGenerator } from "./task-ids.ts";
 import { TimeSlicer } from "./time-slicer.ts";
-import { InterruptibleSleeper } from "./waker.ts";
 
 /**
  * Reconciles nodes, services and tasks with their desired state while this server is the leader.
@@ -64,8 +64,8 @@ export class ControllerManager {
   }
 
   /**
-   * The planner's address allocator, shared so that no address is allocated twice. Throws
-   * `unavailable` until the planner has loaded all allocations.
+   * The planner's address allocator, shared so that no address is allocated twice. Throws an error
+   * with code `unavailable` until the planner has loaded all allocations.
    */
   get networks(): NetworkAllocator {
     if (this.#planner === undefined)

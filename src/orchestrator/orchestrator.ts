@@ -11,13 +11,13 @@ import { handleControlRequest } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
-import { TaskLogBroker } from "./log-exchange.ts";
+import { TaskLogBroker } from "./log-broker.ts";
 import type { WorkloadSummaryCache } from "./overview/cache.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
+import { RoutingTablePublisher } from "./routing-publisher.ts";
 import { StreamRelay } from "./streams/relay.ts";
 import { resolveStreamTarget } from "./streams/target.ts";
-import { RoutingTablePublisher } from "./traffic-directory.ts";
 import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
 /** Reports the status of published ports on nodes. */

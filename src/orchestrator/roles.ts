@@ -3,9 +3,9 @@ import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
+import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 import { NodeChangeTracker } from "./node-watch.ts";
-import { InterruptibleSleeper } from "./waker.ts";
 
 /**
  * Updates each node's observed role whenever members or node rows change. Runs until the leadership

@@ -4,8 +4,8 @@ import type { Scope } from "../lib/util/scope.ts";
 import type { NodeReport, SwarmChange, VolumeRow } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmStateView } from "../server/state/index.ts";
+import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
-import { InterruptibleSleeper } from "./waker.ts";
 
 /** Deletes the rows of the volumes whose data a node has removed. */
 export async function deleteRemovedVolumes(

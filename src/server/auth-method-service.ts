@@ -30,7 +30,7 @@ export interface AuthMethodService {
   checkSelector(method: MethodSettings, selector: string): void;
   /** Returns the variables that the method's binding rules may use, with placeholder values. */
   variables(method: AclAuthMethodRow): Readonly<Record<string, string>>;
-  /** Rejects with `permission-denied` if the bearer token is not valid. */
+  /** Rejects with code `permission-denied` if the bearer token is not valid. */
   authenticate(method: MethodSettings, bearerToken: string): Promise<LoginIdentity>;
 }
 

@@ -1,7 +1,7 @@
 import type { Deadline, DeadlineScheduler } from "../cluster/rpc/index.ts";
 import type { Clock, Gauge, RandomSource } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { SyncFuture } from "../lib/util/later.ts";
+import { SyncFuture } from "../lib/util/maybe-async.ts";
 import type { ReadOptions } from "../model/index.ts";
 import { type CancelCallbackRegistrar, createCancelledError } from "./cancel.ts";
 import {
@@ -113,9 +113,9 @@ export class BlockingQueryManager {
   }
 
   /**
-   * Starts a blocking query. Throws `too-many-requests` at the waiter limit and `unavailable`
-   * during shutdown. The result fails with `not-leader` if the required leadership or leader
-   * contact is lost.
+   * Starts a blocking query. Throws an error with code `too-many-requests` at the waiter limit and
+   * `unavailable` during shutdown. The result fails with code `not-leader` if the required
+   * leadership or leader contact is lost.
    */
   wait<T>(query: BlockingQuery<T>): SyncFuture<IndexedResult<T>> {
     if (this.#closed) throw new KvorumError("unavailable", "Server is closing");

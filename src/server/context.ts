@@ -4,7 +4,7 @@ import type { Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
-import type { BootstrapVoteTracker } from "./bootstrap-promises.ts";
+import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
 import type { Journal } from "./event-log/index.ts";
 import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
 import type { LeadershipTracker } from "./leadership.ts";

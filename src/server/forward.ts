@@ -33,9 +33,9 @@ export interface ForwardedCall<T> {
 
 /**
  * Routes calls to the leader. Waits for a leader for up to the hold timeout (Consul's
- * `rpc_hold_timeout`), then fails with `no-leader`. Retries calls interrupted by a leader change
- * when that is safe. As in Consul, remote errors are prefixed with `rpc error making call: ` unless
- * `plain` is set.
+ * `rpc_hold_timeout`), then fails with code `no-leader`. Retries calls interrupted by a leader
+ * change when that is safe. As in Consul, remote errors are prefixed with `rpc error making call: `
+ * unless `plain` is set.
  */
 export class LeaderForwarder {
   readonly #leadership: LeadershipTracker;

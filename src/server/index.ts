@@ -19,5 +19,5 @@ export type {
   WorkloadSummary,
 } from "./orchestrator-service.ts";
 export { createServer, type Server } from "./server.ts";
-export { StateEventPublisher } from "./state-hub.ts";
+export { StateEventPublisher } from "./state-events.ts";
 export { generateUuid } from "./uuid.ts";

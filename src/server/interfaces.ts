@@ -16,7 +16,7 @@ import type { ServerAclSettings } from "./access/tokens.ts";
 import type { AuthMethodService, AutoConfigAuthRules } from "./auth-method-service.ts";
 import type { Member } from "./member.ts";
 import type { OrchestratorFactory } from "./orchestrator-service.ts";
-import type { StateEventPublisher } from "./state-hub.ts";
+import type { StateEventPublisher } from "./state-events.ts";
 
 export type { Member } from "./member.ts";
 
@@ -53,8 +53,8 @@ export interface MemberSource {
 /** Provides access to servers in other datacenters. Implemented by the `node` module. */
 export interface DatacenterRouter {
   /**
-   * Returns a datacenter's backend. Throws `unknown-datacenter` with Consul's message if none of
-   * its servers is known.
+   * Returns a datacenter's backend. Throws an error with code `unknown-datacenter` with Consul's
+   * message if none of its servers is known.
    */
   of(datacenter: string): RpcBackend;
 }
@@ -62,8 +62,8 @@ export interface DatacenterRouter {
 /** Gossip operations used by server endpoints. Implemented by the `node` module. */
 export interface GossipPoolService {
   /**
-   * Broadcasts an event to the LAN pool without coalescing. Throws `bad-request` if it is too
-   * large.
+   * Broadcasts an event to the LAN pool without coalescing. Throws an error with code `bad-request`
+   * if it is too large.
    */
   fireEvent(name: string, payload: Uint8Array): void;
   /**

@@ -24,7 +24,7 @@ export interface LocalStateReader {
   contact(): Omit<ReadMeta, "index">;
   /**
    * Executes a prepared query. Returns `undefined` if it needs to fail over to another datacenter.
-   * Throws `not-found`.
+   * Throws an error with code `not-found`.
    */
   execute(request: MethodRequest<"Query.Execute">): LocalQueryExecution | undefined;
   /**

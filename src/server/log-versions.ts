@@ -64,7 +64,7 @@ export class LogVersionTracker implements Disposable {
     this.#endNegotiation();
   }
 
-  /** Throws `conflict` if the server could not read this cluster's log. */
+  /** Throws an error with code `conflict` if the server could not read this cluster's log. */
   checkCanJoin({ logVersion = 0, address }: Pick<ServerStats, "logVersion" | "address">): void {
     const required = Math.max(this.#state.clusterVersion, this.#reported);
     if (logVersion >= required) return;

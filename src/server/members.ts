@@ -37,8 +37,8 @@ export class ClusterMemberList {
   }
 
   /**
-   * True if there is a gossip pool, which detects failures sooner than Raft and reports returning
-   * servers.
+   * True if the server uses gossip, which detects failed and rejoining servers sooner than Raft
+   * does.
    */
   get pooled(): boolean {
     return this.#pool !== undefined;

@@ -142,7 +142,7 @@ export interface OrchestratorContext {
    */
   onceChanged(changed: () => void, tables?: readonly SwarmTable[]): Disposable;
   /**
-   * Writes a batch, atomically if `whole` is set. Rejects with `not-leader`, `no-leader` or
+   * Writes a batch, atomically if `whole` is set. Rejects with code `not-leader`, `no-leader` or
    * `unavailable`.
    */
   write(

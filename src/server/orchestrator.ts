@@ -1,8 +1,8 @@
 import { SWARM_TABLES, type SwarmChange, type TaskReport } from "../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "./context.ts";
+import { EarlyFailureDetector } from "./early-failure-detector.ts";
 import type { MemberSource } from "./interfaces.ts";
 import { SERVER_UNRESPONSIVE_THRESHOLD_MS } from "./limits.ts";
-import { EarlyFailureDetector } from "./lost-member-detector.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
 import { type SwarmStateView, WatchSet } from "./state/index.ts";
 

@@ -2,7 +2,7 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { SyncFuture } from "../lib/util/later.ts";
+import { SyncFuture } from "../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import { FilterCache } from "../model/filter/index.ts";
 import type {
@@ -13,16 +13,16 @@ import type {
   ReadResponse,
 } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
-import type { AuthorizationContext } from "./access/gate.ts";
+import type { AuthorizationContext } from "./access/authorization.ts";
 import type { BlockingQueryManager, BlockingQueryRequirement } from "./blocking.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "./cancel.ts";
+import { CatalogReadCache } from "./catalog-read-cache.ts";
 import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "./endpoints/reads.ts";
 import { compileFilterAndPagination, supportsFilterOrPagination } from "./endpoints/select.ts";
 import type { LeaderForwarder } from "./forward.ts";
 import type { LeadershipTracker } from "./leadership.ts";
 import { MAX_QUERY_WAIT_MS } from "./limits.ts";
 import type { ServerMetrics } from "./metrics.ts";
-import { CatalogReadCache } from "./shared-reads.ts";
 import type { IndexedResult, StateStore, WatchSet } from "./state/index.ts";
 
 const LEADER_CONTACT = { lastContactMs: 0, knownLeader: true } as const;
@@ -99,7 +99,9 @@ export class ReadRouter {
       | SyncFuture<MethodResponse<M>>;
   }
 
-  /** Confirms that this server is still the leader. Rejects with `not-leader` or `no-leader`. */
+  /**
+   * Confirms that this server is still the leader. Rejects with code `not-leader` or `no-leader`.
+   */
   async confirmLeadership(consistent: boolean): Promise<void> {
     const { raft, leadership, clock, metrics } = this.#deps;
     if (!leadership.isLeader) throw new KvorumError("not-leader", "Not the leader");

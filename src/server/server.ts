@@ -1,5 +1,5 @@
 import { KvorumError } from "../lib/util/errors.ts";
-import type { SyncFuture } from "../lib/util/later.ts";
+import type { SyncFuture } from "../lib/util/maybe-async.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
   type MethodName,
@@ -13,10 +13,9 @@ import { AclEnforcer } from "./access/access.ts";
 import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
 import { NOOP_AUTH_METHOD_SERVICE } from "./auth-method-service.ts";
 import { BlockingQueryManager } from "./blocking.ts";
-import { BootstrapVoteTracker } from "./bootstrap-promises.ts";
+import { BootstrapVoteTracker } from "./bootstrap-votes.ts";
 import { ClusterBootstrapper } from "./bootstrapper.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "./cancel.ts";
-import { watchLeaderContactLoss } from "./contact-lost.ts";
 import type { ServerContext } from "./context.ts";
 import { createNoopGossipPoolService } from "./endpoints/pools.ts";
 import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
@@ -36,6 +35,7 @@ import { registerHealthMetrics } from "./health-metrics.ts";
 import type { DatacenterRouter, Member, ServerOptions } from "./interfaces.ts";
 import { createServerJournal, recordJournalEvents } from "./journal.ts";
 import { startLeaderTasks } from "./leader/start.ts";
+import { watchLeaderContactLoss } from "./leader-contact.ts";
 import { LeadershipTracker } from "./leadership.ts";
 import { createLocalStateReader, type LocalStateReader } from "./local-reads.ts";
 import { LockAttemptCoalescer } from "./lock-attempts.ts";
@@ -305,8 +305,8 @@ class Dispatcher {
   }
 
   /**
-   * Returns the backend of a remote datacenter, or `undefined` for the local one. Throws
-   * `unknown-datacenter`.
+   * Returns the backend of a remote datacenter, or `undefined` for the local one. Throws an error
+   * with code `unknown-datacenter`.
    */
   #getRemoteBackend(datacenter: string): RpcBackend | undefined {
     if (datacenter === "" || datacenter === this.#leaderDeps.context.settings.datacenter)

@@ -22,7 +22,10 @@ import { DeploymentsPage, TasksPage } from "./pages/tasks.tsx";
 import { ACLS_ENABLED, buildHref, handleLinkClick, navigate, useRoute } from "./router.ts";
 import { formatElapsed, getLanguage, type MessageKey, t } from "./text.ts";
 
-/** Menu entries: path, label, shortcut key after `g`, and other paths that highlight the entry. */
+/**
+ * The menu entries. Each has a path, a label, the second key of its `g` keyboard shortcut, and
+ * other paths that highlight it.
+ */
 const MENU: readonly (readonly [
   path: string,
   name: MessageKey,

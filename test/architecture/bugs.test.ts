@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { listProjectFiles, readProjectFile } from "./files.ts";
 
-/** The UI is excluded, because a browser has no process to stop. */
+/** The rule that a bug must stop the process does not apply to the UI, which runs in a browser. */
 const FILES = listProjectFiles().filter(
   (path) => path.startsWith("src/") && path.endsWith(".ts") && !path.startsWith("src/ui/"),
 );

@@ -6,7 +6,7 @@ import { LAN_TIMING } from "../../../src/cluster/gossip/core/timing.ts";
 import { Keyring } from "../../../src/cluster/gossip/keyring.ts";
 import { encodeNodeMeta } from "../../../src/cluster/gossip/meta.ts";
 import { GossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
-import { GossipRateLimitedLog } from "../../../src/cluster/gossip/rate-log.ts";
+import { GossipRateLimitedLog } from "../../../src/cluster/gossip/rate-limited-log.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { SimulatedAgent } from "./agent.ts";

@@ -1,8 +1,8 @@
 import { type Logger, ProcessPauseTracker } from "../../lib/platform/index.ts";
+import { ConcurrencyLimiter } from "../../lib/util/concurrency-limiter.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { ConcurrencyLimiter } from "../../lib/util/slots.ts";
 import {
   checkFilterType,
   FilterCache,
@@ -24,7 +24,6 @@ import {
   toApiDefinition,
 } from "../../model/index.ts";
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
-import { RunningChecks } from "./check-runs.ts";
 import type { CheckResult } from "./checks/types.ts";
 import { computeServiceContentHash } from "./content-hash.ts";
 import type { InvalidDefinitionInfo } from "./definition-errors.ts";
@@ -40,7 +39,8 @@ import type { LocalAgentOptions, ServiceAndCheckDefinitions } from "./options.ts
 import { CriticalServiceReaper } from "./reaper.ts";
 import { ServiceRegistrar } from "./registrar.ts";
 import { RegistrationFileStore } from "./registration-files.ts";
-import { TtlCheckStateStore } from "./ttl-reports.ts";
+import { RunningChecks } from "./running-checks.ts";
+import { TtlCheckStateStore } from "./ttl-state-store.ts";
 
 const FILTER_ERROR_PREFIX = "Failed to create boolean expression evaluator: ";
 
@@ -213,8 +213,8 @@ export class LocalAgent implements AsyncDisposable {
   }
 
   /**
-   * Returns the services that match a filter expression, or all of them if it is empty. Throws
-   * `internal` with Consul's message if the filter is invalid.
+   * Returns the services that match a filter expression, or all of them if it is empty. Throws an
+   * error with code `internal` with Consul's message if the filter is invalid.
    */
   services(filter = ""): readonly LocalService[] {
     const test = this.#compileFilter(filter, serviceFilterType);

@@ -2,7 +2,7 @@ import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/later.ts";
+import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { LocalCheck, ReadOptions, RemovedCatalogIds, RpcBackend } from "../../model/index.ts";
 import { isSameCatalogNode, type LocalNodeInfo, markCatalogDifferences } from "./catalog-diff.ts";
 import {

@@ -1,7 +1,7 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
-import { asPromise } from "../../lib/util/later.ts";
+import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { MethodRequest, MethodResponse, ReadOptions, RpcBackend } from "../../model/index.ts";
 import {
   CACHE_FETCH_WAIT_MS,

@@ -3,8 +3,8 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { USER_EVENT_MAX_BYTES } from "./limits.ts";
 
 /**
- * Broadcasts an `Event.Fire` event in a LAN pool. Throws `internal` with Consul's message if the
- * pool rejects it.
+ * Broadcasts an `Event.Fire` event in a LAN pool. Throws an error with code `internal` with
+ * Consul's message if the pool rejects it.
  */
 export function broadcastUserEvent(
   pool: Pick<GossipService, "fireEvent">,

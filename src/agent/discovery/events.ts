@@ -7,7 +7,7 @@ import {
 } from "../../cluster/gossip/index.ts";
 import type { Logger, RandomSource } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { REMOTE_EXEC_EVENT, type RpcBackend } from "../../model/index.ts";
 import { USER_EVENT_BUFFER_SIZE } from "./limits.ts";
 
@@ -57,8 +57,8 @@ export class UserEventManager {
   }
 
   /**
-   * Resolves once the event has been sent. Rejects with `bad-request` if it has no name, and with
-   * `internal` and Consul's message if a filter is invalid or the event is too large.
+   * Resolves once the event has been sent. Rejects with code `bad-request` if it has no name, and
+   * with `internal` and Consul's message if a filter is invalid or the event is too large.
    */
   async fire({ datacenter, token, ...event }: FireEventRequest): Promise<UserEvent> {
     if (event.name === "") throw new BadRequestError("User event missing name");

@@ -68,9 +68,8 @@ function run(
   { operation, key, relayFactor }: KeyringQuery,
 ): Promise<KeyQueryResult> {
   const options = { relayFactor };
-  // A keyring query can only be sent with a key of a valid size. If gossip encryption is off,
-  // members return the same error for every key. Replacing an invalid key with a placeholder
-  // therefore does not change their response.
+  // Replaces an invalid key with a placeholder, so that the query can be sent. With gossip
+  // encryption off, members return the same error for every key.
   const sent = encrypted || KEY_SIZES.includes(key.length) ? key : new Uint8Array(16);
   switch (operation) {
     case "list":

@@ -6,7 +6,7 @@ import {
   type LocalCheck,
   type LocalService,
 } from "../../model/index.ts";
-import { IdMultimap } from "./id-groups.ts";
+import { IdMultimap } from "./id-multimap.ts";
 import { CHECK_HISTORY_MAX_ENTRIES } from "./limits.ts";
 
 /** A local service or check with its catalog sync state. */

@@ -69,7 +69,10 @@ export class MaintenanceManager {
     this.#deps = deps;
   }
 
-  /** Sets a service's maintenance mode. Throws `not-found` if the service does not exist. */
+  /**
+   * Sets a service's maintenance mode. Throws an error with code `not-found` if the service does
+   * not exist.
+   */
   async service(id: string, request: MaintenanceRequest): Promise<void> {
     const service = this.#deps.local.service(id);
     if (service === undefined)

@@ -1,9 +1,9 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { RunningChecks } from "./check-runs.ts";
 import { REAP_INTERVAL_MS } from "./limits.ts";
 import type { LocalState } from "./local-state.ts";
+import type { RunningChecks } from "./running-checks.ts";
 
 export interface CriticalServiceReaperOptions {
   readonly clock: Clock;

@@ -7,7 +7,6 @@ import type {
   LocalService,
   ServiceDefinition,
 } from "../../model/index.ts";
-import type { RunningChecks } from "./check-runs.ts";
 import { getCheckType, isCheckStatus, isScriptCheck } from "./checks/kind.ts";
 import type { CheckResult } from "./checks/types.ts";
 import {
@@ -19,10 +18,11 @@ import {
 import type { LocalState } from "./local-state.ts";
 import { isMaintenanceCheck, type MaintenanceManager } from "./maintenance.ts";
 import type { RegistrationFileStore } from "./registration-files.ts";
+import type { RunningChecks } from "./running-checks.ts";
 import { resolveCheckIds, toLocalService } from "./service-defaults.ts";
 import { assertValidCheck, validateService, validateSidecar } from "./service-validation.ts";
 import { buildSidecarDefinition, getSidecarServiceId, type SidecarPortRange } from "./sidecar.ts";
-import type { RestoredTtlCheckState, TtlCheckStateStore } from "./ttl-reports.ts";
+import type { RestoredTtlCheckState, TtlCheckStateStore } from "./ttl-state-store.ts";
 
 /**
  * The origin of a registration. A registration from a configuration file is not persisted, and it
@@ -74,8 +74,8 @@ export class ServiceRegistrar {
 
   /**
    * Registers a service with its checks and sidecar. Resolves once it is persisted; the catalog is
-   * synced later. If it is invalid, throws `bad-request` or `internal` with Consul's message and
-   * changes nothing.
+   * synced later. If it is invalid, throws an error with code `bad-request` or `internal` with
+   * Consul's message and changes nothing.
    */
   async registerService(
     requested: ServiceDefinition,
@@ -98,8 +98,8 @@ export class ServiceRegistrar {
   }
 
   /**
-   * Deregisters a service with its checks and sidecar. An unknown ID is ignored. Throws `internal`
-   * if the ID is empty.
+   * Deregisters a service with its checks and sidecar. An unknown ID is ignored. Throws an error
+   * with code `internal` if the ID is empty.
    */
   async deregisterService(id: string): Promise<void> {
     if (id === "") throw new KvorumError("internal", "ServiceID missing");
@@ -118,8 +118,8 @@ export class ServiceRegistrar {
   }
 
   /**
-   * Registers a check for the node or an existing service. Throws `bad-request` or `internal` with
-   * Consul's message.
+   * Registers a check for the node or an existing service. Throws an error with code `bad-request`
+   * or `internal` with Consul's message.
    */
   async registerCheck(requested: CheckDefinition, source: RegistrationSource): Promise<void> {
     if (requested.name === "") throw new BadRequestError("Missing check name");
@@ -138,7 +138,10 @@ export class ServiceRegistrar {
     await this.#persistCheck(id);
   }
 
-  /** Deregisters a check. An unknown ID is ignored. Throws `internal` if the ID is empty. */
+  /**
+   * Deregisters a check. An unknown ID is ignored. Throws an error with code `internal` if the ID
+   * is empty.
+   */
   async deregisterCheck(id: string): Promise<void> {
     if (id === "") throw new KvorumError("internal", "CheckID missing");
     const serviceId = this.#options.local.check(id)?.serviceId ?? "";
@@ -146,7 +149,10 @@ export class ServiceRegistrar {
     if (this.#isPersisted(serviceId)) await this.#persistService(serviceId);
   }
 
-  /** Updates a TTL check. Throws `internal` if there is no TTL check with this ID. */
+  /**
+   * Updates a TTL check. Throws an error with code `internal` if there is no TTL check with this
+   * ID.
+   */
   async report(id: string, status: CheckResult["status"], text: string): Promise<void> {
     const check = this.#options.runs.ttl(id);
     if (check === undefined)

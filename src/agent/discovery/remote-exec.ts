@@ -156,7 +156,7 @@ export class RemoteExec implements AsyncDisposable {
     }
   }
 
-  /** Uploads the output. Rejects with `unavailable` if the client's session has ended. */
+  /** Uploads the output. Rejects with code `unavailable` if the client's session has ended. */
   async #send(location: JobLocation, output: RemoteExecOutputBuffer): Promise<void> {
     for (let number = 0; ; number++) {
       const chunk = await output.next();

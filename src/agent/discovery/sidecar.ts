@@ -16,7 +16,8 @@ export function getSidecarServiceId(serviceId: string): string {
 
 /**
  * Builds the sidecar proxy definition for a service. Unset fields are inherited from the service,
- * and the port is allocated from the range. Throws `internal` if the range is exhausted.
+ * and the port is allocated from the range. Throws an error with code `internal` if the range is
+ * exhausted.
  */
 export function buildSidecarDefinition(
   parent: ServiceDefinition,

@@ -37,7 +37,7 @@ export interface TaskControllerOptions {
   onStatus(status: TaskStatus): void;
 }
 
-const INTERRUPTED = new DOMException("The step is no longer wanted", "AbortError");
+const INTERRUPTED = new DOMException("The task step was canceled", "AbortError");
 
 /** Drives one task through its lifecycle, one step at a time and independently of other tasks. */
 export class TaskController {

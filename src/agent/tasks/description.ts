@@ -67,7 +67,7 @@ export class NodeDescriber {
     });
   }
 
-  /** Resolves with the description. Rejects with `unavailable` if the agent stops first. */
+  /** Resolves with the description. Rejects with code `unavailable` if the agent stops first. */
   async current(): Promise<NodeDescription> {
     await this.#first;
     if (this.#last === undefined) throw new KvorumError("unavailable", "The agent is stopping");

@@ -22,8 +22,8 @@ export function getContainerSpec({ task, run }: TaskAssignment): ContainerSpec {
 }
 
 /**
- * Expands the templates in a container's spec and sets its default host name. Throws `bad-request`
- * with Swarm's message for an invalid template.
+ * Expands the templates in a container's spec and sets its default host name. Throws an error with
+ * code `bad-request` with Swarm's message for an invalid template.
  */
 export function expandTemplates(
   work: TaskAssignment,

@@ -3,8 +3,8 @@ import type { DirectoryContent, PrivateFileWriter } from "../../lib/platform/ind
 import { listContainers, type Mount, type TaskSpec, type TaskVolume } from "../../model/index.ts";
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment } from "./interfaces.ts";
-import type { TaskFileStore } from "./payloads.ts";
 import { resolveValueSource, type TaskFields } from "./task-data.ts";
+import type { TaskFileStore } from "./task-files.ts";
 
 const GROUP_READABLE = 0o440;
 const WORLD_READABLE = 0o444;

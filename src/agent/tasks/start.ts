@@ -20,12 +20,12 @@ import {
   type TaskStream,
 } from "../../model/index.ts";
 import type { LocalTaskLister } from "../usage/index.ts";
-import { findContainerSpec, selectContainerAttempt } from "./container-runs.ts";
+import { findContainerSpec, selectContainerAttempt } from "./container-attempts.ts";
 import { NodeDescriber } from "./description.ts";
 import { DockerTaskDriver } from "./docker/driver.ts";
-import { OrphanedContainerCleaner } from "./docker/former-nodes.ts";
 import { EngineMonitor } from "./docker/monitor.ts";
 import { getDockerContainerName } from "./docker/names.ts";
+import { OrphanedContainerCleaner } from "./docker/orphan-cleaner.ts";
 import { TaskError } from "./errors.ts";
 import { FileVolumeWriter } from "./file-volumes.ts";
 import type {
@@ -34,7 +34,6 @@ import type {
   TaskDriver,
   TaskRegistrar,
 } from "./interfaces.ts";
-import { TaskFileStore } from "./payloads.ts";
 import { ProcessDriver } from "./process/driver.ts";
 import { TaskStatusReporter } from "./reporter.ts";
 import { serveTaskStream } from "./streams/serve.ts";
@@ -42,6 +41,7 @@ import { createStreamTarget, type TargetContainer } from "./streams/target.ts";
 import { TaskRecordStore } from "./supervisor/record.ts";
 import { TaskSupervisor } from "./supervisor/task.ts";
 import type { NodeIdentity } from "./task-data.ts";
+import { TaskFileStore } from "./task-files.ts";
 import { TaskManager, type TaskManagerOptions } from "./tasks.ts";
 import { listTasksToSample } from "./usage-targets.ts";
 import { VolumeRemover } from "./volume-remover.ts";
@@ -117,8 +117,8 @@ export interface TaskRunner {
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
   /**
-   * Finds a container of a local task, by default the main one. Throws `not-found` if the task or
-   * the container does not exist.
+   * Finds a container of a local task, by default the main one. Throws an error with code
+   * `not-found` if the task or the container does not exist.
    */
   findContainer(taskId: string, name?: string): TargetContainer;
   /** Serves a stream that the leader has authorized, until it ends. Does not close the stream. */

@@ -49,8 +49,8 @@ export interface AgentWatch {
 }
 
 /**
- * Parses the configured watches. Throws `config` with Consul's error message for the first invalid
- * one.
+ * Parses the configured watches. Throws an error with code `config` with Consul's error message for
+ * the first invalid one.
  */
 export function decodeWatches(definitions: readonly JsonObject[]): readonly AgentWatch[] {
   if (definitions.length > MAX_WATCHES_PER_AGENT)
@@ -212,7 +212,9 @@ function sortKeys(value: JsonValue): JsonValue {
   );
 }
 
-/** Throws `config` if there are watches but no HTTP endpoint for them to query. */
+/**
+ * Throws an error with code `config` if there are watches but no HTTP endpoint for them to query.
+ */
 export function checkWatchEndpoint(
   watches: readonly AgentWatch[],
   httpAddresses: readonly string[],

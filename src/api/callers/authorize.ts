@@ -57,7 +57,8 @@ export interface CallerAuthorizationRequest {
 }
 
 /**
- * Rejects with `permission-denied`, naming the cause and the remedy, unless the caller may proceed.
+ * Rejects with code `permission-denied`, naming the cause and the remedy, unless the caller may
+ * proceed.
  */
 export async function authorizeCaller(
   policy: CallerAuthorizationPolicy,

@@ -30,5 +30,5 @@ export { type DistributedLock, LockConflictError } from "./lock/distributed-lock
 export { type DistributedLockOptions, Mutex } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { Semaphore } from "./lock/semaphore.ts";
-export { sleepUnlessAborted } from "./pause.ts";
 export { createSession, destroySession, renewSession, type SessionRequest } from "./sessions.ts";
+export { sleepUnlessAborted } from "./sleep.ts";

@@ -18,7 +18,7 @@ import {
   DiagnosticCollector,
 } from "./diagnostics.ts";
 import { UNKNOWN_SOURCE_LOCATION } from "./project/files.ts";
-import { getKeyLocation } from "./schema/origins.ts";
+import { getKeyLocation } from "./schema/source-info.ts";
 import { getServiceProgress } from "./status.ts";
 import {
   getServiceName,

@@ -7,7 +7,7 @@ import {
   UNKNOWN_SOURCE_LOCATION,
 } from "./project/files.ts";
 import { mergeMappings } from "./project/merge.ts";
-import { isMapping } from "./schema/origins.ts";
+import { isMapping } from "./schema/source-info.ts";
 import { parseYaml, toPlainValue } from "./syntax/yaml.ts";
 
 /**

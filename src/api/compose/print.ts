@@ -4,8 +4,8 @@ import { listDependencies } from "./project/dependencies.ts";
 import type { ComposeProject } from "./project/load.ts";
 import { listResourceReferences } from "./project/validate.ts";
 import { RESOURCE_SECTIONS } from "./schema/file.ts";
-import { getOwnProperty, getSourceInfo, isMapping } from "./schema/origins.ts";
 import type { ComposeService } from "./schema/service.ts";
+import { getOwnProperty, getSourceInfo, isMapping } from "./schema/source-info.ts";
 import { getResourceName } from "./translate/context.ts";
 
 const DURATIONS = new Set([

@@ -16,7 +16,7 @@ import {
   UNKNOWN_SOURCE_LOCATION,
 } from "./project/files.ts";
 import { type ComposeProject, loadComposeProject } from "./project/load.ts";
-import { getKeyLocation } from "./schema/origins.ts";
+import { getKeyLocation } from "./schema/source-info.ts";
 import { parseEnvFile } from "./syntax/env-file.ts";
 import { type TranslatedProject, translateProject } from "./translate/project.ts";
 
@@ -121,12 +121,12 @@ function checkLocalDependencies(
     if (build !== undefined && image)
       diagnostics.warn(
         getKeyLocation(service, "build"),
-        `nothing is built from an upload, so the nodes pull ${image}`,
+        `build is ignored in an uploaded project; the nodes will pull ${image}`,
       );
     else if (build !== undefined)
       diagnostics.error(
         getKeyLocation(service, "build"),
-        "nothing is built from an upload; set image, and push it with kvorum compose build --push",
+        "build is not supported in an uploaded project; set image, and push it with kvorum compose build --push",
       );
     for (const mount of volumes)
       if (mount.type === "bind" && !mount.source?.startsWith("/"))

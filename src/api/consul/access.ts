@@ -1,13 +1,13 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
+import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { ALLOW_ALL, createAuthorizer } from "../../model/acl/index.ts";
 import { ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
 import { authorizeCaller, isAdministrator, type PrivilegeLevel } from "../callers/index.ts";
-import type { HttpApiRequest } from "./call.ts";
-import { withAclEnforcement } from "./guarded-agent.ts";
+import { withAclEnforcement } from "./agent-acl.ts";
 import type { AgentAclService, AgentApi } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
+import type { HttpApiRequest } from "./request.ts";
 import type { Route, RouteContext } from "./route.ts";
 import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./route-response.ts";
 import { rejectUnsupportedScope } from "./scope.ts";

@@ -2,12 +2,12 @@ import Koa, { type Middleware } from "koa";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { createApiRouterMiddleware, type RequestState } from "./api-router.ts";
 import type { HttpContext } from "./context.ts";
-import { validateRequestHeaders } from "./head.ts";
+import { rejectMalformedRequest } from "./protocol-errors.ts";
 import { resolveRequestTarget } from "./resolve.ts";
 import { setRedirect, setResponse, writeResponseHeaders } from "./send.ts";
 import type { RouteTable } from "./table.ts";
 import { createUiRouter } from "./ui-router.ts";
-import { rejectMalformedRequest } from "./wire.ts";
+import { validateRequestHeaders } from "./validate-headers.ts";
 
 const URL_ORIGIN = /^[^/]*\/\/[^/?]*/;
 

@@ -1,8 +1,8 @@
 import { formatAddress } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import type { HttpApiRequest } from "./call.ts";
 import { redactUrlTokens } from "./redact.ts";
+import type { HttpApiRequest } from "./request.ts";
 import type { RouteContext } from "./route.ts";
 
 const READ_METHODS = ["GET", "HEAD", "OPTIONS"];

@@ -19,8 +19,8 @@ export function createJsonBodyRule(description: string): RequestBodyRule {
 }
 
 /**
- * Parses and decodes a JSON body. Invalid input throws `bad-request`, with `errorPrefix` at the
- * start of the message.
+ * Parses and decodes a JSON body. Invalid input throws an error with code `bad-request`, with
+ * `errorPrefix` at the start of the message.
  */
 export function decodeBody<T>(
   body: Buffer,
@@ -50,7 +50,7 @@ export interface BodyLimits {
 
 /**
  * Returns whether the request has a body. If `Content-Length` exceeds the limit, drains the body
- * and throws `too-large`.
+ * and throws an error with code `too-large`.
  */
 export function checkDeclaredBodySize(
   request: IncomingMessage,
@@ -69,7 +69,7 @@ export function checkDeclaredBodySize(
 
 /**
  * Reads the request body into one buffer. If it exceeds the limit, drains the rest and rejects with
- * `too-large`.
+ * code `too-large`.
  */
 export function bufferRequestBody(
   request: IncomingMessage,

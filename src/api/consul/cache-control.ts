@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { HttpApiRequest } from "./call.ts";
 import type { CacheControl } from "./interfaces.ts";
+import type { HttpApiRequest } from "./request.ts";
 
 /**
  * Parses the `Cache-Control` header, ignoring unknown directives. An invalid number throws a 400

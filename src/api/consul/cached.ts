@@ -1,8 +1,8 @@
 import type { MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
 import { parseCacheControl } from "./cache-control.ts";
-import type { HttpApiRequest } from "./call.ts";
 import type { CachedMethod } from "./interfaces.ts";
 import { readFromBackend } from "./reads.ts";
+import type { HttpApiRequest } from "./request.ts";
 import { queryParam, type RouteContext, type RouteParameter } from "./route.ts";
 
 /** Parameters of reads that support agent caching. */

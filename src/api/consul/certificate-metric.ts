@@ -20,7 +20,7 @@ export class CertificateExpiryMetric implements Disposable {
     const { metrics, clock } = this.#platform;
     const { expiresAt, lifetimeMs } = getCertificateValidity(certificate);
     metrics
-      .gauge("agent.tls.cert.lifetime", "Seconds for which the HTTPS certificate was issued")
+      .gauge("agent.tls.cert.lifetime", "Validity period of the HTTPS certificate in seconds")
       .set(Math.floor(lifetimeMs / 1000));
     const gauge = metrics.gauge(
       "agent.tls.cert.expiry",

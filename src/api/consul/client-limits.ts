@@ -2,8 +2,8 @@ import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock, Counter, Gauge, Metrics } from "../../lib/platform/index.ts";
 import { TokenBucket } from "../../lib/util/token-bucket.ts";
+import { unmapIpv4Address } from "./access-policy.ts";
 import { ClientLimitError } from "./errors.ts";
-import { unmapIpv4Address } from "./gate.ts";
 import type { ClientLimitSettings } from "./interfaces.ts";
 import { CLIENT_PRUNE_INTERVAL_MS, TRAFFIC_ACCOUNTING_INTERVAL_MS } from "./limits.ts";
 

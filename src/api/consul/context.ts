@@ -1,13 +1,13 @@
 import { ALLOW_ALL } from "../../model/acl/index.ts";
 import { ALLOW_ALL_ACL_SERVICE } from "./access.ts";
+import { RequestAccessPolicy } from "./access-policy.ts";
 import { PerClientLimiter } from "./client-limits.ts";
-import { RequestAccessPolicy } from "./gate.ts";
 import type { HttpConfig, HttpOptions } from "./interfaces.ts";
+import { RouteLatencyMetrics } from "./latency-metrics.ts";
 import type { RouteContext } from "./route.ts";
 import { HTTP_API_ROUTES } from "./routes/index.ts";
 import type { ResponseOptions } from "./send.ts";
 import { RouteTable } from "./table.ts";
-import { RouteLatencyMetrics } from "./timers.ts";
 
 /** State shared by all request handlers. */
 export interface HttpContext {
@@ -32,7 +32,10 @@ function extraHeaders({
   ];
 }
 
-/** Creates the shared context. Throws `config` if a configured CIDR block is invalid. */
+/**
+ * Creates the shared context. Throws an error with code `config` if a configured CIDR block is
+ * invalid.
+ */
 export function createHttpContext({
   backend,
   agent,

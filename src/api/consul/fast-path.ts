@@ -1,24 +1,24 @@
 import type { Socket } from "node:net";
-import { HttpApiRequest, type RequestTransportInfo } from "./call.ts";
 import type { HttpContext } from "./context.ts";
-import { getStatusLineByte, probeHalfOpenConnection } from "./half-open.ts";
-import { FAST_PATH_MAX_UNSENT_BYTES, READ_HEADER_TIMEOUT_MS } from "./limits.ts";
-import { normalizeRequestHeaders } from "./normalize-head.ts";
+import { dispatchBufferedApiRequest, handleRequestError } from "./dispatch.ts";
 import {
   type FastPathHeaders,
   type FastPathRequest,
   normalizeRequestLine,
   parseFastPathRequest,
-} from "./plain-request.ts";
+} from "./fast-path-request.ts";
+import { getStatusLineByte, probeHalfOpenConnection } from "./half-open.ts";
+import { FAST_PATH_MAX_UNSENT_BYTES, READ_HEADER_TIMEOUT_MS } from "./limits.ts";
+import { normalizeRequestHeaders } from "./normalize-headers.ts";
+import { formatProtocolError } from "./protocol-errors.ts";
 import { QueryParams } from "./query.ts";
+import { HttpApiRequest, type RequestTransportInfo } from "./request.ts";
 import { recordRequest } from "./request-log.ts";
 import { resolveRequestTarget } from "./resolve.ts";
 import { type EncodedResponse, ResponseEncoder, type ResponseFormat } from "./response-encoder.ts";
 import type { Route } from "./route.ts";
 import type { RouteResponse } from "./route-response.ts";
-import { dispatchBufferedApiRequest, handleRequestError } from "./run.ts";
-import { enableSharedReadBuffer } from "./shared-read.ts";
-import { formatProtocolError } from "./wire.ts";
+import { enableSharedReadBuffer } from "./shared-read-buffer.ts";
 
 /** High-traffic paths that the fast path serves. None of them has a streaming response. */
 const FAST_PATH_PREFIXES = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/", "/v1/health/"];

@@ -49,8 +49,8 @@ export interface FireEventRequest
 /** Fires and lists user events. Implemented by the `agent` module. */
 export interface UserEventService {
   /**
-   * Resolves once the event is sent. Rejects with `internal` and Consul's message if the event is
-   * too large or a filter is invalid.
+   * Resolves once the event is sent. Rejects with code `internal` and Consul's message if the event
+   * is too large or a filter is invalid.
    */
   fire(event: FireEventRequest): Promise<AgentEvent>;
   /** Returns the recent events that matched this agent, oldest first. */
@@ -125,7 +125,7 @@ export interface MaintenanceRequest {
 export interface LocalServiceRegistry {
   /**
    * Returns the services that match a filter expression, or all if it is empty. An invalid filter
-   * fails with `internal`.
+   * fails with code `internal`.
    */
   services(filter: string): readonly LocalService[];
   checks(filter: string): readonly LocalCheck[];
@@ -195,12 +195,12 @@ export interface AgentApi {
   suspicions(options: { readonly wan: boolean }): readonly MemberSuspicion[];
   /**
    * Joins the LAN or WAN pool through these addresses. A WAN join on a client agent rejects with
-   * `internal`.
+   * code `internal`.
    */
   join(addresses: readonly string[], options: { readonly wan: boolean }): Promise<JoinOutcome>;
   /**
-   * Marks a failed member as left; `prune` also removes it. Rejects with `not-found` if the member
-   * is unknown.
+   * Marks a failed member as left; `prune` also removes it. Rejects with code `not-found` if the
+   * member is unknown.
    */
   forceLeave(name: string, options: { readonly prune: boolean }): Promise<void>;
   readonly events: UserEventService;
@@ -282,10 +282,11 @@ export interface HttpConfig {
 /** The agent's ACL operations. Implemented by the `node` module. */
 export interface AgentAclService {
   /**
-   * Resolves a token to its authorizer. Rejects with `permission-denied` if the token is unknown.
+   * Resolves a token to its authorizer. Rejects with code `permission-denied` if the token is
+   * unknown.
    */
   authorizer(token: string): Promise<Authorizer>;
-  /** Sets one of the agent's tokens. Rejects with `not-found` if `name` is unknown. */
+  /** Sets one of the agent's tokens. Rejects with code `not-found` if `name` is unknown. */
   setToken(name: string, token: string): Promise<void>;
 }
 
@@ -314,8 +315,8 @@ export interface HttpServer extends AsyncDisposable {
   /** The bound HTTPS addresses. */
   readonly secureAddresses: readonly string[];
   /**
-   * Replaces the TLS credentials for new connections. Throws `config` and keeps the old credentials
-   * if the new ones are invalid.
+   * Replaces the TLS credentials for new connections. Throws an error with code `config` and keeps
+   * the old credentials if the new ones are invalid.
    */
   changeCredentials(credentials: HttpsCredentials): void;
   /** Updates the per-client limits. */

@@ -1,7 +1,7 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import type { KeyRange } from "../../model/index.ts";
-import type { HttpApiRequest } from "./call.ts";
 import { parseLimitParam } from "./reads.ts";
+import type { HttpApiRequest } from "./request.ts";
 
 /**
  * Returns the key range to request, with one extra row to detect whether another page follows.

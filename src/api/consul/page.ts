@@ -44,7 +44,7 @@ ${Object.entries(meta)
 </head>
 <body>
 <div id="app"></div>
-<noscript>The pages need scripts. The same is there for curl: <a href="v1/openapi.json">the API</a>.</noscript>
+<noscript>The web UI requires JavaScript. The same data is available from <a href="v1/openapi.json">the HTTP API</a>.</noscript>
 </body>
 </html>
 `;

@@ -1,6 +1,6 @@
 import { REMOTE_EXEC_EVENT } from "../../model/index.ts";
 import type { PrivilegeLevel } from "../callers/index.ts";
-import type { HttpApiRequest } from "./call.ts";
+import type { HttpApiRequest } from "./request.ts";
 import type { Route } from "./route.ts";
 
 /** Returns the privilege that a call requires, or `undefined` if only ACLs restrict it. */

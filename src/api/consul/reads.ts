@@ -1,7 +1,7 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
-import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
+import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
 import type {
   ConsistencyMode,
   MethodName,
@@ -12,9 +12,9 @@ import type {
   WriteOptions,
 } from "../../model/index.ts";
 import { parseCacheControl } from "./cache-control.ts";
-import type { HttpApiRequest } from "./call.ts";
 import { createBadRequestError, toErrorResponse } from "./errors.ts";
 import { parseInteger, parseUint } from "./numbers.ts";
+import type { HttpApiRequest } from "./request.ts";
 import { queryParam, type RouteContext, type RouteParameter } from "./route.ts";
 import { buildQueryMetaHeaders, type RouteResponse } from "./route-response.ts";
 
@@ -231,6 +231,6 @@ export function parseLimitParam(call: HttpApiRequest): number {
   const text = call.query.get("limit");
   const limit = text === "" ? 0 : parseInteger(text);
   if (typeof limit === "string" || limit < 0)
-    throw new BadRequestError(`Invalid "limit": a whole number from 0, not "${text}"`);
+    throw new BadRequestError(`Invalid "limit": expected a non-negative integer, got "${text}"`);
   return limit;
 }

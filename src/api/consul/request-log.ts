@@ -1,9 +1,9 @@
 import { formatAddress } from "../../lib/platform/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { writeAuditRecord } from "./audit.ts";
-import type { HttpApiRequest } from "./call.ts";
 import type { HttpContext } from "./context.ts";
 import { redactUrlTokens } from "./redact.ts";
+import type { HttpApiRequest } from "./request.ts";
 import type { HttpEndpoint } from "./table.ts";
 
 /** Records a completed API request in the metrics, the audit log and the debug log. */

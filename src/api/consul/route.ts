@@ -1,8 +1,8 @@
 import type { Logger } from "../../lib/platform/index.ts";
-import type { MaybeAsync } from "../../lib/util/later.ts";
+import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { HttpApiRequest } from "./call.ts";
 import type { AgentAclService, HttpConfig, HttpOptions } from "./interfaces.ts";
+import type { HttpApiRequest } from "./request.ts";
 import type { RouteResponse } from "./route-response.ts";
 
 /** The dependencies available to route handlers. */

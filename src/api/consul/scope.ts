@@ -1,6 +1,6 @@
-import type { HttpApiRequest } from "./call.ts";
 import { createBadRequestError } from "./errors.ts";
 import { QueryParams } from "./query.ts";
+import type { HttpApiRequest } from "./request.ts";
 import type { Route } from "./route.ts";
 
 /**
@@ -21,8 +21,8 @@ const UNSUPPORTED_SCOPES = Object.entries({
 const FILTERS = ["filter", "node-meta"];
 
 /**
- * Throws `bad-request` if the request selects a namespace, partition or peer, asks for service mesh
- * data, or uses a filter that the route does not support.
+ * Throws an error with code `bad-request` if the request selects a namespace, partition or peer,
+ * asks for service mesh data, or uses a filter that the route does not support.
  */
 export function rejectUnsupportedScope(route: Route, { query }: HttpApiRequest): void {
   if (query === QueryParams.NONE) return;

@@ -2,10 +2,10 @@ import type { ServerResponse } from "node:http";
 import type { Context } from "koa";
 import type { Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { createStreamCompressor, sendEventStreamBody } from "./event-stream.ts";
 import { acceptsGzip, compressWithCache } from "./gzip.ts";
 import { countSentProbeBytes } from "./half-open.ts";
 import { encodeHeaderValue } from "./header-value.ts";
-import { createStreamCompressor, sendEventStreamBody } from "./live-response.ts";
 import { hasPipelinedRequest } from "./pipeline.ts";
 import { formatBody, type RouteResponse, type StreamBody } from "./route-response.ts";
 

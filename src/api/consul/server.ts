@@ -26,15 +26,15 @@ import { formatHeaderLines } from "./header-value.ts";
 import { applyTlsOptions, type HttpsOptions, rejectPlainHttp, toHttpsTlsOptions } from "./https.ts";
 import type { HttpOptions, HttpServer } from "./interfaces.ts";
 import { DEFAULT_HANDSHAKE_TIMEOUT_MS, SHUTDOWN_GRACE_PERIOD_MS } from "./limits.ts";
+import { OpenConnections } from "./open-connections.ts";
 import { RequestSequencer } from "./pipeline.ts";
+import { handleHttpParseError } from "./protocol-errors.ts";
 import { resolveRequestTarget } from "./resolve.ts";
 import { writeResponseHeaders } from "./send.ts";
-import { OpenConnections } from "./surviving-connections.ts";
-import { handleHttpParseError } from "./wire.ts";
 
 /**
- * Starts the HTTP API on all configured addresses. Rejects with `unavailable` if an address cannot
- * be bound.
+ * Starts the HTTP API on all configured addresses. Rejects with code `unavailable` if an address
+ * cannot be bound.
  */
 export async function startHttpServer(options: HttpOptions): Promise<HttpServer> {
   const context = createHttpContext(options);
@@ -151,7 +151,7 @@ function createHttpServer(serve: Serve, context: HttpContext): Server {
   );
 }
 
-/** Creates an HTTPS server. Throws `config` if the credentials are invalid. */
+/** Creates an HTTPS server. Throws an error with code `config` if the credentials are invalid. */
 function createHttpsServer(
   serve: Serve,
   context: HttpContext,

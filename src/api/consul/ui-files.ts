@@ -18,7 +18,10 @@ export interface UiFile {
 
 let cached: UiFiles | undefined;
 
-/** Returns the built UI assets, loading them on first use. Throws `config` if they are missing. */
+/**
+ * Returns the built UI assets, loading them on first use. Throws an error with code `config` if
+ * they are missing.
+ */
 export function getUiFiles(): UiFiles {
   cached ??= loadUiFiles();
   return cached;

@@ -1,13 +1,13 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { HttpApiRequest } from "./call.ts";
 import { parseWriteOptions } from "./reads.ts";
+import type { HttpApiRequest } from "./request.ts";
 import type { RouteContext } from "./route.ts";
 
 const REQUIRED_LOG_VERSION = 3;
 
 /**
- * Rejects with `unavailable` unless every server supports log version 3. Call it before sending a
- * newer request field, which an older server would silently drop.
+ * Rejects with code `unavailable` unless every server supports log version 3. Call it before
+ * sending a newer request field, which an older server would silently drop.
  */
 export async function requireUpgradedServers(
   call: HttpApiRequest,

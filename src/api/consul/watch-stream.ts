@@ -1,8 +1,9 @@
 import { isUtf8 } from "node:buffer";
 import type { ErrorCode } from "../../lib/util/errors.ts";
 import { quoteJson } from "../../lib/util/json.ts";
-import { HttpApiRequest, type RequestTransportInfo } from "./call.ts";
-import { RequestAccessPolicy } from "./gate.ts";
+import { RequestAccessPolicy } from "./access-policy.ts";
+import { dispatchBufferedApiRequest } from "./dispatch.ts";
+import { SLOW_CLIENT_EVENT } from "./event-stream.ts";
 import {
   MAX_EVENT_BATCH_CHARS,
   MAX_RESUMABLE_WATCHES,
@@ -10,12 +11,11 @@ import {
   WATCH_ERROR_RETRY_MS,
   WATCH_REQUERY_DELAY_MS,
 } from "./limits.ts";
-import { SLOW_CLIENT_EVENT } from "./live-response.ts";
 import { QueryParams } from "./query.ts";
+import { HttpApiRequest, type RequestTransportInfo } from "./request.ts";
 import type { ResolvedTarget } from "./resolve.ts";
 import type { Route, RouteContext } from "./route.ts";
 import type { EventStreamBody, EventStreamWriter, RouteResponse } from "./route-response.ts";
-import { dispatchBufferedApiRequest } from "./run.ts";
 
 const TOO_LARGE = quoteJson(
   `Pending results on this stream exceed ${MAX_EVENT_BATCH_CHARS / 2 ** 20} MiB in total`,

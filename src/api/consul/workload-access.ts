@@ -1,7 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
+import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
 import { authorizeCaller } from "../callers/index.ts";
-import type { HttpApiRequest } from "./call.ts";
+import type { HttpApiRequest } from "./request.ts";
 import type { RouteContext } from "./route.ts";
 
 /**

@@ -3,12 +3,6 @@ import { durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import { formatIpBytes } from "../../lib/util/ip.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { InstanceWithChecks } from "../../model/index.ts";
-import {
-  type CnameResolveContext,
-  type DnsLookupGenerator,
-  type DnsResponseContext,
-  shuffleCopy,
-} from "./answer-steps.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";
 import { MAX_CNAME_DEPTH, MAX_NS_RECORDS } from "./limits.ts";
 import type { CatalogLookup, LookupResult } from "./lookups.ts";
@@ -17,6 +11,12 @@ import { buildNodeMetaRecords, buildNodeRecords } from "./node-records.ts";
 import { buildCnameTargetQuestion, type DnsQuestion } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
+import {
+  type CnameResolveContext,
+  type DnsLookupGenerator,
+  type DnsResponseContext,
+  shuffleCopy,
+} from "./response-context.ts";
 import { buildServiceRecords, filterHealthyInstances } from "./service-records.ts";
 import { getServiceTtlSeconds } from "./settings.ts";
 import { truncateReply } from "./truncate.ts";

@@ -1,8 +1,8 @@
-import type { DnsResponseContext } from "./answer-steps.ts";
 import { RECORD_TYPE } from "./codes.ts";
 import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord } from "./records.ts";
 import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
+import type { DnsResponseContext } from "./response-context.ts";
 import { truncateReply } from "./truncate.ts";
 
 /**

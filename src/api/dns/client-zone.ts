@@ -1,8 +1,8 @@
-import type { DnsResponseContext } from "./answer-steps.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";
 import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
 import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
+import type { DnsResponseContext } from "./response-context.ts";
 import { truncateReply } from "./truncate.ts";
 
 /**

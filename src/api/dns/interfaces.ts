@@ -33,7 +33,8 @@ export interface DnsLocalStateReader {
    */
   contact(): Omit<ReadMeta, "index">;
   /**
-   * Executes a prepared query locally. Returns `undefined` if it needs an RPC. Throws `not-found`.
+   * Executes a prepared query locally. Returns `undefined` if it needs an RPC. Throws an error with
+   * code `not-found`.
    */
   execute(request: MethodRequest<"Query.Execute">): LocalPreparedQueryResult | undefined;
   /** Whether ACLs filter the results. Defaults to false. */

@@ -7,7 +7,6 @@ import type {
   MethodResponse,
   ReadOptions,
 } from "../../model/index.ts";
-import type { ResponseDependencyTracker } from "./answer-sources.ts";
 import type {
   DnsAgentCache,
   DnsLocalReadResult,
@@ -21,6 +20,7 @@ import { LookupCache } from "./lookup-cache.ts";
 import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
 import type { UpstreamDnsForwarder } from "./recursors.ts";
+import type { ResponseDependencyTracker } from "./response-dependencies.ts";
 import { buildReverseLookupIndex, type ReverseLookupIndex } from "./reverse-index.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 

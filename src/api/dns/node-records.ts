@@ -1,9 +1,9 @@
 import type { CatalogNode } from "../../model/index.ts";
 import { selectNodeAddress } from "./addresses.ts";
-import type { CnameResolveContext, DnsLookupGenerator } from "./answer-steps.ts";
 import { RECORD_TYPE } from "./codes.ts";
 import { parseIpToBytes } from "./ip.ts";
 import { buildAddressRecord, buildCnameRecord, buildTxtRecord, type DnsRecord } from "./records.ts";
+import type { CnameResolveContext, DnsLookupGenerator } from "./response-context.ts";
 
 /** Metadata keys with this prefix produce a TXT record with only the value (RFC 1035 §3.3.14). */
 const RAW_TXT_PREFIX = "rfc1035-";

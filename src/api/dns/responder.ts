@@ -3,8 +3,6 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { resolveDomainQuery, resolveReverseQuery } from "./answer.ts";
-import { ResponseDependencyTracker } from "./answer-sources.ts";
-import type { DnsLookupGenerator, DnsResponseContext } from "./answer-steps.ts";
 import { buildResponseCacheKey } from "./cache-key.ts";
 import { buildPerClientDnsReply, type PerClientNameResolver } from "./client-names.ts";
 import { type AuthoritativeZone, buildZoneReply } from "./client-zone.ts";
@@ -19,6 +17,8 @@ import { type DnsQuestion, decodeQuestion } from "./question.ts";
 import type { UpstreamDnsForwarder } from "./recursors.ts";
 import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
 import { ResponseCache } from "./response-cache.ts";
+import type { DnsLookupGenerator, DnsResponseContext } from "./response-context.ts";
+import { ResponseDependencyTracker } from "./response-dependencies.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
 export interface DnsResponderOptions {

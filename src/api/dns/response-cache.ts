@@ -1,6 +1,6 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import type { ResponseDependencyTracker } from "./answer-sources.ts";
+import { CacheAdmissionFilter } from "./cache-admission.ts";
 import type { EncodedReply } from "./encode.ts";
 import {
   MAX_CACHED_RESPONSES,
@@ -9,7 +9,7 @@ import {
   SHORT_CACHE_TTL_MS,
   SHUFFLED_COPIES_PER_RESPONSE,
 } from "./limits.ts";
-import { CacheAdmissionFilter } from "./repeat-detector.ts";
+import type { ResponseDependencyTracker } from "./response-dependencies.ts";
 
 export interface CachedDnsResponse extends EncodedReply {
   /** Whether the query was a reverse lookup. */

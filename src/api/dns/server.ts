@@ -40,7 +40,7 @@ export interface DnsServer extends AsyncDisposable {
 
 /**
  * Listens on UDP and TCP at each address. If an address is in use, closes all listeners and rejects
- * with `unavailable`.
+ * with code `unavailable`.
  */
 export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   const { identity, settings, listenAddresses, local, backend, cache, platform } = options;

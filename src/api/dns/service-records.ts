@@ -1,13 +1,13 @@
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { InstanceWithChecks } from "../../model/index.ts";
 import { selectNodeAddress, selectServiceAddress, selectServicePort } from "./addresses.ts";
-import type { CnameResolveContext, DnsLookupGenerator } from "./answer-steps.ts";
 import { RECORD_TYPE } from "./codes.ts";
 import { parseIpToBytes } from "./ip.ts";
 import { MAX_CNAME_TARGET_RECORDS } from "./limits.ts";
 import { buildNodeMetaRecords, matchesQueryType, stripTrailingDot } from "./node-records.ts";
 import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
+import type { CnameResolveContext, DnsLookupGenerator } from "./response-context.ts";
 import { computeRecordLimit } from "./truncate.ts";
 
 /** The records for a list of instances: answers and, for SRV, the targets' addresses. */

@@ -1,4 +1,3 @@
-import type { DnsResponseContext } from "./answer-steps.ts";
 import { RECORD_TYPE } from "./codes.ts";
 import { computeEncodedReplySize, estimateMaxReplySize } from "./encode.ts";
 import {
@@ -11,6 +10,7 @@ import {
 import type { DnsQuestion } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 import { type DnsReply, getEdnsRecordSize } from "./reply.ts";
+import type { DnsResponseContext } from "./response-context.ts";
 
 /**
  * Truncates a reply to the transport's size limit. Over UDP without EDNS, also limits the reply to

@@ -5,7 +5,7 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
 import { MAX_BODY_BYTES } from "./limits.ts";
 
-/** Reads the whole request body. Rejects with `too-large` if it exceeds the limit. */
+/** Reads the whole request body. Rejects with code `too-large` if it exceeds the limit. */
 export async function readRequestBody(request: IncomingMessage): Promise<Buffer> {
   const body = new ByteCollector();
   let size = 0;
@@ -25,7 +25,7 @@ export async function readRequestBody(request: IncomingMessage): Promise<Buffer>
 
 /**
  * Parses the first JSON value in a body, like Go's decoder. Returns `undefined` for an empty body,
- * and throws `bad-request` for invalid JSON.
+ * and throws an error with code `bad-request` for invalid JSON.
  */
 export function parseJsonBody(bytes: Buffer): JsonValue | undefined {
   const text = bytes.toString("utf8");

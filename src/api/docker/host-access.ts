@@ -39,7 +39,9 @@ export function withRequestToken(
     : { ...context, port: port.withToken(token) };
 }
 
-/** Rejects with `permission-denied` unless the client may send this request to the listener. */
+/**
+ * Rejects with code `permission-denied` unless the client may send this request to the listener.
+ */
 export async function authorizeEngineCaller(
   { port }: EngineApiContext,
   request: IncomingMessage,
@@ -53,7 +55,7 @@ export async function authorizeEngineCaller(
 
 /**
  * Authorizes a request to the local engine: read-only requests need `host:read`, and all others
- * `host:write`. Rejects with `permission-denied`.
+ * `host:write`. Rejects with code `permission-denied`.
  */
 export async function authorizeHostAccess(
   { port }: Pick<EngineApiContext, "port">,
@@ -84,7 +86,7 @@ export async function restrictEngineAccessByToken(
 
 /**
  * Returns the context for `GET /events`, limited to the event sources that the token may read.
- * Rejects with `permission-denied` if the token may not read any source.
+ * Rejects with code `permission-denied` if the token may not read any source.
  */
 export async function restrictEventSourcesByToken(
   context: EngineApiContext,

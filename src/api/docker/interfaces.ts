@@ -44,12 +44,12 @@ export interface SwarmNodeApi {
   /** Returns a copy that uses `token` instead of the agent's token. Absent if ACLs are disabled. */
   withToken?(token: string): SwarmNodeApi;
   /**
-   * Rejects with `permission-denied` unless the token has this access to the node's containers. If
-   * absent, access is allowed.
+   * Rejects with code `permission-denied` unless the token has this access to the node's
+   * containers. If absent, access is allowed.
    */
   checkHost?(access: "read" | "write"): Promise<void>;
   /**
-   * Rejects with `permission-denied` unless the token may perform the action: reading cluster
+   * Rejects with code `permission-denied` unless the token may perform the action: reading cluster
    * events, changing this node's membership, or changing the swarm.
    */
   checkSwarm?(action: "events" | "membership" | "change"): Promise<void>;
@@ -70,7 +70,7 @@ export interface SwarmNodeApi {
   unlock(request: EngineRequest): Promise<EngineResponse>;
   /**
    * Streams task logs from all nodes until they end or, with `follow`, until `signal` aborts.
-   * Unresponsive nodes are reported in the stream. Rejects with `unavailable` if the leader
+   * Unresponsive nodes are reported in the stream. Rejects with code `unavailable` if the leader
    * changes. Called only on managers.
    */
   logs(

@@ -4,7 +4,7 @@ import { formatAddress, listenOnUnixSocket } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 
 /**
- * Listens on `unix:///PATH` or `tcp://HOST:PORT` and returns the bound address. Rejects with
+ * Listens on `unix:///PATH` or `tcp://HOST:PORT` and returns the bound address. Rejects with code
  * `unavailable` on failure.
  */
 export async function listenOnAddress(server: Server, address: string): Promise<string> {

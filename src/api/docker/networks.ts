@@ -4,8 +4,8 @@ import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../.
 import { parseJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { parseJsonBody, readRequestBody } from "./body.ts";
+import { withDataPlaneState } from "./data-plane-state.ts";
 import { API_VERSION } from "./limits.ts";
-import { withDataPlaneState } from "./programmed.ts";
 import { proxyToEngine } from "./proxy.ts";
 import { createEngineApiError, createEngineApiResponse } from "./response.ts";
 import type { EngineApiContext } from "./system-routes.ts";

@@ -37,7 +37,7 @@ export class LocalDockerEngine implements Disposable {
   }
 
   /**
-   * Fetches `GET /version` from the engine and updates the cached server details. Rejects with
+   * Fetches `GET /version` from the engine and updates the cached server details. Rejects with code
    * `unavailable` or `timeout`.
    */
   async version(): Promise<JsonObject> {

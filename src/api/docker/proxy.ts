@@ -26,7 +26,7 @@ const REPLACED_BODY_HEADERS = new Set([...HOP_BY_HOP_HEADERS, "content-length"])
 /**
  * Proxies a request to the engine, streaming both directions with backpressure. `body` replaces a
  * request body that was already read. Resolves when the response is complete or either side
- * disconnects. Rejects with `unavailable` if the engine does not respond.
+ * disconnects. Rejects with code `unavailable` if the engine does not respond.
  */
 export async function proxyToEngine(
   engine: EngineAddress,

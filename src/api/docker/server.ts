@@ -43,7 +43,8 @@ const SETTINGS: ServerOptions = {
 };
 
 /**
- * Starts the Docker Engine API server. Rejects with `config` or `unavailable` if it cannot listen.
+ * Starts the Docker Engine API server. Rejects with code `config` or `unavailable` if it cannot
+ * listen.
  */
 export async function startEngineApiServer({
   api,

@@ -48,7 +48,7 @@ export class ResourceClient {
     };
   }
 
-  /** Rejects with `permission-denied` if the token is unknown. */
+  /** Rejects with code `permission-denied` if the token is unknown. */
   async isAllowed(
     target: ResourceTarget,
     access: MethodRequest<"Kubernetes.Allowed">["access"],

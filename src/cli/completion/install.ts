@@ -45,7 +45,7 @@ export async function installCompletion(home: string, program: string): Promise<
     if (ours.test(before)) return before;
     return `${before}${before === "" || before.endsWith("\n") ? "" : "\n"}${text(program)}`;
   });
-  if (changed.length === 0) throw new FileError("Completion is on already");
+  if (changed.length === 0) throw new FileError("Shell completion is already installed");
   return changed;
 }
 
@@ -54,7 +54,7 @@ export async function uninstallCompletion(home: string): Promise<readonly string
   const changed = await editShellConfigs(home, ({ installedPattern: ours }, before) =>
     before.replace(ours, ""),
   );
-  if (changed.length === 0) throw new FileError("Completion is not on");
+  if (changed.length === 0) throw new FileError("Shell completion is not installed");
   return changed;
 }
 

@@ -35,9 +35,9 @@ import type { Command, Terminal } from "../command.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
 import { withJournaldErrorPriority } from "../journald.ts";
 import { LogOutput } from "../log-output.ts";
-import { SystemdNotifier } from "../service-manager.ts";
 import { ShutdownDeadline } from "../shutdown-deadline.ts";
 import { StartupSignalBuffer } from "../startup-signals.ts";
+import { SystemdNotifier } from "../systemd.ts";
 
 /** Flag definitions for the `agent` command. Also used by `validate` and the help text. */
 export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS].map(

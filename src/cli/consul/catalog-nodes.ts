@@ -3,7 +3,7 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 import type { FlagSpec } from "../flags.ts";
-import { parseNodeMetaFlag } from "../pairs.ts";
+import { parseNodeMetaFlag } from "../key-value-flags.ts";
 import { formatColumns } from "../table.ts";
 
 const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];

@@ -4,7 +4,7 @@ import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 import type { FlagSpec } from "../flags.ts";
-import { parseNodeMetaFlag } from "../pairs.ts";
+import { parseNodeMetaFlag } from "../key-value-flags.ts";
 
 const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 const COMMAND_FLAGS: readonly FlagSpec[] = [

@@ -8,8 +8,8 @@ import {
   sleepUnlessAborted,
 } from "../../api/client/index.ts";
 import { createTimeoutSignal } from "../../lib/platform/index.ts";
-import { waitForAbort } from "../../lib/util/aborted.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { waitForAbort } from "../../lib/util/wait-for-abort.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import { type ChildProcessHandle, type ChildProcessResult, startChildProcess } from "../child.ts";
 import type { Command, Terminal } from "../command.ts";

@@ -1,5 +1,5 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";

@@ -48,7 +48,9 @@ export const raftRecoverCommand: Command = {
       const plan = await planRecovery(options);
       printPlan(plan, directory, terminal);
       if (!flags.bool("yes")) {
-        terminal.print("\nNothing was changed. Run it again with -yes to do this.");
+        terminal.print(
+          "\nNothing was changed. Run the command again with -yes to perform the recovery.",
+        );
         return 1;
       }
       await recoverCluster(options);

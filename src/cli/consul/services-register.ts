@@ -5,7 +5,7 @@ import type { Command, Terminal } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
-import { parseKeyValueFlag } from "../pairs.ts";
+import { parseKeyValueFlag } from "../key-value-flags.ts";
 
 const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 const COMMAND_FLAGS: readonly FlagSpec[] = [

@@ -32,7 +32,7 @@ export const initCommand: DockerCommand = {
     const { api, flags, terminal } = call;
     if (!(await isRunning(call))) {
       const commands = await writeAgentBootstrapFiles(call, accessToken);
-      const start = `No agent runs here. ${AGENT_CONFIG_FILE} is the configuration of one that begins a new cluster. Start it:\n\n    kvorum agent -config-file=${AGENT_CONFIG_FILE}`;
+      const start = `No agent is running. Wrote ${AGENT_CONFIG_FILE}, which configures an agent to bootstrap a new cluster. Start the agent:\n\n    kvorum agent -config-file=${AGENT_CONFIG_FILE}`;
       terminal.print(`${start}\n\n${formatNextSteps({ accessToken, ...commands })}`);
       return 0;
     }
@@ -69,11 +69,11 @@ function formatNextSteps({
   server,
   worker,
 }: JoinCommands & { readonly accessToken: string }): string {
-  return `Requests need a token. This one may do everything, and is not shown again:
+  return `Requests require an ACL token. This management token has full access and is not shown again:
 
     export KVORUM_HTTP_TOKEN=${accessToken}
 
-To add a server, run this where another agent runs:
+To add a server, run this command on another machine with a running agent:
 
     ${server}
 

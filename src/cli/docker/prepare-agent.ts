@@ -33,7 +33,7 @@ export async function writeAgentBootstrapFiles(
   const settings = buildAgentSettings(flags, endpoint);
   if ((await localConfigFileSystem.kind(AGENT_CONFIG_FILE)) !== "none")
     throw new BadRequestError(
-      `No agent runs at ${endpoint.origin}, and ${AGENT_CONFIG_FILE} is there already: start one with it`,
+      `No agent is running at ${endpoint.origin}, and ${AGENT_CONFIG_FILE} already exists; start an agent with that file`,
     );
   await using scope = new Scope();
   const platform = createRealPlatform(scope, {
@@ -66,7 +66,7 @@ function buildAgentSettings(flags: FlagSet, endpoint: Endpoint): JsonObject {
   if (endpoint.kind === "unix" || !/^(127\.|localhost$|::1$)/.test(endpoint.host))
     throw new KvorumError(
       "config",
-      `No agent runs at ${endpoint.kind === "unix" ? endpoint.path : endpoint.origin}: run this on the machine itself`,
+      `No agent is running at ${endpoint.kind === "unix" ? endpoint.path : endpoint.origin}; run this command on the agent's host`,
     );
   const [bind, advertise] = ["listen-addr", "advertise-addr"].map((name) =>
     flags.string(name).replace(/:\d+$/, ""),

@@ -40,7 +40,9 @@ export async function buildRegistryAuthHeaders(
   const auth = await findRegistryAuth(image, terminal.env);
   if (auth !== undefined) return { "x-registry-auth": auth };
   const file = getDockerConfigPath(terminal.env);
-  terminal.error(`No login for ${getRegistry(image)} in ${file}: nodes pull ${image} without one`);
+  terminal.error(
+    `No credentials for ${getRegistry(image)} in ${file}; nodes will pull ${image} anonymously`,
+  );
   return {};
 }
 

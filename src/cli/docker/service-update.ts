@@ -69,7 +69,7 @@ The cluster keeps the last ten versions:
     const to = call.flags.string("to", "previous");
     if (to !== "previous" && !/^\d+$/.test(to))
       throw new FlagError(
-        `invalid version "${to}" for --to: it is a number that "kvorum service versions" shows`,
+        `invalid version "${to}" for --to: expected a number listed by "kvorum service versions"`,
       );
     const service = await call.api.object(`/services/${encodeURIComponent(name)}`, {
       query: { insertDefaults: "false" },

@@ -71,10 +71,10 @@ export const serviceRebalanceCommand: DockerCommand = {
     });
     const moves = getArrayAtPath(plan, "moves").filter(isJsonObject);
     for (const move of moves) terminal.print(formatMove(move, isDryRun));
-    if (moves.length === 0) terminal.print("No task has to move");
+    if (moves.length === 0) terminal.print("No tasks need to be moved");
     for (const one of getArrayAtPath(plan, "fixed").filter(isJsonObject))
       terminal.print(
-        `${getStringAtPath(one, "service")} stays as it is: ${getStringAtPath(one, "because")}`,
+        `${getStringAtPath(one, "service")} was skipped: ${getStringAtPath(one, "because")}`,
       );
     return 0;
   },

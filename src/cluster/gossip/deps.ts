@@ -3,7 +3,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { GossipAddress } from "./core/index.ts";
 import type { Keyring } from "./keyring.ts";
 import type { GossipMetrics } from "./metrics.ts";
-import type { GossipRateLimitedLog } from "./rate-log.ts";
+import type { GossipRateLimitedLog } from "./rate-limited-log.ts";
 import type { SerfSnapshotFile, SerfSnapshotState } from "./snapshot.ts";
 import type { GossipTransport } from "./transport.ts";
 import type { GossipSettings } from "./types.ts";

@@ -10,7 +10,7 @@ import {
   sortEventsByTime,
 } from "./core/index.ts";
 import type { GossipPoolDeps } from "./deps.ts";
-import type { GossipDriver, GossipDriverHooks } from "./engine.ts";
+import type { GossipDriver, GossipDriverHooks } from "./driver.ts";
 import { EventFeed } from "./feed.ts";
 import { handleInternalQuery, INTERNAL_QUERY_PREFIX } from "./internal-queries.ts";
 import { formatGossipAddress } from "./ip.ts";

@@ -7,11 +7,11 @@ import {
 } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { GossipAddress, PushPullMessage } from "./core/index.ts";
-import type { GossipDriver } from "./engine.ts";
+import type { GossipDriver } from "./driver.ts";
 import { formatGossipAddress, parseGossipIp, toGossipAddress } from "./ip.ts";
 import { JOIN_CONCURRENCY, MAX_CONCURRENT_PUSH_PULLS } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
-import type { GossipRateLimitedLog } from "./rate-log.ts";
+import type { GossipRateLimitedLog } from "./rate-limited-log.ts";
 import type { GossipTransport } from "./transport.ts";
 import type { JoinFailure, JoinResult } from "./types.ts";
 import { WireError } from "./wire/error.ts";
@@ -161,7 +161,7 @@ function formatLookupError(error: unknown, address: string): string {
 
 /**
  * Parses `ip`, `ip:port`, `host`, `host:port` or `[v6]:port`, with an optional `name/` prefix.
- * Throws `bad-request`.
+ * Throws an error with code `bad-request`.
  */
 export function splitJoinAddress(
   text: string,

@@ -1,4 +1,4 @@
-import type { GossipDriver } from "./engine.ts";
+import type { GossipDriver } from "./driver.ts";
 import { decodeKeyResponse, KEYRING_QUERY_NAMES } from "./internal-queries.ts";
 import { validateGossipKey } from "./keyring.ts";
 import type { QueryManager } from "./queries.ts";

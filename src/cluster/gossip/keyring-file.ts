@@ -6,7 +6,7 @@ import { validateGossipKey } from "./keyring.ts";
 
 /**
  * Reads a keyring file, primary key first. Returns `undefined` if it does not exist, and rejects
- * with `config` if it is invalid.
+ * with code `config` if it is invalid.
  */
 export async function readKeyringFile(
   files: FileSystem,
@@ -48,7 +48,7 @@ export async function loadInitialGossipKeys(
   return [key];
 }
 
-/** Decodes a base64 key. Throws `bad-request` if it is invalid. */
+/** Decodes a base64 key. Throws an error with code `bad-request` if it is invalid. */
 export function decodeGossipKey(text: string): Uint8Array {
   const key = Uint8Array.from(Buffer.from(text, "base64"));
   validateGossipKey(key);

@@ -2,8 +2,8 @@ import type { FileSystem } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { EncryptionSettings } from "./types.ts";
+import { ENCRYPTION_OVERHEAD_BYTES, isValidGossipKey } from "./wire/encryption.ts";
 import type { DecryptionParams, EncryptionParams } from "./wire/envelope.ts";
-import { ENCRYPTION_OVERHEAD_BYTES, isValidGossipKey } from "./wire/seal.ts";
 
 export type KeyringChangeKind = "install" | "use" | "remove";
 
@@ -101,7 +101,7 @@ export class Keyring {
   }
 }
 
-/** Throws `bad-request` if the key has an invalid length. */
+/** Throws an error with code `bad-request` if the key has an invalid length. */
 export function validateGossipKey(key: Uint8Array): void {
   if (!isValidGossipKey(key))
     throw new BadRequestError(

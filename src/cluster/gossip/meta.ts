@@ -2,7 +2,10 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import { MAX_NODE_METADATA_BYTES } from "./limits.ts";
 import { encodeTags } from "./wire/serf.ts";
 
-/** Encodes tags as node metadata. Throws `bad-request` if they exceed the size limit. */
+/**
+ * Encodes tags as node metadata. Throws an error with code `bad-request` if they exceed the size
+ * limit.
+ */
 export function encodeNodeMeta(tags: ReadonlyMap<string, string>): Uint8Array {
   const meta = encodeTags(tags);
   if (meta.length > MAX_NODE_METADATA_BYTES)

@@ -15,7 +15,10 @@ export type GossipTimingOverrides = {
     | "reclaimMs"]?: number | undefined;
 };
 
-/** Applies overrides to a timing preset. Throws `bad-request` if a value is not positive. */
+/**
+ * Applies overrides to a timing preset. Throws an error with code `bad-request` if a value is not
+ * positive.
+ */
 export function applyTimingOverrides(
   timing: GossipTiming,
   overrides: GossipTimingOverrides,

@@ -11,8 +11,8 @@ import {
   type StreamMessage,
 } from "./core/index.ts";
 import type { GossipPoolDeps } from "./deps.ts";
+import { GossipDriver } from "./driver.ts";
 import { GossipEffectExecutor } from "./effects.ts";
-import { GossipDriver } from "./engine.ts";
 import { matchesQueryFilters } from "./filters.ts";
 import { formatGossipAddress } from "./ip.ts";
 import { PushPullManager } from "./join.ts";

@@ -1,7 +1,7 @@
 import type { Clock, RandomSource } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { computeDefaultQueryTimeoutMs, type SerfQueryMessage } from "./core/index.ts";
-import type { GossipDriver } from "./engine.ts";
+import type { GossipDriver } from "./driver.ts";
 import {
   MAX_CONCURRENT_QUERIES,
   MAX_RESPONSES_PER_QUERY,

@@ -60,7 +60,7 @@ export async function rejoinGossipPool(
       });
     }
     if (candidates.length > 0) continue;
-    log.warn("No known member answered, trying again", { members });
+    log.warn("No known member responded; retrying", { members });
     await sleepUnlessAborted(deps.clock, deps.retryIntervalMs, signal);
   }
 }

@@ -10,7 +10,7 @@ import {
   SNAPSHOT_FLUSH_INTERVAL_MS,
 } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
-import type { GossipRateLimitedLog } from "./rate-log.ts";
+import type { GossipRateLimitedLog } from "./rate-limited-log.ts";
 
 export interface LamportClocks {
   readonly member: LamportTime;
@@ -97,7 +97,7 @@ export class SerfSnapshotFile implements AsyncDisposable {
   }
 
   /**
-   * Opens the file and returns its saved state. Rejects with `disk` if it exists but cannot be
+   * Opens the file and returns its saved state. Rejects with code `disk` if it exists but cannot be
    * read.
    */
   static async open(

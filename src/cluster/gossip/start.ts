@@ -8,15 +8,15 @@ import { USER_EVENT_HARD_LIMIT_BYTES } from "./limits.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { GossipMetrics } from "./metrics.ts";
 import { GossipPool } from "./pool.ts";
-import { GossipRateLimitedLog } from "./rate-log.ts";
+import { GossipRateLimitedLog } from "./rate-limited-log.ts";
 import { SerfSnapshotFile, type SerfSnapshotState } from "./snapshot.ts";
 import { GossipTransport } from "./transport.ts";
 import type { GossipService, GossipSettings } from "./types.ts";
 
 /**
- * Starts a gossip pool member and rejoins any members in its snapshot. Rejects with `bad-request`
- * for invalid settings, `unavailable` if the address is in use, or `disk` if the snapshot cannot be
- * read.
+ * Starts a gossip pool member and rejoins any members in its snapshot. Rejects with code
+ * `bad-request` for invalid settings, `unavailable` if the address is in use, or `disk` if the
+ * snapshot cannot be read.
  */
 export async function startGossip(
   settings: GossipSettings,

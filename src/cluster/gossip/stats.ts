@@ -1,5 +1,5 @@
 import type { NetworkCoordinateCache } from "./coordinates.ts";
-import type { GossipDriver } from "./engine.ts";
+import type { GossipDriver } from "./driver.ts";
 
 /** Returns pool statistics with Serf's key names. */
 export function getPoolStats(

@@ -4,7 +4,7 @@ import type { StreamMessage } from "./core/index.ts";
 import type { Keyring } from "./keyring.ts";
 import { MAX_INBOUND_STREAM_BUFFER_BYTES, MAX_INBOUND_STREAMS } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
-import type { GossipRateLimitedLog } from "./rate-log.ts";
+import type { GossipRateLimitedLog } from "./rate-limited-log.ts";
 import { encodeStream, StreamReader, StreamRejectedError } from "./wire/envelope.ts";
 import { WireError } from "./wire/error.ts";
 
@@ -183,7 +183,7 @@ export function sendStreamRequest(
         settle(
           new KvorumError(
             "unavailable",
-            `${address} closed the stream without an answer${error === undefined ? "" : `: ${getErrorMessage(error)}`}`,
+            `${address} closed the stream without a response${error === undefined ? "" : `: ${getErrorMessage(error)}`}`,
             {
               cause: error,
             },

@@ -43,7 +43,7 @@ export class GossipTransport implements AsyncDisposable {
     this.address = socket.address;
   }
 
-  /** Binds both sockets. Rejects with `unavailable` if the address is in use. */
+  /** Binds both sockets. Rejects with code `unavailable` if the address is in use. */
   static async open(
     bind: string,
     deps: GossipTransportDeps,
@@ -92,8 +92,8 @@ export class GossipTransport implements AsyncDisposable {
   }
 
   /**
-   * Sends a request over TCP and returns the response. Rejects with `unavailable`, `timeout` or
-   * `bad-request`.
+   * Sends a request over TCP and returns the response. Rejects with code `unavailable`, `timeout`
+   * or `bad-request`.
    */
   request(to: GossipAddress, message: StreamMessage, timeoutMs: number): Promise<StreamMessage> {
     return sendStreamRequest(formatGossipAddress(to), message, {

@@ -49,8 +49,8 @@ export interface IncomingGossipQuery {
   readonly payload: Uint8Array;
   readonly from: string;
   /**
-   * Sends the response. Call at most once. Throws `bad-request` if it is too large, or `timeout`
-   * after the deadline.
+   * Sends the response. Call at most once. Throws an error with code `bad-request` if it is too
+   * large, or `timeout` after the deadline.
    */
   respond(payload: Uint8Array): void;
 }
@@ -215,7 +215,7 @@ export interface KeyQueryOptions {
 
 /**
  * Pool-wide keyring operations. Each queries all members and waits for all responses or the
- * timeout. Throws `bad-request` for an invalid key.
+ * timeout. Throws an error with code `bad-request` for an invalid key.
  */
 export interface KeyringOperations {
   list(options?: KeyQueryOptions): Promise<KeyQueryResult>;
@@ -265,15 +265,20 @@ export interface GossipService extends AsyncDisposable {
   /** Broadcasts a leave, waits for it to propagate, and stops. */
   leave(): Promise<void>;
   /**
-   * Marks a failed member as left; `prune` also removes it. Rejects with `not-found` for an unknown
-   * member.
+   * Marks a failed member as left; `prune` also removes it. Rejects with code `not-found` for an
+   * unknown member.
    */
   forceLeave(name: string, options?: { readonly prune?: boolean }): Promise<void>;
-  /** Replaces this node's tags. Throws `bad-request` if they exceed 512 bytes. */
+  /**
+   * Replaces this node's tags. Throws an error with code `bad-request` if they exceed 512 bytes.
+   */
   setTags(tags: ReadonlyMap<string, string>): void;
-  /** Broadcasts a user event. Throws `bad-request` if the name and payload are too large. */
+  /**
+   * Broadcasts a user event. Throws an error with code `bad-request` if the name and payload are
+   * too large.
+   */
   fireEvent(name: string, payload: Uint8Array, options?: { readonly coalesce?: boolean }): void;
-  /** Broadcasts a query. Throws `bad-request` if it is too large. */
+  /** Broadcasts a query. Throws an error with code `bad-request` if it is too large. */
   query(options: QueryOptions): RunningQuery;
   readonly keys: KeyringOperations;
   /** Returns a member's last known coordinate, or this node's if `name` is omitted. */

@@ -1,7 +1,6 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, type LogIndex, type NodeId } from "../../lib/util/ids.ts";
-import { LastContactTracker } from "./contacts.ts";
 import {
   decodeRaftMessage,
   type MembershipChange,
@@ -13,6 +12,7 @@ import {
   type SnapshotMeta,
 } from "./core/index.ts";
 import { RaftEngine, type RaftRequestOutcome } from "./engine.ts";
+import { LastContactTracker } from "./last-contact.ts";
 import {
   DISK_STALL_THRESHOLD_TICKS,
   EVENT_LOOP_STALL_THRESHOLD_TICKS,
@@ -24,7 +24,7 @@ import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
 import type { LeadershipStatus, RaftNode, RaftStatus } from "./node.ts";
 import type { RaftOptions } from "./options.ts";
 import { type Proposal, ProposalTracker } from "./proposals.ts";
-import { ReadIndexBatcher } from "./read-barriers.ts";
+import { ReadIndexBatcher } from "./read-index-batcher.ts";
 import type { RestoredRaftState } from "./recover.ts";
 import { buildRaftStatus, getRaftLeader } from "./status.ts";
 import { type ElapsedTicks, Ticker } from "./ticker.ts";
@@ -369,7 +369,7 @@ export class RaftDriver implements RaftNode {
 
   /** Hands off leadership and stops the node after a disk failure. */
   #diskFailed(error: unknown): void {
-    this.#options.log.error("The disk failed; this server no longer takes part", {
+    this.#options.log.error("The disk failed; stopping Raft on this server", {
       error: getErrorMessage(error),
     });
     this.#ticker.stop();

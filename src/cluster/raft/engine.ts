@@ -10,9 +10,9 @@ import {
   type RaftEvent,
   type RaftMessage,
 } from "./core/index.ts";
-import { LogWriteQueue } from "./disk-queue.ts";
 import { SnapshotInstaller } from "./installer.ts";
 import { SNAPSHOT_THRESHOLD_ENTRIES, TRAILING_LOG_BYTES, TRAILING_LOG_ENTRIES } from "./limits.ts";
+import { LogWriteQueue } from "./log-write-queue.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
 import type { ProposalTracker } from "./proposals.ts";

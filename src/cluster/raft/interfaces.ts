@@ -26,11 +26,13 @@ export interface LogWriteBatch {
  */
 export interface RaftLog extends AsyncDisposable {
   /**
-   * Loads the stored state. Rejects with `corrupt`, naming the file and a remedy, on a checksum
-   * failure other than a torn tail.
+   * Loads the stored state. Rejects with code `corrupt`, naming the file and a remedy, on a
+   * checksum failure other than a torn tail.
    */
   load(): Promise<PersistedRaftState>;
-  /** Writes a batch atomically and resolves once it is synced. Rejects with `disk` on failure. */
+  /**
+   * Writes a batch atomically and resolves once it is synced. Rejects with code `disk` on failure.
+   */
   write(batch: LogWriteBatch): Promise<void>;
   /** Discards entries up to and including `upTo`. Does not need to sync. */
   compact(upTo: LogIndex): Promise<void>;
@@ -48,8 +50,8 @@ export interface SnapshotSink {
 }
 
 /**
- * Reads a stored snapshot and verifies its checksums. Reads reject with `corrupt` on a checksum
- * mismatch.
+ * Reads a stored snapshot and verifies its checksums. Reads reject with code `corrupt` on a
+ * checksum mismatch.
  */
 export interface SnapshotSource {
   readonly meta: SnapshotMeta;

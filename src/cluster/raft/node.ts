@@ -70,7 +70,7 @@ export interface RaftNode extends AsyncDisposable {
    * lease, and the first entry of the current term must have been applied (thesis §6.4.1).
    */
   holdsLease(): boolean;
-  /** Resolves once the index is applied locally, or rejects with `timeout`. */
+  /** Resolves once the index is applied locally, or rejects with code `timeout`. */
   waitApplied(index: LogIndex, timeoutMs: number): Promise<void>;
   changeMembership(change: MembershipChange): Promise<void>;
   /**
@@ -78,7 +78,9 @@ export interface RaftNode extends AsyncDisposable {
    * observed (thesis §3.10).
    */
   transferLeadership(to?: NodeId): Promise<void>;
-  /** Bootstraps a cluster with these servers. Rejects with `conflict` unless the log is empty. */
+  /**
+   * Bootstraps a cluster with these servers. Rejects with code `conflict` unless the log is empty.
+   */
   bootstrap(servers: readonly RaftConfigurationServer[]): Promise<void>;
   /** Takes a snapshot, compacts the log and resolves with the snapshot metadata. */
   snapshotNow(): Promise<SnapshotMeta>;

@@ -30,8 +30,8 @@ export class ProposalTracker {
   }
 
   /**
-   * Queues a proposal. Rejects with `unavailable` if the queue is full, or with `too-large` if the
-   * entry exceeds the size limit. A rejected proposal is not queued.
+   * Queues a proposal. Rejects with code `unavailable` if the queue is full, or with `too-large` if
+   * the entry exceeds the size limit. A rejected proposal is not queued.
    */
   add(data: Uint8Array, at: MonotonicMs): Promise<unknown> {
     if (data.length > MAX_ENTRY_BYTES)

@@ -73,8 +73,8 @@ export async function restoreRaft({
  * lost, and its uncommitted entries take effect. Run it on every server in the new configuration
  * while all are stopped. Safe to repeat after a crash.
  *
- * Rejects with `conflict` if there is no state to recover, or `bad-request` if the configuration is
- * invalid.
+ * Rejects with code `conflict` if there is no state to recover, or `bad-request` if the
+ * configuration is invalid.
  */
 export async function recoverRaft(
   options: RestoreOptions & { readonly configuration: RaftConfiguration },

@@ -4,9 +4,9 @@ import type { RaftOptions } from "./options.ts";
 import { recoverRaft, restoreRaft } from "./recover.ts";
 
 /**
- * Restores the stored state and starts the Raft node. Rejects with `corrupt` or `disk` if storage
- * is damaged or unreadable. If the `recover` option is set, errors from `recoverRaft` are also
- * propagated.
+ * Restores the stored state and starts the Raft node. Rejects with code `corrupt` or `disk` if
+ * storage is damaged or unreadable. If the `recover` option is set, errors from `recoverRaft` are
+ * also propagated.
  */
 export async function startRaft(options: RaftOptions): Promise<RaftNode> {
   const { storage, machine, clock, log, metrics, recover } = options;

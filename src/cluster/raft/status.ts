@@ -1,6 +1,6 @@
-import type { LastContactTracker } from "./contacts.ts";
 import { findServer, type RaftCore } from "./core/index.ts";
 import type { RaftEngine } from "./engine.ts";
+import type { LastContactTracker } from "./last-contact.ts";
 import type { RaftStatus } from "./node.ts";
 import type { RaftOptions } from "./options.ts";
 import { getTickMs } from "./timing.ts";

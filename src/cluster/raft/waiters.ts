@@ -18,7 +18,7 @@ export class IndexWaiters {
     this.#clock = clock;
   }
 
-  /** Waits for `index`. Rejects with `timeout` after `timeoutMs`, if set. */
+  /** Waits for `index`. Rejects with code `timeout` after `timeoutMs`, if set. */
   add(index: LogIndex, timeoutMs: number | undefined): Promise<LogIndex> {
     return new Promise((resolve, reject) => {
       const waiter: Waiter = { index, resolve, reject, timer: undefined };

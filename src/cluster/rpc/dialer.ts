@@ -1,8 +1,8 @@
 import type { Connection, Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { RpcConnection } from "./connection.ts";
+import type { DialTarget } from "./connection-owner.ts";
 import * as limits from "./limits.ts";
-import type { RpcConnection } from "./link.ts";
-import type { DialTarget } from "./link-host.ts";
 
 interface PendingDial {
   readonly opened: (link: RpcConnection) => void;

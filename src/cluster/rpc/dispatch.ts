@@ -1,7 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { OutgoingCalls } from "./calls.ts";
 import { FRAME_KIND } from "./frames.ts";
-import type { IncomingCalls } from "./serving.ts";
+import type { IncomingCalls } from "./incoming-calls.ts";
+import type { OutgoingCalls } from "./outgoing-calls.ts";
 
 /** The recipients of a connection's frames: its outgoing and incoming calls. */
 export interface FrameHandlers {
@@ -10,8 +10,8 @@ export interface FrameHandlers {
 }
 
 /**
- * Routes a frame to its call. Returns false if the frame kind is unknown. Throws `corrupt` if it is
- * malformed.
+ * Routes a frame to its call. Returns false if the frame kind is unknown. Throws an error with code
+ * `corrupt` if it is malformed.
  */
 export function dispatchFrame(
   { calls, serving }: FrameHandlers,

@@ -47,8 +47,8 @@ export function encodeFrame(kind: number, body: Uint8Array): Buffer {
 }
 
 /**
- * Encodes the body of a request or response. Throws `too-large` if it exceeds the peer's limit,
- * because the peer would close the connection and fail all other calls on it.
+ * Encodes the body of a request or response. Throws an error with code `too-large` if it exceeds
+ * the peer's limit, because the peer would close the connection and fail all other calls on it.
  */
 export function encodeMessage(fields: readonly unknown[], what: "Answer" | "Request"): Buffer {
   const body = encodeMsgpack(fields);
@@ -87,8 +87,8 @@ export function encodeDataFrame(kind: number, id: number, bytes: Uint8Array): Bu
 }
 
 /**
- * Splits a byte stream into frames and reassembles multi-part messages. Throws `corrupt` on an
- * invalid length, after which the connection is unusable.
+ * Splits a byte stream into frames and reassembles multi-part messages. Throws an error with code
+ * `corrupt` on an invalid length, after which the connection is unusable.
  */
 export class FrameReader {
   readonly #onFrame: (kind: number, body: Buffer) => void;

@@ -34,8 +34,8 @@ export interface HelloMessage {
 const CONSUL_RPC_TYPES = { least: 1, most: 8 } as const;
 
 /**
- * Throws `corrupt` if the connection starts with a Consul type byte. Kvorum connections start with
- * the hello's length, whose first byte is 0.
+ * Throws an error with code `corrupt` if the connection starts with a Consul type byte. Kvorum
+ * connections start with the hello's length, whose first byte is 0.
  */
 export function rejectConsulProtocol(first: Uint8Array): void {
   const kind = first[0] ?? 0;
@@ -51,8 +51,8 @@ export function encodeHello(hello: HelloMessage): Buffer {
 }
 
 /**
- * Decodes a hello. Throws `corrupt` if it is malformed, or `unavailable` if its protocol version
- * differs.
+ * Decodes a hello. Throws an error with code `corrupt` if it is malformed, or `unavailable` if its
+ * protocol version differs.
  */
 export function decodeHello(bytes: Uint8Array): HelloMessage {
   const value = decodeMsgpack(bytes);
@@ -93,9 +93,10 @@ export function validatePeerHello(
   other: HelloMessage,
   dialed: ConnectionPurpose | undefined,
 ): string | undefined {
-  if (other.id === self.id) return `Node id "${other.id}" is my own`;
+  if (other.id === self.id)
+    return `Both ends of the connection have the same node ID "${other.id}"`;
   if (dialed !== undefined && other.purpose !== "cluster")
-    return `A ${other.purpose} answers no calls`;
+    return `A ${other.purpose} does not serve RPC calls`;
   if ((dialed ?? other.purpose) === "datacenter" || other.datacenter === self.datacenter)
     return undefined;
   return `Datacenter "${other.datacenter}" is not "${self.datacenter}"`;

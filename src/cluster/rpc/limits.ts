@@ -29,7 +29,9 @@ export const MAX_PARTIAL_MESSAGES = 8_192;
  * follower, with headroom.
  */
 export const MAX_CALLS_IN_FLIGHT = 65_536;
-/** Maximum size of the requests queued for one server. Further calls fail with `unavailable`. */
+/**
+ * Maximum size of the requests queued for one server. Further calls fail with code `unavailable`.
+ */
 export const MAX_QUEUED_CALL_BYTES = 64 * 1024 * 1024;
 /**
  * Maximum size of the responses queued for one peer. A peer that falls further behind is

@@ -1,7 +1,7 @@
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
+import type { RpcConnection } from "./connection.ts";
 import * as limits from "./limits.ts";
-import type { RpcConnection } from "./link.ts";
 
 /** The services that a peer needs from the RPC layer. */
 export interface PeerDependencies {
@@ -78,8 +78,8 @@ export class Peer {
   }
 
   /**
-   * Returns a connection, dialing if necessary. Rejects with `unavailable` if the dial fails, or
-   * immediately during backoff.
+   * Returns a connection, dialing if necessary. Rejects with code `unavailable` if the dial fails,
+   * or immediately during backoff.
    */
   connected(): Promise<RpcConnection> {
     const link = this.link;

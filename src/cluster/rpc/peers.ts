@@ -1,7 +1,7 @@
 import type { NodeId } from "../../lib/util/ids.ts";
 import { AddressBook } from "./address-book.ts";
+import type { RpcConnection } from "./connection.ts";
 import type { HelloMessage } from "./hello.ts";
-import type { RpcConnection } from "./link.ts";
 import { Peer, type PeerDependencies } from "./peer.ts";
 
 /** Tracks the addresses of and connections to the other servers of this cluster. */

@@ -16,7 +16,7 @@ interface Reply {
 export class ReplyWriter {
   #last: Reply | undefined;
 
-  /** Encodes a response. Throws `too-large` if it exceeds the message limit. */
+  /** Encodes a response. Throws an error with code `too-large` if it exceeds the message limit. */
   write(id: number, value: unknown): Buffer {
     if (this.#last !== undefined && this.#last.value === value)
       return Buffer.concat([encodeMsgpack([id, false]).subarray(0, -1), this.#last.bytes]);
@@ -30,8 +30,8 @@ export class ReplyReader {
   #last: Reply | undefined;
 
   /**
-   * Decodes a response. The value may be shared between calls and must not be modified. Throws
-   * `corrupt`.
+   * Decodes a response. The value may be shared between calls and must not be modified. Throws an
+   * error with code `corrupt`.
    */
   read(body: Buffer): unknown {
     const from = getValueOffset(body);

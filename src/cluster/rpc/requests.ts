@@ -21,8 +21,8 @@ export function isRpcMethodName(name: unknown): name is MethodName {
 }
 
 /**
- * Validates a request and throws `bad-request` if it is invalid. Requests from trusted peers are
- * validated too, because malformed data must never reach the Raft log.
+ * Validates a request and throws an error with code `bad-request` if it is invalid. Requests from
+ * trusted peers are validated too, because malformed data must never reach the Raft log.
  */
 export function decodeRequest<M extends MethodName>(method: M, value: unknown): MethodRequest<M> {
   const schema: Schema<MethodRequest<MethodName>> = RPC_METHODS[method].request;
@@ -58,8 +58,8 @@ const restore = record<Omit<StreamingRpcMethods["Snapshot.Restore"]["request"], 
 });
 
 /**
- * Validates a stream request. Throws `bad-request` if the stream is unknown or the request is
- * invalid.
+ * Validates a stream request. Throws an error with code `bad-request` if the stream is unknown or
+ * the request is invalid.
  */
 export function decodeStreamRequest(name: unknown, value: unknown): StreamRequest {
   if (name === "Snapshot.Save")

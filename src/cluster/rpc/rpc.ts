@@ -13,13 +13,13 @@ import {
   type StreamingRpcMethods,
 } from "../../model/index.ts";
 import type { AddressBook } from "./address-book.ts";
+import { RpcConnection } from "./connection.ts";
+import type { RpcConnectionOwner } from "./connection-owner.ts";
+import { RpcConnectionTable } from "./connection-table.ts";
 import { DeadlineScheduler } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
 import { type ConnectionPurpose, type HelloMessage, validatePeerHello } from "./hello.ts";
 import * as limits from "./limits.ts";
-import { RpcConnection } from "./link.ts";
-import type { RpcConnectionOwner } from "./link-host.ts";
-import { RpcConnectionTable } from "./link-table.ts";
 import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
 import { PeerRegistry } from "./peers.ts";
@@ -62,7 +62,7 @@ export class RpcTransport implements AsyncDisposable {
   #address = "";
   #security: RpcTlsConfig;
   #signer: CertificateSigner = () =>
-    Promise.reject(new KvorumError("permission-denied", "No certificates are given here"));
+    Promise.reject(new KvorumError("permission-denied", "This agent does not issue certificates"));
   #encoded: { readonly message: unknown; readonly bytes: Uint8Array } | undefined;
   #handler: RpcBackend | undefined;
   #externalHandler: RpcBackend | undefined;
@@ -122,7 +122,9 @@ export class RpcTransport implements AsyncDisposable {
     };
   }
 
-  /** Starts the transport. Rejects with `unavailable` if the address is in use or not local. */
+  /**
+   * Starts the transport. Rejects with code `unavailable` if the address is in use or not local.
+   */
   static async start(options: RpcOptions): Promise<RpcTransport> {
     const rpc = new RpcTransport(options);
     rpc.#open(
@@ -160,7 +162,7 @@ export class RpcTransport implements AsyncDisposable {
 
   /**
    * Starts serving calls. `handler` serves this cluster's servers, and `externalHandler` serves
-   * clients and other datacenters. Calls that arrive before this method is called fail with
+   * clients and other datacenters. Calls that arrive before this method is called fail with code
    * `no-leader`.
    */
   serve(handler: RpcBackend, externalHandler: RpcBackend = handler): void {
@@ -278,8 +280,8 @@ export class RpcTransport implements AsyncDisposable {
   }
 
   /**
-   * Requests a certificate for this agent. Rejects with `permission-denied` if the server does not
-   * issue one.
+   * Requests a certificate for this agent. Rejects with code `permission-denied` if the server does
+   * not issue one.
    */
   async requestCertificate(
     address: string,

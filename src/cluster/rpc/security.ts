@@ -73,7 +73,7 @@ export function verifyIncomingPeer(
 }
 
 function formatRejection({ name }: TlsPeer, reason: string): string {
-  return name === "" ? `No certificate was shown` : `Certificate "${name}" refused: ${reason}`;
+  return name === "" ? "No certificate was presented" : `Certificate "${name}" refused: ${reason}`;
 }
 
 /** Reports whether a peer that failed verification may stay connected to request a certificate. */

@@ -38,7 +38,7 @@ export type CertificateSigner = (
   caller: TlsPeer | undefined,
 ) => Promise<SignedCertificate>;
 
-/** Validates a signing request. Throws `bad-request` if it is malformed. */
+/** Validates a signing request. Throws an error with code `bad-request` if it is malformed. */
 export function decodeSigningRequest(value: unknown): SigningRequest {
   const { request, agentId, introduction } = asObject(value);
   if (typeof request !== "string" || typeof agentId !== "string") throw malformedRequestError();

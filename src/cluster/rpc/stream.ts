@@ -22,12 +22,15 @@ export class IncomingStream implements AsyncIterable<Uint8Array> {
     this.#abandon = options.abandon;
   }
 
-  /** Buffers a chunk. Throws `too-large` if the sender exceeded the window. */
+  /** Buffers a chunk. Throws an error with code `too-large` if the sender exceeded the window. */
   push(bytes: Uint8Array): void {
     if (this.#ended) return;
     this.#waitingBytes += bytes.byteLength;
     if (this.#waitingBytes > STREAM_WINDOW_BYTES + MAX_FRAME_BYTES)
-      throw new KvorumError("too-large", "Cannot take stream: the sender overran the window");
+      throw new KvorumError(
+        "too-large",
+        "Cannot receive stream: the sender exceeded the flow control window",
+      );
     this.#chunks.push(bytes);
     this.#wake?.();
   }

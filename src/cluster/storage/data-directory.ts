@@ -36,9 +36,9 @@ export interface DataDirectoryOptions {
 }
 
 /**
- * Creates or opens a data directory, locks it and checks its format. Rejects with `disk` if it is
- * in use, has a newer format or contains a Consul server's log; with `corrupt` if the format file
- * is unreadable; and with `config` if it is encrypted and there is no key.
+ * Creates or opens a data directory, locks it and checks its format. Rejects with code `disk` if it
+ * is in use, has a newer format or contains a Consul server's log; with `corrupt` if the format
+ * file is unreadable; and with `config` if it is encrypted and there is no key.
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const { platform, directory, encryption } = options;

@@ -42,8 +42,8 @@ export class FormatVersionFile {
   }
 
   /**
-   * Reads the format, or returns `undefined` if the file is missing. Rejects with `disk` if the
-   * format is newer than this version supports.
+   * Reads the format, or returns `undefined` if the file is missing. Rejects with code `disk` if
+   * the format is newer than this version supports.
    */
   async read(): Promise<DataDirectoryFormat | undefined> {
     const content = await this.#files.read(this.path);

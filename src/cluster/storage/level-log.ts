@@ -109,9 +109,11 @@ export class LevelDbRaftLog implements RaftLog {
     const snapshot = this.#options.snapshots[0];
     if (this.#head.compactedTo > (snapshot?.index ?? 0)) {
       const found =
-        snapshot === undefined ? "none is there" : `the newest whole one ends at ${snapshot.index}`;
+        snapshot === undefined
+          ? "there is no snapshot"
+          : `the newest intact snapshot ends at ${snapshot.index}`;
       throw await this.#options.createCorruptionError(
-        `the log was cut up to index ${this.#head.compactedTo}, but of the snapshots ${found}`,
+        `the log was compacted up to index ${this.#head.compactedTo}, but ${found}`,
       );
     }
     if (snapshot === undefined) return undefined;

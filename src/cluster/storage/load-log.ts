@@ -82,7 +82,7 @@ class SegmentChain {
 
   add(first: number, stored: Buffer): void {
     if (first > this.#last)
-      throw new LogIntegrityError(`entry ${first} is behind the end at ${this.#last}`);
+      throw new LogIntegrityError(`entry ${first} is beyond the last index ${this.#last}`);
     this.#truncate(first);
     const segment: LogSegment = {
       first: asLogIndex(first),
@@ -160,7 +160,7 @@ class SegmentChain {
       const expected = Math.max(this.#compactedTo, this.entries.at(-1)?.index ?? 0) + 1;
       throw new LogIntegrityError(
         expected === index
-          ? `entry ${index} does not fit the one before it`
+          ? `entry ${index} is inconsistent with the previous entry`
           : `entries ${expected} to ${index - 1} are missing`,
       );
     }

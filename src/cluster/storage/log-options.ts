@@ -2,7 +2,7 @@ import type { Level } from "level";
 import type { Logger } from "../../lib/platform/index.ts";
 import type { KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta } from "../raft/index.ts";
-import type { SyncMarkerFile } from "./synced-mark.ts";
+import type { SyncMarkerFile } from "./sync-marker.ts";
 
 /** Encrypts and decrypts records, binding each to its location. Implemented by `DataKeyring`. */
 export interface RecordCipher {

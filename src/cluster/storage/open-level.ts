@@ -8,13 +8,13 @@ import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { DataKeyring } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
 import { FormatVersionFile } from "./format.ts";
-import { FormatVersionUpgrader, type LogVersionReader } from "./format-guard.ts";
+import { FormatVersionUpgrader, type LogVersionReader } from "./format-upgrader.ts";
 import { findDamagedTable, inspectLevelDb, type LevelDbStatus } from "./level/inspect.ts";
 import { LevelDbRaftLog } from "./level-log.ts";
 import { BLOCK_CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { LogDatabase } from "./log-options.ts";
 import { FileSnapshotStore } from "./snapshot-store.ts";
-import { SyncMarkerFile } from "./synced-mark.ts";
+import { SyncMarkerFile } from "./sync-marker.ts";
 
 export interface LevelDbStorageOptions {
   readonly platform: Pick<Platform, "files" | "log"> & Partial<Pick<Platform, "metrics">>;
@@ -31,9 +31,9 @@ export interface LevelDbStorageOptions {
 const UNVERSIONED: LogVersionReader = { entryVersion: () => 0, snapshotVersion: () => 0 };
 
 /**
- * Opens the Raft storage under `<directory>/raft`: `log/` (LevelDB), `synced` (see `SyncMarkerFile`)
- * and `snapshots/`. Rejects with `corrupt` if files are missing or damaged, and with `disk` if they
- * cannot be opened or are in use. `log.load()` verifies the contents.
+ * Opens the Raft storage under `<directory>/raft`: `log/` (LevelDB), `synced` (see
+ * `SyncMarkerFile`) and `snapshots/`. Rejects with code `corrupt` if files are missing or damaged,
+ * and with `disk` if they cannot be opened or are in use. `log.load()` verifies the contents.
  */
 export async function openLevelDbStorage(options: LevelDbStorageOptions): Promise<RaftStorage> {
   const { files, log } = options.platform;
@@ -45,7 +45,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
 
   const condition = await inspectLevelDb(files, logDir);
   if (condition.isNew && ((await files.size(markPath)) ?? 0) > 0)
-    throw new CorruptError(logDir, "it is empty, but there was a log in it");
+    throw new CorruptError(logDir, "it is empty, but previously contained a log");
   const backupPath = await backUpTornLog(condition, raftDir);
   const snapshots = await FileSnapshotStore.open({
     files,

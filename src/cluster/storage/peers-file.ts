@@ -33,8 +33,8 @@ The file replaces the Raft configuration. Writes that only the lost servers had 
 `;
 
 /**
- * Reads `peers.json`, or returns `undefined` if it does not exist. Rejects with `config` if it is
- * invalid.
+ * Reads `peers.json`, or returns `undefined` if it does not exist. Rejects with code `config` if it
+ * is invalid.
  */
 export async function readPeersFile(
   files: FileSystem,
@@ -54,8 +54,8 @@ export async function readPeersFile(
 
 /**
  * Converts a peers file to a Raft configuration. Server names are looked up in `known`, as are
- * server IDs if the file lists only addresses. Throws `config` if such an address is not in
- * `known`.
+ * server IDs if the file lists only addresses. Throws an error with code `config` if such an
+ * address is not in `known`.
  */
 export function toRaftConfiguration(file: PeersFile, known: RaftConfiguration): RaftConfiguration {
   const servers =
@@ -119,7 +119,7 @@ function checkAddress(address: string): string {
 function rejectDuplicates(values: readonly string[]): void {
   const seen = new Set<string>();
   for (const value of values) {
-    if (seen.has(value)) throw new Error(`"${value}" is there twice`);
+    if (seen.has(value)) throw new Error(`"${value}" is listed twice`);
     seen.add(value);
   }
 }

@@ -50,7 +50,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /**
    * Verifies every snapshot and ignores damaged ones, so that an older one can be used. Modifies no
-   * snapshot. Rejects with `disk` if one cannot be read, since an access error is not damage.
+   * snapshot. Rejects with code `disk` if one cannot be read, since an access error is not damage.
    */
   static async open(options: SnapshotStoreOptions): Promise<FileSnapshotStore> {
     const { files, directory, logger } = options;
@@ -141,7 +141,8 @@ export class FileSnapshotStore implements SnapshotStore {
       .slice(SNAPSHOTS_RETAINED)
       .filter(({ name }) => !this.#readers.has(name));
     this.#snapshots = this.#snapshots.filter((snapshots) => !old.includes(snapshots));
-    for (const { name } of old) await this.#options.files.remove(join(this.#options.directory, name));
+    for (const { name } of old)
+      await this.#options.files.remove(join(this.#options.directory, name));
   }
 }
 

@@ -220,7 +220,7 @@ function formatMultipleAddressesError(found: readonly NetInterface[]): string {
   const more = found.length > lines.length ? [`  and ${found.length - lines.length} more`] : [];
   return [
     "Multiple private IPv4 addresses found. Please configure one with 'bind' and/or 'advertise'.",
-    "They are, with what to write for each (-advertise takes the same, and leaves the agent listening on all of them):",
+    "Use one of these flags (-advertise accepts the same values and keeps the agent listening on all addresses):",
     ...lines,
     ...more,
   ].join("\n");

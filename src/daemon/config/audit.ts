@@ -23,7 +23,7 @@ export function readAuditSinks(reader: ConfigReader): readonly AuditSink[] {
   if (!reader.bool("audit.enabled")) return [];
   const sinks = reader.trees("audit.sink").flatMap((named) => Object.entries(named));
   if (sinks.length === 0)
-    reader.errors.push("audit: it is enabled, but no sink says where to write");
+    reader.errors.push("audit: logging is enabled, but no sink is configured");
   return sinks.flatMap(([name, sink]) =>
     isSettingsTree(sink) ? [parseSink(reader, `audit.sink.${name}`, sink)] : [],
   );

@@ -21,7 +21,9 @@ export function readBackupSettings(reader: ConfigReader): BackupSettings {
     reader.errors.push("backup.interval must be at least 1s");
   const dataDir = reader.string("data_dir");
   if (dataDir !== "" && `${resolve(settings.directory)}/`.startsWith(`${resolve(dataDir)}/`))
-    reader.errors.push("backup.directory cannot be inside data_dir, with which it would be lost");
+    reader.errors.push(
+      "backup.directory cannot be inside data_dir, because the backups would be lost together with the data",
+    );
   if (!reader.bool("server")) reader.warn("backup.directory has no effect on a client agent");
   return settings;
 }

@@ -1,5 +1,5 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
-import { readAclConfig } from "./access.ts";
+import { readAclConfig } from "./acl.ts";
 import { expandAddressLists } from "./address-lists.ts";
 import { type HostNetworkInfo, readAddresses, readPorts } from "./addresses.ts";
 import { readAgentSettings } from "./agent.ts";
@@ -14,20 +14,20 @@ import { findConfigKeysByEffect } from "./effects.ts";
 import { readEngineSettings } from "./engine.ts";
 import { readGossipSettings } from "./gossip.ts";
 import { joinHostPort } from "./ip.ts";
-import { removeCloudAutoJoin, validateNewerConsulSettings } from "./later-rules.ts";
 import { mergeSettings } from "./merge.ts";
+import { removeCloudAutoJoin, validateNewerConsulSettings } from "./newer-consul-rules.ts";
 import { ConfigReader } from "./reader.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
 import type { SettingsTree } from "./settings.ts";
 import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
 import { readSettings } from "./table/entry.ts";
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./table/http.ts";
+import { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
 import {
   HTTP_CONNECTION_SETTINGS,
   NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
-} from "./table/later.ts";
-import { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
+} from "./table/newer-consul.ts";
 import { GENERAL_SETTINGS } from "./table/node.ts";
 import { readTlsSettings } from "./tls.ts";
 import {

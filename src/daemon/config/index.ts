@@ -1,4 +1,4 @@
-export type { AclConfig, AgentTokens } from "./access.ts";
+export type { AclConfig, AgentTokens } from "./acl.ts";
 export { LAST_ADVERTISE_ADDRESS_FILE } from "./addresses.ts";
 export type { AutoConfig, AutoConfigAuthorization } from "./auto-config.ts";
 export type { BackupSettings } from "./backup.ts";

@@ -1,6 +1,6 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
 import type { ConfigEntryInput } from "../../model/index.ts";
-import type { AclConfig } from "./access.ts";
+import type { AclConfig } from "./acl.ts";
 import type { AgentSettings } from "./agent.ts";
 import type { AuditSink } from "./audit.ts";
 import type { AutoConfig } from "./auto-config.ts";
@@ -17,12 +17,12 @@ import type {
   UI_SETTINGS,
   UNIX_SOCKET_SETTINGS,
 } from "./table/http.ts";
+import type { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
 import type {
   HTTP_CONNECTION_SETTINGS,
   NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
-} from "./table/later.ts";
-import type { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
+} from "./table/newer-consul.ts";
 import type { GENERAL_SETTINGS } from "./table/node.ts";
 import type { TlsSettings } from "./tls.ts";
 

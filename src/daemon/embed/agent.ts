@@ -5,7 +5,7 @@ import {
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/later.ts";
+import { asPromise } from "../../lib/util/maybe-async.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { localHostInfo } from "../config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../lifecycle/index.ts";

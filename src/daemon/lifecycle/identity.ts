@@ -48,7 +48,7 @@ export async function issueNodeCertificate(
 
 /**
  * Obtains a new certificate for a swarm node. A manager issues its own, and a worker requests one.
- * Rejects with `unavailable` or `permission-denied`.
+ * Rejects with code `unavailable` or `permission-denied`.
  */
 export async function renewNodeCertificate(
   agent: Agent,

@@ -2,5 +2,5 @@ export {
   initClusterOffline,
   type OfflineClusterInitOptions,
   type OfflineClusterInitResult,
-} from "./prepare.ts";
+} from "./offline-init.ts";
 export { type AgentProcess, startAgentProcess } from "./start.ts";

@@ -15,7 +15,7 @@ import {
   SWARM_DOMAIN,
   toSignedCertificate,
 } from "../roles/index.ts";
-import type { SwarmJoinResponse } from "./join-grant.ts";
+import type { SwarmJoinResponse } from "./join-response.ts";
 import {
   JOIN_CERTIFICATE_LIFETIME_DAYS,
   JOIN_REQUEST_TIMEOUT_MS,
@@ -66,7 +66,7 @@ export async function startJoinListener(
 
 /**
  * Listens for join requests over TLS and presents the cluster's CA certificate to clients. The
- * leader validates the secret in each request. Rejects with `unavailable`.
+ * leader validates the secret in each request. Rejects with code `unavailable`.
  */
 async function listen(options: JoinListenerOptions): Promise<AsyncDisposable> {
   const { agent, signal } = options;
@@ -120,7 +120,7 @@ function beforeHandshake(server: Server, prepare: () => Promise<void>): void {
 
 /**
  * Waits until the cluster record is in the local state store. A new manager must first receive the
- * record through replication. Rejects with `unavailable` if the signal aborts.
+ * record through replication. Rejects with code `unavailable` if the signal aborts.
  */
 function waitForCluster({ state }: RunningServer, signal: AbortSignal): Promise<ClusterRow> {
   const existing = state.swarm.view().cluster;

@@ -9,8 +9,8 @@ import {
 } from "./addresses.ts";
 import { SwarmRequestError } from "./errors.ts";
 import { parseAvailability } from "./init-settings.ts";
-import { requestJoin } from "./join-call.ts";
-import type { SwarmJoinResponse } from "./join-grant.ts";
+import { requestJoin } from "./join-request.ts";
+import type { SwarmJoinResponse } from "./join-response.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import type { SwarmNode } from "./swarm-node.ts";
 

@@ -1,7 +1,7 @@
 import type { TaskOutput, TaskRunner } from "../../agent/tasks/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/later.ts";
+import { asPromise } from "../../lib/util/maybe-async.ts";
 import {
   type LogLine,
   type RpcBackend,

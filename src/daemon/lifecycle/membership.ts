@@ -73,7 +73,7 @@ export class MembershipFile {
 
   /**
    * Returns the membership, or `undefined` if the agent has not created or joined a swarm. Rejects
-   * with `corrupt` or `disk`.
+   * with code `corrupt` or `disk`.
    */
   async read(): Promise<SwarmMembership | undefined> {
     if (this.#dataDir === "") return undefined;

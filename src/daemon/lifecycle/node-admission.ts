@@ -52,8 +52,8 @@ export class NodeAdmissionTracker {
   }
 
   /**
-   * Resolves once the node is admitted. Rejects with `timeout`, or with `unavailable` if the agent
-   * stops.
+   * Resolves once the node is admitted. Rejects with code `timeout`, or with `unavailable` if the
+   * agent stops.
    */
   wait(withinMs = ADMISSION_TIMEOUT_MS): Promise<NodeAdmissionResult> {
     if (this.#admitted !== undefined) return Promise.resolve(this.#admitted);

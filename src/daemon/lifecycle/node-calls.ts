@@ -1,4 +1,4 @@
-import type { MaybeAsync } from "../../lib/util/later.ts";
+import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
 import type {
   NodeAssignments,
   NodeNetworks,

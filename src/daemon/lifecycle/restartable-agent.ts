@@ -17,7 +17,10 @@ import { buildConfigOverride, isConfiguredToJoin } from "./override.ts";
 
 export interface RestartableAgentOptions
   extends Omit<NodeOptions, "config" | "readConfig" | "orchestrator" | "identity"> {
-  /** Re-reads the configuration files and flags. Throws `config` if they are invalid. */
+  /**
+   * Re-reads the configuration files and flags. Throws an error with code `config` if they are
+   * invalid.
+   */
   readonly readConfig: (override: ConfigOverride | undefined) => Promise<RuntimeConfig>;
   /** The environment, from which `auto_config` can read its intro token. */
   readonly environment?: { readonly env: Readonly<Record<string, string | undefined>> };
@@ -117,8 +120,8 @@ export class RestartableAgent implements AsyncDisposable {
 
   /**
    * Restarts the agent with a new membership. If the restart fails, restarts the agent with the
-   * previous membership and rejects with the error. Rejects with `unavailable` if a signal stops
-   * the agent during the change.
+   * previous membership and rejects with the error. Rejects with code `unavailable` if a signal
+   * stops the agent during the change.
    */
   async change(change: MembershipChange): Promise<void> {
     const before = this.#state;

@@ -35,13 +35,13 @@ import {
 } from "./addresses.ts";
 import { AutolockManager, setUnlockKey } from "./autolock.ts";
 import { buildMembership } from "./build-membership.ts";
+import { streamClusterTaskLogs } from "./cluster-logs.ts";
 import { NodeCredentialRenewer } from "./credentials.ts";
-import { drainNodeTasks, notifyLeaderOfShutdown, revokeAccessOnLeave } from "./departure.ts";
 import { SwarmRequestError } from "./errors.ts";
-import { streamClusterTaskLogs } from "./gather-logs.ts";
 import { renewNodeCertificate } from "./identity.ts";
 import { startJoinListener } from "./join-listener.ts";
 import { KubernetesListener } from "./kubernetes-listener.ts";
+import { drainNodeTasks, notifyLeaderOfShutdown, revokeAccessOnLeave } from "./leave-steps.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES, NODE_DESCRIPTION_TIMEOUT_MS } from "./limits.ts";
 import type { MembershipFile, SwarmMembership } from "./membership.ts";
 import { NodeAdmissionTracker } from "./node-admission.ts";
@@ -345,8 +345,8 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Resolves once the node is admitted. Rejects with `timeout`, or with `unavailable` if the agent
-   * stops.
+   * Resolves once the node is admitted. Rejects with code `timeout`, or with `unavailable` if the
+   * agent stops.
    */
   admitted(): Promise<NodeAdmissionResult> {
     return this.#admission.wait();
@@ -414,7 +414,7 @@ export class SwarmNode implements AsyncDisposable {
         },
         onRefused: (reason) => {
           if (this.#admission.rejection !== reason)
-            this.#logger.warn("The swarm refuses this node", { error: reason });
+            this.#logger.warn("The swarm rejected this node", { error: reason });
           this.#admission.markRejected(reason);
         },
         previousNodeId: this.membership?.nodeId || generateSwarmId(platform.random),

@@ -60,7 +60,9 @@ export class AgentTlsManager {
     this.#current = buildRpcSecurity(resolved);
   }
 
-  /** Loads the TLS settings. Rejects with `config`, using Consul's message where there is one. */
+  /**
+   * Loads the TLS settings. Rejects with code `config`, using Consul's message where there is one.
+   */
   static async open(
     config: TlsConfig,
     files: FileSystem,
@@ -116,7 +118,8 @@ export class AgentTlsManager {
   }
 
   /**
-   * Validates a new configuration and returns a function that applies it. Rejects with `config`.
+   * Validates a new configuration and returns a function that applies it. Rejects with code
+   * `config`.
    */
   async prepare(config: TlsConfig): Promise<() => void> {
     const resolved = await resolveTls({
@@ -135,7 +138,7 @@ export class AgentTlsManager {
     };
   }
 
-  /** Switches to a new certificate. Rejects with `config`. */
+  /** Switches to a new certificate. Rejects with code `config`. */
   async identify(identity: AgentIdentity): Promise<void> {
     this.#identity = identity;
     (await this.prepare(this.#config))();

@@ -19,8 +19,8 @@ export class AutoConfigServer {
   }
 
   /**
-   * Returns `undefined` if `auto_config.authorization` is not configured. Rejects with `config` if
-   * it is invalid.
+   * Returns `undefined` if `auto_config.authorization` is not configured. Rejects with code
+   * `config` if it is invalid.
    */
   static async open(
     config: RuntimeConfig,
@@ -54,7 +54,7 @@ export class AutoConfigServer {
 
   /**
    * Returns a node's settings in configuration file format. The leader validates the token. Rejects
-   * with `permission-denied` or `unavailable`.
+   * with code `permission-denied` or `unavailable`.
    */
   async getSettings({
     node,

@@ -29,8 +29,8 @@ export interface AutoConfigOptions extends Pick<NodeOptions, "config" | "platfor
 
 /**
  * Runs `auto_config` on a client. Returns the stored result if its certificate is still valid.
- * Otherwise, sends requests to the servers until one responds. Rejects with `config` if there is no
- * intro token, and with `StartupAbortedError` on a signal.
+ * Otherwise, sends requests to the servers until one responds. Rejects with code `config` if there
+ * is no intro token, and with `StartupAbortedError` on a signal.
  */
 export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoConfigResult> {
   const { config, platform } = options;

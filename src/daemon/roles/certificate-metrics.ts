@@ -25,7 +25,7 @@ export function registerRpcCertificateMetrics(
       },
       {
         name: "agent.tls.rpc_cert.lifetime",
-        help: "Seconds for which the RPC certificate was issued",
+        help: "Validity period of the RPC certificate in seconds",
         labels: {},
         value: Math.floor(lifetimeMs / 1000),
       },

@@ -116,7 +116,7 @@ export function createCertificateSigner(options: CertificateSignerOptions): Cert
     if (!isSwarmNode && !mayBeClient(options, { agentId, caller }))
       throw new KvorumError(
         "permission-denied",
-        "No certificates are given to clients here (auto_encrypt.allow_tls)",
+        "This server does not issue certificates to clients (auto_encrypt.allow_tls)",
       );
     const fields = isSwarmNode
       ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN }
@@ -192,10 +192,7 @@ async function getAutoConfigSettings(
   if (introductions === undefined)
     throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
   if (caller === undefined)
-    throw new KvorumError(
-      "permission-denied",
-      "Permission denied: settings are given by TLS alone",
-    );
+    throw new KvorumError("permission-denied", "Permission denied: Auto Config requires TLS");
   return introductions.getSettings(introduction);
 }
 

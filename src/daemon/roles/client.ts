@@ -12,10 +12,10 @@ import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./i
 import { startConfiguredJoins } from "./joins.ts";
 import { leaveGossipPools } from "./leave.ts";
 import { SERVER_REBALANCE_INTERVAL_MS, SERVER_REBALANCE_JITTER_MS } from "./limits.ts";
-import { ReloadableSettings } from "./live-settings.ts";
+import { toLanPoolMember } from "./member-source.ts";
 import type { GossipPools, NodeOptions, RunningClient } from "./options.ts";
-import { toLanPoolMember } from "./pool-agents.ts";
 import { openGossipPools } from "./pools.ts";
+import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RemoteBackend } from "./remote-backend.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
 import { ServerList } from "./server-list.ts";
@@ -23,8 +23,8 @@ import type { ShutdownController } from "./shutdown.ts";
 
 /**
  * Starts a client agent, which has a node ID, a gossip pool and an HTTP API, and forwards requests
- * to the servers in the pool. Rejects with `config` if gossip is disabled. Other errors are the
- * same as for `startServerAgent`.
+ * to the servers in the pool. Rejects with code `config` if gossip is disabled. Other errors are
+ * the same as for `startServerAgent`.
  */
 export async function startClient(options: NodeOptions): Promise<RunningClient> {
   const { config, platform } = options;

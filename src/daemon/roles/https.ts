@@ -11,7 +11,7 @@ interface IssuedCertificate {
 }
 
 /**
- * Returns the HTTPS listener options, or `undefined` if HTTPS is not configured. Rejects with
+ * Returns the HTTPS listener options, or `undefined` if HTTPS is not configured. Rejects with code
  * `config` if the certificate files are unusable.
  */
 export async function loadHttpsOptions(
@@ -76,8 +76,8 @@ export async function loadHttpsCredentials(
 
 /**
  * Loads the TLS identity for health checks. Returns `undefined` if `enable_agent_tls_for_checks` is
- * not set, and rejects with `config` if loading fails. As in Consul 1.8.7, a check verifies the
- * target's certificate against `server_name` (by default the node name) rather than against the
+ * not set, and rejects with code `config` if loading fails. As in Consul 1.8.7, a check verifies
+ * the target's certificate against `server_name` (by default the node name) rather than against the
  * target's address.
  */
 export async function loadCheckTlsIdentity(
@@ -94,7 +94,7 @@ export async function loadCheckTlsIdentity(
 }
 
 /**
- * Loads `cert_file` and `key_file`, or returns `undefined` unless both are set. Rejects with
+ * Loads `cert_file` and `key_file`, or returns `undefined` unless both are set. Rejects with code
  * `config`.
  */
 export async function loadKeyPair(
@@ -108,7 +108,7 @@ export async function loadKeyPair(
   };
 }
 
-/** Loads the CA certificates from `ca_file` or `ca_path`. Rejects with `config`. */
+/** Loads the CA certificates from `ca_file` or `ca_path`. Rejects with code `config`. */
 export async function loadCaCertificates(
   { caFile, caPath }: ProtocolTlsSettings,
   files: FileSystem,

@@ -13,7 +13,7 @@ import { runRenewalLoop } from "./renewal.ts";
 import type { ServerList } from "./server-list.ts";
 
 /**
- * Generates a key and requests a certificate for it from each server in turn. Rejects with
+ * Generates a key and requests a certificate for it from each server in turn. Rejects with code
  * `permission-denied` if the servers refuse, or with `unavailable` if none responds.
  */
 export async function requestAgentCertificate(

@@ -9,7 +9,6 @@ export {
   toSignedCertificate,
 } from "./certificate-signer.ts";
 export { startClient } from "./client.ts";
-export { openNodeStorage } from "./disk.ts";
 export { buildMetricsOptions } from "./metric-options.ts";
 export type {
   NodeOptions,
@@ -31,4 +30,5 @@ export {
 export { runRenewalLoop } from "./renewal.ts";
 export { StartupAbortedError } from "./shutdown.ts";
 export { startAgent, startServerAgent } from "./start.ts";
+export { openNodeStorage } from "./storage.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";

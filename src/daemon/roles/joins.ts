@@ -23,7 +23,7 @@ interface StartJoinsOptions {
 
 /**
  * Runs the configured joins: `start_join` immediately and `retry_join` in the background. Rejects
- * with `unavailable` if no `start_join` address responds.
+ * with code `unavailable` if no `start_join` address responds.
  */
 export async function startConfiguredJoins({
   config,

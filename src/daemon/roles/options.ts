@@ -200,8 +200,8 @@ export interface RunningAgent extends AsyncDisposable {
    */
   readonly issuingCas: readonly string[];
   /**
-   * Switches to a new certificate for connections with other agents. Rejects with `config` if it is
-   * unusable.
+   * Switches to a new certificate for connections with other agents. Rejects with code `config` if
+   * it is unusable.
    */
   identify(identity: AgentIdentity): Promise<void>;
   /** Resolves when the node has stopped, with the reason. */
@@ -225,8 +225,8 @@ export interface RunningClient extends RunningAgent {
   /** Returns the number of known servers. */
   knownServers(): number;
   /**
-   * Requests a certificate from the servers. Rejects with `permission-denied` if they do not issue
-   * one, or `unavailable` if none responds.
+   * Requests a certificate from the servers. Rejects with code `permission-denied` if they do not
+   * issue one, or `unavailable` if none responds.
    */
   requestIdentity(): Promise<AgentIdentity>;
 }

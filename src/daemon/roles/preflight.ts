@@ -20,7 +20,7 @@ const IGNORE_DATAGRAMS: DatagramHandlers = {
 /**
  * Checks TLS files, keyrings, `peers.json` and listen addresses before the Raft log is opened, so
  * that a misconfigured server fails before it can bootstrap, vote or run a recovery. Rejects with
- * `config` or `unavailable`, or with `disk` if another agent is using the data directory.
+ * code `config` or `unavailable`, or with `disk` if another agent is using the data directory.
  */
 export async function runPreflightChecks({
   config,

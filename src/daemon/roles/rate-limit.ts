@@ -1,6 +1,6 @@
 import type { Counter, Metrics } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { MaybeAsync } from "../../lib/util/later.ts";
+import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
 import type { TokenBucket } from "../../lib/util/token-bucket.ts";
 import type {
   MethodName,

@@ -51,7 +51,7 @@ export interface RecoveryPlan {
 }
 
 /**
- * Returns what `recoverCluster` would do, without changing anything. Rejects with `disk` or
+ * Returns what `recoverCluster` would do, without changing anything. Rejects with code `disk` or
  * `corrupt`, or with `conflict` if the data directory is empty.
  */
 export function planRecovery(options: RecoveryOptions): Promise<RecoveryPlan> {
@@ -78,7 +78,7 @@ export function recoverCluster(options: RecoveryOptions): Promise<RecoveryPlan> 
 
 /**
  * Returns the Raft configuration from `peers.json`, or `undefined` if the file does not exist.
- * Rejects with `config` if it is invalid.
+ * Rejects with code `config` if it is invalid.
  */
 export async function readRecoveryConfiguration(at: {
   readonly files: Platform["files"];
@@ -166,7 +166,7 @@ function buildPlan(
   if (at === undefined)
     throw new KvorumError(
       "bad-request",
-      `Cannot recover from "${directory}": the log does not know this server; give its address`,
+      `Cannot recover from "${directory}": this server is not in the stored Raft configuration; specify its address`,
     );
   const others = before.filter((server) => server.id !== id);
   return {

@@ -6,9 +6,9 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { LAST_SEEN_UPDATE_INTERVAL_MS } from "./limits.ts";
 
 /**
- * Rejects with `config` if this server has been stopped for longer than `server_rejoin_age_max`.
- * Otherwise, periodically writes the current time to the data directory until the returned object
- * is disposed.
+ * Rejects with code `config` if this server has been stopped for longer than
+ * `server_rejoin_age_max`. Otherwise, periodically writes the current time to the data directory
+ * until the returned object is disposed.
  */
 export async function enforceMaxRejoinAge(
   { dataDir, serverRejoinAgeMaxMs }: Pick<RuntimeConfig, "dataDir" | "serverRejoinAgeMaxMs">,

@@ -5,9 +5,9 @@ import type { AgentComponents } from "./components.ts";
 import { getDnsSettings } from "./dns.ts";
 import { getHttpClientLimits } from "./http-config.ts";
 import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
-import type { ReloadableSettings } from "./live-settings.ts";
 import { getCatalogNodeMeta, getServiceAndCheckDefinitions } from "./local-agent.ts";
 import type { NodeOptions } from "./options.ts";
+import type { ReloadableSettings } from "./reloadable-settings.ts";
 import type { RequestLimiter } from "./request-limits.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
@@ -23,8 +23,8 @@ export interface ReloadableComponents {
 /**
  * Re-reads the configuration and applies the reloadable settings. As in Consul, changes to other
  * settings are logged as a warning and take effect at the next start. If the configuration is
- * invalid, rejects with `config` and changes nothing. Invalid service and check definitions are an
- * exception: they are skipped, and the remaining changes are applied.
+ * invalid, rejects with code `config` and changes nothing. Invalid service and check definitions
+ * are an exception: they are skipped, and the remaining changes are applied.
  */
 export async function reloadAgentConfig(
   options: NodeOptions,

@@ -4,7 +4,7 @@ import type { Logger } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
-import type { MaybeAsync } from "../../lib/util/later.ts";
+import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
 import type { MethodRequest, RpcBackend } from "../../model/index.ts";
 
 /**

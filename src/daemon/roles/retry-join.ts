@@ -18,7 +18,7 @@ export interface GossipJoinOptions {
   readonly logger: Logger;
 }
 
-/** Joins the `start_join` addresses. Rejects with `unavailable` if none responds. */
+/** Joins the `start_join` addresses. Rejects with code `unavailable` if none responds. */
 export async function joinStartupPeers({
   pool,
   now,
@@ -34,7 +34,7 @@ export async function joinStartupPeers({
 
 /**
  * Retries the `retry_join` addresses until another member is found, and again whenever this agent
- * is alone in the pool. Rejects with `unavailable` after `retry_max` failed attempts.
+ * is alone in the pool. Rejects with code `unavailable` after `retry_max` failed attempts.
  */
 export async function runRetryJoinLoop(
   plan: GossipJoinOptions,

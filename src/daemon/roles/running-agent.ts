@@ -8,9 +8,9 @@ import { Scope } from "../../lib/util/scope.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
-import type { ReloadableSettings } from "./live-settings.ts";
 import type { NodeOptions, RunningAgent } from "./options.ts";
 import { reloadAgentConfig } from "./reload.ts";
+import type { ReloadableSettings } from "./reloadable-settings.ts";
 import type { RequestLimiter } from "./request-limits.ts";
 import { ShutdownController } from "./shutdown.ts";
 

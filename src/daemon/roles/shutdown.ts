@@ -97,7 +97,7 @@ export class ShutdownController {
       return "last";
     }
     if (this.#signalled) {
-      this.#logger.info("Stopping at once on a second signal", { signal });
+      this.#logger.info("Received a second signal; stopping immediately", { signal });
       this.begin("hurried");
       return "last";
     }

@@ -15,7 +15,7 @@ import {
 import type { RuntimeConfig } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { createAgentTokenBackend, withDefaultToken } from "./access/default-token.ts";
-import { enforcePeerAuthorization } from "./access/peer-guard.ts";
+import { enforcePeerAuthorization } from "./access/peer-authorization.ts";
 import { isAclDefaultDeny } from "./access/restriction.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
 import { AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
@@ -26,10 +26,9 @@ import { serveCertificateRequests } from "./certificate-signer.ts";
 import { startClient } from "./client.ts";
 import { startAgentComponents } from "./components.ts";
 import { WanDatacenterRouter } from "./datacenters.ts";
-import { openNodeStorage } from "./disk.ts";
 import { startConfiguredJoins } from "./joins.ts";
 import { leaveAsServer } from "./leave.ts";
-import { ReloadableSettings } from "./live-settings.ts";
+import { GossipMemberSource, toLanPoolMember } from "./member-source.ts";
 import type {
   GossipPools,
   NodeOptions,
@@ -37,17 +36,18 @@ import type {
   RunningClient,
   RunningServer,
 } from "./options.ts";
-import { GossipMemberSource, toLanPoolMember } from "./pool-agents.ts";
 import { openGossipPools } from "./pools.ts";
 import { runPreflightChecks } from "./preflight.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
 import { readRecoveryConfiguration } from "./recovery.ts";
 import { enforceMaxRejoinAge } from "./rejoin-age.ts";
+import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
 import { createServerGossipOperations } from "./server-pools.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
+import { openNodeStorage } from "./storage.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
 /**
@@ -72,8 +72,8 @@ export async function startAgent(options: NodeOptions): Promise<RunningServer | 
 
 /**
  * Starts a server: storage, RPC port, Raft, gossip, endpoints and HTTP, in that order. They stop in
- * reverse order. Rejects with `disk`, `corrupt`, `config` or `unavailable` (address in use), and
- * leaves nothing running.
+ * reverse order. Rejects with code `disk`, `corrupt`, `config` or `unavailable` (address in use),
+ * and leaves nothing running.
  */
 export async function startServerAgent(options: NodeOptions): Promise<RunningServer> {
   const { config, platform, encryption } = options;

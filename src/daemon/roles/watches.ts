@@ -13,8 +13,8 @@ import type { RuntimeConfig } from "../config/index.ts";
 import type { NodeOptions } from "./options.ts";
 
 /**
- * Parses the configured watches. Throws `config` with Consul's message if one is invalid or there
- * is no HTTP listener for them to query.
+ * Parses the configured watches. Throws an error with code `config` with Consul's message if one is
+ * invalid or there is no HTTP listener for them to query.
  */
 export function parseConfiguredWatches({ watches, http }: RuntimeConfig): readonly AgentWatch[] {
   const decoded = decodeWatches(watches as readonly JsonObject[]);

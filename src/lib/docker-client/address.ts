@@ -10,7 +10,7 @@ export interface EngineAddress {
 
 /**
  * Parses a `DOCKER_HOST` value (`unix://PATH` or `tcp://ADDRESS`). An empty value selects the
- * default socket. Throws `unavailable` for anything else.
+ * default socket. Throws an error with code `unavailable` for anything else.
  */
 export function parseDockerHost(dockerHost: string): EngineAddress {
   const [, scheme, rest = ""] =

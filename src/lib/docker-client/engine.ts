@@ -48,7 +48,7 @@ export interface HijackedConnection {
 
 /**
  * HTTP client for one Docker Engine. Every request has a deadline and can be aborted. Rejects with
- * `unavailable` if the engine is unreachable, `timeout` if it does not respond in time, and
+ * code `unavailable` if the engine is unreachable, `timeout` if it does not respond in time, and
  * `DockerApiError` for an error response.
  */
 export class DockerClient implements Disposable {
@@ -225,7 +225,9 @@ export class DockerClient implements Disposable {
     return isOlder(API_VERSION, this.#minimumVersion) ? this.#minimumVersion : API_VERSION;
   }
 
-  /** Runs a request with a signal that aborts on timeout, on `suspend`, or with `parent`. */
+  /**
+   * Runs a request. It is aborted if it times out, if `suspend` is called or if `parent` aborts.
+   */
   async #withDeadline<T>(
     call: DockerRequest,
     parent: AbortSignal | undefined,

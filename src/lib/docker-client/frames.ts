@@ -27,7 +27,10 @@ export interface DockerStreamFrame {
 export class DockerFrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  /** Returns the frames that this chunk completes. Throws `internal` for an oversized frame. */
+  /**
+   * Returns the frames that this chunk completes. Throws an error with code `internal` for an
+   * oversized frame.
+   */
   take(chunk: Buffer): readonly DockerStreamFrame[] {
     this.#rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     const frames: DockerStreamFrame[] = [];

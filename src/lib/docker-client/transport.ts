@@ -21,7 +21,9 @@ export interface DockerRequestOptions {
   readonly agent: Agent | false;
 }
 
-/** Sends a request and resolves when the response headers arrive. Rejects with `unavailable`. */
+/**
+ * Sends a request and resolves when the response headers arrive. Rejects with code `unavailable`.
+ */
 export function sendDockerRequest(
   to: EngineAddress,
   options: DockerRequestOptions,
@@ -72,7 +74,7 @@ export function sendRequestBody(sent: ClientRequest, body: DockerRequestBody | u
   else sent.end(body === undefined ? undefined : encodeBody(body));
 }
 
-/** Reads the whole response body. Rejects with `too-large` if it exceeds the limit. */
+/** Reads the whole response body. Rejects with code `too-large` if it exceeds the limit. */
 export async function readResponseBody(message: IncomingMessage): Promise<Buffer> {
   return collectBytes(
     message,

@@ -69,7 +69,7 @@ export async function createAgentCa({
 
 /**
  * Issues an agent certificate (`tls cert create`). The CA key may be EC or RSA, in any PEM format.
- * Rejects with `config` if it does not match the CA certificate.
+ * Rejects with code `config` if it does not match the CA certificate.
  */
 export async function issueAgentCertificate(
   ca: CertificateAuthority,

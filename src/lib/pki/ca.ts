@@ -39,7 +39,7 @@ export async function createCsr(): Promise<CertificateRequest> {
 
 /**
  * Signs a certificate signing request. Only its public key is used; the CA sets all other fields.
- * Rejects with `bad-request` if it is invalid.
+ * Rejects with code `bad-request` if it is invalid.
  */
 export async function signCsr(
   ca: CertificateAuthority,
@@ -54,7 +54,9 @@ export async function createAgentCa(request: AgentCaRequest): Promise<Certificat
   return (await loadX509()).createAgentCa(request);
 }
 
-/** Issues a certificate for `tls cert create`. Rejects with `config` if the CA key is unusable. */
+/**
+ * Issues a certificate for `tls cert create`. Rejects with code `config` if the CA key is unusable.
+ */
 export async function issueAgentCertificate(
   ca: CertificateAuthority,
   request: AgentCertificateRequest,

@@ -7,8 +7,8 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitForAbort } from "../util/aborted.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
+import { waitForAbort } from "../util/wait-for-abort.ts";
 import { moveToHelperCgroup } from "./cgroups.ts";
 import { resolveExecutable } from "./executable.ts";
 import type {

@@ -4,7 +4,7 @@ import { KvorumError } from "../util/errors.ts";
 /**
  * Runs `work` as the owner of a directory, so that the owner can use the files that it creates.
  * This changes the effective user of the whole process, so only short-lived commands may call it.
- * Rejects with `config` if the caller is neither root nor the owner.
+ * Rejects with code `config` if the caller is neither root nor the owner.
  */
 export async function runAsDirectoryOwner<T>(
   directory: string,

@@ -27,7 +27,7 @@ export interface UserDatabase {
   ownNames(): Promise<readonly string[] | undefined>;
   /**
    * Resolves a user (`user`, `uid`, `user:group` and so on) and supplementary groups by name or ID.
-   * Rejects with `bad-request` and Docker's error message.
+   * Rejects with code `bad-request` and Docker's error message.
    */
   find(user: string, groups: readonly string[]): Promise<UserAccount>;
 }
@@ -100,8 +100,8 @@ export interface ProcessRunner {
   /** Writes a script to a temporary executable file. Disposing the result removes the file. */
   scriptFile(script: Uint8Array): Promise<{ readonly path: string } & AsyncDisposable>;
   /**
-   * Runs a program to completion, whatever its exit status. Rejects with `unavailable` and Go's
-   * error message only if it cannot be started.
+   * Runs a program to completion, whatever its exit status. Rejects with code `unavailable` and
+   * Go's error message only if it cannot be started.
    */
   run(request: RunProcessOptions): Promise<ProcessResult>;
 }
@@ -150,8 +150,8 @@ export interface SuspendedProcess extends DetachedProcess {
 export interface DetachedProcessRunner {
   /**
    * Starts a process that does not run the program until `release` is called, so that the caller
-   * can first persist the process's identity. Rejects with `unavailable` if the program cannot be
-   * run.
+   * can first persist the process's identity. Rejects with code `unavailable` if the program cannot
+   * be run.
    */
   start(request: DetachedProcessOptions): Promise<SuspendedProcess>;
   /**
@@ -173,7 +173,7 @@ export interface DetachedProcessRunner {
   recordStopPolicy(task: SupervisedTask, signal: string, graceMs: number): Promise<void>;
   /**
    * Signals the main process and, once that has exited, the task's other processes. Resolves when
-   * all have exited or `deadline` aborts. Rejects with `bad-request` for an unknown signal.
+   * all have exited or `deadline` aborts. Rejects with code `bad-request` for an unknown signal.
    */
   stop(task: SupervisedTask, signal: string, deadline: AbortSignal): Promise<void>;
   /** Kills all processes of a task and waits for its logs. Returns the PIDs that did not exit. */
@@ -234,8 +234,8 @@ export interface CgroupManager {
    */
   checkLimits(): Promise<UnsupportedCgroupLimits | undefined>;
   /**
-   * Adds a process and its future children to the named group. Rejects with `unavailable` if this
-   * process may not set limits.
+   * Adds a process and its future children to the named group. Rejects with code `unavailable` if
+   * this process may not set limits.
    */
   put(name: string, pid: number, limits: ProcessLimits): Promise<void>;
   /** Reports whether a process in the group was OOM-killed. */
@@ -273,11 +273,13 @@ export interface PrivateFileWriter {
    * The directory is created with its first file.
    */
   createMemoryDirectory(name: string): Promise<string | undefined>;
-  /** Ensures that a directory exists and is accessible only to its owner. Rejects with `disk`. */
+  /**
+   * Ensures that a directory exists and is accessible only to its owner. Rejects with code `disk`.
+   */
   makeDirectory(path: string, owner: { readonly uid: number; readonly gid: number }): Promise<void>;
   /**
    * Writes a file with the given owner and mode. Missing parent directories are created so that
-   * other users can traverse but not list them. Rejects with `disk`.
+   * other users can traverse but not list them. Rejects with code `disk`.
    */
   write(
     path: string,
@@ -332,7 +334,7 @@ export interface HttpClientResponse {
 /** An HTTP client for external services. */
 export interface OutboundHttpClient {
   /**
-   * Sends a request and follows up to ten redirects. Rejects with `unavailable` and Go's error
+   * Sends a request and follows up to ten redirects. Rejects with code `unavailable` and Go's error
    * message if there is no response.
    */
   request(request: HttpClientRequest): Promise<HttpClientResponse>;
@@ -382,7 +384,7 @@ export interface HostInfoProvider {
 /** Profiles this process. All results are JSON. */
 export interface Profiler {
   /**
-   * Records a V8 `.cpuprofile` for `ms`, or until canceled. Rejects with `internal` if another
+   * Records a V8 `.cpuprofile` for `ms`, or until canceled. Rejects with code `internal` if another
    * profile is in progress.
    */
   processor(ms: number, onCancel: (cancel: () => void) => void): Promise<string>;

@@ -1,4 +1,3 @@
-export { getDelayUntilNextPeriodMs } from "./aligned.ts";
 export { CURRENT_VERSION_LINK } from "./atomic-directory.ts";
 export { realClock } from "./clock.ts";
 export { ConnectError } from "./connect-error.ts";
@@ -35,17 +34,18 @@ export { formatHttpDate } from "./http-date.ts";
 export type * from "./interfaces.ts";
 export { enableTcpKeepAlive } from "./keep-alive.ts";
 export { formatLogJson, formatLogLine, isLevelAtLeast } from "./log-format.ts";
-export { ProcessPauseTracker } from "./lost-time.ts";
 export type { MetricFilterRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";
 export { dialInNamespace, type NamespacedDialTarget } from "./namespace-dial.ts";
 export { NamespaceNetwork } from "./namespace-network.ts";
-export { sleepUnlessAborted } from "./pause.ts";
+export { ProcessPauseTracker } from "./pause-tracker.ts";
+export { getDelayUntilNextPeriodMs } from "./period-delay.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
 export { startProcess } from "./processes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { RecurringTask, type RecurringTaskOptions } from "./recurring.ts";
+export { sleepUnlessAborted } from "./sleep.ts";
 export { ensureSocketRelay } from "./socket-relay.ts";
 export {
   type StandbyServerOptions,

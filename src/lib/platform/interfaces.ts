@@ -116,11 +116,11 @@ export interface DatagramHandlers {
 
 export interface Network {
   /**
-   * Binds a datagram socket to `ip:port` (port 0 picks a free port). Rejects with `unavailable` if
-   * the address is in use or not local.
+   * Binds a datagram socket to `ip:port` (port 0 picks a free port). Rejects with code
+   * `unavailable` if the address is in use or not local.
    *
-   * If `repliesOnly` is set, the socket is used only to reply to requests. Each reply is sent from the
-   * request's destination address, and incoming datagrams are truncated to `maxBytes`.
+   * If `repliesOnly` is set, the socket is used only to reply to requests. Each reply is sent from
+   * the request's destination address, and incoming datagrams are truncated to `maxBytes`.
    */
   bindDatagrams(
     address: string,
@@ -129,7 +129,7 @@ export interface Network {
   ): Promise<DatagramSocket>;
   /**
    * Returns a host's IP addresses in order of preference. An IP address resolves to itself. Rejects
-   * with `unavailable` if there are none.
+   * with code `unavailable` if there are none.
    */
   resolve(host: string): Promise<readonly string[]>;
   /**
@@ -147,8 +147,8 @@ export interface Network {
     onCancel?: (cancel: () => void) => void,
   ): Promise<Connection>;
   /**
-   * Listens on `ip:port` (port 0 picks a free port). Rejects with `unavailable` if the address is
-   * in use or not local.
+   * Listens on `ip:port` (port 0 picks a free port). Rejects with code `unavailable` if the address
+   * is in use or not local.
    */
   listen(
     address: string,
@@ -165,8 +165,8 @@ export interface FileWriter {
 
 export interface FileSystem {
   /**
-   * Returns the file's content, or `undefined` if it does not exist. Rejects with `disk` on other
-   * failures.
+   * Returns the file's content, or `undefined` if it does not exist. Rejects with code `disk` on
+   * other failures.
    */
   read(path: string): Promise<Buffer | undefined>;
   /** Reads `length` bytes at `offset`, or fewer at the end of the file. */

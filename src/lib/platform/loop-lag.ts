@@ -1,6 +1,6 @@
-import { getDelayUntilNextPeriodMs } from "./aligned.ts";
 import type { EventLoopLagMonitor, Histogram } from "./interfaces.ts";
 import { EVENT_LOOP_PROBE_INTERVAL_MS, EVENT_LOOP_STALL_THRESHOLD_MS } from "./limits.ts";
+import { getDelayUntilNextPeriodMs } from "./period-delay.ts";
 
 /** Measures event-loop lag once per second. */
 export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {

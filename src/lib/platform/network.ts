@@ -13,9 +13,9 @@ import type {
 } from "./interfaces.ts";
 import { enableTcpKeepAlive } from "./keep-alive.ts";
 import { LISTEN_BACKLOG, SEND_HIGH_WATER_BYTES } from "./limits.ts";
-import { bindWildcardUdpSocket } from "./reply-socket.ts";
 import { SocketConnection } from "./socket-connection.ts";
 import { loadSystemCalls } from "./system-calls.ts";
+import { bindWildcardUdpSocket } from "./wildcard-udp-socket.ts";
 
 /** Default maximum size of a request datagram. */
 const REQUEST_MAX_BYTES = 4_096;

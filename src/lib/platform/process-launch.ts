@@ -19,8 +19,8 @@ export interface LaunchCommand {
 
 /**
  * Builds a command line that runs `command` with exactly the variables in `env`. The command runs
- * as the requested user and with the requested restrictions. Rejects with `unavailable` if these
- * cannot be applied.
+ * as the requested user and with the requested restrictions. Rejects with code `unavailable` if
+ * these cannot be applied.
  *
  * Each variable is passed as the value of E0, E1, ... and is unpacked just before the command runs.
  * This keeps variables such as PATH and LD_PRELOAD from affecting the privileged steps. It also

@@ -118,8 +118,8 @@ export interface StartedProcess {
 
 /**
  * Starts a program and returns its stdin, stdout and stderr streams. Stops the program's process
- * group if `signal` aborts before the output ends. Rejects with `unavailable` if the program cannot
- * be started.
+ * group if `signal` aborts before the output ends. Rejects with code `unavailable` if the program
+ * cannot be started.
  */
 export async function startProcess(
   request: Required<Pick<RunProcessOptions, "command" | "env" | "place" | "signal">>,

@@ -5,7 +5,7 @@ import { LinuxCgroupManager } from "./cgroups.ts";
 import { realClock } from "./clock.ts";
 import { OsDetachedProcessRunner } from "./detached.ts";
 import { LocalFileSystem } from "./files.ts";
-import { LocalLogFileAccessor } from "./growing-files.ts";
+import { OsHostInfoProvider } from "./host-info.ts";
 import type {
   CgroupManager,
   DetachedProcessRunner,
@@ -18,6 +18,7 @@ import type {
   Profiler,
   UserDatabase,
 } from "./host-interfaces.ts";
+import { NodeOutboundHttpClient } from "./http-client.ts";
 import type {
   EventLoopLagMonitor,
   LogLevel,
@@ -27,9 +28,9 @@ import type {
   StopSignal,
 } from "./interfaces.ts";
 import { ProcessLogBroadcaster } from "./log.ts";
+import { LocalLogFileAccessor } from "./log-files.ts";
 import { formatLogJson, formatLogLine } from "./log-format.ts";
 import { EventLoopLagProbe } from "./loop-lag.ts";
-import { OsHostInfoProvider } from "./machine.ts";
 import { MetricFilter, type MetricFilterRules } from "./metric-filter.ts";
 import { MetricsRegistry } from "./metrics.ts";
 import { RealNetwork } from "./network.ts";
@@ -40,8 +41,7 @@ import { SystemRandom } from "./random.ts";
 import { registerRuntimeMetrics } from "./runtime-metrics.ts";
 import { TelemetryExporter, type TelemetryTargets } from "./telemetry/exporter.ts";
 import type { ResourceUsageReader } from "./usage/interfaces.ts";
-import { createResourceUsageReader } from "./usage/meter.ts";
-import { NodeOutboundHttpClient } from "./web-client.ts";
+import { createResourceUsageReader } from "./usage/reader.ts";
 
 const STOP_SIGNALS: readonly StopSignal[] = ["SIGINT", "SIGTERM", "SIGHUP"];
 

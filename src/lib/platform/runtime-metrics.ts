@@ -1,8 +1,8 @@
 import { readdirSync } from "node:fs";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
-import { getDelayUntilNextPeriodMs } from "./aligned.ts";
 import type { MetricsRegistry } from "./metrics.ts";
+import { getDelayUntilNextPeriodMs } from "./period-delay.ts";
 
 const ROTATE_INTERVAL_MS = 1000;
 

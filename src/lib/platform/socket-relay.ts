@@ -40,7 +40,7 @@ export interface SocketRelayOptions {
 
 /**
  * Starts a detached relay process that forwards one Unix socket to another, unless the relay is
- * already running. Rejects with `unavailable` if the relay cannot start.
+ * already running. Rejects with code `unavailable` if the relay cannot start.
  *
  * A socket that is bind-mounted into a container stops working when its listener closes. Containers
  * therefore mount the relay's socket, which stays open while the target restarts.

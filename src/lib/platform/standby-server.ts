@@ -10,7 +10,7 @@ import { SOCKET_HANDOVER_TIMEOUT_MS } from "./limits.ts";
 const STOP_PATH = "/StandIn.Relieve";
 const SERVER_SCRIPT = `
 const [path, answers, otherwise] = process.argv.slice(1);
-process.title = "kvorum: answers at " + path + " while the agent is away";
+process.title = "kvorum: standby server for " + path;
 const known = JSON.parse(answers);
 const server = require("node:http").createServer((request, response) => {
   request.resume();

@@ -59,7 +59,7 @@ export class TlsContext {
   /** Server-side handshakes in progress, keyed by the connection's endpoints. */
   readonly #pending = new Map<string, TlsHandshakeCallbacks>();
 
-  /** Throws `config` if the certificate or key is unusable. */
+  /** Throws an error with code `config` if the certificate or key is unusable. */
   constructor({
     authorities,
     own,

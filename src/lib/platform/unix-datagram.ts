@@ -10,7 +10,7 @@ export interface UnixDatagramSocket extends Disposable {
 }
 
 /**
- * Opens a socket for sending datagrams to `path`, which need not exist yet. Rejects with
+ * Opens a socket for sending datagrams to `path`, which need not exist yet. Rejects with code
  * `unavailable` if the path is too long or the system does not support Unix datagram sockets.
  */
 export async function openUnixDatagramSocket(path: string): Promise<UnixDatagramSocket> {

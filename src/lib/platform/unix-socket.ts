@@ -16,7 +16,7 @@ export interface UnixSocketPermissions {
 
 /**
  * Listens on a Unix socket path. Replaces a stale socket left by a killed process, but not one that
- * is in use. Rejects with `config` for an invalid user, group or mode, and otherwise with the
+ * is in use. Rejects with code `config` for an invalid user, group or mode, and otherwise with the
  * system error.
  */
 export async function listenOnUnixSocket(

@@ -1,7 +1,9 @@
 /** A function that templates can call. An exception becomes the template's error. */
 export type TemplateFunction = (...args: readonly TemplateValue[]) => TemplateValue;
 
-/** A value in a template. A `Map` represents a Go map, an object a struct, and `undefined` nil. */
+/**
+ * A template value. Go maps are represented as `Map`, structs as objects, and nil as `undefined`.
+ */
 export type TemplateValue =
   | undefined
   | boolean

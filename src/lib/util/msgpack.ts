@@ -25,9 +25,9 @@ const mapUnpackr = new Unpackr({ useRecords: false, mapsAsObjects: false, int64A
 
 /**
  * Encodes plain data as MessagePack: objects, arrays, strings, numbers, booleans, `undefined`,
- * `Uint8Array` and 64-bit `bigint`. Numbers and bigints keep their types when decoded. Throws
- * `too-large` for a value that cannot be encoded, such as a bigint beyond 64 bits. The result may
- * be a view into a larger buffer, but is never overwritten.
+ * `Uint8Array` and 64-bit `bigint`. Numbers and bigints keep their types when decoded. Throws an
+ * error with code `too-large` for a value that cannot be encoded, such as a bigint beyond 64 bits.
+ * The result may be a view into a larger buffer, but is never overwritten.
  */
 export function encodeMsgpack(value: unknown): Buffer {
   try {

@@ -7,7 +7,7 @@ export interface Coordinate {
   readonly error: number;
   /** Distance correction in seconds. */
   readonly adjustment: number;
-  /** Access link latency in seconds. */
+  /** The Vivaldi height in seconds, which models the latency of the node's own network link. */
   readonly height: number;
 }
 

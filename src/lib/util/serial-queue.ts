@@ -12,7 +12,8 @@ export class SerialQueue {
   }
 
   /**
-   * Queues a task and returns its result. Rejects with `too-many-requests` if the queue is full.
+   * Queues a task and returns its result. Rejects with code `too-many-requests` if the queue is
+   * full.
    */
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.#waiting >= this.#capacity)

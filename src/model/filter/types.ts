@@ -1,5 +1,5 @@
 import { quoteGoString } from "../../lib/util/go-quote.ts";
-import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { FilterError } from "./errors.ts";
 import type { FilterComparison, FilterOperator } from "./expression.ts";
 import { parseFilterBoolean, parseFilterInteger } from "./numbers.ts";

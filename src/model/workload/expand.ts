@@ -48,8 +48,8 @@ export function buildTaskName({
 }
 
 /**
- * Expands the templates in the host name, environment and mounts. Throws `bad-request` with Swarm's
- * error message.
+ * Expands the templates in the host name, environment and mounts. Throws an error with code
+ * `bad-request` with Swarm's error message.
  */
 export function expandContainerSpec(
   spec: ContainerSpec,
@@ -88,7 +88,10 @@ export function expandContainerSpec(
   };
 }
 
-/** Expands a templated secret or config. Throws `bad-request` if the template is invalid. */
+/**
+ * Expands a templated secret or config. Throws an error with code `bad-request` if the template is
+ * invalid.
+ */
 export function expandPayload(payload: string, context: PayloadTemplateContext): string {
   const env = new Map(
     context.env.map((line) => line.split(/=(.*)/s).slice(0, 2) as [string, string]),

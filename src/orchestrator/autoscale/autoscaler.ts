@@ -8,8 +8,8 @@ import {
 } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { SwarmStateView } from "../../server/state/index.ts";
+import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { diffRows } from "../kubernetes/owned-rows.ts";
-import { InterruptibleSleeper } from "../waker.ts";
 import type { AutoscaleController } from "./controller.ts";
 import { AUTOSCALE_INTERVAL_MS } from "./limits.ts";
 

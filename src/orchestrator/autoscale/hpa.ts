@@ -8,7 +8,7 @@ import type { OrchestratorContext } from "../../server/index.ts";
 import { recordEvent, recordWarning } from "../kubernetes/events.ts";
 import { isTerminating } from "../kubernetes/objects.ts";
 import { OwnedRowIndex } from "../kubernetes/owned-rows.ts";
-import { ReconcileContext } from "../kubernetes/pass.ts";
+import { ReconcileContext } from "../kubernetes/reconcile-context.ts";
 import type { ScalingDecision } from "./decide.ts";
 import { describeScalingReason } from "./describe.ts";
 import { toScalingPolicy } from "./hpa-policy.ts";

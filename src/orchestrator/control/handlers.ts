@@ -8,12 +8,16 @@ import {
 import type { OrchestratorContext } from "../../server/index.ts";
 import { applyWorkload } from "./apply/apply.ts";
 import { setClusterRestrictedMode, updateCluster } from "./cluster.ts";
-import { insertSecretOrConfig, removeSecretOrConfig, updateSecretOrConfigLabels } from "./data.ts";
 import { insertNetwork } from "./networks/create.ts";
 import { deleteNetwork, pruneNetworks } from "./networks/remove.ts";
 import { removeNode, updateNode } from "./nodes.ts";
 import { startRebalance } from "./rebalance.ts";
 import { findService, requireNetwork } from "./references.ts";
+import {
+  insertSecretOrConfig,
+  removeSecretOrConfig,
+  updateSecretOrConfigLabels,
+} from "./secrets-configs.ts";
 import { releaseSlotVolumeBindings } from "./services/release.ts";
 import {
   createService,

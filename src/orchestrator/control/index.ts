@@ -1,5 +1,4 @@
 export { requireCluster } from "./cluster.ts";
-export { findSecretOrConfig } from "./data.ts";
 export { createBadRequestError, createNotFoundError } from "./errors.ts";
 export { handleControlRequest } from "./handlers.ts";
 export { createDefaultNetworks } from "./networks/defaults.ts";
@@ -14,4 +13,5 @@ export {
   listRows,
   requireNetwork,
 } from "./references.ts";
+export { findSecretOrConfig } from "./secrets-configs.ts";
 export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";

@@ -9,7 +9,7 @@ import { checkMetadataSize } from "./metadata-size.ts";
 
 type Row = SwarmRows[Exclude<SwarmTable, "resources">];
 
-/** Throws `permission-denied` unless the caller has the `host` ACL rule. */
+/** Throws an error with code `permission-denied` unless the caller has the `host` ACL rule. */
 export type HostPermissionCheck = () => void;
 
 /** Collects the changes of one request, so that they are validated and written together. */

@@ -1,8 +1,8 @@
 import { matchesSelector, type Pod, resolvePercentage } from "../../model/kubernetes/index.ts";
 import { isTerminating } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
 import { findPodTask } from "./pod-tasks.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 /** Computes how many more pods of each PodDisruptionBudget may be evicted. */
 export function reconcileDisruptionBudgets(pass: ReconcileContext): void {

@@ -16,8 +16,8 @@ import {
   withMetadata,
   withoutFinalizer,
 } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { isPodFinished } from "./pod-status.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { translateNodeSelector } from "./translate/placement.ts";
 
 const PROTECTION_FINALIZER = "kubernetes.io/pvc-protection";

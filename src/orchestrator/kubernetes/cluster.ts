@@ -3,7 +3,7 @@ import { ENDPOINT_NETWORK, generateSwarmId, type NetworkSpec } from "../../model
 import { DEFAULT_CLASS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { createNetworkRow } from "../control/networks/create.ts";
 import { reconcileNodes } from "./nodes.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 const BUILT_IN_NAMESPACES = ["default", "kube-public", "kube-system"];
 /**

@@ -3,12 +3,12 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import { listResources, type ResourceRow, SWARM_TABLES } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { SwarmStateView } from "../../server/state/index.ts";
-import { InterruptibleSleeper } from "../waker.ts";
+import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { reconcileCluster } from "./cluster.ts";
 import { MAX_CHANGES_PER_WRITE, RECONCILE_RETRY_DELAY_MS } from "./limits.ts";
 import { reconcileNamespace } from "./namespaces.ts";
 import { diffRows, OwnedRowIndex } from "./owned-rows.ts";
-import { ReconcileContext } from "./pass.ts";
+import { ReconcileContext } from "./reconcile-context.ts";
 
 /** The queue key for reconciling cluster-scoped objects, which have no namespace. */
 const CLUSTER_SCOPE = "";

@@ -6,7 +6,7 @@ import { recordEvent } from "./events.ts";
 import { findJobOutcome } from "./jobs.ts";
 import { MAX_CRON_LOOKBACK_MS } from "./limits.ts";
 import { findController, toControllerReference } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 const MINUTE_MS = 60_000;
 

@@ -1,8 +1,8 @@
 import { matchesNodeSelectors } from "../../model/index.ts";
 import type { DaemonSet } from "../../model/kubernetes/index.ts";
 import { omitZeroCounters } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { REVISION_LABEL, recordRevision } from "./revisions.ts";
 import { translatePlacement } from "./translate/placement.ts";
 import { withTemplateLabels } from "./translate/task.ts";

@@ -1,7 +1,7 @@
 import type { SecretSpec } from "../../model/index.ts";
 import type { ConfigMap, Secret, StringMap } from "../../model/kubernetes/index.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 /**
  * The type of the secrets in which Helm stores releases. These secrets are large, and pods never

@@ -21,8 +21,8 @@ import {
   withAnnotation,
   withMetadata,
 } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { buildReplicaStatus, POD_TEMPLATE_HASH_LABEL } from "./replica-sets.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig, resolveSurgeAndUnavailable } from "./translate/update.ts";

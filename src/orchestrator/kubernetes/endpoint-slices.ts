@@ -8,8 +8,8 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { MAX_ENDPOINTS_PER_SLICE } from "./limits.ts";
 import { hashValue, isTerminating, toControllerReference } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 interface Backend {
   readonly ip: string;

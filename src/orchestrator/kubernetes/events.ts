@@ -1,7 +1,7 @@
 import { formatTime, type KubeObject, parseTime } from "../../model/kubernetes/index.ts";
 import { EVENT_TTL_MS, MAX_EVENTS_PER_NAMESPACE } from "./limits.ts";
 import { hashValue, isTerminating } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 export interface EventReport {
   readonly type: "Normal" | "Warning";

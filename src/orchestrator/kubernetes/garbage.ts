@@ -6,7 +6,7 @@ import {
   RESOURCE_KINDS,
 } from "../../model/kubernetes/index.ts";
 import { isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 export function listNamespacedObjects(pass: ReconcileContext): readonly AnyKubeObject[] {
   return KIND_NAMES.filter((kind) => RESOURCE_KINDS[kind].namespaced).flatMap((kind) =>

@@ -2,7 +2,7 @@ import type { RouteRule, RouteSpec } from "../../model/index.ts";
 import type { Ingress, IngressBackend } from "../../model/kubernetes/index.ts";
 import { buildLoadBalancerStatus } from "./nodes.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { getEndpointName } from "./services.ts";
 
 /**

@@ -14,8 +14,8 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { recordEvent } from "./events.ts";
 import { findCondition, omitZeroCounters, setConditionTransitionTimes } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { countPods, syncPods } from "./pods.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { findService, getTemplateRevision, syncService } from "./workloads.ts";
 
 const DEFAULT_BACKOFF_LIMIT = 6;

@@ -24,7 +24,7 @@ import {
   withAnnotation,
   withMetadata,
 } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 /**
  * The annotation that holds a digest of the node spec from which the Node object was built. If the

@@ -1,8 +1,8 @@
 import type { ServiceRow } from "../../model/index.ts";
 import { isResourceKind, type KubeObject, type Pod } from "../../model/kubernetes/index.ts";
 import { findController, isTerminating } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { findPodTask } from "./pod-tasks.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 /** Removes the services whose owner is gone, unless they still run orphaned pods. */
 export function removeUnusedServices(pass: ReconcileContext): void {

@@ -2,7 +2,7 @@ import type { TaskRow } from "../../model/index.ts";
 import type { ContainerStatus, Pod } from "../../model/kubernetes/index.ts";
 import { type EventReport, recordEvent, recordWarning } from "./events.ts";
 import { findCondition } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 /** Container waiting reasons that are part of a normal startup. */
 const ROUTINE_WAITS = ["ContainerCreating", "PodInitializing"];

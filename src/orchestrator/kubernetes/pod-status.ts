@@ -19,7 +19,7 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { isTaskTerminal, needsScheduling } from "../plan/index.ts";
 import { setConditionTransitionTimes, toConditionStatus } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
   creating: "ContainerCreating",

@@ -1,7 +1,7 @@
 import { getInstanceName, type TaskRow } from "../../model/index.ts";
 import { getOwnEntry, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { deriveUid } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 
 /**
  * Returns the task that runs a pod. Users can edit the pod's task ID annotation, so the task's

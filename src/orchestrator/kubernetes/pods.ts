@@ -26,10 +26,10 @@ import {
   withAnnotation,
   withMetadata,
 } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { recordPodEvents, recordProbeFailures } from "./pod-events.ts";
 import { buildPodStatus, isPodFinished } from "./pod-status.ts";
 import { findPodTask, isControllerCreatedPod } from "./pod-tasks.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { getTaskRevision } from "./translate/task.ts";
 import { findService, syncService } from "./workloads.ts";
 

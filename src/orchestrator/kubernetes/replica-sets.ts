@@ -6,8 +6,8 @@ import type {
   ReplicationController,
 } from "../../model/kubernetes/index.ts";
 import { omitZeroCounters } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { countPods, syncPods } from "./pods.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { buildUpdateConfig } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 

@@ -11,8 +11,8 @@ import {
   toObjectOrEmpty,
 } from "../../model/kubernetes/schema/index.ts";
 import { findController, hashValue, toControllerReference } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { filterByRevision } from "./pods.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { getTaskRevision } from "./translate/task.ts";
 import { getTemplateRevision } from "./workloads.ts";
 

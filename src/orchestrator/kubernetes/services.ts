@@ -4,7 +4,7 @@ import { syncEndpointObjects } from "./endpoint-slices.ts";
 import { recordWarning } from "./events.ts";
 import { buildLoadBalancerStatus } from "./nodes.ts";
 import { toObjectOwner } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { toProtocol } from "./translate/container.ts";
 
 const INGRESS_PORTS = [80, 443];

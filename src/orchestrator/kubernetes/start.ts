@@ -1,6 +1,6 @@
 import type { Scope } from "../../lib/util/scope.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import { InterruptibleSleeper } from "../waker.ts";
+import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 
 /**
  * Runs the Kubernetes controllers for one leadership term. The controller code is not loaded until

@@ -2,8 +2,8 @@ import { getReplicaOrdinal, type TaskRow, type TaskSpec } from "../../model/inde
 import type { PodTemplateSpec, StatefulSet } from "../../model/kubernetes/index.ts";
 import { findDefaultStorageClassName } from "./claims.ts";
 import { omitZeroCounters, toControllerReference } from "./objects.ts";
-import type { ReconcileContext } from "./pass.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig } from "./translate/update.ts";

@@ -15,7 +15,7 @@ import { recordWarning } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";
 import { hashValue, toObjectOwner } from "./objects.ts";
 import { findOrphanedService } from "./orphans.ts";
-import type { ReconcileContext } from "./pass.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
 import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
 
 /** A Kubernetes workload and the settings of the service that runs its pods. */

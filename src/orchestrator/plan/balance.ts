@@ -19,8 +19,7 @@ export function getUnmovableReason(service: ServiceRow): string | undefined {
   const { spec } = service;
   const { Mode, Labels, TaskTemplate, UpdateConfig } = spec;
   if (Mode.Replicated === undefined) return "it is not replicated";
-  if (getServiceOptions(Labels).placement === "binpack")
-    return "it fills one node after the other on purpose";
+  if (getServiceOptions(Labels).placement === "binpack") return "it uses binpack placement";
   // With a single replica and stop-first order, moving the task would cause downtime.
   if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first")
     return "it has one task, and is not updated start-first";

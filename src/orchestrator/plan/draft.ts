@@ -5,7 +5,7 @@ import type {
   TaskDecisionSource,
   TaskRow,
 } from "../../model/index.ts";
-import { TaskPlacementChecker, type TaskPlacementStatus } from "./fitness.ts";
+import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
 import {
   getSlotKey,
@@ -201,7 +201,7 @@ export class ServiceDraft {
     );
   }
 
-  /** Returns the changes to write, each conditional on the version that was planned against. */
+  /** Returns the planned changes as compare-and-swap writes. */
   changes(): readonly SwarmChange[] {
     const changes: SwarmChange[] = [...this.planState.volumes.takeChanges()];
     if (this.#service !== this.#serviceBefore)

@@ -1,9 +1,9 @@
 import type { TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import type { TaskPlacementStatus } from "./fitness.ts";
 import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
 import { addTask, mustKeepSpecVersion } from "./new-task.ts";
+import type { TaskPlacementStatus } from "./placement-checker.ts";
 import { buildRestartHistory, getRestartDelayMs, isRestartAllowed } from "./restart-policy.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";

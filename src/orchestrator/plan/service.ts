@@ -1,4 +1,3 @@
-import { planSurgeRollingUpdate, stopTasksForRecreate } from "./budget-update.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { planEndpoint } from "./endpoint.ts";
 import { planGlobalService } from "./global.ts";
@@ -13,6 +12,7 @@ import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { planScheduledJobRun } from "./schedule.ts";
+import { planSurgeRollingUpdate, stopTasksForRecreate } from "./surge-update.ts";
 import { planUpdate } from "./update.ts";
 import { hasUpdateBudget } from "./update-config.ts";
 import { recordVolumeBindings } from "./volumes.ts";

@@ -13,8 +13,8 @@ import {
   type MethodAclChecks,
   type ResponseValue,
   requirePermission,
-} from "./gate.ts";
-import { METHOD_ACL_CHECKS } from "./gates.ts";
+} from "./authorization.ts";
+import { METHOD_ACL_CHECKS } from "./method-checks.ts";
 import { canRunHostAccessPods } from "./resources.ts";
 import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
@@ -67,7 +67,9 @@ export class AclEnforcer {
     };
   }
 
-  /** Authorizes and runs a method that is not a read. Throws `permission-denied`. */
+  /**
+   * Authorizes and runs a method that is not a read. Throws an error with code `permission-denied`.
+   */
   async call<M extends MethodName>(
     method: M,
     request: MethodRequest<M>,
@@ -90,14 +92,19 @@ export class AclEnforcer {
         ) as MethodResponse<M>);
   }
 
-  /** Throws `permission-denied` unless the token may save and restore snapshots. */
+  /**
+   * Throws an error with code `permission-denied` unless the token may save and restore snapshots.
+   */
   checkSnapshots(token: string): void {
     if (!this.settings.enabled) return;
     const authorizer = this.tokens.authorizer(token);
     withDenialDetail(authorizer, () => requirePermission(authorizer.allowsSnapshots));
   }
 
-  /** Throws `permission-denied` unless the token may run programs with host privileges. */
+  /**
+   * Throws an error with code `permission-denied` unless the token may run programs with host
+   * privileges.
+   */
   checkHost(token: string): void {
     if (!this.settings.enabled) return;
     const authorizer = this.tokens.authorizer(token);

@@ -1,5 +1,5 @@
 import { CONFIG_ENTRY_KINDS, type ConfigEntryInput } from "../../model/index.ts";
-import type { AuthorizationContext } from "./gate.ts";
+import type { AuthorizationContext } from "./authorization.ts";
 
 /** Reports whether the requester may access an entry. Unknown kinds require the `mesh` rule. */
 export function canAccessConfigEntry(

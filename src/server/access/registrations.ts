@@ -1,5 +1,5 @@
 import type { CatalogNode, CatalogRegistration, ServiceInstance } from "../../model/index.ts";
-import { type AuthorizationContext, requirePermission } from "./gate.ts";
+import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 
 /** Returns the node's current registration, or `undefined` if the node does not exist. */
 function getRegisteredNode(
@@ -11,7 +11,7 @@ function getRegisteredNode(
 
 /**
  * Authorizes a catalog registration. Node write access is not required if the node is unchanged, so
- * that a service's owner can register the service. Throws `permission-denied`.
+ * that a service's owner can register the service. Throws an error with code `permission-denied`.
  */
 export function authorizeRegistration(
   requester: AuthorizationContext,
@@ -59,8 +59,8 @@ function canRegisterTask(
 }
 
 /**
- * Authorizes a deregistration. Node write access permits removing anything from the node. Throws
- * `permission-denied`.
+ * Authorizes a deregistration. Node write access permits removing anything from the node. Throws an
+ * error with code `permission-denied`.
  */
 export function authorizeDeregistration(
   requester: AuthorizationContext,

@@ -1,7 +1,11 @@
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { ResourceRow, ResourceTarget } from "../../model/index.ts";
 import { type Kind, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
-import { type AuthorizationContext, type MethodAclChecks, requirePermission } from "./gate.ts";
+import {
+  type AuthorizationContext,
+  type MethodAclChecks,
+  requirePermission,
+} from "./authorization.ts";
 
 /** Cluster-scoped kinds that every token may read, because manifests need to refer to them. */
 const PUBLIC_KINDS: readonly Kind[] = ["IngressClass", "PriorityClass", "StorageClass"];

@@ -1,5 +1,5 @@
 import { getInstanceName, type StreamRequest } from "../../model/index.ts";
-import { type AuthorizationContext, requirePermission } from "./gate.ts";
+import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 import { canAccessKubernetesResources } from "./resources.ts";
 
 /**

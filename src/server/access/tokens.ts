@@ -1,7 +1,7 @@
 import { ALLOW_ALL, type Authorizer, createAuthorizerFromGrants } from "../../model/acl/index.ts";
 import { type AclTokenRow, ANONYMOUS_SECRET } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
-import { createUnknownTokenError } from "./gate.ts";
+import { createUnknownTokenError } from "./authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "./grants.ts";
 
 /** The server's ACL configuration. */
@@ -63,8 +63,8 @@ export class TokenResolver {
   }
 
   /**
-   * Returns the token's authorizer. Throws `permission-denied` with Consul's message if the token
-   * is unknown or has expired.
+   * Returns the token's authorizer. Throws an error with code `permission-denied` with Consul's
+   * message if the token is unknown or has expired.
    */
   authorizer(secret: string): Authorizer {
     return this.#settings.enabled ? this.#resolve(secret).authorizer : ALLOW_ALL;

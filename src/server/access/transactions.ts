@@ -11,11 +11,11 @@ import type {
   TxnResponse,
   TxnResult,
 } from "../../model/index.ts";
-import { type AuthorizationContext, requirePermission } from "./gate.ts";
+import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 import { authorizeDeregistration } from "./registrations.ts";
 import { canReadNode, canReadService, filterVisibleRows } from "./visible.ts";
 
-/** Authorizes one KV write. Throws `permission-denied`. */
+/** Authorizes one KV write. Throws an error with code `permission-denied`. */
 export function authorizeKvWrite({ authorizer }: AuthorizationContext, write: KvWriteOp): void {
   requirePermission(
     write.verb === "delete-tree"

@@ -1,6 +1,10 @@
 import type { USAGE_METHODS } from "../../model/index.ts";
 import { findService } from "../usage/latest.ts";
-import { type AuthorizationContext, type MethodAclChecks, requirePermission } from "./gate.ts";
+import {
+  type AuthorizationContext,
+  type MethodAclChecks,
+  requirePermission,
+} from "./authorization.ts";
 import { canReadNode, filterVisibleRows } from "./visible.ts";
 
 function canReadNodeUsage(requester: AuthorizationContext, node: string): boolean {

@@ -10,7 +10,7 @@ import type {
   ServiceInstance,
   ServiceWithNode,
 } from "../../model/index.ts";
-import type { AuthorizationContext } from "./gate.ts";
+import type { AuthorizationContext } from "./authorization.ts";
 
 /**
  * Returns the rows that pass `isVisible`. Returns the same array if nothing is removed, so that

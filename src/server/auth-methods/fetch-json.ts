@@ -16,7 +16,7 @@ export interface JsonRequest {
   readonly body?: string;
 }
 
-/** Fetches a JSON document, following redirects. Rejects with `unavailable` on any failure. */
+/** Fetches a JSON document, following redirects. Rejects with code `unavailable` on any failure. */
 export async function fetchJson(
   web: OutboundHttpClient | undefined,
   { url, caCert, bearerToken, body }: JsonRequest,

@@ -17,8 +17,9 @@ export interface MappedClaims {
 }
 
 /**
- * Checks the issuer, audience and validity period of a token whose signature is valid. Throws
- * `permission-denied`. `providerIssuer` is set if the keys came from OpenID Connect discovery.
+ * Checks the issuer, audience and validity period of a token whose signature is valid. Throws an
+ * error with code `permission-denied`. `providerIssuer` is set if the keys came from OpenID Connect
+ * discovery.
  */
 export function validateClaims(
   payload: JwtPayload,
@@ -80,8 +81,8 @@ function readTime(payload: JwtPayload, name: string): number | undefined {
 }
 
 /**
- * Applies the claim mappings, omitting absent claims. Throws `permission-denied` if a claim cannot
- * be converted to a string.
+ * Applies the claim mappings, omitting absent claims. Throws an error with code `permission-denied`
+ * if a claim cannot be converted to a string.
  */
 export function mapClaims(payload: JwtPayload, settings: JwtSettings): MappedClaims {
   const apply = <T>(

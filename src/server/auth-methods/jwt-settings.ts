@@ -47,7 +47,8 @@ const SCHEMA = {
 export type JwtSettings = DecodedAuthSettings<typeof SCHEMA>;
 
 /**
- * Decodes and validates the settings of a `jwt` auth method. Throws `internal` if they are invalid.
+ * Decodes and validates the settings of a `jwt` auth method. Throws an error with code `internal`
+ * if they are invalid.
  */
 export function decodeJwtSettings(config: RawAuthMethodConfig): JwtSettings {
   const settings = decodeSettings(SCHEMA, config);

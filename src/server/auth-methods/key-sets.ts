@@ -40,7 +40,9 @@ export class JwtKeySetCache {
     this.#web = web;
   }
 
-  /** Returns the cached keys, or fetches them. Rejects with `unavailable` if there are none. */
+  /**
+   * Returns the cached keys, or fetches them. Rejects with code `unavailable` if there are none.
+   */
   get(settings: JwtSettings): Promise<KeySet> {
     return this.#load(settings, MAX_AGE_MS);
   }

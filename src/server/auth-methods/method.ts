@@ -11,11 +11,11 @@ import type { RawAuthMethodConfig } from "./settings.ts";
 /** One type of auth method. `Principal` describes the authenticated caller. */
 export interface AuthMethod<Principal> {
   /**
-   * Throws `internal` if the settings are invalid. If `offline` is set, does not contact the key
-   * server.
+   * Throws an error with code `internal` if the settings are invalid. If `offline` is set, does not
+   * contact the key server.
    */
   check(config: RawAuthMethodConfig, options: { readonly offline: boolean }): void | Promise<void>;
-  /** Rejects with `permission-denied` if the bearer token is not valid. */
+  /** Rejects with code `permission-denied` if the bearer token is not valid. */
   authenticate(config: RawAuthMethodConfig, bearerToken: string): Promise<Principal>;
   /** The fields available to binding rule selectors. */
   readonly kind: FilterType<Principal>;

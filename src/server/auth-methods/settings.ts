@@ -14,8 +14,8 @@ export type DecodedAuthSettings<Schema> = {
 };
 
 /**
- * Decodes an auth method's settings. Keys are case-insensitive, as in Consul. Throws `internal` if
- * a setting is invalid.
+ * Decodes an auth method's settings. Keys are case-insensitive, as in Consul. Throws an error with
+ * code `internal` if a setting is invalid.
  */
 export function decodeSettings<Schema extends Readonly<Record<string, Decoder<unknown>>>>(
   schema: Schema,

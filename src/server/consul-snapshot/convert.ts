@@ -15,7 +15,7 @@ const CONVERTERS: ReadonlyMap<string, RecordConverter> = new Map([
   ["CoordinateBatchUpdate", convertCoordinate],
   ["KVS", store.convertKvEntry],
   ["Tombstone", store.convertTombstone],
-  ["Session", store.convertSession],
+  ["Session", store.convertSessionRecord],
   ["PreparedQuery", store.convertPreparedQuery],
   ["Autopilot", store.convertAutopilotConfig],
   ["Index", store.convertTableIndex],

@@ -17,7 +17,7 @@ export const convertKvEntry: RecordConverter = (record, { rows }) =>
 export const convertTombstone: RecordConverter = (record, { rows }) =>
   rows.addTombstone(record.bytes("Key"), record.index("ModifyIndex"));
 
-export const convertSession: RecordConverter = (record, { rows }) => {
+export const convertSessionRecord: RecordConverter = (record, { rows }) => {
   const serviceChecks = record
     .structs("ServiceChecks")
     .map((check) => ({ id: check.text("ID"), namespace: check.text("Namespace") }));

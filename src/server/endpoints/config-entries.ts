@@ -12,7 +12,7 @@ import {
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 
-/** Creates or replaces an entry. Throws `bad-request` if it cannot be stored. */
+/** Creates or replaces an entry. Throws an error with code `bad-request` if it cannot be stored. */
 export function applyConfigEntry(
   context: ServerContext,
   { entry: { kind, name, fields: text }, cas }: Omit<MethodRequest<"ConfigEntry.Apply">, "options">,

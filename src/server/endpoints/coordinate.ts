@@ -4,8 +4,8 @@ import type { MethodRequest } from "../../model/index.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 
 /**
- * Queues a coordinate update. Throws `internal` with Consul's messages if the coordinate is
- * invalid.
+ * Queues a coordinate update. Throws an error with code `internal` with Consul's messages if the
+ * coordinate is invalid.
  */
 export function updateCoordinate(
   batch: CoordinateUpdateBatcher,

@@ -34,8 +34,8 @@ const lastSorted = new WeakMap<
 
 /**
  * Returns a function that filters, sorts and paginates instances. The cursor holds the previous
- * page's last sort key, so concurrent changes do not shift rows between pages. Throws `bad-request`
- * if `after` is not a valid cursor.
+ * page's last sort key, so concurrent changes do not shift rows between pages. Throws an error with
+ * code `bad-request` if `after` is not a valid cursor.
  */
 export function createInstancePaginator(
   request: PageRequest,

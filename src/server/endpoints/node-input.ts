@@ -9,14 +9,19 @@ const TUNNEL_KEY = /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/;
 /** The characters of an IP address or host name, with an optional zone and port. */
 const ADDRESS = /^[\w.:%[\]-]{0,300}$/;
 
-/** Returns the report, or throws `bad-request` if its tunnel key is malformed. */
+/**
+ * Returns the report, or throws an error with code `bad-request` if its tunnel key is malformed.
+ */
 export function validateNodeReport(report: NodeReport): NodeReport {
   const { nodeId, tunnelKey = "" } = report;
   if (tunnelKey === "" || TUNNEL_KEY.test(tunnelKey)) return report;
   throw new BadRequestError(`Invalid tunnel key for node ${nodeId}: expected 32 bytes in base64`);
 }
 
-/** Returns the join request, or throws `bad-request` if one of its addresses is malformed. */
+/**
+ * Returns the join request, or throws an error with code `bad-request` if one of its addresses is
+ * malformed.
+ */
 export function validateAdmission(admission: NodeAdmissionRequest): NodeAdmissionRequest {
   const invalid = [admission.address, admission.managerAddress].find(
     (address) => !ADDRESS.test(address),

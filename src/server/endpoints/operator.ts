@@ -108,13 +108,13 @@ async function fetchServerStats(context: ServerContext, address: string): Promis
 function describeLastContact({ raft }: ServerContext, id: string): string {
   const ms = raft.status().peers.find((peer) => peer.id === id)?.lastContactMs;
   return ms === undefined
-    ? "before this server led"
+    ? "before this server became leader"
     : `${formatDurationMs(Math.round(ms / 1_000) * 1_000)} ago`;
 }
 
 /**
- * Throws `conflict` if the server may not be added. A server with a log is accepted only if its
- * configuration overlaps this cluster's, which shows a shared history.
+ * Throws an error with code `conflict` if the server may not be added. A server with a log is
+ * accepted only if its configuration overlaps this cluster's, which shows a shared history.
  */
 export function checkServerCanJoin(
   context: ServerContext,
@@ -135,7 +135,7 @@ export function checkServerCanJoin(
     const command = `kvorum operator raft remove-peer -id=${sameName.id}`;
     throw new KvorumError(
       "conflict",
-      `Cannot add server at "${address}": its name "${stats.name}" is held by ${holder}; if that one is gone for good: ${command}`,
+      `Cannot add server at "${address}": its name "${stats.name}" is held by ${holder}; if that server is permanently lost, run: ${command}`,
     );
   }
 }

@@ -52,7 +52,7 @@ export class PreparedQueryExecutor {
     this.#datacenters = datacenters;
   }
 
-  /** Executes a prepared query. Rejects with `not-found` if it does not exist. */
+  /** Executes a prepared query. Rejects with code `not-found` if it does not exist. */
   async execute(request: Request, onCancel: CancelCallbackRegistrar): Promise<QueryExecution> {
     const { metrics, platform } = this.#context;
     const startedAt = platform.clock.now();
@@ -92,7 +92,7 @@ export class PreparedQueryExecutor {
 
   /**
    * Executes against local, possibly stale state. Returns `undefined` if failover is needed. Throws
-   * `not-found`.
+   * an error with code `not-found`.
    */
   now(request: Request, contact: Omit<ReadMeta, "index">): LocalQueryExecution | undefined {
     const { state, platform, settings, access } = this.#context;

@@ -11,7 +11,7 @@ import { renderQueryTemplate } from "./query-template.ts";
 
 /**
  * Looks up a query by ID or name and finds its local instances. Returns index 1, as Consul does,
- * because executions never block. Throws `not-found`.
+ * because executions never block. Throws an error with code `not-found`.
  */
 export function resolveQuery(
   state: StateStore,

@@ -7,7 +7,7 @@ type QueryInput = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
 
 /**
  * Validates a prepared query, except for its template and name uniqueness. As in Consul, service
- * metadata is not validated. Throws `internal` with Consul's messages.
+ * metadata is not validated. Throws an error with code `internal` with Consul's messages.
  */
 export function validatePreparedQuery(query: QueryInput): void {
   const { name, session, template, service, dns } = query;
@@ -20,7 +20,7 @@ export function validatePreparedQuery(query: QueryInput): void {
   checkTtl(dns.ttl);
 }
 
-/** Throws `internal` if the query ID is not a UUID. */
+/** Throws an error with code `internal` if the query ID is not a UUID. */
 export function checkQueryId(id: string, messagePrefix = ""): void {
   const problem = validateUuidFormat(id);
   if (problem !== undefined)

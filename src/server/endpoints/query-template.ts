@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { Re2Pattern } from "../../lib/util/linear-pattern.ts";
+import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import { MAX_TEMPLATE_NAME_LENGTH } from "../limits.ts";
 import {
@@ -21,7 +21,8 @@ const ERROR_PREFIX = "failed compiling template: ";
 /**
  * Renders a prepared query template for the requested name. In every string field of the service,
  * expands `${name.full}`, `${name.prefix}`, `${name.suffix}`, `${match(1)}`, `${agent.segment}` and
- * expressions that use `+`. `$$` is a literal `$`. Throws `internal` with Consul's messages.
+ * expressions that use `+`. `$$` is a literal `$`. Throws an error with code `internal` with
+ * Consul's messages.
  */
 export function renderQueryTemplate<T extends QueryDefinition>(query: T, name: string): T {
   const variables = buildVariables(query, name);
@@ -75,7 +76,7 @@ function mapStringFields(
 
 /**
  * Validates a template: first its syntax, then the regular expression, then a trial rendering.
- * Throws `internal` with Consul's messages.
+ * Throws an error with code `internal` with Consul's messages.
  */
 export function validateQueryTemplate(query: QueryDefinition): void {
   const { type, regexp } = query.template;

@@ -13,7 +13,7 @@ import {
   type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
-import type { AuthorizationContext } from "../access/gate.ts";
+import type { AuthorizationContext } from "../access/authorization.ts";
 import { sortByNetworkDistance } from "../near.ts";
 import type { AclFilteredKeyRange, IndexedResult, StateStore, WatchSet } from "../state/index.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";

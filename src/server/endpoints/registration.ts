@@ -14,7 +14,10 @@ import {
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 
-/** Validates a registration and fills in defaults. Throws `internal` with Consul's messages. */
+/**
+ * Validates a registration and fills in defaults. Throws an error with code `internal` with
+ * Consul's messages.
+ */
 export function normalizeRegistration(input: CatalogRegistration): CatalogRegistration {
   const { node, skipNodeUpdate } = input;
   if (node.node === "") throw new KvorumError("internal", "Must provide node");

@@ -2,7 +2,10 @@ import type { ServerContext } from "../context.ts";
 import type { SnapshotArchive } from "../snapshot-archive/index.ts";
 import { createUpgradeRequiredError, inspectSnapshot, LOG_VERSION } from "../state/index.ts";
 
-/** Throws `unavailable` if a server of the cluster is too old to load the archive. */
+/**
+ * Throws an error with code `unavailable` if a server of the cluster is too old to load the
+ * archive.
+ */
 export async function checkSnapshotRestorable(
   { logVersions }: ServerContext,
   archive: SnapshotArchive,

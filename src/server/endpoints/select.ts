@@ -52,8 +52,8 @@ export function supportsFilterOrPagination(method: ReadMethodName): boolean {
 }
 
 /**
- * Returns the request's selection function, or `undefined` to select everything. Throws `internal`
- * with Consul's message if the filter is invalid.
+ * Returns the request's selection function, or `undefined` to select everything. Throws an error
+ * with code `internal` with Consul's message if the filter is invalid.
  */
 export function compileFilterAndPagination<M extends ReadMethodName>(
   method: M,

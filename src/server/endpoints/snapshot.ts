@@ -161,8 +161,8 @@ export class SnapshotEndpoint {
 
   /**
    * Returns the commit options that preserve cluster membership across a restore. Older servers
-   * cannot preserve it, so while any are present, this throws `unavailable` if the restore would
-   * invalidate node credentials.
+   * cannot preserve it, so while any are present, this throws an error with code `unavailable` if
+   * the restore would invalidate node credentials.
    */
   #commitOptions(tokenId: string): { readonly keep?: { readonly tokenId: string } } {
     const { logVersions, state } = this.#context;

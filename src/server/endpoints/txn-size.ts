@@ -7,8 +7,9 @@ import type { StateStore } from "../state/index.ts";
 const RESULT_OVERHEAD_BYTES = 128;
 
 /**
- * Throws `too-large` if a transaction would read more data than fits in its response. The check
- * runs before the transaction is proposed, so a rejected transaction writes nothing.
+ * Throws an error with code `too-large` if a transaction would read more data than fits in its
+ * response. The check runs before the transaction is proposed, so a rejected transaction writes
+ * nothing.
  */
 export function checkTxnReadSize(state: Pick<StateStore, "kv">, ops: readonly TxnOp[]): void {
   let bytes = 0;

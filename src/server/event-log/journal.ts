@@ -5,7 +5,7 @@ import {
   type JournalPayload,
   type JournalRequest,
 } from "../../model/index.ts";
-import { KeyEventRingBuffer } from "./key-ring.ts";
+import { KeyEventRingBuffer } from "./key-event-buffer.ts";
 import { MAX_JOURNAL_BUFFER_BYTES, MAX_JOURNAL_BUFFER_EVENTS } from "./limits.ts";
 import { JournalEventBuffer } from "./ring.ts";
 

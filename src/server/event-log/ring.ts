@@ -1,7 +1,7 @@
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import type { JournalEvent } from "../../model/index.ts";
+import { getEventDedupKey } from "./dedup-key.ts";
 import { EVENT_DEDUP_WINDOW_MS } from "./limits.ts";
-import { getEventDedupKey } from "./repeats.ts";
 
 /**
  * An event queue that is bounded in length and bytes, and evicts its oldest events first. A

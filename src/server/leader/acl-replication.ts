@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/later.ts";
+import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplicationStatus, AclRows, RpcBackend } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
@@ -31,8 +31,8 @@ export class AclReplicator {
   }
 
   /**
-   * The primary datacenter's backend, or `undefined` if ACL writes are local. Throws
-   * `unknown-datacenter` if none of its servers is known.
+   * The primary datacenter's backend, or `undefined` if ACL writes are local. Throws an error with
+   * code `unknown-datacenter` if none of its servers is known.
    */
   get primary(): RpcBackend | undefined {
     const { primary } = this.#context.access.settings;

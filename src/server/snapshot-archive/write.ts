@@ -63,7 +63,7 @@ async function packFiles(
   if (written !== sizeBytes)
     throw new KvorumError(
       "internal",
-      `Cannot write the snapshot archive: the state does not have ${sizeBytes} bytes`,
+      `Cannot write the snapshot archive: the state size differs from the expected ${sizeBytes} bytes`,
     );
   state.end(undefined);
   const sums = `${createHash("sha256").update(metaBytes).digest("hex")}  meta.json\n${hash.digest("hex")}  state.bin\n`;

@@ -72,9 +72,9 @@ export function getEntryLogVersion(data: Uint8Array): number {
 
 /**
  * Encodes a command as a log entry for log version `version`. The entry is a one-byte command
- * number followed by a MessagePack body. Throws `unavailable` if the command is newer than
- * `version`. Throws `internal` if the entry cannot be decoded again, because such an entry would
- * crash every server at each startup.
+ * number followed by a MessagePack body. Throws an error with code `unavailable` if the command is
+ * newer than `version`. Throws an error with code `internal` if the entry cannot be decoded again,
+ * because such an entry would crash every server at each startup.
  */
 export function encodeCommand<T extends CommandType>(
   command: { readonly type: T; readonly body: CommandBodies[T] },

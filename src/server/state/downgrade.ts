@@ -29,8 +29,8 @@ export function hasVersionedFields(type: string): boolean {
 
 /**
  * Converts a command's body so that servers at log version `version` can apply it. Each newer field
- * is handled according to its `VersionSkewPolicy`. Does not modify `body`. Throws `unavailable` if
- * a field with policy `reject` is set.
+ * is handled according to its `VersionSkewPolicy`. Does not modify `body`. Throws an error with
+ * code `unavailable` if a field with policy `reject` is set.
  */
 export function downgradeCommandBody(
   type: string,

@@ -50,7 +50,10 @@ export class SnapshotRecordReader {
     while (bytes.length >= RECORD_HEADER_BYTES) {
       const length = bytes.readUInt32BE(1);
       if (length > MAX_SNAPSHOT_RECORD_BYTES)
-        throw new KvorumError("corrupt", `Cannot read snapshot: a record of ${length} bytes`);
+        throw new KvorumError(
+          "corrupt",
+          `Cannot read snapshot: a record of ${length} bytes exceeds the size limit`,
+        );
       const size = RECORD_HEADER_BYTES + length;
       if (bytes.length < size) break;
       const number = bytes[0] ?? 0;

@@ -135,7 +135,7 @@ export class SnapshotLoader {
   #end(body: Uint8Array): void {
     const { records } = endSchema(decodeMsgpack(body), "end");
     if (records !== this.#records - 1)
-      throw corruptSnapshotError(`it has ${this.#records - 1} records of ${records}`);
+      throw corruptSnapshotError(`it has ${this.#records - 1} records instead of ${records}`);
     this.#ended = true;
   }
 }

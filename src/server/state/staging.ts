@@ -27,7 +27,7 @@ export class StagedRestore {
    */
   take(number: number, bytes: Uint8Array): void {
     if (number !== this.chunks.length)
-      throw new CommandRejectedError(`Cannot restore: piece ${this.chunks.length} is missing`);
+      throw new CommandRejectedError(`Cannot restore: chunk ${this.chunks.length} is missing`);
     rejectIfCorrupt(() => {
       for (const row of this.#reader.push(bytes)) this.#loader.take(row);
     });
@@ -38,7 +38,7 @@ export class StagedRestore {
   finish(chunks: number): { readonly tables: StateTables; readonly index: number } {
     if (chunks !== this.chunks.length)
       throw new CommandRejectedError(
-        `Cannot restore: there are ${this.chunks.length} pieces of ${chunks}`,
+        `Cannot restore: received ${this.chunks.length} chunks instead of ${chunks}`,
       );
     return rejectIfCorrupt(() => ({
       index: this.#loader.finish(this.#reader.pendingBytes).index,

@@ -21,7 +21,7 @@ import {
   type RejectedOutcome,
   toRejectedOutcome,
 } from "./outcome.ts";
-import type { TableReadContext } from "./read-source.ts";
+import type { TableReadContext } from "./read-context.ts";
 import { preserveMembershipOnRestore, wouldInvalidateCredentials } from "./restore-membership.ts";
 import type { RestoreStep } from "./restore-step.ts";
 import {
@@ -35,13 +35,13 @@ import { StagedRestore } from "./staging.ts";
 import { AclReader } from "./tables/acl-reader.ts";
 import { readAutopilot } from "./tables/autopilot.ts";
 import { CatalogReader } from "./tables/catalog-reader.ts";
+import { getOldestTombstoneTime, markTombstonesRestored } from "./tables/catalog-tombstones.ts";
 import { ConfigEntryReader } from "./tables/config-entry-reader.ts";
 import { CoordinateReader } from "./tables/coordinates.ts";
 import { CatalogDumpReader } from "./tables/dump-reader.ts";
 import { HealthReader } from "./tables/health-reader.ts";
 import { KvReader } from "./tables/kv-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
-import { getOldestTombstoneTime, markTombstonesRestored } from "./tables/removals.ts";
 import { ResourceReader } from "./tables/resource-reader.ts";
 import { SessionReader } from "./tables/sessions.ts";
 import { SwarmReader } from "./tables/swarm-reader.ts";
@@ -193,7 +193,7 @@ export class StateStore implements TableReadContext {
 
   /**
    * Loads a snapshot into new tables, then swaps them in and wakes all watchers. The old state
-   * remains until then, and is kept if loading fails with `corrupt`.
+   * remains until then, and is kept if loading fails with code `corrupt`.
    */
   async restore(read: () => Promise<Uint8Array>, meta: { readonly index: number }): Promise<void> {
     const tables = new StateTables();

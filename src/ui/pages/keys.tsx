@@ -1,8 +1,8 @@
 import { fetchJson, useMutation } from "../api.ts";
 import { Breadcrumbs, ErrorMessage } from "../components.tsx";
 import { buildHref, navigate, useQueryParam } from "../router.ts";
-import { VirtualListPage } from "../rows.tsx";
 import { t } from "../text.ts";
+import { VirtualListPage } from "../virtual-list.tsx";
 
 const encoded = (key: string): string => key.split("/").map(encodeURIComponent).join("/");
 export const buildKeyApiPath = (key: string, query = ""): string =>

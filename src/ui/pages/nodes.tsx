@@ -9,10 +9,10 @@ import {
 } from "../components.tsx";
 import { useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
-import { VirtualListPage } from "../rows.tsx";
 import { type CatalogNode, getWorstStatus, type HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 import { UsageCharts } from "../usage/charts.tsx";
+import { VirtualListPage } from "../virtual-list.tsx";
 import { HealthCheckList } from "./checks.tsx";
 import { describeSession, type Session } from "./lock-holder.tsx";
 

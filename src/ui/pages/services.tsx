@@ -1,9 +1,9 @@
 import { StatusBadge } from "../components.tsx";
 import type { ProblemCode } from "../messages/problems.ts";
 import { buildServiceHref } from "../router.ts";
-import { VirtualListPage } from "../rows.tsx";
 import type { HealthStatus } from "../rules.ts";
 import { t } from "../text.ts";
+import { VirtualListPage } from "../virtual-list.tsx";
 import { getProblemTitle } from "./overview/problems.tsx";
 
 interface ServiceRow {

@@ -1,8 +1,8 @@
 import { StatusBadge, Tabs } from "../components.tsx";
 import { buildServiceHref } from "../router.ts";
-import { VirtualListPage } from "../rows.tsx";
 import type { HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
+import { VirtualListPage } from "../virtual-list.tsx";
 
 /** Tab bar for the orchestrator pages. */
 export function OrchestratorTabs({ at }: { readonly at: string }) {

@@ -48,7 +48,10 @@ export interface Step extends RequestFields, ComparisonFields {
   /** Repeats the request until the condition holds, for at most `within` ms. */
   readonly until?: (response: DecodedResponse, variables: Variables) => unknown;
   readonly within?: number;
-  /** Saves values by name: `body[0].ID`, `header.x-consul-index`, `text` or `raw`. */
+  /**
+   * Maps variable names to the parts of the response to save, such as `body[0].ID`,
+   * `header.x-consul-index`, `text` or `raw`.
+   */
   readonly capture?: Readonly<Record<string, string>>;
 }
 

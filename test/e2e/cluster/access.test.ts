@@ -178,7 +178,7 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     assert.equal((await send(2, "GET", "/v1/kv/p/?keys&after=p/e", token)).status, 404);
     assert.match(
       (await send(2, "GET", "/v1/kv/p/?keys&limit=many", token)).text,
-      /Invalid "limit": a whole number/,
+      /Invalid "limit": expected a non-negative integer/,
     );
   });
 

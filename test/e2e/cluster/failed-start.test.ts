@@ -57,7 +57,7 @@ const FAILURES: Readonly<Record<string, Failure>> = {
   "an invalid peers.json": { error: /peers\.json/, files: { "raft/peers.json": "[1" } },
   "a damaged log": { error: /CURRENT/, files: { "raft/log/CURRENT": "nonsense" } },
   "damaged snapshots": {
-    error: /of the snapshots none is there/,
+    error: /but there is no snapshot/,
     damagesSnapshots: true,
     opensLog: true,
   },

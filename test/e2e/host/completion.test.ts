@@ -71,7 +71,7 @@ describe("-autocomplete-install", () => {
     assert.match(readFileSync(join(home, ".zshrc"), "utf8"), /bashcompinit\ncomplete .* kvorum\n$/);
     assert(existsSync(join(home, ".config/fish/completions/kvorum.fish")));
     const again = await change("install");
-    assert.deepEqual([again.code, again.err], [1, "Completion is on already\n"]);
+    assert.deepEqual([again.code, again.err], [1, "Shell completion is already installed\n"]);
 
     assert.equal((await change("uninstall")).code, 0);
     for (const [name, text] of Object.entries(before))

@@ -6,7 +6,7 @@ import { readlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import type { ProxyBackend } from "../../../src/agent/network/proxy/balancer.ts";
-import { KernelForwarder } from "../../../src/agent/network/proxy/kernel-path.ts";
+import { KernelForwarder } from "../../../src/agent/network/proxy/kernel-forwarder.ts";
 import type { KernelRoute } from "../../../src/agent/network/proxy/kernel-rules.ts";
 import { ForwardingPathSelector } from "../../../src/agent/network/proxy/path-selector.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";

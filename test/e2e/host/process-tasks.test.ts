@@ -96,7 +96,7 @@ describe("process tasks", () => {
         assert.deepEqual(all, [
           ["failed", "task: non-zero exit (3)"],
           ["complete", ""],
-          ["rejected", "No command given: what follows the image name `process` is the command"],
+          ["rejected", "No command specified: add one after the image name `process`"],
           ["failed", `${failed}exec: "no-such-program": executable file not found in $PATH`],
           ["failed", `${failed}exec: "./no-such-program": no such file or directory`],
           ["failed", `${failed}chdir /no/such: no such directory`],

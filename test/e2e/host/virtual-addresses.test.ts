@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { OverlayDeviceManager } from "../../../src/agent/network/overlay/devices.ts";
 import type { EngineNetwork } from "../../../src/agent/network/overlay/engine-network.ts";
 import { KernelNetworkClient } from "../../../src/agent/network/overlay/kernel.ts";
-import { IptablesVirtualIpBalancer } from "../../../src/agent/network/overlay/virtual-addresses.ts";
+import { IptablesVirtualIpBalancer } from "../../../src/agent/network/overlay/virtual-ips.ts";
 import {
   createRealPlatform,
   type ProcessRunner,

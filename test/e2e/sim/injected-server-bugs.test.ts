@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { StateMachine } from "../../../src/cluster/raft/index.ts";
-import type { MaybeAsync } from "../../../src/lib/util/later.ts";
+import type { MaybeAsync } from "../../../src/lib/util/maybe-async.ts";
 import type {
   MethodName,
   MethodRequest,

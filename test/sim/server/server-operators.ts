@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../src/lib/util/errors.ts";
-import { asPromise, type MaybeAsync } from "../../../src/lib/util/later.ts";
+import { asPromise, type MaybeAsync } from "../../../src/lib/util/maybe-async.ts";
 import type { RpcBackend } from "../../../src/model/index.ts";
 import type { Outcome } from "../checkers/history.ts";
 import type { SimRandom } from "../engine/random.ts";

@@ -45,11 +45,11 @@ describe("the command line", () => {
     assert.deepEqual(await kvorum(["intention", "list"]), {
       code: 1,
       out: "",
-      err: "intention: Kvorum does not have this command of Consul\n",
+      err: "intention: Kvorum does not support this Consul command\n",
     });
     const { code, out, err } = await kvorum(["connect", "ca", "-h"]);
     assert.deepEqual([code, err], [0, ""]);
-    assert.match(out, /^Usage: kvorum connect [\s\S]*does not have this command/);
+    assert.match(out, /^Usage: kvorum connect [\s\S]*does not support this Consul command/);
   });
 
   it("prints a group's subcommands to stderr and exits with 1 unless help is requested", async () => {

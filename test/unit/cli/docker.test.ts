@@ -122,7 +122,7 @@ describe("Docker-style commands", () => {
         sent && JSON.parse(Buffer.from(String(sent), "base64url").toString()),
         login,
       );
-      assert.equal(err.includes("No login for other.example"), login === undefined);
+      assert.equal(err.includes("No credentials for other.example"), login === undefined);
     }
     removeDirectory(directory);
   });

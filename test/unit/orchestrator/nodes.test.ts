@@ -258,7 +258,7 @@ describe("node lifecycle", () => {
       });
     await assert.rejects(claims("10.0.0.9"), {
       code: "permission-denied",
-      message: /^Agent n1 is in this cluster already, as node n1/,
+      message: /^Agent n1 is already in this cluster as node n1/,
     });
     swarm.setNode("n1", { Role: "manager" });
     await assert.rejects(claims(address), { code: "permission-denied" });
@@ -313,7 +313,7 @@ describe("node lifecycle", () => {
     assert(moved !== undefined);
     assert.match(
       describeTask(moved, swarm.view.nodes.get("n1"), 2),
-      /^Stopped on n1; its node has become too small, /,
+      /^Stopped on n1; its node no longer has enough resources, /,
     );
   });
 

@@ -9,8 +9,8 @@ import {
   type TaskSpec,
 } from "../../../src/model/index.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
-import { RoutingTablePublisher } from "../../../src/orchestrator/traffic-directory.ts";
-import { VersionedRoutingTable } from "../../../src/orchestrator/traffic-table.ts";
+import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
+import { VersionedRoutingTable } from "../../../src/orchestrator/routing-table.ts";
 import { SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 

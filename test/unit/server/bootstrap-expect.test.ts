@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftNode } from "../../../src/cluster/raft/index.ts";
 import { asLogIndex, asNodeId } from "../../../src/lib/util/ids.ts";
-import { BootstrapVoteTracker } from "../../../src/server/bootstrap-promises.ts";
+import { BootstrapVoteTracker } from "../../../src/server/bootstrap-votes.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, TestCluster } from "./cluster.ts";
 
@@ -30,12 +30,12 @@ describe("BootstrapVoteTracker", () => {
     assert.equal(promises.requestPromise({ ...one, servers: ["c", "a", SELF] }), "");
     assert.match(
       promises.requestPromise({ founder: SELF, servers: [SELF, "c", "d"] }),
-      /promised itself to server "a"/,
+      /agreed to bootstrap with server "a"/,
     );
-    assert.match(promises.requestPromise({ ...one, servers: ["a", SELF] }), /promised/);
+    assert.match(promises.requestPromise({ ...one, servers: ["a", SELF] }), /agreed to bootstrap/);
     at.nowMs = 10_001;
     assert.equal(promises.requestPromise({ founder: SELF, servers: [SELF, "c", "d"] }), "");
-    assert.match(promises.requestPromise(one), /promised/);
+    assert.match(promises.requestPromise(one), /agreed to bootstrap/);
   });
 
   it("rejects the request if the server has a log or is not in the server set", () => {

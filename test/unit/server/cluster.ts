@@ -6,7 +6,7 @@ import {
   HTTP_CONNECTION_SETTINGS,
   NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
-} from "../../../src/daemon/config/table/later.ts";
+} from "../../../src/daemon/config/table/newer-consul.ts";
 import {
   type NodeOptions,
   type OpenedStorage,

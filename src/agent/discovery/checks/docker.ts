@@ -50,7 +50,7 @@ async function run(
   if (last.id !== undefined && (await engine.isRunning(last.id))) {
     return {
       status: "critical",
-      output: `Timed out (${formatDurationMs(timeoutMs)}) running check: its program still runs in container ${container}`,
+      output: `Timed out (${formatDurationMs(timeoutMs)}) running check: the previous command is still running in container ${container}`,
     };
   }
   last.id = undefined;
@@ -72,7 +72,7 @@ async function run(
   if (typeof id !== "string")
     throw new KvorumError(
       "unavailable",
-      `create exec failed for container ${container}: no id came back`,
+      `create exec failed for container ${container}: the response has no exec ID`,
     );
   last.id = id;
   const what = `exec failed for container ${container}`;

@@ -1,7 +1,7 @@
 import { RecurringTask } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import type { ConcurrencyLimiter } from "../../../lib/util/concurrency-limiter.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { ConcurrencyLimiter } from "../../../lib/util/slots.ts";
 import { CHECK_INTERVAL_MIN_MS } from "../limits.ts";
 import { CheckThresholds } from "./thresholds.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";

@@ -5,7 +5,7 @@ import {
   parseIptablesSave,
   planIptablesChanges,
 } from "./rule-set.ts";
-import { runNetworkCommand } from "./run-tool.ts";
+import { runNetworkCommand } from "./run-command.ts";
 
 export interface FirewallOptions {
   readonly processes: ProcessRunner;
@@ -17,8 +17,8 @@ export interface FirewallOptions {
 }
 
 /**
- * Manages one component's iptables chains for one IP version. Methods reject with `unavailable` if
- * an iptables command fails.
+ * Manages one component's iptables chains for one IP version. Methods reject with code
+ * `unavailable` if an iptables command fails.
  */
 export class Firewall {
   readonly #options: FirewallOptions;

@@ -10,4 +10,4 @@ export {
   parseIptablesSave,
   planIptablesChanges,
 } from "./rule-set.ts";
-export { ignoreCommandFailure, runNetworkCommand } from "./run-tool.ts";
+export { ignoreCommandFailure, runNetworkCommand } from "./run-command.ts";

@@ -47,8 +47,8 @@ export interface DockerNetworkSettings {
 }
 
 /**
- * Builds the Docker Engine settings for a network that uses this driver. Throws `config` if the
- * cluster has not allocated a VXLAN ID yet.
+ * Builds the Docker Engine settings for a network that uses this driver. Throws an error with code
+ * `config` if the cluster has not allocated a VXLAN ID yet.
  */
 export function buildDockerNetworkSettings(
   network: NetworkRow,
@@ -77,8 +77,8 @@ export function buildDockerNetworkSettings(
 }
 
 /**
- * Parses the engine's CreateNetwork request. Throws `bad-request` if the network was created
- * manually instead of by the agent.
+ * Parses the engine's CreateNetwork request. Throws an error with code `bad-request` if the network
+ * was created manually instead of by the agent.
  */
 export function parseEngineNetwork(request: JsonObject): EngineNetwork {
   const options = isJsonObject(request["Options"]) ? request["Options"] : {};
@@ -87,7 +87,7 @@ export function parseEngineNetwork(request: JsonObject): EngineNetwork {
   if (text("id") === "" || !/^\d+$/.test(text("vxlan")))
     throw new KvorumError(
       "bad-request",
-      "this driver is for networks of the cluster: create them with docker network create -d overlay, at Kvorum's own socket",
+      "this driver supports only cluster networks; run docker network create -d overlay against Kvorum's Engine API socket",
     );
   const pools = [request["IPv4Data"], request["IPv6Data"]].flatMap((data) =>
     isJsonArray(data) ? data.filter(isJsonObject) : [],

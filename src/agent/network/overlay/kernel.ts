@@ -34,7 +34,7 @@ export interface NetworkLink {
 /** File system type of a mounted namespace, as `stat -f -c %t` prints it. */
 const NSFS_MAGIC = "6e736673";
 
-/** Reads and changes network devices through iproute2. Methods reject with `unavailable`. */
+/** Reads and changes network devices through iproute2. Methods reject with code `unavailable`. */
 export class KernelNetworkClient {
   /** Manages the iptables rules in the overlay network namespace. */
   readonly firewall: Firewall;

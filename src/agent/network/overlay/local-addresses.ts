@@ -1,7 +1,7 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import type { NodeNetworks } from "../../../model/index.ts";
 import { IP_RELEASE_GRACE_PERIOD_MS } from "./limits.ts";
-import type { IpamBackend } from "./plugin/address-driver.ts";
+import type { IpamBackend } from "./plugin/ipam-driver.ts";
 
 /** Allocates addresses for standalone containers. */
 export interface ClusterAddressAllocator {
@@ -19,7 +19,7 @@ export interface ClusterAddressAllocator {
 
 export interface ContainerAddressTrackerOptions {
   readonly clock: Pick<Clock, "now">;
-  /** Throws `unavailable` if the node is not part of a cluster. */
+  /** Throws an error with code `unavailable` if the node is not part of a cluster. */
   cluster(): ClusterAddressAllocator;
   /** Returns the latest update from the cluster, or `undefined` before the first one. */
   getLatestNetworks(): NodeNetworks | undefined;

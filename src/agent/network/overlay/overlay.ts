@@ -30,9 +30,9 @@ import {
   type EngineNetwork,
 } from "./engine-network.ts";
 import { buildForwardingTables, type ForwardingTable } from "./forwarding-table.ts";
-import { HostVethManager } from "./host-links.ts";
+import { HostVethManager } from "./host-veth.ts";
 import { getNetworkNamespacePath, KernelNetworkClient } from "./kernel.ts";
-import { OverlayNetworkStore } from "./known-networks.ts";
+import { readKernelNetworkState } from "./kernel-state.ts";
 import {
   DEFAULT_MTU,
   RETRY_MAX_MS,
@@ -42,13 +42,13 @@ import {
 } from "./limits.ts";
 import { type ClusterAddressAllocator, ContainerAddressTracker } from "./local-addresses.ts";
 import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
-import { createIpamDriver } from "./plugin/address-driver.ts";
+import { OverlayNetworkStore } from "./network-store.ts";
+import { createIpamDriver } from "./plugin/ipam-driver.ts";
 import { createNetworkDriver } from "./plugin/network-driver.ts";
 import { buildPluginError, servePlugin } from "./plugin/server.ts";
-import { readKernelNetworkState } from "./programmed.ts";
 import type { LocalOverlayNetwork } from "./service-rules.ts";
 import { isWireGuardKey, WireGuardTunnel } from "./tunnel.ts";
-import { IptablesVirtualIpBalancer } from "./virtual-addresses.ts";
+import { IptablesVirtualIpBalancer } from "./virtual-ips.ts";
 
 const SOCKET_DIRECTORY = "/run/docker/plugins";
 const ACTIVATED = { Implements: ["NetworkDriver", "IpamDriver"] };
@@ -236,8 +236,8 @@ export class OverlayNetworkManager {
   }
 
   /**
-   * Returns the settings for creating a network in Docker Engine. Rejects with `unavailable` if the
-   * network is encrypted and WireGuard is missing.
+   * Returns the settings for creating a network in Docker Engine. Rejects with code `unavailable`
+   * if the network is encrypted and WireGuard is missing.
    */
   async getEngineSettings(network: NetworkRow): Promise<DockerNetworkSettings> {
     await this.#firstUpdate;
@@ -463,7 +463,7 @@ export class OverlayNetworkManager {
         ...(await this.getEngineSettings(row)),
         Internal: row.spec.Internal,
       });
-    assert(network !== undefined, "the settings name this driver");
+    assert(network !== undefined, "the network settings must specify the overlay driver");
     return network;
   }
 

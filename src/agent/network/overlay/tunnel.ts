@@ -66,7 +66,7 @@ export class WireGuardTunnel {
     return this.#publicKey;
   }
 
-  /** Rejects with `unavailable` if WireGuard is missing. The message says what to install. */
+  /** Rejects with code `unavailable` if WireGuard is missing. The message says what to install. */
   async check(): Promise<void> {
     if (this.#isSupported) return;
     const missing =
@@ -85,7 +85,7 @@ export class WireGuardTunnel {
   }
 
   /**
-   * Creates the tunnel or adopts the one from a previous run. Rejects with `unavailable` if
+   * Creates the tunnel or adopts the one from a previous run. Rejects with code `unavailable` if
    * WireGuard is missing.
    */
   open(endpoint: TunnelEndpoint): Promise<void> {
@@ -242,7 +242,7 @@ export class WireGuardTunnel {
         if (waitedMs >= TUNNEL_START_TIMEOUT_MS)
           throw new KvorumError(
             "unavailable",
-            `wireguard-go does not start: ${getErrorMessage(error)}`,
+            `wireguard-go failed to start: ${getErrorMessage(error)}`,
             { cause: error },
           );
         await sleepUnlessAborted(this.#clock, TUNNEL_POLL_INTERVAL_MS);

@@ -38,7 +38,7 @@ export class Conntrack {
       : new Conntrack(processes);
   }
 
-  /** Lists the active flows. Rejects with `unavailable` if the tool fails. */
+  /** Lists the active flows. Rejects with code `unavailable` if the tool fails. */
   async flows({ version }: IpFamily): Promise<readonly ConntrackFlow[]> {
     // Filter out closed connections, which are most entries on a busy node. The trailing `echo`
     // keeps grep from failing on an empty list.

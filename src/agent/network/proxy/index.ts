@@ -1,5 +1,5 @@
 export { type ProxyBackend, RoundRobinBalancer } from "./balancer.ts";
-export type { EndpointDnsResolver } from "./endpoint-names.ts";
+export type { EndpointDnsResolver } from "./endpoint-dns.ts";
 export { getRouteBackends } from "./ingress-controller.ts";
 export type {
   IngressOptions,

@@ -14,12 +14,12 @@ export function createTrafficMetrics(metrics: Metrics, service: string): Traffic
   return {
     connections: metrics.counter(
       "traffic.connections",
-      "Connections to published ports that a task has taken",
+      "Connections to published ports that a task accepted",
       labels,
     ),
     failures: metrics.counter(
       "traffic.failures",
-      "Connections to published ports that no task has taken",
+      "Connections to published ports that no task accepted",
       labels,
     ),
     sent: metrics.counter(
@@ -34,7 +34,7 @@ export function createTrafficMetrics(metrics: Metrics, service: string): Traffic
     ),
     connectTime: metrics.histogram(
       "traffic.connect_time",
-      "Time until a task has taken a connection, in ms",
+      "Time until a task accepts a connection, in ms",
       labels,
     ),
   };

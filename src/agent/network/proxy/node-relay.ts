@@ -30,7 +30,7 @@ export class TcpRelayListener implements RelayListener {
     );
   }
 
-  /** Rejects with `unavailable` if the port is in use. */
+  /** Rejects with code `unavailable` if the port is in use. */
   static async open({ host, port }: HostPort, options: TcpRelayOptions): Promise<TcpRelayListener> {
     const opened = new TcpRelayListener(options);
     const server = opened.#server;

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type ReconcilePassOptions, Reconciler } from "../host/index.ts";
-import { KernelForwarder, type KernelForwarderOptions } from "./kernel-path.ts";
+import { KernelForwarder, type KernelForwarderOptions } from "./kernel-forwarder.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
 
 /**
@@ -102,7 +102,7 @@ export class ForwardingPathSelector implements AsyncDisposable {
         ...this.#options,
         needsConntrack: path === "auto",
       });
-      logger.info("The kernel brings connections from published ports to tasks", {
+      logger.info("Using kernel forwarding for published ports", {
         ports,
         ip_versions: kernel.versions.join(),
       });
@@ -110,10 +110,10 @@ export class ForwardingPathSelector implements AsyncDisposable {
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       if (this.#unavailable !== error.message)
-        logger.warn(
-          "The agent brings connections from published ports to tasks: the kernel cannot",
-          { ports, reason: error.message },
-        );
+        logger.warn("Kernel forwarding is unavailable; the agent will proxy published ports", {
+          ports,
+          reason: error.message,
+        });
       this.#unavailable = error.message;
       return undefined;
     }

@@ -5,7 +5,7 @@ import type {
   TaskRoutingInfo,
 } from "../../../model/index.ts";
 import type { ProxyBackend } from "./balancer.ts";
-import { EndpointDnsResolver } from "./endpoint-names.ts";
+import { EndpointDnsResolver } from "./endpoint-dns.ts";
 import type { VirtualIpBalancer } from "./interfaces.ts";
 import { ServiceNameResolver } from "./service-names.ts";
 import { diffTasks } from "./task-changes.ts";

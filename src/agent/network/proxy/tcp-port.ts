@@ -7,11 +7,11 @@ import {
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { BatchedByteCounter } from "./byte-counts.ts";
+import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import { BACKEND_RETRY_DELAY_MS, BACKEND_WAIT_TIMEOUT_MS } from "./limits.ts";
 import { TcpRelayListener } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
 import type { ProxiedConnection, RelayListener } from "./relay.ts";
-import type { ProxiedConnectionTracker } from "./relays.ts";
 import type { PublishedPortRoute } from "./route.ts";
 
 export interface TcpPortProxyOptions {
@@ -33,7 +33,7 @@ export class TcpPortProxy implements AsyncDisposable {
     this.#counts = new BatchedByteCounter(options.clock, options.route.metrics);
   }
 
-  /** Rejects with `unavailable` if the port is in use. */
+  /** Rejects with code `unavailable` if the port is in use. */
   static async open(at: HostPort, options: TcpPortProxyOptions): Promise<TcpPortProxy> {
     const opened = new TcpPortProxy(options);
     const { clock, relays } = options;

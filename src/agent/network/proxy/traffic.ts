@@ -12,7 +12,8 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { RoutingTableUpdate, TaskRow } from "../../../model/index.ts";
-import type { EndpointDnsResolver } from "./endpoint-names.ts";
+import { ProxiedConnectionTracker } from "./connection-tracker.ts";
+import type { EndpointDnsResolver } from "./endpoint-dns.ts";
 import { IngressController } from "./ingress-controller.ts";
 import type {
   HostOverlayConnector,
@@ -34,11 +35,10 @@ import {
 } from "./limits.ts";
 import { ForwardingPathSelector, type PortForwardingMode } from "./path-selector.ts";
 import { PublishedPortManager } from "./published-ports.ts";
-import { ProxiedConnectionTracker } from "./relays.ts";
-import { type RoutingSnapshot, RoutingTableStore } from "./saved-table.ts";
+import { type RoutingSnapshot, RoutingTableStore } from "./routing-table-store.ts";
 import type { ServiceNameResolver } from "./service-names.ts";
 import { RoutingTable } from "./table.ts";
-import { TaskPortFirewall } from "./task-port-guard.ts";
+import { TaskPortFirewall } from "./task-port-firewall.ts";
 
 export interface TrafficRouterOptions {
   readonly clock: Clock;

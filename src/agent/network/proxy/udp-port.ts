@@ -39,7 +39,7 @@ export class UdpPortProxy implements AsyncDisposable {
     this.#scheduleSweep();
   }
 
-  /** Rejects with `unavailable` if the port is in use. */
+  /** Rejects with code `unavailable` if the port is in use. */
   static async open({ host, port }: HostPort, options: UdpPortProxyOptions): Promise<UdpPortProxy> {
     const opened = new UdpPortProxy(options);
     const handlers = {

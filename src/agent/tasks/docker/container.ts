@@ -11,7 +11,7 @@ import { getObjectField } from "./container-state.ts";
 import type { HostConfigMounts } from "./mounts.ts";
 import { getSandboxName } from "./names.ts";
 import type { ContainerNetworkConfig } from "./networks.ts";
-import { buildSecurityOptions } from "./restrictions.ts";
+import { buildSecurityOptions } from "./security-options.ts";
 
 /** Part of the body of `POST /containers/create`. */
 type ConfigPart = JsonObject & { readonly HostConfig: JsonObject };

@@ -10,7 +10,7 @@ import type {
   TaskRow,
   VolumeRow,
 } from "../../../model/index.ts";
-import { findContainerSpec } from "../container-runs.ts";
+import { findContainerSpec } from "../container-attempts.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import {
   type ExpandedSpec,
@@ -29,12 +29,11 @@ import type {
   TaskRuntimeInfo,
 } from "../interfaces.ts";
 import { CONTAINER_STOP_TIMEOUT_MARGIN_MS, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
-import { ContainerNameReporter } from "./attached-names.ts";
 import { buildContainerConfig } from "./container.ts";
+import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import { ContainerCommandRunner } from "./exec.ts";
-import type { OrphanedContainerCleaner } from "./former-nodes.ts";
 import { ImagePuller } from "./images.ts";
 import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
@@ -42,10 +41,11 @@ import { ContainerMountBuilder, type ContainerMountBuilderOptions } from "./moun
 import { getDockerContainerName } from "./names.ts";
 import { type ContainerNetworkConfig, DockerNetworkManager } from "./networks.ts";
 import { createContainer, removeContainer } from "./operations.ts";
-import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./payload-writer.ts";
+import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
 import { findRegistryAuth } from "./registry-auth.ts";
-import { checkSecurityOptionsSupported, needsImageUser, resolveUser } from "./restrictions.ts";
 import { canUseSandbox, SandboxPool } from "./sandboxes.ts";
+import { checkSecurityOptionsSupported, needsImageUser, resolveUser } from "./security-options.ts";
+import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver } from "./task-sandbox.ts";
 import { DockerVolumeManager } from "./volumes.ts";
 import { ContainerWatcher } from "./watch.ts";

@@ -9,7 +9,7 @@ import {
   listSecretAndConfigFiles,
   type SecretOrConfigFile,
   type TaskFileStore,
-} from "../payloads.ts";
+} from "../task-files.ts";
 import { getObjectField } from "./container-state.ts";
 import { getSandboxName } from "./names.ts";
 import { type PausedContainersFile, type SubpathBindMount, SubpathGuard } from "./subpath-guard.ts";

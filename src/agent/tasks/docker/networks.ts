@@ -332,8 +332,8 @@ export class DockerNetworkManager {
   }
 
   /**
-   * Rejects with `unavailable` if task containers still use a deleted network with the same name.
-   * The caller retries, and the name becomes free once those containers are removed.
+   * Rejects with code `unavailable` if task containers still use a deleted network with the same
+   * name. The caller retries, and the name becomes free once those containers are removed.
    */
   async #checkNameReleased(name: string): Promise<void> {
     if (!(await this.#list(LABEL_NETWORK)).some(({ Name }) => Name === name)) return;

@@ -27,7 +27,7 @@ const ARCHITECTURES: Readonly<Record<string, Architecture>> = {
       "030080d2", // mov x3, 0
       "280980d2", // mov x8, 73 (ppoll)
       "010000d4", // svc 0
-      "faffff17", // b to the start
+      "faffff17", // b (branch to the first instruction)
     ],
   },
 };

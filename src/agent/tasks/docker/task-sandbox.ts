@@ -8,7 +8,7 @@ import {
 import { TaskError } from "../errors.ts";
 import { expandTemplates } from "../expand-spec.ts";
 import type { SandboxDriver, TaskAssignment, TaskSandbox } from "../interfaces.ts";
-import type { TaskFileStore } from "../payloads.ts";
+import type { TaskFileStore } from "../task-files.ts";
 import { buildTaskSandboxConfig } from "./container.ts";
 import { wrapDockerErrors } from "./errors.ts";
 import { type ContainerMountBuilder, mountToJson } from "./mounts.ts";

@@ -105,7 +105,7 @@ export class ProcessDriver implements TaskDriver {
       StopSignal: stopSignal,
     } = getContainerSpec(work);
     if (command.length + args.length === 0)
-      throw new TaskError("No command given: what follows the image name `process` is the command");
+      throw new TaskError("No command specified: add one after the image name `process`");
     if (stopSignal && !this.#options.detached.isSignal(stopSignal))
       throw new TaskError(`Invalid signal: ${stopSignal}`);
     if (work.run === undefined) await this.validate(work.task);
@@ -183,7 +183,7 @@ export class ProcessDriver implements TaskDriver {
       };
       const { exitCode, timedOut, output } = await this.#options.processes.run(request);
       if (exitCode === 0) return undefined;
-      if (timedOut) return `no answer within ${timeoutMs / 1000} s`;
+      if (timedOut) return `timed out after ${timeoutMs / 1000} s`;
       return output.retained.toString("utf8").trim() || `exit code ${exitCode ?? KILLED_EXIT_CODE}`;
     } catch (error) {
       return getErrorMessage(error);
@@ -303,7 +303,7 @@ export class ProcessDriver implements TaskDriver {
 
   /**
    * Runs an operation while the process is alive, and maintains its logs meanwhile. Rejects with
-   * `unavailable` if the signal aborts.
+   * code `unavailable` if the signal aborts.
    */
   async #whileAlive<T>(
     id: string,
@@ -325,7 +325,7 @@ export class ProcessDriver implements TaskDriver {
               this.#options.detached.ended(record, over.signal).then(() => undefined),
             ]);
       if (signal.aborted)
-        throw new KvorumError("unavailable", "No one is waiting for the process any more");
+        throw new KvorumError("unavailable", "The wait for the process was canceled");
       return result;
     } finally {
       end();
@@ -365,8 +365,8 @@ export class ProcessDriver implements TaskDriver {
   }
 
   /**
-   * Kills the remaining processes of a task and releases its resources. Rejects with `unavailable`
-   * while the main process survives, so that the task is not reported as stopped.
+   * Kills the remaining processes of a task and releases its resources. Rejects with code
+   * `unavailable` while the main process survives, so that the task is not reported as stopped.
    */
   async #cleanUp(taskId: string, record: ProcessRecord): Promise<void> {
     const { detached, limitedGroups, taskFiles, logger } = this.#options;

@@ -13,7 +13,7 @@ import {
 import { TaskError } from "../errors.ts";
 import { type ExpandedSpec, expandTaskSpec, getContainerSpec } from "../expand-spec.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { listSecretAndConfigFiles, type TaskFileStore } from "../payloads.ts";
+import { listSecretAndConfigFiles, type TaskFileStore } from "../task-files.ts";
 import { buildDefaultEnvironment, buildProcessEnvironment } from "./environment.ts";
 import { getProcessId } from "./record.ts";
 import { findFirstDeclaredPort } from "./sandboxes.ts";

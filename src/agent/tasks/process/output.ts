@@ -9,7 +9,7 @@ import {
   LOG_TIMESTAMP_INTERVAL_MS,
   LOG_WATCH_RESYNC_INTERVAL_MS,
 } from "../limits.ts";
-import { RotatingStreamLog } from "./stream-file.ts";
+import { RotatingStreamLog } from "./rotating-log.ts";
 
 const LINE_END = 10;
 /** Log file names in a task's directory, by stream. */

@@ -7,7 +7,7 @@ import {
   listSecretAndConfigFiles,
   type SecretOrConfigFile,
   type TaskFileStore,
-} from "../payloads.ts";
+} from "../task-files.ts";
 import { getProcessId } from "./record.ts";
 
 /** Writes a process's secrets and configs to a directory that belongs to its user. */

@@ -1,7 +1,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type ContainerSpec, getContainerName, type TaskRow } from "../../../model/index.ts";
-import { selectContainerAttempt } from "../container-runs.ts";
+import { selectContainerAttempt } from "../container-attempts.ts";
 import type { SandboxDriver, TaskAssignment } from "../interfaces.ts";
 import {
   buildExecContext,
@@ -24,7 +24,9 @@ export interface TargetContainer extends Pick<TaskAssignment, "task" | "assigned
   readonly dockerName: string | undefined;
 }
 
-/** Describes how to reach a container. Throws `bad-request` unless it is running. */
+/**
+ * Describes how to reach a container. Throws an error with code `bad-request` unless it is running.
+ */
 export function createStreamTarget(
   container: TargetContainer,
   { node, engine, processes }: StreamTargetOptions,

@@ -84,7 +84,7 @@ export class WatchStateMachine {
   }
 
   #handled(): readonly WatchEffect[] {
-    assert(this.#handling !== undefined, "a handler that ended had begun");
+    assert(this.#handling !== undefined, "a handler must start before it finishes");
     this.#seen = this.#handling;
     this.#handling = undefined;
     return [{ kind: "remember", seen: this.#seen }, this.#nextQuery()];

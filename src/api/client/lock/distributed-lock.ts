@@ -1,7 +1,7 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { StatusError } from "../errors.ts";
 import type { Indexed, KvReadOptions } from "../kv.ts";
-import { sleepUnlessAborted } from "../pause.ts";
+import { sleepUnlessAborted } from "../sleep.ts";
 
 /** A distributed lock with a limited number of holders: a mutex or a semaphore. */
 export interface DistributedLock {

@@ -1,5 +1,5 @@
 import type { KvClient, KvPair } from "../kv.ts";
-import { sleepUnlessAborted } from "../pause.ts";
+import { sleepUnlessAborted } from "../sleep.ts";
 import {
   type DistributedLock,
   LOCK_QUERY_WAIT_TIME,

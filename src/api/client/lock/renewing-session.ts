@@ -1,7 +1,7 @@
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Client } from "../client.ts";
-import { sleepUnlessAborted } from "../pause.ts";
 import { createSession, destroySession, renewSession, type SessionRequest } from "../sessions.ts";
+import { sleepUnlessAborted } from "../sleep.ts";
 
 /** TTL of lock sessions. Matches Consul. */
 const TTL = "15s";

@@ -1,7 +1,7 @@
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { KvClient, KvPair } from "../kv.ts";
-import { sleepUnlessAborted } from "../pause.ts";
+import { sleepUnlessAborted } from "../sleep.ts";
 import {
   type DistributedLock,
   LOCK_QUERY_WAIT_TIME,

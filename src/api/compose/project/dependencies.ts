@@ -1,7 +1,7 @@
 import type { DiagnosticCollector, SourceLocation } from "../diagnostics.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
-import type { ComposeDialect } from "../schema/readers.ts";
+import type { ComposeDialect } from "../schema/decoders.ts";
 import type { ComposeService } from "../schema/service.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 
 export type ComposeServiceMap = Readonly<Record<string, ComposeService>>;
 

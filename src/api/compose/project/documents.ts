@@ -6,20 +6,20 @@ import {
   type SourceLocation,
 } from "../diagnostics.ts";
 import { MAX_COMPOSE_FILES, MAX_EXTENDS_DEPTH } from "../limits.ts";
+import { type ComposeDialect, formatSpellingSuggestion } from "../schema/decoders.ts";
 import {
   type ComposeDocument,
   type ComposeInclude,
   composeFileSchema,
   RESOURCE_SECTIONS,
 } from "../schema/file.ts";
+import type { ComposeService } from "../schema/service.ts";
 import {
   attachSourceInfo,
   getKeyLocation,
   getOwnProperty,
   getSourceInfo,
-} from "../schema/origins.ts";
-import { type ComposeDialect, formatSpellingSuggestion } from "../schema/readers.ts";
-import type { ComposeService } from "../schema/service.ts";
+} from "../schema/source-info.ts";
 import { interpolateYamlDocument, type VariableScope } from "../syntax/interpolate.ts";
 import { parseYaml } from "../syntax/yaml.ts";
 import { inlineEnvAndLabelFiles, readDotEnv, readEnvFiles } from "./environment.ts";

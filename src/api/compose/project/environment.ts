@@ -1,13 +1,13 @@
 import { ComposeError, DiagnosticCollector, type SourceLocation } from "../diagnostics.ts";
+import type { ComposeDialect } from "../schema/decoders.ts";
+import type { ComposeService } from "../schema/service.ts";
 import {
   attachSourceInfo,
   getKeyLocation,
   getOwnProperty,
   getSourceInfo,
   type KeySourceInfo,
-} from "../schema/origins.ts";
-import type { ComposeDialect } from "../schema/readers.ts";
-import type { ComposeService } from "../schema/service.ts";
+} from "../schema/source-info.ts";
 import { type EnvEntries, parseEnvFile, parseRawEnvFile } from "../syntax/env-file.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
 import type { EnvVariableMap, ProjectFileReader } from "./files.ts";

@@ -1,7 +1,7 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { ComposeError, type Diagnostic, DiagnosticCollector } from "../diagnostics.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
 import { getProjectDirectory, type ProjectSource, resolveComposePaths } from "./discover.ts";
 import { createVariableScope, readDotEnv } from "./environment.ts";
@@ -79,7 +79,7 @@ function createStackScope(
     diagnostics.warn(
       at,
       usesComposeVariables
-        ? `${name} is taken from ${origin}, because the stack is invalid without that`
+        ? `${name} is taken from ${origin}, because the stack would otherwise be invalid`
         : `docker compose would take ${name} from ${origin}, but a stack does not; export it, or use kvorum compose up`,
     );
     return usesComposeVariables ? other : undefined;

@@ -1,13 +1,13 @@
 import { type Diagnostic, DiagnosticCollector } from "../diagnostics.ts";
+import { type ComposeDialect, formatSpellingSuggestion } from "../schema/decoders.ts";
 import type { ComposeDocument } from "../schema/file.ts";
+import type { ComposeService } from "../schema/service.ts";
 import {
   attachSourceInfo,
   getKeyLocation,
   getOwnProperty,
   getSourceInfo,
-} from "../schema/origins.ts";
-import { type ComposeDialect, formatSpellingSuggestion } from "../schema/readers.ts";
-import type { ComposeService } from "../schema/service.ts";
+} from "../schema/source-info.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
 import type { ComposeServiceMap } from "./dependencies.ts";
 import {

@@ -1,10 +1,15 @@
 import { posix } from "node:path";
+import type { ComposeDialect } from "../schema/decoders.ts";
 import type { ComposeMount } from "../schema/mounts.ts";
-import { attachSourceInfo, getOwnProperty, getSourceInfo, isMapping } from "../schema/origins.ts";
 import type { ComposePort } from "../schema/ports.ts";
-import type { ComposeDialect } from "../schema/readers.ts";
 import type { ComposeFileReference } from "../schema/service.ts";
 import type { ComposeDevice } from "../schema/service-values.ts";
+import {
+  attachSourceInfo,
+  getOwnProperty,
+  getSourceInfo,
+  isMapping,
+} from "../schema/source-info.ts";
 
 /** Identifies the items of a list. A later item replaces an earlier one with the same identity. */
 const ITEM_IDENTITIES: Readonly<Record<string, (item: never, dialect: ComposeDialect) => string>> =

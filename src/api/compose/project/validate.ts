@@ -1,9 +1,9 @@
 import { isImageReference } from "../../../lib/util/image-reference.ts";
 import type { DiagnosticCollector, SourceLocation } from "../diagnostics.ts";
+import { type ComposeDialect, formatSpellingSuggestion } from "../schema/decoders.ts";
 import type { ComposeDocument, ResourceSection } from "../schema/file.ts";
-import { getKeyLocation, getOwnProperty, getSourceInfo, isMapping } from "../schema/origins.ts";
-import { type ComposeDialect, formatSpellingSuggestion } from "../schema/readers.ts";
 import type { ComposeService } from "../schema/service.ts";
+import { getKeyLocation, getOwnProperty, getSourceInfo, isMapping } from "../schema/source-info.ts";
 import { type ComposeServiceMap, listDependencies, sortByDependencies } from "./dependencies.ts";
 
 interface Validation {

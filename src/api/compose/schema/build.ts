@@ -6,7 +6,7 @@ import {
   withRequiredKey,
   withShorthand,
   type YamlDecoderResult,
-} from "./readers.ts";
+} from "./decoders.ts";
 import {
   booleanDecoder,
   byteSizeDecoder,

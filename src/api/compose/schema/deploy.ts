@@ -1,4 +1,4 @@
-import { declareIgnoredKey, listOf, structOf, type YamlDecoderResult } from "./readers.ts";
+import { declareIgnoredKey, listOf, structOf, type YamlDecoderResult } from "./decoders.ts";
 import {
   byteSizeDecoder,
   decimalDecoder,

@@ -10,7 +10,7 @@ import {
   withShorthand,
   type YamlDecoder,
   type YamlDecoderResult,
-} from "./readers.ts";
+} from "./decoders.ts";
 import { booleanDecoder, hostPathDecoder, labelsDecoder, stringDecoder } from "./scalars.ts";
 import { SERVICE_FIELDS, serviceSchema } from "./service.ts";
 

@@ -1,7 +1,6 @@
 import { posix } from "node:path";
 import { createComposeError } from "../diagnostics.ts";
 import type { YamlValue } from "../syntax/yaml.ts";
-import { getKeyLocation } from "./origins.ts";
 import {
   declareIgnoredKey,
   declareRejectedKey,
@@ -11,7 +10,7 @@ import {
   type YamlDecodeContext,
   type YamlDecoder,
   type YamlDecoderResult,
-} from "./readers.ts";
+} from "./decoders.ts";
 import {
   booleanDecoder,
   byteSizeDecoder,
@@ -20,6 +19,7 @@ import {
   oneOf,
   stringDecoder,
 } from "./scalars.ts";
+import { getKeyLocation } from "./source-info.ts";
 
 const PROPAGATIONS = ["private", "rprivate", "shared", "rshared", "slave", "rslave"];
 /**

@@ -2,7 +2,6 @@ import { parseIpBytes } from "../../../lib/util/ip.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
 import { MAX_SERVICE_PORTS } from "../limits.ts";
 import type { YamlValue } from "../syntax/yaml.ts";
-import { attachSourceInfo, getSourceInfo } from "./origins.ts";
 import {
   declareIgnoredKey,
   listOf,
@@ -10,8 +9,9 @@ import {
   withRequiredKey,
   type YamlDecodeContext,
   type YamlDecoder,
-} from "./readers.ts";
+} from "./decoders.ts";
 import { createScalarDecoder, oneOf, stringDecoder } from "./scalars.ts";
+import { attachSourceInfo, getSourceInfo } from "./source-info.ts";
 
 export interface ComposePort {
   readonly target: number;

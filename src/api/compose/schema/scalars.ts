@@ -11,7 +11,7 @@ import {
   shortOrLongSyntax,
   type YamlDecodeContext,
   type YamlDecoder,
-} from "./readers.ts";
+} from "./decoders.ts";
 
 export const stringDecoder: YamlDecoder<string> = (value) => {
   if (value.kind !== "text")

@@ -8,7 +8,7 @@ import {
   structOf,
   withRequiredKey,
   type YamlDecoder,
-} from "./readers.ts";
+} from "./decoders.ts";
 import { createScalarDecoder, integerDecoder, stringDecoder } from "./scalars.ts";
 
 /** Reads host entries as `HOST=ADDRESS`. A host can have several addresses. */

@@ -1,7 +1,4 @@
 import { composeBuildSchema } from "./build.ts";
-import { deploySchema, GPU_RESERVATION_HINT } from "./deploy.ts";
-import { mountDecoder } from "./mounts.ts";
-import { portListDecoder } from "./ports.ts";
 import {
   declareComposeOnlyKey,
   declareIgnoredKey,
@@ -14,7 +11,10 @@ import {
   withRequiredKey,
   withShorthand,
   type YamlDecoderResult,
-} from "./readers.ts";
+} from "./decoders.ts";
+import { deploySchema, GPU_RESERVATION_HINT } from "./deploy.ts";
+import { mountDecoder } from "./mounts.ts";
+import { portListDecoder } from "./ports.ts";
 import {
   booleanDecoder,
   byteSizeDecoder,

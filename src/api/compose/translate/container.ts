@@ -2,12 +2,12 @@ import { withDefaultTag } from "../../../lib/util/image-reference.ts";
 import { normalizeCapabilities } from "../../../lib/util/linux-capabilities.ts";
 import type { ContainerSpec, Healthcheck } from "../../../model/index.ts";
 import type { ComposeProject } from "../project/load.ts";
-import { getKeyLocation } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import { omitEmpty, type ServiceTranslationContext, withProjectLabel } from "./context.ts";
-import { buildSecretAndConfigRefs, type SecretAndConfigNames } from "./data.ts";
 import { buildPrivileges } from "./isolation.ts";
 import { buildMounts } from "./mounts.ts";
+import { buildSecretAndConfigRefs, type SecretAndConfigNames } from "./secrets-configs.ts";
 
 /** Returns the image that a service runs, or that its `build` produces. */
 export function getImageName(

@@ -1,6 +1,6 @@
 import type { Privileges, TaskSpec } from "../../../model/index.ts";
 import { createComposeError } from "../diagnostics.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
 
 /**

@@ -4,7 +4,7 @@ import type { Mount } from "../../../model/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import { dedupeMergedList } from "../project/merge.ts";
 import type { ComposeMount } from "../schema/mounts.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import {
   getResourceName,
   isExternalResource,

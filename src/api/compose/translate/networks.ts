@@ -2,7 +2,7 @@ import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/index.
 import { createComposeError, type DiagnosticCollector } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeNetwork } from "../schema/file.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import {
   getResourceName,
   omitEmpty,

@@ -1,8 +1,8 @@
 import type { RestartPolicy, ServiceMode, TaskSpec, UpdateConfig } from "../../../model/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import type { ComposeUpdateConfig } from "../schema/deploy.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
 
 const NANO = 1e9;

@@ -2,19 +2,19 @@ import type { NetworkSpec, SecretSpec, ServiceSpec } from "../../../model/index.
 import { type Diagnostic, DiagnosticCollector, type SourceLocation } from "../diagnostics.ts";
 import { sortByDependencies } from "../project/dependencies.ts";
 import type { ComposeProject } from "../project/load.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
 import type { ComposeService } from "../schema/service.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import { getResourceName, isExternalResource, type ServiceTranslationContext } from "./context.ts";
-import { buildSecretOrConfigSpec, type SecretOrConfigSection } from "./data.ts";
 import {
   buildNetworkSpec,
   getNetworkKeys,
   getNetworkName,
   PREDEFINED_NETWORKS,
 } from "./networks.ts";
+import { buildSecretOrConfigSpec, type SecretOrConfigSection } from "./secrets-configs.ts";
 import { buildServiceSpec } from "./service.ts";
 
-/** An object of the workload model, and the location in the files that defines it. */
+/** An object to deploy, with its location in the Compose files. */
 export interface SpecWithLocation<Spec> {
   readonly spec: Spec;
   readonly at: SourceLocation;

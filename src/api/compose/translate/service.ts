@@ -1,6 +1,6 @@
 import type { PortConfig, ServiceDependency, ServiceSpec, TaskSpec } from "../../../model/index.ts";
 import { listDependencies } from "../project/dependencies.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/origins.ts";
+import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
 import {
   getServiceName,
@@ -10,7 +10,6 @@ import {
   STACK_SERVICE_LABEL,
   withProjectLabel,
 } from "./context.ts";
-import type { SecretAndConfigNames } from "./data.ts";
 import { buildNamespaceModes } from "./isolation.ts";
 import { isDockerSocket, isLocalVolume } from "./mounts.ts";
 import { buildNetworkAttachments } from "./networks.ts";
@@ -20,6 +19,7 @@ import {
   buildTaskResources,
   buildUpdateConfig,
 } from "./policies.ts";
+import type { SecretAndConfigNames } from "./secrets-configs.ts";
 
 const CONDITIONS = {
   service_started: "started",

@@ -1,7 +1,7 @@
 import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
 import type { CatalogNodeDetails, InstanceWithChecks, ReadOptions } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { parseReadOptions, readFromBackend } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 import {
   findWorstCheck,

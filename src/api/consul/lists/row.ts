@@ -1,6 +1,6 @@
 import type { JsonValue } from "../../../lib/util/json.ts";
 import type { Check, ReadMeta } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
+import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 
 export type UiRowHealthStatus = "critical" | "warning" | "passing" | "none";

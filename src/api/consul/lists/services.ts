@@ -1,8 +1,8 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { ClusterProblem } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { parseReadOptions, parseWriteOptions } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 import { withWorkloadAccess } from "../workload-access.ts";
 import { readCatalogServiceRows } from "./catalog.ts";

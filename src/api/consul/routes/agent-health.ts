@@ -6,11 +6,11 @@ import {
   writeLocalServiceHealth,
   writeLocalServiceHealthList,
 } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
+import { requirePermission } from "../agent-acl.ts";
 import { createBadRequestError } from "../errors.ts";
-import { requirePermission } from "../guarded-agent.ts";
 import type { LocalServiceRegistry } from "../interfaces.ts";
 import { rejectNamespaceParam } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 

@@ -1,5 +1,5 @@
-import type { HttpApiRequest } from "../call.ts";
 import { rejectNamespaceParam } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 import type { RouteResponse } from "../route-response.ts";
 import { emptyResponse, jsonResponse } from "../route-response.ts";

@@ -1,8 +1,8 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteGoString } from "../../../lib/util/go-quote.ts";
-import type { HttpApiRequest } from "../call.ts";
 import type { MaintenanceRequest } from "../interfaces.ts";
 import { parseBool } from "../numbers.ts";
+import type { HttpApiRequest } from "../request.ts";
 
 /** Parses a maintenance request. Throws `BadRequestError` with Consul's messages. */
 export function parseMaintenanceRequest(call: HttpApiRequest): MaintenanceRequest {

@@ -6,8 +6,8 @@ import {
   writeAgentServices,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { parseWaitOptions, rejectNamespaceParam } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   emptyResponse,

@@ -7,8 +7,8 @@ import {
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../lib/util/json.ts";
 import { type AgentMember, writeJsonList } from "../../../model/index.ts";
+import { requirePermission } from "../agent-acl.ts";
 import { combineErrors, createBadRequestError } from "../errors.ts";
-import { requirePermission } from "../guarded-agent.ts";
 import { streamLog } from "../log-stream.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { bytesResponse, emptyResponse, jsonResponse } from "../route-response.ts";

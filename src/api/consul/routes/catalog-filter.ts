@@ -1,8 +1,8 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { FilterCache, FilterError, serviceNodeFilterType } from "../../../model/filter/index.ts";
 import type { MethodRequest, MethodResponse, ServiceWithNode } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { readFromBackend } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 
 const filters = new FilterCache();

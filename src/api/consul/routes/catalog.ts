@@ -14,7 +14,6 @@ import {
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { parseCacheControl } from "../cache-control.ts";
 import { buildCacheHeaders, CACHE_PARAMETERS, readThroughCache } from "../cached.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
   buildConsistencyHeaders,
@@ -28,6 +27,7 @@ import {
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import {
   NO_BODY,
   pathParam,

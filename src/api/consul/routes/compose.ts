@@ -13,15 +13,15 @@ import {
 } from "../../../lib/util/schema.ts";
 import { unwrapControlResult } from "../../../model/index.ts";
 import type { ClusterClient, UploadedProject } from "../../compose/index.ts";
+import { requirePermission } from "../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
-import { requirePermission } from "../guarded-agent.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   readFromBackend,
   WRITE_PARAMETERS,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import type { Route, RouteContext } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 import { decodeApplyRequest } from "./workload.ts";

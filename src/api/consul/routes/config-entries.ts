@@ -8,7 +8,6 @@ import {
   writeJsonList,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { parseUint } from "../numbers.ts";
 import {
   parseReadOptions,
@@ -18,6 +17,7 @@ import {
   rejectNamespaceParam,
   WRITE_PARAMETERS,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { buildQueryMetaHeaders, jsonResponse, textResponse } from "../route-response.ts";
 import { requireUpgradedServers } from "../upgrade.ts";

@@ -5,7 +5,6 @@ import {
   writeDatacenterCoordinates,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
 import {
   getTargetDatacenter,
   parseReadOptions,
@@ -14,6 +13,7 @@ import {
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { buildQueryMetaHeaders, emptyResponse, jsonResponse } from "../route-response.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";

@@ -2,11 +2,11 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { ANONYMOUS_SECRET, type EngineRequest, type EngineResponse } from "../../../model/index.ts";
 import { sendSwarmRequest } from "../../docker/swarm/index.ts";
+import { requirePermission } from "../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
-import { requirePermission } from "../guarded-agent.ts";
 import { getEngineApiPath } from "../privileges.ts";
 import { parseReadOptions, parseWriteOptions, readFromBackend } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   buildQueryMetaHeaders,
@@ -129,7 +129,7 @@ async function handleEngineRequest(
 }
 
 /**
- * Authorizes the request and returns the token to use for cluster calls. Throws
+ * Authorizes the request and returns the token to use for cluster calls. Throws an error with code
  * `permission-denied`.
  */
 async function authorizeEngineRequest(

@@ -1,7 +1,6 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import { computeEventIndex, writeJsonList } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import type { AgentEvent } from "../interfaces.ts";
 import { MAX_EVENT_BODY_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
@@ -11,6 +10,7 @@ import {
   READ_PARAMETERS,
   WRITE_PARAMETERS,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import {
   NO_BODY,
   pathParam,

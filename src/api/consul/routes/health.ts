@@ -8,7 +8,6 @@ import {
   writeInstancesWithChecks,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { parseBool } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
@@ -19,6 +18,7 @@ import {
   rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import {
   NO_BODY,
   pathParam,

@@ -1,6 +1,5 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type ServiceInstanceSortKey, writeInstancesWithChecks } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import {
   buildConsistencyHeaders,
   parseLimitParam,
@@ -11,6 +10,7 @@ import {
   rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { jsonResponse } from "../route-response.ts";
 import { translateAddressesIfRemote, translateInstanceAddresses } from "../translate-addresses.ts";

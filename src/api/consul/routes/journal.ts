@@ -15,17 +15,17 @@ import {
   type JournalPayload,
   type MethodRequest,
 } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { createBadRequestError } from "../errors.ts";
+import { formatStreamEndEvent, SLOW_CLIENT_EVENT } from "../event-stream.ts";
 import {
   DEFAULT_JOURNAL_PAGE_SIZE,
   JOURNAL_FOLLOW_PAGE_SIZE,
   MAX_JOURNAL_PAGE_SIZE,
   STREAM_HEARTBEAT_MS,
 } from "../limits.ts";
-import { formatStreamEndEvent, SLOW_CLIENT_EVENT } from "../live-response.ts";
 import { parseUint } from "../numbers.ts";
 import { parseWriteOptions } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 import { bytesResponse, type EventStreamBody, jsonResponse } from "../route-response.ts";
 import { withWorkloadAccess } from "../workload-access.ts";
@@ -115,7 +115,8 @@ function parseJournalRequest(call: HttpApiRequest, context: RouteContext): Journ
     : BigInt(DEFAULT_JOURNAL_PAGE_SIZE);
   if (typeof limit === "string") throw createBadRequestError(`Invalid limit: ${limit}`);
   const values = query.has("values");
-  if (values && query.get("key") === "") throw createBadRequestError("values needs a key");
+  if (values && query.get("key") === "")
+    throw createBadRequestError("The values parameter requires the key parameter");
   return {
     journal,
     after: Number(after),
@@ -133,7 +134,7 @@ function parseEventKind(word: string): JournalPayload["kind"] {
   const kind = JOURNAL_EVENT_KINDS.find((each) => each === word.trim().toLowerCase());
   if (kind === undefined)
     throw createBadRequestError(
-      `Unknown kind "${word.trim()}": it is one of ${JOURNAL_EVENT_KINDS.join(", ")}`,
+      `Unknown kind "${word.trim()}": expected one of ${JOURNAL_EVENT_KINDS.join(", ")}`,
     );
   return kind;
 }

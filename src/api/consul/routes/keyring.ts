@@ -6,9 +6,9 @@ import {
   writeKeyringResponses,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { combineErrors, createBadRequestError } from "../errors.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { emptyResponse, jsonResponse } from "../route-response.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";

@@ -1,7 +1,7 @@
 import { type ByteString, byteStringToBytes } from "../../../lib/util/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { flattenString } from "../../../lib/util/flat-string.ts";
-import { type MaybeAsync, mapWhenReady } from "../../../lib/util/later.ts";
+import { type MaybeAsync, mapWhenReady } from "../../../lib/util/maybe-async.ts";
 import type { KeyRange } from "../../../model/index.ts";
 import {
   KvListCache,
@@ -10,7 +10,6 @@ import {
   writeKvKeyList,
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { extractKeyPage, parseKeyRange } from "../key-pages.ts";
 import { CHUNKED_BODY_LIMIT_MULTIPLIER, KV_LIST_CACHE_MAX_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
@@ -22,6 +21,7 @@ import {
   rejectNamespaceParam,
   WRITE_PARAMETERS,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   buildQueryMetaHeaders,

@@ -1,11 +1,11 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { createBadRequestError } from "../errors.ts";
 import { DEFAULT_UI_LIST_ROWS, MAX_UI_LIST_ROWS } from "../limits.ts";
 import { findUiListHandler, type UiListResult, type UiListRow } from "../lists/index.ts";
 import { parseUint } from "../numbers.ts";
 import { READ_PARAMETERS, withReadErrorHeaders } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { buildQueryMetaHeaders, jsonResponse } from "../route-response.ts";
 

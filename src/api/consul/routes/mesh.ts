@@ -1,7 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import type { ReadMeta } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { createBadRequestError } from "../errors.ts";
 import {
   buildConsistencyHeaders,
@@ -9,6 +8,7 @@ import {
   READ_PARAMETERS,
   rejectNamespaceParam,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import {
   NO_BODY,
   pathParam,

@@ -1,7 +1,6 @@
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import type { CatalogUsage, OperatorHealth } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
@@ -9,6 +8,7 @@ import {
   readFromBackend,
   WRITE_PARAMETERS,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 import { buildQueryMetaHeaders, jsonResponse, type RouteResponse } from "../route-response.ts";
 

@@ -8,7 +8,6 @@ import {
   writeRaftConfiguration,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { createBadRequestError } from "../errors.ts";
 import { DEFAULT_TRACE_TIMEOUT_MS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
@@ -19,6 +18,7 @@ import {
   READ_PARAMETERS,
   WRITE_PARAMETERS,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { emptyResponse, FALSE_RESPONSE, jsonResponse, TRUE_RESPONSE } from "../route-response.ts";
 

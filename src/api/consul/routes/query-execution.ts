@@ -6,7 +6,6 @@ import {
   writeQueryExplanation,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
@@ -14,6 +13,7 @@ import {
   readFromBackend,
   withReadErrorHeaders,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 import { jsonResponse, type RouteResponse, textResponse } from "../route-response.ts";
 import { translateAddressesIfRemote, translateInstanceAddresses } from "../translate-addresses.ts";

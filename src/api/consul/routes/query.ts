@@ -3,7 +3,6 @@ import { quoteJson } from "../../../lib/util/json.ts";
 import { decodePreparedQuery, writePreparedQueries } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { CACHE_PARAMETERS } from "../cached.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { MethodNotAllowedError } from "../errors.ts";
 import {
   buildConsistencyHeaders,
@@ -14,6 +13,7 @@ import {
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { emptyResponse, jsonResponse, type RouteResponse } from "../route-response.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";

@@ -8,7 +8,6 @@ import {
   writeSessions,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
@@ -18,6 +17,7 @@ import {
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, type Route } from "../route.ts";
 import {
   buildQueryMetaHeaders,

@@ -1,8 +1,8 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { writeJson } from "../../../lib/util/json.ts";
 import type { ReadOptions } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { getTargetDatacenter, parseWriteOptions } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   buildQueryMetaHeaders,

@@ -17,8 +17,8 @@ import {
   streamRequestSchema,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { pathParam, type Route } from "../route.ts";
 import { jsonResponse } from "../route-response.ts";
 

@@ -4,8 +4,8 @@ import {
   MAX_USAGE_WINDOW_MS,
   USAGE_INTERVAL_MS,
 } from "../../../model/index.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { parseDurationParamMs, parseWriteOptions } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 

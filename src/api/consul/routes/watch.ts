@@ -1,9 +1,9 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { HttpApiRequest } from "../call.ts";
 import { createBadRequestError } from "../errors.ts";
 import { MAX_RESUMABLE_WATCHES, MAX_WATCHES_PER_STREAM } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import { QueryParams } from "../query.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { resolveRequestTarget } from "../resolve.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { bytesResponse } from "../route-response.ts";
@@ -75,7 +75,7 @@ function isWatchable({ method, path, parameters }: Route): boolean {
 function parseWatches(call: HttpApiRequest, reads: RouteTable): readonly WatchSpec[] {
   const names = call.query.all("on");
   if (names.length === 0)
-    throw createBadRequestError("Missing on: a read to follow, such as on=kv/a");
+    throw createBadRequestError("Missing 'on' parameter: specify a read to watch, such as on=kv/a");
   if (names.length > MAX_WATCHES_PER_STREAM)
     throw new KvorumError(
       "bad-request",

@@ -10,8 +10,8 @@ import {
   type WriteOptions,
 } from "../../../model/index.ts";
 import type { EngineAdapterFactory } from "../../../orchestrator/index.ts";
-import { buildResponse } from "./call.ts";
 import { toDockerErrorResponse } from "./errors.ts";
+import { buildResponse } from "./request-context.ts";
 import { findRoute, READ_ROUTES, WRITE_ROUTES } from "./routes.ts";
 import { requiresNewerApiVersion } from "./services/input.ts";
 import { ServiceTaskCounter } from "./services/task-counts.ts";

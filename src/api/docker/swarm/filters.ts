@@ -2,8 +2,8 @@ import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/jso
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { Labels } from "../../../model/index.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
-import type { RoutedRequest } from "./call.ts";
 import { SwarmApiError } from "./errors.ts";
+import type { RoutedRequest } from "./request-context.ts";
 
 /**
  * The parsed `?filters=` parameter: accepted values by filter name. A missing filter matches

@@ -1,8 +1,8 @@
 import { type JsonValue, writeLargeJson } from "../../../lib/util/json.ts";
 import type { EngineResponse } from "../../../model/index.ts";
 import { TimeSlicer } from "../../../orchestrator/index.ts";
-import { buildResponse, type SwarmReadContext } from "./call.ts";
 import { LIST_SERIALIZATION_BATCH_SIZE } from "./limits.ts";
+import { buildResponse, type SwarmReadContext } from "./request-context.ts";
 
 /**
  * Responds with the rows for which `show` returns a value. Yields to the event loop regularly,

@@ -6,15 +6,6 @@ import {
   getNodeHostname,
   listRows,
 } from "../../../orchestrator/index.ts";
-import type { SwarmWriteHandler } from "./call.ts";
-import {
-  buildResponse,
-  buildUpdateResponse,
-  decodeBodyWithWarnings,
-  EMPTY_OK_RESPONSE,
-  type SwarmReadContext,
-  type SwarmReadHandler,
-} from "./call.ts";
 import { createInternalServerError } from "./errors.ts";
 import {
   type DockerListFilters,
@@ -26,6 +17,15 @@ import {
 import { serializeNode } from "./json/node.ts";
 import { respondWithList } from "./list.ts";
 import { parseLenientBoolParam, parseVersionParam } from "./query.ts";
+import type { SwarmWriteHandler } from "./request-context.ts";
+import {
+  buildResponse,
+  buildUpdateResponse,
+  decodeBodyWithWarnings,
+  EMPTY_OK_RESPONSE,
+  type SwarmReadContext,
+  type SwarmReadHandler,
+} from "./request-context.ts";
 import { nodeSpecGoSchema } from "./shapes/objects.ts";
 import { serializeTlsInfo } from "./swarm.ts";
 

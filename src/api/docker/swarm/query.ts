@@ -1,6 +1,6 @@
 import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
-import type { RoutedRequest } from "./call.ts";
+import type { RoutedRequest } from "./request-context.ts";
 
 const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
 const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);

@@ -1,5 +1,5 @@
 import { planRebalance } from "../../../orchestrator/index.ts";
-import { buildResponse, type SwarmReadHandler, type SwarmWriteHandler } from "./call.ts";
+import { buildResponse, type SwarmReadHandler, type SwarmWriteHandler } from "./request-context.ts";
 
 /**
  * Handles `GET /swarm/rebalance`: lists the tasks that would move to balance the nodes. The

@@ -1,12 +1,13 @@
 import type { EngineRequest } from "../../../model/index.ts";
 import { createNotFoundError } from "../../../orchestrator/index.ts";
-import type { RoutedRequest, SwarmReadHandler, SwarmWriteHandler } from "./call.ts";
 import { createInternalServerError } from "./errors.ts";
-import { createSecretConfigHandlers } from "./files.ts";
+import { handleExplainRequest } from "./explain.ts";
 import { inspectNetwork, listNetworks } from "./networks/read.ts";
 import { createNetwork, pruneNetworks, removeNetwork } from "./networks/write.ts";
 import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
 import { previewRebalance, startRebalance } from "./rebalance.ts";
+import type { RoutedRequest, SwarmReadHandler, SwarmWriteHandler } from "./request-context.ts";
+import { createSecretConfigHandlers } from "./secrets-configs.ts";
 import { getServiceDetails } from "./services/details.ts";
 import { inspectService, listServices, listServiceVersions } from "./services/read.ts";
 import {
@@ -24,7 +25,6 @@ import {
   updateSwarm,
 } from "./swarm.ts";
 import { inspectTask, listTasks } from "./tasks.ts";
-import { handleExplainRequest } from "./why.ts";
 
 const secrets = createSecretConfigHandlers("secret");
 const configs = createSecretConfigHandlers("config");

@@ -52,6 +52,6 @@ function rejectCustomCa({ CAConfig: requested }: SwarmSpecInput): void {
   if (SigningCACert !== "" || SigningCAKey !== "")
     throw new ControlError(
       "unsupported",
-      "the swarm makes its root CA itself: rotate it without a certificate of your own",
+      "a custom root CA is not supported: rotate the CA without specifying a certificate or key",
     );
 }

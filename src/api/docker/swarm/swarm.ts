@@ -7,16 +7,16 @@ import {
   listRows,
   requireCluster,
 } from "../../../orchestrator/index.ts";
-import type { SwarmWriteContext, SwarmWriteHandler } from "./call.ts";
+import { serializeObjectMeta } from "./json/common.ts";
+import { parseBool, parseVersionParam } from "./query.ts";
+import type { SwarmWriteContext, SwarmWriteHandler } from "./request-context.ts";
 import {
   buildResponse,
   buildUpdateResponse,
   decodeBodyWithWarnings,
   EMPTY_OK_RESPONSE,
   type SwarmReadHandler,
-} from "./call.ts";
-import { serializeObjectMeta } from "./json/common.ts";
-import { parseBool, parseVersionParam } from "./query.ts";
+} from "./request-context.ts";
 import { swarmSpecUpdateSchema } from "./shapes/objects.ts";
 import { normalizeSwarmSpec } from "./swarm-spec.ts";
 

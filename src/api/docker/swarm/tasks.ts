@@ -8,7 +8,6 @@ import {
 } from "../../../orchestrator/index.ts";
 import { haveSameWorkload } from "../../../orchestrator/plan/index.ts";
 import type { SwarmStateView } from "../../../server/state/index.ts";
-import { buildResponse, type SwarmReadHandler } from "./call.ts";
 import { createInternalServerError } from "./errors.ts";
 import {
   type DockerListFilters,
@@ -19,6 +18,7 @@ import {
 } from "./filters.ts";
 import { serializeTask } from "./json/task.ts";
 import { respondWithList } from "./list.ts";
+import { buildResponse, type SwarmReadHandler } from "./request-context.ts";
 
 const FILTERS = [
   "name",

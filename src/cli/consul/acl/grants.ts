@@ -76,7 +76,7 @@ export function buildAclGrants(flags: FlagSet, prefix = ""): JsonObject {
   };
 }
 
-/** Parses `-var`. Throws `bad-request`. */
+/** Parses `-var`. Throws an error with code `bad-request`. */
 export function parseTemplateVariables(flags: FlagSet): JsonObject {
   const variable = flags.string("var");
   if (variable !== "" && !/^name:/i.test(variable))

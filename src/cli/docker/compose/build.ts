@@ -55,7 +55,10 @@ export const composeBuildCommand: DockerCommand = {
       }
       await buildImage(engine, project, translated, { isQuiet, extraArgs });
       if (!flags.bool("push")) continue;
-      if (!service.image) terminal.error(`Warning: ${key} is not pushed, because it has no image`);
+      if (!service.image)
+        terminal.error(
+          `Warning: ${key} was not pushed, because the service does not set an image name`,
+        );
       else
         for (const tag of [service.image, ...(service.build.tags ?? [])])
           await engine.runDocker(["push", "--", tag], { isQuiet });

@@ -66,7 +66,9 @@ export async function deployStack(
   if (flags.bool("with-registry-auth"))
     for (const { reference, registryAuth } of images.values())
       if (registryAuth === undefined)
-        terminal.error(`No login for the registry of ${reference}: nodes pull it without one`);
+        terminal.error(
+          `No credentials for the registry of ${reference}; nodes will pull the image anonymously`,
+        );
   const wanted = new Set(workload.services.map(({ spec }) => spec.Name));
   const unwanted = deployed
     .map((row) => getStringAtPath(row, "Spec.Name"))

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { Re2Pattern } from "../../../lib/util/linear-pattern.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../../lib/util/msgpack.ts";
+import { Re2Pattern } from "../../../lib/util/re2-pattern.ts";
 import { USER_EVENT_PREFIX } from "../../../model/index.ts";
 import type { GossipUserEvent } from "../types.ts";
 

@@ -3,10 +3,10 @@ import { LocalHealthAwareness } from "./awareness.ts";
 import { BroadcastQueue } from "./broadcasts.ts";
 import { BroadcastDisseminator } from "./dissemination.ts";
 import { type MemberRow, MemberTable, toMember } from "./members.ts";
+import { MembershipMessageHandler } from "./membership-handler.ts";
 import type { DatagramMessage, PushPullNode, UserMessage } from "./messages.ts";
 import { Prober } from "./probe.ts";
-import { MembershipMessageHandler } from "./rules.ts";
-import type { GossipCoreState } from "./shared.ts";
+import type { GossipCoreState } from "./state.ts";
 import { scalePushPullInterval } from "./timing.ts";
 import type { GossipAddress, GossipEffect, GossipEvent, GossipOptions, Member } from "./types.ts";
 

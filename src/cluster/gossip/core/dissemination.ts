@@ -1,5 +1,5 @@
 import { isSameAddress, type MemberRow } from "./members.ts";
-import type { GossipCoreState } from "./shared.ts";
+import type { GossipCoreState } from "./state.ts";
 import type { GossipAddress } from "./types.ts";
 
 /** First memberlist protocol version that supports datagram checksums. */

@@ -1,8 +1,8 @@
 import type { BroadcastDisseminator } from "./dissemination.ts";
 import { isSameAddress, type MemberRow } from "./members.ts";
+import type { MembershipMessageHandler } from "./membership-handler.ts";
 import type { AckMessage, IndirectPing, NackMessage, PingMessage } from "./messages.ts";
-import type { MembershipMessageHandler } from "./rules.ts";
-import type { GossipCoreState } from "./shared.ts";
+import type { GossipCoreState } from "./state.ts";
 import type { GossipAddress } from "./types.ts";
 
 /** First memberlist protocol versions that support TCP pings and nacks. */

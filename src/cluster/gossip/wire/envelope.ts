@@ -1,4 +1,5 @@
 import type { DatagramMessage, StreamMessage } from "../core/index.ts";
+import { decryptPayload, ENCRYPTION_OVERHEAD_BYTES, encryptPayload } from "./encryption.ts";
 import { TruncatedMessageError, WireError } from "./error.ts";
 import {
   addCrcHeader,
@@ -21,7 +22,6 @@ import {
   encodeStreamMessage,
   MESSAGE_TYPE,
 } from "./memberlist.ts";
-import { decryptPayload, ENCRYPTION_OVERHEAD_BYTES, encryptPayload } from "./seal.ts";
 
 /** Size of the type byte and length that precede an encrypted stream message. */
 const SEAL_HEADER_BYTES = 5;

@@ -97,7 +97,7 @@ export class InMemoryRaftLog {
 
   /** Removes the entry at `index` and all later ones. */
   truncateFrom(index: number): void {
-    assert(index > this.#baseIndex, "what was compacted is never truncated");
+    assert(index > this.#baseIndex, "compacted entries are never truncated");
     for (const entry of this.#entries.splice(index - this.#baseIndex - 1))
       this.#bytes -= getEntrySizeBytes(entry);
   }
@@ -105,7 +105,7 @@ export class InMemoryRaftLog {
   /** Discards entries up to and including `upTo`, but remembers the term of the entry at `upTo`. */
   compact(upTo: LogIndex): void {
     const term = this.termAt(upTo);
-    assert(term !== undefined && upTo <= this.lastIndex, "only what is in the log is compacted");
+    assert(term !== undefined && upTo <= this.lastIndex, "the compaction index is within the log");
     for (const entry of this.#entries.splice(0, upTo - this.#baseIndex))
       this.#bytes -= getEntrySizeBytes(entry);
     this.#baseIndex = upTo;

@@ -59,7 +59,7 @@ export class RaftEffectBuffer {
    * truncation.
    */
   writeEntries(entries: readonly RaftLogEntry[]): void {
-    assert(this.#entries.length === 0, "one batch of entries a step");
+    assert(this.#entries.length === 0, "each step writes at most one batch of entries");
     this.#entries = entries;
   }
 

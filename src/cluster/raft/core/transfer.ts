@@ -32,7 +32,7 @@ export function startLeadershipTransfer(
   const peer = to === undefined ? findBestTransferTarget(state, lead) : lead.peers.get(to);
   if (peer === undefined || !peer.voter) {
     const reason =
-      to === undefined ? "no other voter answers" : `server "${to}" is not another voter`;
+      to === undefined ? "no other voter is responding" : `server "${to}" is not another voter`;
     state.out.push({
       kind: "refused",
       code: "conflict",
@@ -44,7 +44,7 @@ export function startLeadershipTransfer(
     state.out.push({
       kind: "refused",
       code: "conflict",
-      reason: `Cannot transfer leadership: already on its way to "${lead.transfer.to}"`,
+      reason: `Cannot transfer leadership: a transfer to "${lead.transfer.to}" is already in progress`,
     });
     return;
   }

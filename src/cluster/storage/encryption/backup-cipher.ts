@@ -36,8 +36,8 @@ export async function* encryptBackup(
 
 /**
  * Decrypts a backup. An unencrypted backup is passed through unchanged. The output is not
- * authenticated until the stream has ended. Throws `config` if no key can decrypt the backup, or
- * `corrupt` if the backup is damaged.
+ * authenticated until the stream has ended. Throws an error with code `config` if no key can
+ * decrypt the backup, or `corrupt` if the backup is damaged.
  */
 export async function* decryptBackup(
   chunks: AsyncIterable<Uint8Array>,
@@ -76,6 +76,6 @@ function openFileKey(wrapped: Buffer, masters: readonly MasterKey[]): DecipherGC
   const remedy =
     masters.length === 0
       ? "specify -key-file with the data_key_file or unlock key that the cluster had"
-      : "no key in the key file fits it";
+      : "no key in the key file can decrypt it";
   throw new KvorumError("config", `the backup is encrypted: ${remedy}`);
 }

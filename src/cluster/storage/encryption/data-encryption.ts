@@ -82,7 +82,7 @@ export class DataEncryption {
   }
 
   /**
-   * Reads the stored keys and unwraps them if possible, without writing anything. Rejects with
+   * Reads the stored keys and unwraps them if possible, without writing anything. Rejects with code
    * `config` if the key file is missing or wrong, or with `corrupt`.
    */
   static async open(options: DataEncryptionOptions): Promise<DataEncryption> {
@@ -102,7 +102,7 @@ export class DataEncryption {
       const missing = `it is encrypted. Set data_key_file to the file with its key`;
       throw new KvorumError(
         "config",
-        `Cannot open data directory "${directory}": ${keyFile === "" ? missing : `no key in "${keyFile}" fits it`}`,
+        `Cannot open data directory "${directory}": ${keyFile === "" ? missing : `no key in "${keyFile}" can decrypt it`}`,
       );
     }
     return encryption;
@@ -119,8 +119,8 @@ export class DataEncryption {
   }
 
   /**
-   * Unwraps the data keys with a swarm unlock key. Returns false if it is the wrong key. Throws
-   * `bad-request` if it is malformed.
+   * Unwraps the data keys with a swarm unlock key. Returns false if it is the wrong key. Throws an
+   * error with code `bad-request` if it is malformed.
    */
   unlock(text: string): boolean {
     const master = text.startsWith("SWMKEY-1-") ? parseMasterKey(text) : undefined;
@@ -130,7 +130,7 @@ export class DataEncryption {
 
   /**
    * Reads a key file and returns a function that installs the file's first key as the master key.
-   * If the file is invalid, rejects with `config` and changes nothing.
+   * If the file is invalid, rejects with code `config` and changes nothing.
    */
   async prepare(keyFile: string): Promise<() => Promise<void>> {
     const [master] =
@@ -153,8 +153,8 @@ export class DataEncryption {
   /**
    * Starts key rotation and background re-encryption, which run until the returned handle is
    * disposed. For an existing data directory, they begin after the agent has started. A new
-   * directory is encrypted before its first write. Rejects with `config` if the directory has not
-   * been unlocked.
+   * directory is encrypted before its first write. Rejects with code `config` if the directory has
+   * not been unlocked.
    */
   async own({ isNew = false }: { readonly isNew?: boolean } = {}): Promise<AsyncDisposable> {
     if (this.locked)
@@ -348,9 +348,9 @@ function isSameKey(a: MasterKey | undefined, b: MasterKey | undefined): boolean 
 }
 
 /**
- * Throws `corrupt` if a data directory holds encrypted data but has no `encryption.json`. The check
- * inspects the data itself, because a crash can leave the `encrypted` flag in `format.json` out of
- * sync with `encryption.json`.
+ * Throws an error with code `corrupt` if a data directory holds encrypted data but has no
+ * `encryption.json`. The check inspects the data itself, because a crash can leave the `encrypted`
+ * flag in `format.json` out of sync with `encryption.json`.
  */
 async function checkNothingEncrypted(files: FileSystem, dataDir: string): Promise<void> {
   const encrypted = await findEncryptedFile(files, dataDir);

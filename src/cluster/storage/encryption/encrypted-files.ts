@@ -336,7 +336,7 @@ export class EncryptedFileSystem implements FileSystem {
       if (plain === undefined)
         throw new CorruptError(
           path,
-          "it was changed after it was encrypted, or belongs to another place",
+          "it was modified after it was encrypted, or was copied from another path",
         );
       parts.push(plain);
     }

@@ -55,7 +55,9 @@ export function isQuarantinedFile(name: string): boolean {
   return /^raft\/(?:torn-|snapshots\/damaged-)/.test(name);
 }
 
-/** Lists the regular files that can be encrypted, without following links. Rejects with `disk`. */
+/**
+ * Lists the regular files that can be encrypted, without following links. Rejects with code `disk`.
+ */
 export async function listEncryptableFiles(
   dataDir: string,
   parent = "",

@@ -20,7 +20,7 @@ export function parseMasterKey(text: string): MasterKey | undefined {
 
 /**
  * Reads a key file with one key per line. The first key is used for encryption, and the others only
- * for decryption. Rejects with `config`; errors never include the file's contents.
+ * for decryption. Rejects with code `config`; errors never include the file's contents.
  */
 export async function readMasterKeys(
   files: Pick<FileSystem, "read">,
@@ -39,7 +39,7 @@ export async function readMasterKeys(
     if (key === undefined)
       throw new KvorumError(
         "config",
-        `Cannot use data_key_file "${path}": line ${at + 1} is no key; \`kvorum keygen\` prints one`,
+        `Cannot use data_key_file "${path}": line ${at + 1} is not a valid key; \`kvorum keygen\` prints one`,
       );
     keys.push(key);
   }

@@ -14,7 +14,7 @@ export type KeyProtection = "key-file" | "unlock-key" | "anybody";
 /** The contents of `encryption.json`: the data keys, each wrapped with the master key. */
 export interface WrappedDataKeys {
   readonly holder: KeyProtection;
-  /** The number of the key for new data, or 0 for plaintext. */
+  /** ID of the encryption key for new data, or 0 if new data is not encrypted. */
   readonly current: number;
   /** Whether all data uses the current key. If false, re-encryption is still pending. */
   readonly complete: boolean;
@@ -31,7 +31,7 @@ const TAG_BYTES = 16;
 
 /**
  * Reads the stored keys, or returns `undefined` if the directory is not encrypted. Rejects with
- * `corrupt`.
+ * code `corrupt`.
  */
 export async function readWrappedDataKeys(
   files: FileSystem,

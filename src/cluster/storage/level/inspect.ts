@@ -31,8 +31,8 @@ const MAX_SEQUENCE_STEP = 1 << 24;
 
 /**
  * Checks LevelDB's files read-only before they are opened, because LevelDB silently skips damaged
- * write-ahead log records and then deletes the log. Rejects with `corrupt` for any damage except a
- * torn tail in the newest log.
+ * write-ahead log records and then deletes the log. Rejects with code `corrupt` for any damage
+ * except a torn tail in the newest log.
  */
 export async function inspectLevelDb(files: FileSystem, directory: string): Promise<LevelDbStatus> {
   const names = await files.list(directory);
@@ -40,7 +40,10 @@ export async function inspectLevelDb(files: FileSystem, directory: string): Prom
   if (current === undefined) {
     const table = names.find((name) => /\.(ldb|sst|log)$/.test(name));
     if (table !== undefined)
-      throw new CorruptError(join(directory, "CURRENT"), `it is missing while "${table}" is there`);
+      throw new CorruptError(
+        join(directory, "CURRENT"),
+        `it is missing, although "${table}" exists`,
+      );
     return { isNew: true, torn: undefined, tornManifest: undefined };
   }
   const manifestPath = join(directory, manifestName(directory, current));

@@ -1,4 +1,4 @@
-import { ACL_DATACENTER_SETTING, ACL_SETTINGS, ACL_TOKEN_SETTINGS } from "./access.ts";
+import { ACL_DATACENTER_SETTING, ACL_SETTINGS, ACL_TOKEN_SETTINGS } from "./acl.ts";
 import { ADDRESS_SETTINGS } from "./addresses.ts";
 import { AUDIT_SETTINGS } from "./audit.ts";
 import {
@@ -18,13 +18,13 @@ import {
   WAN_TIMING_SETTINGS,
 } from "./gossip.ts";
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./http.ts";
+import { LOG_SETTINGS, RAW_LOG_SETTINGS, TELEMETRY_SETTINGS } from "./log.ts";
 import {
   HTTP_CONNECTION_SETTINGS,
   IGNORED_NEWER_CONSUL_SETTINGS,
   NEWER_CONSUL_SETTINGS,
   REQUEST_LIMIT_SETTINGS,
-} from "./later.ts";
-import { LOG_SETTINGS, RAW_LOG_SETTINGS, TELEMETRY_SETTINGS } from "./log.ts";
+} from "./newer-consul.ts";
 import {
   AGENT_SETTINGS,
   ENGINE_SETTINGS,

@@ -6,8 +6,8 @@ export interface HostPort {
 }
 
 /**
- * Parses `10.0.0.1:8300` or `[::1]:8300`. Also accepts host names. Throws `bad-request` for any
- * other format.
+ * Parses `10.0.0.1:8300` or `[::1]:8300`. Also accepts host names. Throws an error with code
+ * `bad-request` for any other format.
  */
 export function parseAddress(address: string): HostPort {
   const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d{1,5})$/.exec(address);

@@ -17,11 +17,15 @@ import {
   type VolumeSpec,
 } from "../../../model/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
-import { checkSecretOrConfigSpec, insertSecretOrConfig, type SecretOrConfigKind } from "../data.ts";
 import { createInvalidSpecError, createPreconditionError } from "../errors.ts";
 import { insertNetwork } from "../networks/create.ts";
 import { withOwnership } from "../ownership.ts";
 import { findByName } from "../references.ts";
+import {
+  checkSecretOrConfigSpec,
+  insertSecretOrConfig,
+  type SecretOrConfigKind,
+} from "../secrets-configs.ts";
 import { assertSpecCondition } from "../services/container-checks.ts";
 import { checkKeyValueReference } from "../services/dependencies.ts";
 import { isHostName } from "../services/model-checks.ts";

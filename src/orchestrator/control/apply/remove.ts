@@ -8,11 +8,11 @@ import type {
 } from "../../../model/index.ts";
 import type { SwarmStateView } from "../../../server/state/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
-import { describeSecretOrConfigUsage } from "../data.ts";
 import { createPreconditionError } from "../errors.ts";
 import { deleteNetwork, getNetworkInUseMessage } from "../networks/remove.ts";
 import { checkOwner } from "../ownership.ts";
 import { findByName, listRows } from "../references.ts";
+import { describeSecretOrConfigUsage } from "../secrets-configs.ts";
 import { usesVolume } from "../services/dependencies.ts";
 import { deleteService } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";

@@ -14,7 +14,7 @@ import {
   type StringMap,
 } from "../../../model/kubernetes/index.ts";
 import { ensurePodNetwork } from "../cluster.ts";
-import type { ReconcileContext } from "../pass.ts";
+import type { ReconcileContext } from "../reconcile-context.ts";
 import { toProtocol, translateContainer } from "./container.ts";
 import type { PodContext } from "./downward-api.ts";
 import { translatePlacement } from "./placement.ts";

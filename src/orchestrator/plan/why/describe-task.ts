@@ -24,7 +24,7 @@ export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: nu
     return `Is stopping on ${name}${formatReason(task)}`;
   }
   if (needsScheduling(task))
-    return `Waits for a node: ${task.status.error || "the next plan places it"}${formatReason(task)}`;
+    return `Waits for a node: ${task.status.error || "it has not been scheduled yet"}${formatReason(task)}`;
   if (node === undefined) return `Was on node ${name}, which has left the cluster`;
   if (node.status.state === "down") return `Was last seen on ${name}, which is down`;
   if (isTaskEngineUnreachable(task, node))
@@ -73,7 +73,7 @@ const CAUSES: Readonly<Partial<Record<TaskDecisionSource, string>>> = {
   "node-down": "its node is down",
   drain: "its node is drained",
   constraint: "its node no longer meets the constraints",
-  resources: "its node has become too small",
+  resources: "its node no longer has enough resources",
   rebalance: "tasks are being rebalanced",
 };
 

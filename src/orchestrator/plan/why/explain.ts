@@ -13,9 +13,9 @@ import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
 import { NodeLoadTracker } from "../node-loads.ts";
 import { needsScheduling } from "../place.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
-import { VolumeBindingExplainer } from "./bound-slots.ts";
 import { describeTask } from "./describe-task.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
+import { VolumeBindingExplainer } from "./volume-bindings.ts";
 import { listServiceBlockers, suggestBlockedSlotFix } from "./waiting.ts";
 
 export type ExplanationSubject =
@@ -207,7 +207,7 @@ function summarizeService(
   const pending =
     first === undefined
       ? ""
-      : `; ${waiting.length} ${waiting.length === 1 ? "waits" : "wait"} for a node: ${first.status.error || "the next plan places them"}`;
+      : `; ${waiting.length} ${waiting.length === 1 ? "waits" : "wait"} for a node: ${first.status.error || "not scheduled yet"}`;
   const update =
     updateStatus === undefined || updateStatus.completedAt !== undefined
       ? ""

@@ -135,7 +135,7 @@ function summarizePort(
       : `the service has the label ${SERVICE_OPTION_LABELS.publishLocally}`;
     const nodes = [...new Set(backends.map((task) => task.node))];
     if (here !== undefined && nodes.includes(here))
-      return `${at} of ${here} leads to the task there alone, since ${why}`;
+      return `${at} of ${here} leads only to the task on that node, because ${why}`;
     const elsewhere =
       nodes.length === 0
         ? "and no task takes connections"

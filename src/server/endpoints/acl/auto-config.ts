@@ -11,7 +11,7 @@ const NODE_NAME = /^[\w.-]{1,128}$/;
 
 /**
  * Verifies an agent's `auto_config` JWT and issues an ACL token for it (empty if ACLs are
- * disabled). Throws `permission-denied` with Consul's messages.
+ * disabled). Throws an error with code `permission-denied` with Consul's messages.
  */
 export async function authorizeAutoConfig(
   context: ServerContext,

@@ -11,7 +11,7 @@ import { rejectAclRequest } from "./write.ts";
 
 /**
  * Validates the grants of a token or role and resolves names to IDs. `owner` is used in error
- * messages. Throws `internal` with Consul's messages.
+ * messages. Throws an error with code `internal` with Consul's messages.
  */
 export function validateAclPermissions(
   state: StateStore,
@@ -78,8 +78,8 @@ export function checkTemplatedPolicies(
 }
 
 /**
- * Resolves policies or roles by ID or name and removes duplicates. Throws `internal` if one does
- * not exist.
+ * Resolves policies or roles by ID or name and removes duplicates. Throws an error with code
+ * `internal` if one does not exist.
  */
 export function resolveAclLinks(
   state: StateStore,

@@ -6,7 +6,7 @@ import type {
   LegacyTokenInput,
   RowInput,
 } from "../../../model/index.ts";
-import { throwPermissionDenied } from "../../access/gate.ts";
+import { throwPermissionDenied } from "../../access/authorization.ts";
 import type { ServerContext } from "../../context.ts";
 import { allocateTokenIds } from "./tokens.ts";
 import { rejectAclRequest, writeAclRow } from "./write.ts";

@@ -5,7 +5,7 @@ import type {
   AclQueryResult,
   MethodRequest,
 } from "../../../model/index.ts";
-import { createUnknownTokenError, throwPermissionDenied } from "../../access/gate.ts";
+import { createUnknownTokenError, throwPermissionDenied } from "../../access/authorization.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";

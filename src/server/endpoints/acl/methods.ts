@@ -20,7 +20,9 @@ const MIN_TOKEN_TTL_NS = 60e9;
 /** The log version that introduced the bind types `policy` and `templated-policy`. */
 const POLICY_BINDING_VERSION = 3;
 
-/** Creates or updates an auth method. Throws `internal` with Consul's messages. */
+/**
+ * Creates or updates an auth method. Throws an error with code `internal` with Consul's messages.
+ */
 export async function writeAuthMethod(
   context: ServerContext,
   method: RowInput<AclAuthMethodRow>,
@@ -70,8 +72,8 @@ export async function deleteAuthMethod(context: ServerContext, name: string): Pr
 }
 
 /**
- * Creates or updates a binding rule. Validates in Consul's order and throws `internal` with
- * Consul's messages.
+ * Creates or updates a binding rule. Validates in Consul's order and throws an error with code
+ * `internal` with Consul's messages.
  */
 export async function writeBindingRule(
   context: ServerContext,

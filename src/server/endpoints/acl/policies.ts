@@ -12,8 +12,8 @@ const RESERVED_PREFIX = "builtin/";
 const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
 
 /**
- * Creates or updates a policy. Validates in Consul's order and throws `internal` with Consul's
- * messages.
+ * Creates or updates a policy. Validates in Consul's order and throws an error with code `internal`
+ * with Consul's messages.
  */
 export async function writePolicy(
   context: ServerContext,

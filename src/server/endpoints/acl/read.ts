@@ -17,7 +17,10 @@ export const ACL_TABLE_DISPLAY_NAMES = {
   aclBindingRules: "binding rule",
 } as const;
 
-/** Throws `internal` with Consul's message if the ID does not have the length of a UUID. */
+/**
+ * Throws an error with code `internal` with Consul's message if the ID does not have the length of
+ * a UUID.
+ */
 export function checkAclId(what: string, id: string): void {
   if (id.length !== UUID_LENGTH)
     throw new KvorumError(

@@ -3,13 +3,13 @@ import {
   type MethodRequest,
   type ResolvedTokenPermissions,
 } from "../../../model/index.ts";
-import { createUnknownTokenError } from "../../access/gate.ts";
+import { createUnknownTokenError } from "../../access/authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "../../access/grants.ts";
 import type { IndexedResult, StateStore, WatchSet } from "../../state/index.ts";
 
 /**
- * Returns the permissions of the caller's token in the given datacenter. Throws `permission-denied`
- * if the token does not exist.
+ * Returns the permissions of the caller's token in the given datacenter. Throws an error with code
+ * `permission-denied` if the token does not exist.
  */
 export function readTokenPermissions(
   state: StateStore,

@@ -6,7 +6,7 @@ import {
   ANONYMOUS_TOKEN_ID,
   type MethodRequest,
 } from "../../../model/index.ts";
-import { createUnknownTokenError } from "../../access/gate.ts";
+import { createUnknownTokenError } from "../../access/authorization.ts";
 import type { ServerContext } from "../../context.ts";
 import { generateUuid } from "../../uuid.ts";
 import { resolveAclLinks, validateAclPermissions } from "./grants.ts";
@@ -18,7 +18,7 @@ const NS_PER_MS = 1_000_000;
 
 /**
  * Updates a token, or creates one if `isNew` is set or there is no accessor ID. Validates in
- * Consul's order and throws `internal` with Consul's messages.
+ * Consul's order and throws an error with code `internal` with Consul's messages.
  */
 export async function writeToken(
   context: ServerContext,

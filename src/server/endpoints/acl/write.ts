@@ -3,7 +3,10 @@ import type { AclChange, AclQueryResult, AclTable } from "../../../model/index.t
 import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
 import { readAclRow } from "./read.ts";
 
-/** Applies the changes atomically. Throws `conflict` if a row was modified concurrently. */
+/**
+ * Applies the changes atomically. Throws an error with code `conflict` if a row was modified
+ * concurrently.
+ */
 export async function writeAcl(
   context: ServerContext,
   changes: readonly AclChange[],

@@ -1,3 +1,4 @@
+import { dedupeEqualValues } from "../../../lib/util/dedupe-values.ts";
 import {
   expectObject,
   list,
@@ -5,7 +6,6 @@ import {
   throwSchemaError,
   unknownSchema,
 } from "../../../lib/util/schema.ts";
-import { dedupeEqualValues } from "../../../lib/util/share-equal.ts";
 
 /**
  * Large fields that the tasks of a service have in common. Their values are never numbers, so a

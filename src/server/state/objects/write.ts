@@ -1,3 +1,4 @@
+import { dedupeEqualValues } from "../../../lib/util/dedupe-values.ts";
 import {
   expectObject,
   integerSchema,
@@ -6,7 +7,6 @@ import {
   type Schema,
   stringSchema,
 } from "../../../lib/util/schema.ts";
-import { dedupeEqualValues } from "../../../lib/util/share-equal.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type {
   BatchWriteConflict,

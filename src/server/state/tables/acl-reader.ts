@@ -2,7 +2,7 @@ import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import type { AclPolicyRow, AclRows, AclTable } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { listRowsByIndexGroup } from "../objects/trees.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 
 /** Reads tokens, policies, roles, auth methods and binding rules. */

@@ -3,7 +3,7 @@ import { type AutopilotConfig, autopilotInputSchema } from "../../../model/index
 import { defineCommand } from "../command.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { COMMAND_RESULT_FALSE, COMMAND_RESULT_TRUE } from "../outcome.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { AUTOPILOT_KEY } from "./definitions.ts";

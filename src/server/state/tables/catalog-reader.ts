@@ -1,6 +1,6 @@
 import type { CatalogNode, ServiceInstance, ServiceWithNode } from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeIndex } from "./node-index.ts";

@@ -1,6 +1,6 @@
 import { type ConfigEntryRow, getConfigEntryId } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 
 /** Reads config entries. */

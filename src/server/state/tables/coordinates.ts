@@ -2,7 +2,7 @@ import { list, record } from "../../../lib/util/schema.ts";
 import { coordinateSchema, type NodeCoordinate } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";

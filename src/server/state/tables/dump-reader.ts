@@ -1,6 +1,6 @@
 import type { CatalogNodeDetails, InstanceWithChecks } from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import { matchesNodeMeta, type NodeMetaFilter } from "./catalog-reader.ts";
 import { listInstanceChecks } from "./health-reader.ts";

@@ -2,7 +2,7 @@ import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
 import type { KeyRange, KvEntry, KvWriteOp } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
-import type { TableReadContext } from "../read-source.ts";
+import type { TableReadContext } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import { failsKvCondition } from "./kv.ts";
 

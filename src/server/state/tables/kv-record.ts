@@ -21,7 +21,10 @@ export function decodeKvRecord(body: Uint8Array): KvEntry {
   const valueEnd = keyEnd + row.readUInt32BE(4);
   const sessionEnd = valueEnd + row.readUInt32BE(8);
   if (sessionEnd !== row.length)
-    throw new KvorumError("corrupt", "Cannot read snapshot: the parts of a key do not add up");
+    throw new KvorumError(
+      "corrupt",
+      "Cannot read snapshot: the field lengths of a KV record do not match its size",
+    );
   const flags = row.readBigUInt64BE(12);
   return {
     key: row.toString("latin1", KV_HEADER_BYTES, keyEnd) as ByteString,

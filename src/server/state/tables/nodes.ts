@@ -3,7 +3,7 @@ import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { CatalogNode } from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
-import { WATCH_TOPICS } from "../read-source.ts";
+import { WATCH_TOPICS } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { deleteCoordinates } from "./coordinates.ts";

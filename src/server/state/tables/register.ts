@@ -12,10 +12,14 @@ import {
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
+import {
+  findCatalogTombstone,
+  reapCatalogTombstones,
+  recordCatalogTombstone,
+} from "./catalog-tombstones.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./checks.ts";
 import { normalizeNameCase } from "./keys.ts";
 import { deleteNode, ensureNode, findNode, isSameCatalogNode } from "./nodes.ts";
-import { findCatalogTombstone, reapCatalogTombstones, recordCatalogTombstone } from "./removals.ts";
 import { deleteService, ensureService, findService } from "./services.ts";
 
 interface CatalogTarget {

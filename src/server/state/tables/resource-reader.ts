@@ -1,7 +1,7 @@
 import type { TreeView } from "../../../lib/util/cow-tree.ts";
 import type { ResourceChange, ResourceRow } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 
 /** Reads Kubernetes objects and their recent changes. */

@@ -1,5 +1,5 @@
 import type { ServiceInstance } from "../../../model/index.ts";
-import { WATCH_TOPICS } from "../read-source.ts";
+import { WATCH_TOPICS } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
 import { getConnectServiceName, type ServiceNameFields } from "./definitions.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";

@@ -2,13 +2,13 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { getServiceMetaError, type ServiceInstance } from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
-import { WATCH_TOPICS } from "../read-source.ts";
+import { WATCH_TOPICS } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
+import { clearCatalogTombstone } from "./catalog-tombstones.ts";
 import { deleteCheck } from "./checks.ts";
 import { getConnectServiceName } from "./definitions.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { bumpNodeIndex } from "./node-index.ts";
-import { clearCatalogTombstone } from "./removals.ts";
 import { bumpServiceIndex, bumpServiceListIndex, dropServiceIndexes } from "./service-index.ts";
 import type { StateTables } from "./tables.ts";
 

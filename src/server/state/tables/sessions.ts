@@ -5,7 +5,7 @@ import { type Session, sessionInputSchema } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { getSessionCheckIds } from "./definitions.ts";

@@ -22,7 +22,7 @@ import {
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { isTaskAssigned, isTaskNetworkReachable } from "../objects/swarm.ts";
 import { buildNameIndexKey, listRowsByIndexGroup } from "../objects/trees.ts";
-import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-source.ts";
+import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import type { StateTables } from "./tables.ts";
 

@@ -22,6 +22,8 @@ export const ENGINE_PORT = 2375;
 export interface SampleTargets {
   readonly server: Pick<ServerProcess, "address" | "serverAddress">;
   readonly ids: GuardedServer["ids"];
+  /** The ID of the agent that runs the node `ids.node`. */
+  readonly agentId?: string;
 }
 
 export interface GuardedServer extends AsyncDisposable {

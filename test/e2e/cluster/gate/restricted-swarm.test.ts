@@ -125,8 +125,10 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   }
 
   async function isDenied(rpc: RpcTransport, method: MethodName, nodeId: string): Promise<boolean> {
+    const ids = { ...targets.ids, node: nodeId };
+    const sender = nodeId === targets.ids.node ? targets : { ...targets, ids, agentId: "other" };
     const sample = {
-      ...buildRpcSample(method, { ...targets, ids: { ...targets.ids, node: nodeId } }),
+      ...buildRpcSample(method, sender),
       options: READ,
     };
     try {
@@ -208,8 +210,10 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
       node: readMembership(worker).nodeId,
       task: "unknown",
     };
+    const { Config } = JSON.parse((await send(http(worker), "GET", "/v1/agent/self")).slice(4));
     targets = {
       ids,
+      agentId: Config.NodeID,
       server: { address: manager.address, serverAddress: `${manager.address}:8300` },
     };
   });

@@ -24,7 +24,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
 /** Builds a request that is valid for any method, because servers ignore unknown fields. */
 export function buildRpcSample(
   method: MethodName,
-  { ids, server }: SampleTargets,
+  { ids, server, agentId = "other" }: SampleTargets,
 ): Readonly<Record<string, unknown>> {
   const { address } = server;
   const write = { verb: "set", key: "web", value: Buffer.from("x"), flags: 0 };
@@ -56,7 +56,7 @@ export function buildRpcSample(
     }),
     ...(method === "Workload.List" && { namespace: "web" }),
     ...(method.startsWith("Usage") && {
-      agentId: "other",
+      agentId,
       namespace: "",
       windowMs: 60_000,
       sample: {

@@ -225,7 +225,10 @@ describe("health checks", () => {
     );
     assert.match((await of(0)) ?? "", /deadline exceeded/);
     for (let times = 0; times < 3; times++)
-      assert.match((await of(1_000)) ?? "", /its program still runs in container box$/);
+      assert.match(
+        (await of(1_000)) ?? "",
+        /the previous command is still running in container box$/,
+      );
     assert.equal(running, 1);
     running = 0; // the exec has exited
     await of(1_000);

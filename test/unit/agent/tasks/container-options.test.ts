@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { buildContainerConfig } from "../../../../src/agent/tasks/docker/container.ts";
 import { findRegistryAuth } from "../../../../src/agent/tasks/docker/registry-auth.ts";
+import { canUseSandbox } from "../../../../src/agent/tasks/docker/sandboxes.ts";
 import {
   checkSecurityOptionsSupported,
   resolveUser,
-} from "../../../../src/agent/tasks/docker/restrictions.ts";
-import { canUseSandbox } from "../../../../src/agent/tasks/docker/sandboxes.ts";
+} from "../../../../src/agent/tasks/docker/security-options.ts";
 import { expandTaskSpec } from "../../../../src/agent/tasks/expand-spec.ts";
 import { getTaskFields } from "../../../../src/agent/tasks/task-data.ts";
 import type { ContainerSpec, NodeDescription } from "../../../../src/model/index.ts";

@@ -7,9 +7,9 @@ import { ProcessLogManager } from "../../../../src/agent/tasks/process/output.ts
 import {
   type LogFileChunk,
   RotatingStreamLog,
-} from "../../../../src/agent/tasks/process/stream-file.ts";
-import { LocalLogFileAccessor } from "../../../../src/lib/platform/growing-files.ts";
+} from "../../../../src/agent/tasks/process/rotating-log.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts";
+import { LocalLogFileAccessor } from "../../../../src/lib/platform/log-files.ts";
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { cannotRun } from "../../../support/missing.ts";

@@ -142,7 +142,7 @@ describe("a watch", () => {
 
     assert.throws(
       () => createCore(SERVICES).step({ kind: "handled" }),
-      /a handler that ended had begun/,
+      /a handler must start before it finishes/,
     );
     assert.equal(core.step({ kind: "handled" })[0]?.kind, "remember");
   });

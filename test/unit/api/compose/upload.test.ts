@@ -57,7 +57,7 @@ describe("an uploaded Compose project", () => {
     [app("volumes: [./html:/html]")]: "4: .*html cannot be mounted",
     [app("volumes: [../../etc:/html]")]: "4: .*etc cannot be mounted",
     [app("volumes: ['~/html:/html']")]: "4: .*html cannot be mounted",
-    "services:\n  app:\n    build: .": "3: .*nothing is built",
+    "services:\n  app:\n    build: .": "3: .*build is not supported",
   };
   for (const [compose, error] of Object.entries(MISSING))
     it(`is rejected with a line number if it depends on a local file: ${compose.trim().split("\n").at(-1)?.trim()}`, async () => {

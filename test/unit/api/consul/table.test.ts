@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { getLatencyMetricName } from "../../../../src/api/consul/dispatch.ts";
 import { buildOpenApiDocument } from "../../../../src/api/consul/openapi.ts";
 import { NO_BODY, type Route } from "../../../../src/api/consul/route.ts";
 import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
-import { getLatencyMetricName } from "../../../../src/api/consul/run.ts";
 import { type HttpEndpoint, RouteTable } from "../../../../src/api/consul/table.ts";
 
 const table = new RouteTable(HTTP_API_ROUTES);

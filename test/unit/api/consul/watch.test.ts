@@ -220,7 +220,7 @@ describe("watch streams", () => {
   it("reject reads that do not support blocking", async () => {
     const { port } = await start();
     for (const [target, message] of [
-      ["/v1/watch", "Missing on"],
+      ["/v1/watch", "Missing 'on' parameter"],
       ["/v1/watch?on=status/leader", "does not support blocking queries"],
       ["/v1/watch?on=query/q/execute", "does not support blocking queries"],
       ["/v1/watch?on=query/q/explain", "does not support blocking queries"],

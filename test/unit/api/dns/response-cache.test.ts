@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ResponseDependencyTracker } from "../../../../src/api/dns/answer-sources.ts";
 import { RECORD_TYPE } from "../../../../src/api/dns/codes.ts";
 import { encodeCacheableReply } from "../../../../src/api/dns/encode.ts";
 import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
 import { buildCnameTargetQuestion } from "../../../../src/api/dns/question.ts";
 import { createEmptyReply } from "../../../../src/api/dns/reply.ts";
 import { ResponseCache } from "../../../../src/api/dns/response-cache.ts";
+import { ResponseDependencyTracker } from "../../../../src/api/dns/response-dependencies.ts";
 import type { MonotonicMs } from "../../../../src/lib/platform/index.ts";
 
 const answer = { message: Buffer.from("answer"), serials: [], reverse: false };

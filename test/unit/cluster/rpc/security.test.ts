@@ -190,7 +190,7 @@ describe("Rpc over TLS", () => {
     assert.equal(certificate, `request for ${client.self.id}`);
     await assert.rejects(
       client.call({ address: server.address }, "KV.Get", { key: "x", options: READ } as never),
-      { message: /No certificate was shown/ },
+      { message: /No certificate was presented/ },
     );
     client.secure(await createSecurity({ verifyOutgoing: true }, { name: "client.dc1.consul" }));
     await until("the new certificate is in use", () =>

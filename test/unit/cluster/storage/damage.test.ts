@@ -103,7 +103,7 @@ describe("storage after a torn write", () => {
     });
   }
 
-  it("fails to open and backs up the write-ahead log if the torn write had been acknowledged", async () => {
+  it("keeps a copy of the write-ahead log and fails if an acknowledged write is torn", async () => {
     await using bench = await StorageFixture.create();
     await fill(bench, commands(1, 20));
     const path = await newestLog(bench);
@@ -143,7 +143,7 @@ describe("storage after a torn write", () => {
 
     await assert.rejects(bench.loadStored(), {
       code: "corrupt",
-      message: /it is empty, but there was a log in it/,
+      message: /it is empty, but previously contained a log/,
     });
   });
 });

@@ -166,7 +166,7 @@ describe("peers.json", () => {
     ['[{"id":"a"}]', /server 1 has no address/],
     ['[{"address":"1.2.3.4:1"}]', /server 1 has no id/],
     ['[{"id":"a","address":"1.2.3.4"}]', /address "1\.2\.3\.4": it is not host:port/],
-    ['[{"id":"a","address":"1.2.3.4:1"},{"id":"a","address":"1.2.3.5:1"}]', /"a" is there twice/],
+    ['[{"id":"a","address":"1.2.3.4:1"},{"id":"a","address":"1.2.3.5:1"}]', /"a" is listed twice/],
     ['[{"id":"a","address":"1.2.3.4:1","non_voter":true}]', /none of the servers is a voter/],
     ['[{"id":"a","address":"1.2.3.4:1","non_voter":"no"}]', /non_voter is neither true nor false/],
   ];

@@ -55,7 +55,7 @@ describe("encryption of the data directory", () => {
     });
     await assert.rejects(
       server.use(first, async () => undefined),
-      { code: "config", message: /no key in ".*first" fits it$/ },
+      { code: "config", message: /no key in ".*first" can decrypt it$/ },
     );
     await assert.rejects(
       server.use("", async () => undefined),
@@ -113,7 +113,10 @@ describe("encryption of the data directory", () => {
   it("rejects a swapped, modified or truncated file", async () => {
     await using server = await TestDataDir.create();
     await server.use(await server.key("key"), async ({ files }) => {
-      const [tokens, swarm] = [join(server.directory, TOKENS), join(server.directory, "swarm.json")];
+      const [tokens, swarm] = [
+        join(server.directory, TOKENS),
+        join(server.directory, "swarm.json"),
+      ];
       await files.replace(tokens, Buffer.alloc(200_000, "a"));
       const whole = await readFile(tokens);
       const changed = Buffer.from(whole);
@@ -127,7 +130,7 @@ describe("encryption of the data directory", () => {
         await writeFile(path, content);
         await assert.rejects(files.read(path), {
           code: "corrupt",
-          message: /it was changed after it was encrypted, or belongs to another place/,
+          message: /it was modified after it was encrypted, or was copied from another path/,
         });
       }
       await writeFile(tokens, whole);
@@ -284,7 +287,7 @@ describe("encryption of the data directory", () => {
         await assert.rejects(
           opened,
           (error: Error) =>
-            /data_key_file ".*key": (?:line 1 is no key|it holds no key); `kvorum keygen` prints one$/.test(
+            /data_key_file ".*key": (?:line 1 is not a valid key|it holds no key); `kvorum keygen` prints one$/.test(
               error.message,
             ) && !error.message.includes(secret.slice(0, 10)),
         );

@@ -161,7 +161,7 @@ describe("LevelDbRaftLog", () => {
 
     await assert.rejects(bench.loadStored(), {
       code: "corrupt",
-      message: /cut up to index 10, but of the snapshots none is there/,
+      message: /compacted up to index 10, but there is no snapshot/,
     });
   });
 

@@ -10,7 +10,7 @@ const load = (...bootstrap: SettingsTree[]) =>
 describe("config_entries.bootstrap", () => {
   const defaults = { kind: "service-defaults", name: "web" };
 
-  it("rejects an entry that the API would reject, by position and name", async () => {
+  it("reports the position and name of an entry that the API would reject", async () => {
     for (const [entry, reason] of [
       [{ Kind: "service-intentions", Name: "db" }, "service-intentions is not supported"],
       [{ ...defaults, mutual_tls_mode: "strict" }, "MutualTLSMode is not supported"],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
-import { SyncFuture } from "../../../../src/lib/util/later.ts";
+import { SyncFuture } from "../../../../src/lib/util/maybe-async.ts";
 import type {
   AssignedNode,
   NodeAssignments,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { TaskRunner } from "../../../../src/agent/tasks/index.ts";
-import { streamClusterTaskLogs } from "../../../../src/daemon/lifecycle/gather-logs.ts";
+import { streamClusterTaskLogs } from "../../../../src/daemon/lifecycle/cluster-logs.ts";
 import { LogSender } from "../../../../src/daemon/lifecycle/log-sender.ts";
 import { type Clock, type MonotonicMs, realClock } from "../../../../src/lib/platform/index.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
@@ -13,7 +13,7 @@ import type {
   TaskLogOptions,
   TaskRow,
 } from "../../../../src/model/index.ts";
-import { TaskLogBroker } from "../../../../src/orchestrator/log-exchange.ts";
+import { TaskLogBroker } from "../../../../src/orchestrator/log-broker.ts";
 import { until } from "../../../support/until.ts";
 
 /** A clock that runs 50 times faster than real time. */

@@ -125,7 +125,10 @@ describe("scheduled backups", () => {
     const inspect = (...flags: string[]) => kvorum(["snapshot", "inspect", ...flags, path]);
     assert.match((await inspect()).err, /encrypted: specify -key-file/);
     writeFileSync(keyFile, randomBytes(32).toString("base64"));
-    assert.match((await inspect(`-key-file=${keyFile}`)).err, /no key in the key file fits/);
+    assert.match(
+      (await inspect(`-key-file=${keyFile}`)).err,
+      /no key in the key file can decrypt it/,
+    );
     writeFileSync(keyFile, `${randomBytes(32).toString("base64")}\n${key.toString("base64")}\n`);
     assert.match((await inspect(`-key-file=${keyFile}`)).out, /^KVS +8 /m);
     writeFileSync(path, readFileSync(path).subarray(0, -1));

@@ -61,7 +61,7 @@ describe("certificate signer", () => {
     const { request } = await createCsr();
     await assert.rejects(
       (await createSigner({}))({ request, agentId: "a1", introduction }, undefined),
-      { message: /by TLS alone$/ },
+      { message: /Auto Config requires TLS$/ },
     );
     await assert.rejects(
       (await createSigner({ introduces: false }))(

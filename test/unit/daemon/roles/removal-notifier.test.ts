@@ -27,7 +27,7 @@ function createFixture(script: ConstructorParameters<typeof ScriptedBackend>[0] 
 }
 
 describe("CatalogRemovalNotifier", () => {
-  it("notifies the local agent directly of a removal from its own node", async () => {
+  it("notifies the local agent directly when one of its entries is deregistered", async () => {
     const { backend, removed, fired } = createFixture();
     await backend.call("Catalog.Deregister", {
       node: "N1",

@@ -6,10 +6,10 @@ import https from "node:https";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
 import { RealGrpcClient } from "../../../../src/lib/platform/grpc-client.ts";
-import { OsHostInfoProvider } from "../../../../src/lib/platform/machine.ts";
+import { OsHostInfoProvider } from "../../../../src/lib/platform/host-info.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
 import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
 import { TailBuffer } from "../../../../src/lib/platform/tail-buffer.ts";
-import { NodeOutboundHttpClient } from "../../../../src/lib/platform/web-client.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
 import {
   CLIENT_CERT,

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
 import { computeTaskProcessMarker } from "../../../../src/lib/platform/detached.ts";
-import { createResourceUsageReader } from "../../../../src/lib/platform/usage/meter.ts";
+import { createResourceUsageReader } from "../../../../src/lib/platform/usage/reader.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 
 type Files = Readonly<Record<string, string>>;

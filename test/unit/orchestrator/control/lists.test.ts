@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { SwarmReadContext } from "../../../../src/api/docker/swarm/call.ts";
 import { respondWithList } from "../../../../src/api/docker/swarm/list.ts";
+import type { SwarmReadContext } from "../../../../src/api/docker/swarm/request-context.ts";
 import { type JsonValue, writeJson, writeLargeJson } from "../../../../src/lib/util/json.ts";
 import { ApiSwarm } from "./support.ts";
 

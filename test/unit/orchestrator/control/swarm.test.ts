@@ -167,7 +167,7 @@ describe("swarm API", () => {
       ],
       [
         { CAConfig: { SigningCACert: "x" } },
-        "501 rpc error: code = Unimplemented desc = the swarm makes its root CA itself: rotate it without a certificate of your own",
+        "501 rpc error: code = Unimplemented desc = a custom root CA is not supported: rotate the CA without specifying a certificate or key",
       ],
     ] as const) {
       assert.equal(await swarm.requestError(`POST /swarm/update?version=${version}`, body), why);

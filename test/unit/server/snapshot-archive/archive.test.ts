@@ -68,7 +68,7 @@ describe("snapshot archive", () => {
     );
     await assert.rejects(
       collect(writeArchive({ ...content(STATE), sizeBytes: 10 })),
-      /does not have 10 bytes/,
+      /differs from the expected 10 bytes/,
     );
   });
 

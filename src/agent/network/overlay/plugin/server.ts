@@ -12,7 +12,8 @@ export type PluginHandlers = Readonly<
 >;
 
 /**
- * Serves Docker plugin requests on a Unix socket. Rejects with `unavailable` if it cannot listen.
+ * Serves Docker plugin requests on a Unix socket. Rejects with code `unavailable` if it cannot
+ * listen.
  */
 export async function servePlugin(
   path: string,
@@ -33,7 +34,7 @@ export async function servePlugin(
         .writeHead(status, { "Content-Type": "application/vnd.docker.plugins.v1.2+json" })
         .end(JSON.stringify(body));
     };
-    if (call === undefined) return send(404, { Err: `${name} is not a call of this plugin` });
+    if (call === undefined) return send(404, { Err: `Unknown plugin method: ${name}` });
     try {
       send(200, await call(await readJsonBody(request)));
     } catch (error) {

@@ -7,8 +7,8 @@ import {
   writePolicy,
   writeRole,
 } from "../../../../model/index.ts";
-import type { HttpApiRequest } from "../../call.ts";
 import { parseReadOptions, readFromBackend } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
 import type { RouteContext } from "../../route.ts";
 import { type AclRowSerializer, createAclEncodeContext, getAclRows } from "./shared.ts";
 import { describeSyntheticPolicy } from "./templates.ts";

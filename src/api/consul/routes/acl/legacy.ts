@@ -10,10 +10,9 @@ import {
   decodeLegacyToken,
   writeLegacyToken,
 } from "../../../../model/index.ts";
+import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
-import type { HttpApiRequest } from "../../call.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { requirePermission } from "../../guarded-agent.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
@@ -22,6 +21,7 @@ import {
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
 import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
 import {
   buildQueryMetaHeaders,

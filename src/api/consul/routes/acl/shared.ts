@@ -11,7 +11,6 @@ import type {
   ReadMeta,
 } from "../../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
-import type { HttpApiRequest } from "../../call.ts";
 import { createBadRequestError } from "../../errors.ts";
 import {
   parseReadOptions,
@@ -21,6 +20,7 @@ import {
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
 import {
   NO_BODY,
   pathParam,

@@ -11,8 +11,8 @@ import {
 } from "../../../../model/acl/index.ts";
 import { decodeTemplateVariable, type TemplatedPolicy } from "../../../../model/index.ts";
 import { createJsonBodyRule } from "../../body.ts";
-import type { HttpApiRequest } from "../../call.ts";
 import { createBadRequestError } from "../../errors.ts";
+import type { HttpApiRequest } from "../../request.ts";
 import { NO_BODY, pathParam, type Route } from "../../route.ts";
 import { jsonResponse } from "../../route-response.ts";
 import { createAclRoute, decodeAclBody } from "./shared.ts";

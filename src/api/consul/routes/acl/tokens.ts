@@ -7,7 +7,6 @@ import {
   writeToken,
 } from "../../../../model/index.ts";
 import { createJsonBodyRule } from "../../body.ts";
-import type { HttpApiRequest } from "../../call.ts";
 import { createBadRequestError, MethodNotAllowedError } from "../../errors.ts";
 import { parseBool } from "../../numbers.ts";
 import {
@@ -18,6 +17,7 @@ import {
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 import type { RouteResponse } from "../../route-response.ts";
 import { requireUpgradedServers } from "../../upgrade.ts";

@@ -1,7 +1,6 @@
 import { type EngineResponse, isPredefinedNetwork } from "../../../../model/index.ts";
 import { listRows, requireNetwork } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
-import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../call.ts";
 import {
   matchesFilter,
   matchesLabelFilter,
@@ -10,6 +9,7 @@ import {
 } from "../filters.ts";
 import { serializeNetwork } from "../json/network.ts";
 import { parseBool, parseStrictBoolParam } from "../query.ts";
+import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../request-context.ts";
 import { serializeNetworkPeers } from "./peers.ts";
 import { serializeNetworkStatus } from "./status.ts";
 

@@ -1,9 +1,9 @@
 import type { LabelSelector, NetworkIpam, NetworkSpec } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
-import type { SwarmWriteHandler } from "../call.ts";
-import { buildResponse, decodeBodyWithWarnings, NO_CONTENT } from "../call.ts";
 import { createInternalServerError, SwarmApiError } from "../errors.ts";
 import { parseFilters } from "../filters.ts";
+import type { SwarmWriteHandler } from "../request-context.ts";
+import { buildResponse, decodeBodyWithWarnings, NO_CONTENT } from "../request-context.ts";
 import type { InferGoSchemaType } from "../shapes/go-schema.ts";
 import { networkCreateRequestSchema } from "../shapes/objects.ts";
 

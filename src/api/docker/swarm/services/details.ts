@@ -10,7 +10,7 @@ import {
 } from "../../../../model/index.ts";
 import { findService, listRows } from "../../../../orchestrator/index.ts";
 import type { SwarmStateView } from "../../../../server/state/index.ts";
-import { buildResponse, type SwarmReadHandler } from "../call.ts";
+import { buildResponse, type SwarmReadHandler } from "../request-context.ts";
 import { getServiceModeName, getServiceStatus } from "./read.ts";
 
 const STACK_LABEL = "com.docker.stack.namespace";

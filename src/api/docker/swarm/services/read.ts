@@ -1,7 +1,6 @@
 import type { ServiceRow, ServiceSpec } from "../../../../model/index.ts";
 import { findService, listRows } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
-import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../call.ts";
 import {
   matchesFilter,
   matchesLabelFilter,
@@ -10,6 +9,7 @@ import {
 } from "../filters.ts";
 import { serializeService, serializeServiceVersions } from "../json/service.ts";
 import { parseStrictBoolParam } from "../query.ts";
+import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../request-context.ts";
 import { applyServiceDefaults } from "./defaults.ts";
 
 const FILTERS = ["id", "label", "mode", "name", "runtime"];

@@ -1,4 +1,6 @@
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
+import { createInternalServerError } from "../errors.ts";
+import { parseVersionParam } from "../query.ts";
 import {
   buildResponse,
   decodeBodyWithWarnings,
@@ -6,9 +8,7 @@ import {
   NO_CONTENT,
   type SwarmWriteContext,
   type SwarmWriteHandler,
-} from "../call.ts";
-import { createInternalServerError } from "../errors.ts";
-import { parseVersionParam } from "../query.ts";
+} from "../request-context.ts";
 import { serviceSpecGoSchema } from "../shapes/service.ts";
 import { mergeServiceSpecUpdate } from "./edit.ts";
 import { addRegistryAuth, listIgnoredFields, restrictToApiVersion } from "./input.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
-import { EndpointDnsResolver } from "../../../../../src/agent/network/proxy/endpoint-names.ts";
+import { EndpointDnsResolver } from "../../../../../src/agent/network/proxy/endpoint-dns.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { until } from "../../../../support/until.ts";
 import { TestDns } from "../../../api/dns/support.ts";

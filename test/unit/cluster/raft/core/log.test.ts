@@ -101,7 +101,7 @@ describe("InMemoryRaftLog", () => {
     const log = new InMemoryRaftLog(entries([1]), undefined);
     assert.throws(() => log.append(entries([1], 3)), /without a gap/);
     assert.throws(() => log.truncateFrom(0), /never truncated/);
-    assert.throws(() => log.compact(asLogIndex(5)), /only what is in the log/);
+    assert.throws(() => log.compact(asLogIndex(5)), /the compaction index is within the log/);
   });
 
   it("finds the first index of a term and the last index at or below a term (Raft paper §5.3)", () => {

@@ -1,0 +1,161 @@
+import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import type { NetworkRow, NodeNetworks } from "../../../model/index.ts";
+import { ignoreCommandFailure, Reconciler } from "../host/index.ts";
+import type { EngineNetwork } from "./engine-network.ts";
+import { deriveContainerMac } from "./forwarding-table.ts";
+import type { KernelNetworkClient } from "./kernel.ts";
+import type { ClusterAddressAllocator } from "./local-addresses.ts";
+
+/** Name prefix of the host's end of a link. The network's VXLAN ID follows. */
+const HOST_LINK_PREFIX = "kvh";
+
+export interface HostVethManagerOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly kernel: Pick<KernelNetworkClient, "hostVeths" | "run" | "runWithInput">;
+  /** Throws an error with code `unavailable` if the node is not part of a cluster. */
+  cluster(): ClusterAddressAllocator;
+  getLatestNetworks(): NodeNetworks | undefined;
+  describe(row: NetworkRow): Promise<EngineNetwork>;
+  /**
+   * Creates a veth pair, attaches one end to the network's bridge, and returns the name of the
+   * other end.
+   */
+  join(network: EngineNetwork, endpointId: string): Promise<string>;
+  leave(endpointId: string): Promise<void>;
+}
+
+/**
+ * Connects the node itself to overlay networks, so that the agent can forward connections to tasks
+ * that have no host port. The node joins like a standalone container: it has an address of its own
+ * and a veth pair, one end of which stays on the host.
+ */
+export class HostVethManager implements AsyncDisposable {
+  readonly #options: HostVethManagerOptions;
+  readonly #reconciler: Reconciler;
+  /** IDs of the networks to join. Until this is set, the node stays in its current networks. */
+  #wanted: ReadonlySet<string> | undefined;
+  /** Addresses of the devices that the agent has configured since it started, by device name. */
+  readonly #configured = new Map<string, string>();
+  /**
+   * Whether the host is known to have no overlay devices, including devices left by a previous run
+   * of the agent.
+   */
+  #isClean = false;
+
+  constructor(options: HostVethManagerOptions) {
+    this.#options = options;
+    this.#reconciler = new Reconciler({
+      ...options,
+      subject: "this node's links to overlay networks",
+      reconcile: ({ verify }) => this.#reconcile(verify),
+    });
+  }
+
+  /** Sets the networks to join. Resolves after the next attempt to apply them. */
+  setNetworks(ids: ReadonlySet<string>): Promise<void> {
+    this.#wanted = ids;
+    return this.renew();
+  }
+
+  /** Applies the cluster's latest state. */
+  renew(): Promise<void> {
+    return this.#reconciler.request();
+  }
+
+  /** Removes the links and their routes. The addresses stay allocated for the next run. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#reconciler[Symbol.asyncDispose]();
+    for (const device of this.#configured.keys())
+      await this.#remove(device).catch(ignoreCommandFailure);
+  }
+
+  async #reconcile(verify: boolean): Promise<boolean> {
+    const latest = this.#options.getLatestNetworks();
+    if (latest === undefined) return false;
+    const cluster = this.#options.cluster();
+    const joined = latest.networks.flatMap(({ network }) => {
+      const own = network.containers?.find((one) => one.isNode && one.nodeId === cluster.nodeId);
+      return own === undefined ? [] : [{ row: network, address: own.address }];
+    });
+    const retained = joined.filter(({ row }) => this.#wanted?.has(row.id) ?? true);
+    const changed = await this.#syncDevices(retained, verify);
+    // The attach and detach requests below cause a cluster update, which triggers another
+    // reconciliation.
+    for (const { row, address } of joined.filter((link) => !retained.includes(link)))
+      await cluster.detach(row.id, address.split("/")[0] ?? "");
+    for (const id of this.#wanted ?? [])
+      if (!joined.some(({ row }) => row.id === id)) await cluster.attachNode(id);
+    return changed;
+  }
+
+  async #syncDevices(
+    links: readonly { readonly row: NetworkRow; readonly address: string }[],
+    verify: boolean,
+  ): Promise<boolean> {
+    if (links.length === 0 && this.#isClean) return false;
+    this.#isClean = false;
+    const desired = new Map<string, { network: EngineNetwork; address: string }>();
+    if (!verify && this.#isConfigured(links.map(({ address }) => address))) return false;
+    for (const { row, address } of links) {
+      const network = await this.#options.describe(row);
+      desired.set(`${HOST_LINK_PREFIX}${network.vxlanId}`, { network, address });
+    }
+    const veths = await this.#options.kernel.hostVeths();
+    const present = [...veths].filter((name) => name.startsWith(HOST_LINK_PREFIX));
+    const isCurrent = (device: string): boolean =>
+      veths.has(device) &&
+      desired.has(device) &&
+      this.#configured.get(device) === desired.get(device)?.address;
+    const stale = [...new Set([...present, ...this.#configured.keys()])].filter(
+      (device) => !isCurrent(device),
+    );
+    const missing = [...desired].filter(([device]) => !isCurrent(device));
+    for (const device of stale) await this.#remove(device);
+    for (const [device, { network, address }] of missing) await this.#add(device, network, address);
+    this.#isClean = links.length === 0;
+    return stale.length + missing.length > 0;
+  }
+
+  #isConfigured(addresses: readonly string[]): boolean {
+    const configured = new Set(this.#configured.values());
+    return (
+      configured.size > 0 &&
+      configured.size === addresses.length &&
+      addresses.every((address) => configured.has(address))
+    );
+  }
+
+  async #add(device: string, network: EngineNetwork, address: string): Promise<void> {
+    const peer = await this.#options.join(network, getEndpointId(device));
+    const mac = deriveContainerMac([address.split("/")[0] ?? ""]);
+    const subnets = [...network.subnets, ...(network.routes ?? [])];
+    // Append the routes, so that an existing host route to the same subnet takes precedence.
+    const lines = [
+      `link set ${peer} name ${device} address ${mac}`,
+      `addr add ${address} dev ${device} noprefixroute`,
+      `link set ${device} up`,
+      ...subnets
+        .filter((subnet) => !subnet.includes(":"))
+        .map((subnet) => `route append ${subnet} dev ${device}`),
+    ];
+    await this.#options.kernel.runWithInput(lines, "ip", "-batch", "-");
+    this.#configured.set(device, address);
+  }
+
+  async #remove(device: string): Promise<void> {
+    this.#configured.delete(device);
+    await this.#options.leave(getEndpointId(device));
+    // `leave` does not delete the device if the agent is not tracking the device's bridge, so
+    // delete it explicitly.
+    await this.#options.kernel.run("ip", "link", "del", device).catch(ignoreCommandFailure);
+  }
+}
+
+/**
+ * Returns the endpoint ID for a host device. The result cannot collide with Docker Engine's
+ * endpoint IDs, which are hexadecimal.
+ */
+function getEndpointId(device: string): string {
+  return `host${device.slice(HOST_LINK_PREFIX.length)}`;
+}

@@ -1,0 +1,92 @@
+import type { FileSystem, Logger } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { SerialQueue } from "../../../lib/util/serial-queue.ts";
+import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
+import { MAX_QUEUED_DEVICE_CHANGES } from "./limits.ts";
+
+const FILE = "overlay.json";
+
+/**
+ * Stores the networks that Docker Engine has created with this driver. The networks are persisted
+ * to a file, because the engine reports each one only once.
+ */
+export class OverlayNetworkStore {
+  readonly #files: FileSystem;
+  readonly #directory: string;
+  readonly #networks: Map<string, EngineNetwork>;
+  readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
+
+  private constructor(files: FileSystem, directory: string, networks: Map<string, EngineNetwork>) {
+    this.#files = files;
+    this.#directory = directory;
+    this.#networks = networks;
+  }
+
+  /**
+   * Loads the saved networks. An unreadable file or entry is skipped, and recovered from Docker
+   * Engine later.
+   */
+  static async read(
+    files: FileSystem,
+    directory: string,
+    logger: Logger,
+  ): Promise<OverlayNetworkStore> {
+    const path = `${directory}/${FILE}`;
+    const networks = new Map<string, EngineNetwork>();
+    try {
+      const saved: object = JSON.parse((await files.read(path))?.toString("utf8") ?? "{}");
+      for (const [engineId, network] of Object.entries(saved))
+        if (isEngineNetwork(network)) networks.set(engineId, network);
+    } catch (error) {
+      crashOnBug(error);
+      logger.warn("Failed to read the saved overlay networks; recovering them from the engine", {
+        file: path,
+        error: getErrorMessage(error),
+      });
+    }
+    return new OverlayNetworkStore(files, directory, networks);
+  }
+
+  has(engineId: string): boolean {
+    return this.#networks.has(engineId);
+  }
+
+  all(): readonly EngineNetwork[] {
+    return [...this.#networks.values()];
+  }
+
+  /**
+   * Returns the network with this Docker Engine ID. Throws an error with code `not-found` if it is
+   * unknown.
+   */
+  get(engineId: string): EngineNetwork {
+    const network = this.#networks.get(engineId);
+    if (network === undefined)
+      throw new KvorumError(
+        "not-found",
+        "the agent has not recovered this network from the engine yet; try again after the node has joined its cluster",
+      );
+    return network;
+  }
+
+  add(engineId: string, network: EngineNetwork): Promise<void> {
+    this.#networks.set(engineId, network);
+    return this.#write();
+  }
+
+  remove(engineId: string): Promise<void> {
+    this.#networks.delete(engineId);
+    return this.#write();
+  }
+
+  #write(): Promise<void> {
+    return this.#queue.run(async () => {
+      await this.#files.makeDirectory(this.#directory);
+      await this.#files.replace(
+        `${this.#directory}/${FILE}`,
+        Buffer.from(JSON.stringify(Object.fromEntries(this.#networks))),
+      );
+    });
+  }
+}

@@ -1,0 +1,150 @@
+import type { Clock, Logger, Network, ProcessRunner } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { ignoreCommandFailure, type ReconcilePassOptions } from "../host/index.ts";
+import { Conntrack } from "./conntrack.ts";
+import { ConntrackDrainer } from "./conntrack-drainer.ts";
+import { buildPortChains, IP_FAMILIES, type IpFamily, type KernelRoute } from "./kernel-rules.ts";
+import { PublishedPortRules } from "./published-port-rules.ts";
+
+export interface KernelForwarderOptions {
+  readonly clock: Clock;
+  readonly network: Network;
+  readonly processes: ProcessRunner;
+  readonly logger: Logger;
+  /**
+   * Whether `open` fails if the `conntrack` tool is missing. Without the tool, requests can be lost
+   * when a task is removed.
+   */
+  readonly needsConntrack?: boolean;
+}
+
+/**
+ * Forwards connections from other machines to tasks with iptables. This is faster than proxying,
+ * but bypasses the agent's metrics. The agent still listens on the ports: it handles local clients,
+ * and also remote clients while no task is available.
+ */
+export class KernelForwarder implements Disposable {
+  readonly #families: readonly {
+    readonly tables: PublishedPortRules;
+    readonly drain: ConntrackDrainer;
+  }[];
+  readonly #conntrack: Conntrack | undefined;
+  /** The routes as last written; `undefined` before the first write and after a failed one. */
+  #written: readonly KernelRoute[] | undefined;
+  #hasRules = true;
+
+  private constructor(
+    options: KernelForwarderOptions,
+    all: readonly PublishedPortRules[],
+    conntrack: Conntrack | undefined,
+  ) {
+    this.#families = all.map((tables) => ({
+      tables,
+      drain: new ConntrackDrainer(tables.family, { ...options, conntrack }),
+    }));
+    this.#conntrack = conntrack;
+  }
+
+  /**
+   * Sets up iptables forwarding for every supported IP version. Rejects with code `unavailable` if
+   * no IP version is supported or the process lacks the privileges. Rules left by a killed agent
+   * stay in effect until the first update.
+   */
+  static async open(options: KernelForwarderOptions): Promise<KernelForwarder> {
+    const conntrack = await Conntrack.open(options.processes);
+    if (conntrack === undefined && options.needsConntrack === true)
+      throw new KvorumError("unavailable", "install conntrack and run the agent as root");
+    const tables: PublishedPortRules[] = [];
+    let firstError: KvorumError | undefined;
+    for (const family of IP_FAMILIES) {
+      const table = new PublishedPortRules(family, options);
+      try {
+        await table.probe();
+        tables.push(table);
+      } catch (error) {
+        if (!(error instanceof KvorumError)) throw error;
+        options.logger.debug("Kernel forwarding of published ports is unavailable", {
+          ip_version: family.version,
+          reason: error.message,
+        });
+        firstError ??= error;
+        // Remove any rules left by a previous run, because this agent cannot update them.
+        await table.remove().catch(ignoreCommandFailure);
+      }
+    }
+    if (tables.length === 0 && firstError !== undefined) throw firstError;
+    if (conntrack === undefined)
+      options.logger.warn(
+        "Requests to published ports may be lost when tasks stop: install conntrack",
+      );
+    return new KernelForwarder(options, tables, conntrack);
+  }
+
+  /** Removes all rules for published ports, including those of a previous run. */
+  static async clear(options: KernelForwarderOptions): Promise<void> {
+    for (const family of IP_FAMILIES) {
+      // Ignore failures: the kernel may not support this IP version, or the agent may lack
+      // privileges.
+      const removed = await new PublishedPortRules(family, options)
+        .remove()
+        .catch(ignoreCommandFailure);
+      if (removed === true) await (await Conntrack.open(options.processes))?.releaseUdp(family);
+    }
+  }
+
+  /** The IP versions that the kernel forwards. */
+  get versions(): readonly IpFamily["version"][] {
+    return this.#families.map(({ tables }) => tables.family.version);
+  }
+
+  /** IDs of tasks that are still draining. */
+  get busy(): readonly string[] {
+    return this.#families.flatMap(({ drain }) => drain.busy);
+  }
+
+  /**
+   * Updates the iptables rules to match the routes, and returns whether any active rule changed.
+   * Rejects with code `unavailable` on failure. Must not be called concurrently.
+   */
+  async update(all: readonly KernelRoute[], { verify }: ReconcilePassOptions): Promise<boolean> {
+    // Without the conntrack tool, forward only TCP: UDP clients would stay pinned to removed tasks.
+    const routes =
+      this.#conntrack === undefined ? all.filter(({ protocol }) => protocol === "tcp") : all;
+    // Keep the base chains until draining ends, because existing connections still pass through
+    // them.
+    if (routes.length === 0 && this.#written?.length === 0 && this.busy.length === 0) {
+      if (this.#hasRules) for (const { tables } of this.#families) await tables.remove();
+      this.#hasRules = false;
+      return false;
+    }
+    if (!verify && sameRoutes(this.#written, routes)) return false;
+    this.#written = undefined;
+    this.#hasRules = true;
+    let anyChanged = false;
+    for (const { tables, drain } of this.#families) {
+      const { written, changed } = await tables.write(
+        buildPortChains(routes, tables.family.version),
+      );
+      drain.update(written);
+      anyChanged ||= changed;
+    }
+    this.#written = routes;
+    return anyChanged;
+  }
+
+  /** Stops monitoring draining connections and leaves the iptables rules in place. */
+  [Symbol.dispose](): void {
+    for (const { drain } of this.#families) drain[Symbol.dispose]();
+  }
+}
+
+/** Compares backend lists by identity, since a list is replaced whenever its service changes. */
+function sameRoutes(
+  before: readonly KernelRoute[] | undefined,
+  after: readonly KernelRoute[],
+): boolean {
+  return (
+    before?.length === after.length &&
+    after.every(({ backends }, index) => backends === before[index]?.backends)
+  );
+}

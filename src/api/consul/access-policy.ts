@@ -1,0 +1,58 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { matchesAnySubnet, parseCidr, type Subnet } from "../../lib/util/subnet.ts";
+import type { HttpConfig } from "./interfaces.ts";
+
+interface Limits {
+  admit(remoteAddress: string | undefined): void;
+}
+
+/** Enforces `http_config.block_endpoints`, `allow_write_http_from` and the per-client limits. */
+export class RequestAccessPolicy {
+  readonly #blocked: readonly string[];
+  readonly #writers: readonly Subnet[] | undefined;
+  readonly #limits: Limits | undefined;
+
+  /** Omit `limits` for internal requests made on behalf of a request that was already counted. */
+  constructor(config: Pick<HttpConfig, "blockEndpoints" | "allowWriteHttpFrom">, limits?: Limits) {
+    this.#limits = limits;
+    this.#blocked = config.blockEndpoints;
+    this.#writers =
+      config.allowWriteHttpFrom.length === 0
+        ? undefined
+        : config.allowWriteHttpFrom.map(parseWriterNetwork);
+  }
+
+  blocks(path: string): boolean {
+    return this.#blocked.length > 0 && this.#blocked.some((prefix) => path.startsWith(prefix));
+  }
+
+  /**
+   * Counts a request. Throws an error with code `too-many-requests` if the client exceeds a limit.
+   */
+  admit(remoteAddress: string | undefined): void {
+    this.#limits?.admit(remoteAddress);
+  }
+
+  /** Throws an error with code `permission-denied` if this address is not allowed to write. */
+  checkWrite(remoteAddress: string | undefined): void {
+    if (this.#writers === undefined) return;
+    if (!matchesAnySubnet(this.#writers, remoteAddress ?? "")) {
+      throw new KvorumError("permission-denied", "Access is restricted");
+    }
+  }
+}
+
+/** Converts an IPv4-mapped IPv6 address to IPv4. Other addresses are returned unchanged. */
+export function unmapIpv4Address(address: string): string {
+  return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
+}
+
+function parseWriterNetwork(cidr: string): Subnet {
+  const subnet = parseCidr(cidr);
+  if (subnet === undefined)
+    throw new KvorumError(
+      "config",
+      `Cannot read the network ${JSON.stringify(cidr)} in allow_write_http_from`,
+    );
+  return subnet;
+}

@@ -1,0 +1,140 @@
+import type { IncomingMessage } from "node:http";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
+import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { type MaybeAsync, SyncFuture, toAwaitable } from "../../lib/util/maybe-async.ts";
+import { handleRoute } from "./access.ts";
+import type { RequestAccessPolicy } from "./access-policy.ts";
+import { bufferRequestBody, checkDeclaredBodySize, drainRequestBody } from "./body.ts";
+import { MethodNotAllowedError, toErrorResponse } from "./errors.ts";
+import { redactErrorTokens, redactUrlTokens } from "./redact.ts";
+import type { HttpApiRequest } from "./request.ts";
+import type { Route, RouteContext } from "./route.ts";
+import { emptyResponse, type RouteResponse, textResponse } from "./route-response.ts";
+import type { HttpEndpoint } from "./table.ts";
+
+/** Runs a request through its endpoint and returns the response. Rejects only on a bug. */
+export async function dispatchApiRequest(
+  endpoint: HttpEndpoint,
+  call: HttpApiRequest,
+  request: IncomingMessage,
+  context: RouteContext,
+  gate: RequestAccessPolicy,
+): Promise<RouteResponse> {
+  try {
+    gate.admit(call.source.remoteAddress);
+    if (gate.blocks(call.path))
+      return textResponse(403, "Endpoint is blocked by agent configuration");
+    const route = endpoint.byMethod.get(call.method) ?? endpoint.fallback;
+    if (route === undefined) return handleUnsupportedMethod(endpoint, call);
+    if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
+    if (route.body.kind === "collect") {
+      const limits = route.body.limit(context.config);
+      if (checkDeclaredBodySize(request, route.body, limits)) {
+        call.source.sendContinue();
+        call.body = await bufferRequestBody(request, route.body, limits);
+      }
+    } else if (route.body.kind === "stream") {
+      return await runStreamed(route, call, request, context);
+    }
+    return await toAwaitable(handleRoute(route, call, context));
+  } catch (error) {
+    return handleRequestError(error, call, context);
+  }
+}
+
+/**
+ * Like `dispatchApiRequest`, for a request whose body is already buffered and within the route's limit. Calls
+ * `done` once, synchronously if possible.
+ */
+export function dispatchBufferedApiRequest(
+  route: Route,
+  call: HttpApiRequest,
+  context: RouteContext,
+  gate: RequestAccessPolicy,
+  done: (response: RouteResponse) => void,
+): void {
+  let response: MaybeAsync<RouteResponse>;
+  try {
+    response = startBufferedCall(route, call, context, gate);
+  } catch (error) {
+    response = handleRequestError(error, call, context);
+  }
+  const fail = (error: unknown): void => done(handleRequestError(error, call, context));
+  if (response instanceof SyncFuture) response.on(done, fail);
+  else if (response instanceof Promise) void response.then(done, fail);
+  else done(response);
+}
+
+function startBufferedCall(
+  route: Route,
+  call: HttpApiRequest,
+  context: RouteContext,
+  gate: RequestAccessPolicy,
+): MaybeAsync<RouteResponse> {
+  gate.admit(call.source.remoteAddress);
+  if (gate.blocks(call.path))
+    return textResponse(403, "Endpoint is blocked by agent configuration");
+  if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
+  return handleRoute(route, call, context);
+}
+
+/**
+ * Runs a route that streams its request body. If the route stops reading early, the rest is
+ * drained, because the client is still sending.
+ */
+async function runStreamed(
+  route: Route,
+  call: HttpApiRequest,
+  request: IncomingMessage,
+  context: RouteContext,
+): Promise<RouteResponse> {
+  call.source.sendContinue();
+  try {
+    return await toAwaitable(handleRoute(route, call, context));
+  } finally {
+    if (!request.readableEnded) drainRequestBody(request);
+  }
+}
+
+function handleUnsupportedMethod(endpoint: HttpEndpoint, call: HttpApiRequest): RouteResponse {
+  if (call.method === "OPTIONS") return emptyResponse(200, ["Allow", endpoint.allow]);
+  return toErrorResponse(new MethodNotAllowedError(call.method, endpoint.allow));
+}
+
+/**
+ * Logs an error from handling a request or serializing its response, and returns the error
+ * response.
+ */
+export function handleRequestError(
+  error: unknown,
+  call: HttpApiRequest,
+  context: RouteContext,
+): RouteResponse {
+  crashOnBug(error);
+  if (error instanceof KvorumError) {
+    const response = toErrorResponse(error);
+    const path = byteStringToUtf8(call.path);
+    const fields = {
+      method: call.method,
+      path: redactUrlTokens(path),
+      error: redactErrorTokens(error.message, path),
+    };
+    if (response.status >= 500 && !(error instanceof CancelledError))
+      context.log.error("Request error", fields);
+    else context.log.debug("Request error", fields);
+    return response;
+  }
+  context.log.error("Request failed unexpectedly", {
+    method: call.method,
+    path: redactUrlTokens(call.path),
+    error: getErrorMessage(error),
+  });
+  return textResponse(500, getErrorMessage(error));
+}
+
+/** Returns the name of a route's latency metric in Consul's format, such as `http.GET.v1.kv._`. */
+export function getLatencyMetricName(endpoint: HttpEndpoint, route: Route): string {
+  const path = endpoint.subtree ? `${endpoint.pattern}_` : endpoint.pattern;
+  return `http.${route.method}${path.replaceAll("/", ".")}`;
+}

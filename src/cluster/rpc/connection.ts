@@ -1,0 +1,383 @@
+import type { Connection, ConnectionHandlers, TlsPeer } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { NodeId } from "../../lib/util/ids.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
+import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
+import { ConnectionDrainer } from "./connection-drainer.ts";
+import type { DialTarget, RpcConnectionOwner } from "./connection-owner.ts";
+import type { Deadline } from "./deadlines.ts";
+import {
+  dispatchDataFrame,
+  dispatchFrame,
+  expectFrameArray,
+  type FrameHandlers,
+} from "./dispatch.ts";
+import { FRAME_KIND, FrameReader } from "./frames.ts";
+import {
+  type ConnectionPurpose,
+  decodeHello,
+  encodeHello,
+  type HelloMessage,
+  rejectConsulProtocol,
+} from "./hello.ts";
+import { IncomingCalls } from "./incoming-calls.ts";
+import * as limits from "./limits.ts";
+import { type CallOptions, getOverloadReason, OutgoingCalls } from "./outgoing-calls.ts";
+import { ConnectionLostError } from "./remote-error.ts";
+import { ReplyReader } from "./replies.ts";
+import { getServerCertificateName, TLS_REQUIRED_MESSAGE, verifyServerPeer } from "./security.ts";
+import { RpcSendQueue } from "./send-queue.ts";
+import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
+
+/**
+ * First byte of a TLS connection (RFC 8446 §5.1). Plaintext connections start with the hello's
+ * length, whose first byte is 0.
+ */
+const TLS_HANDSHAKE = 0x16;
+
+/**
+ * A connection between two servers, or between a client and a server. After the handshake, it
+ * carries calls, streams and Raft messages in both directions.
+ *
+ * Remote errors keep their code and message. A call rejects with code `unavailable` if nothing was
+ * sent, and with `timeout` if no response arrives in time. If the connection breaks during a call,
+ * the call rejects with code `leadership-lost` and the message `EOF`.
+ */
+export class RpcConnection {
+  /** The dial target, or `undefined` for an incoming connection. */
+  readonly dialed: DialTarget | undefined;
+  readonly remote: string;
+  readonly #host: RpcConnectionOwner<RpcConnection>;
+  readonly #connection: Connection;
+  readonly #outbox: RpcSendQueue;
+  readonly #reader: FrameReader;
+  readonly #calls: OutgoingCalls;
+  readonly #serving: IncomingCalls;
+  readonly #frameTargets: FrameHandlers;
+  readonly #retirement: ConnectionDrainer;
+  readonly #replies = new ReplyReader();
+  #hello: HelloMessage | undefined;
+  #receivedData = false;
+  #securing = false;
+  #peer: TlsPeer | undefined;
+  #restriction: string | undefined;
+  #lastReceivedAt: number;
+  #watch: Deadline | undefined;
+  #closed = false;
+  #reason: Error | undefined;
+
+  constructor(
+    host: RpcConnectionOwner<RpcConnection>,
+    connection: Connection,
+    dialed: DialTarget | undefined,
+  ) {
+    const { metrics: meters, logger } = host;
+    const { remote } = connection;
+    this.#host = host;
+    this.#connection = connection;
+    this.dialed = dialed;
+    this.remote = remote;
+    this.#outbox = new RpcSendQueue(connection);
+    this.#reader = new FrameReader(limits.MAX_HELLO_BYTES, (kind, body) =>
+      this.#onFrame(kind, body),
+    );
+    this.#calls = new OutgoingCalls(this.#outbox, host.deadlines);
+    this.#serving = new IncomingCalls({
+      outbox: this.#outbox,
+      metrics: meters,
+      logger,
+      remote,
+      handler: () => host.handler(this),
+      restriction: () => this.#restriction,
+      sign: (request) => host.sign(request, this.#peer),
+      fail: (error) => this.fail(error),
+    });
+    this.#retirement = new ConnectionDrainer({
+      callsInFlight: () => this.#calls.size,
+      sendRetire: () => this.#outbox.urgent(FRAME_KIND.retire, encodeMsgpack([])),
+      end: () => this.#connection.end(),
+    });
+    this.#frameTargets = { calls: this.#calls, serving: this.#serving };
+    this.#lastReceivedAt = host.clock.now();
+    this.#watch = host.deadlines.add(host.helloTimeoutMs, () =>
+      this.fail(new KvorumError("unavailable", "Handshake timed out")),
+    );
+    if (dialed === undefined) return;
+    if (host.security.verifyOutgoing) this.#startClientTls(dialed);
+    else this.#outbox.urgent(FRAME_KIND.hello, encodeHello(host.self(dialed.purpose)));
+  }
+
+  readonly handlers: ConnectionHandlers = {
+    onData: (bytes) => this.#onData(bytes),
+    onDrain: () => this.#outbox.drained(),
+    onClose: (error) => this.#onClose(error),
+  };
+
+  /** The peer's hello, or `undefined` before the handshake. */
+  get hello(): HelloMessage | undefined {
+    return this.#hello;
+  }
+
+  /**
+   * The connection's purpose. Defaults to `client`, the least privileged, until the peer's hello
+   * arrives.
+   */
+  get purpose(): ConnectionPurpose {
+    return this.dialed?.purpose ?? this.#hello?.purpose ?? "client";
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  /** The peer's TLS identity, or `undefined` on a plaintext connection. */
+  get peer(): TlsPeer | undefined {
+    return this.#peer;
+  }
+
+  /** Closes the connection with an error, failing all pending calls. */
+  fail(error: Error): void {
+    if (this.#closed) return;
+    this.#reason ??= error;
+    this.#connection.destroy();
+  }
+
+  /** Whether new calls may use this connection. */
+  get usable(): boolean {
+    return !this.#closed && !this.#retirement.begun;
+  }
+
+  /**
+   * Closes the connection once all pending calls have completed. New calls need another connection.
+   */
+  retire(): void {
+    this.#retirement.begin();
+  }
+
+  /**
+   * Allows the peer to send only certificate signing requests. All other calls fail with `reason`.
+   */
+  restrict(reason: string): void {
+    this.#restriction = reason;
+  }
+
+  /** Sends a Raft message. Returns false if it was dropped because the queue is full. */
+  sendRaft(message: Uint8Array): boolean {
+    if (this.#outbox.urgentBytes > limits.MAX_QUEUED_RAFT_BYTES) return false;
+    this.#outbox.urgent(FRAME_KIND.raft, message);
+    return true;
+  }
+
+  sendAddressBook(entries: unknown): void {
+    this.#outbox.urgent(FRAME_KIND.book, encodeMsgpack(entries));
+  }
+
+  call(
+    method: MethodName | typeof SIGN_CERTIFICATE_METHOD,
+    request: unknown,
+    options: CallOptions,
+  ): Promise<unknown> {
+    const refused = this.#getSendError();
+    return refused === undefined
+      ? this.#calls.call(method, request, options)
+      : Promise.reject(refused);
+  }
+
+  /** See `OutgoingCalls.download`. */
+  download(
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
+    const refused = this.#getSendError();
+    return refused === undefined ? this.#calls.download(request) : Promise.reject(refused);
+  }
+
+  /** See `OutgoingCalls.upload`. */
+  upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
+    const refused = this.#getSendError();
+    return refused === undefined ? this.#calls.upload(request, chunks) : Promise.reject(refused);
+  }
+
+  #getSendError(): KvorumError | undefined {
+    const reason =
+      this.#closed || this.#hello === undefined
+        ? "Not connected"
+        : getOverloadReason(this.#calls, this.#outbox);
+    return reason === undefined
+      ? undefined
+      : new KvorumError("unavailable", `${reason}: ${this.remote}`);
+  }
+
+  /** Starts TLS, and sends the hello only after the server's certificate has been verified. */
+  #startClientTls(dialed: DialTarget): void {
+    const { security } = this.#host;
+    this.#secure(undefined, getServerCertificateName(security, dialed.datacenter), (peer) => {
+      const problem = verifyServerPeer(security, peer, dialed.datacenter);
+      if (problem === undefined) {
+        this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self(dialed.purpose)));
+        return;
+      }
+      this.#host.insecure(this.remote, problem);
+      this.#rejectPeer(problem);
+    });
+  }
+
+  #secure(first: Buffer | undefined, name: string, onSecure: (peer: TlsPeer) => void): void {
+    const { context } = this.#host.security;
+    if (
+      context === undefined ||
+      this.#connection.secure === undefined ||
+      (first !== undefined && !context.canAccept)
+    )
+      throw new KvorumError(
+        "unavailable",
+        "Cannot speak TLS: this agent has no certificate (cert_file, key_file)",
+      );
+    this.#securing = true;
+    this.#connection.secure({
+      context,
+      first,
+      serverName: name,
+      onSecure: (peer) => {
+        this.#securing = false;
+        this.#peer = peer;
+        onSecure(peer);
+      },
+    });
+  }
+
+  /** Sends the rejection reason to the peer and closes the connection. */
+  #rejectPeer(reason: string): void {
+    this.#outbox.urgent(FRAME_KIND.refuse, encodeMsgpack([reason]));
+    this.#outbox.flush();
+    this.#reason = new KvorumError("unavailable", reason);
+    this.#connection.end();
+  }
+
+  #onData(bytes: Buffer): void {
+    this.#lastReceivedAt = this.#host.clock.now();
+    try {
+      if (!this.#receivedData && this.#peer === undefined && bytes[0] === TLS_HANDSHAKE) {
+        this.#secure(bytes, "", () => undefined);
+        return;
+      }
+      if (!this.#receivedData) rejectConsulProtocol(bytes);
+      this.#receivedData = true;
+      this.#reader.push(bytes);
+      // Reject a plaintext connection if TLS is required, even though only part of the hello
+      // message has arrived. A complete hello would already have been rejected while it was parsed.
+      if (this.#isUnwantedPlaintext()) {
+        this.#rejectPeer(TLS_REQUIRED_MESSAGE);
+        this.#host.unreadable(this.remote, TLS_REQUIRED_MESSAGE);
+      }
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      this.#host.metrics.requestError.add(1);
+      this.#host.unreadable(this.remote, error.message);
+      this.fail(error);
+    }
+  }
+
+  #isUnwantedPlaintext(): boolean {
+    const awaitsHello = this.#hello === undefined && this.#reason === undefined;
+    return (
+      awaitsHello &&
+      this.dialed === undefined &&
+      this.#peer === undefined &&
+      this.#host.security.verifyIncoming
+    );
+  }
+
+  #onFrame(kind: number, body: Buffer): void {
+    if (this.#closed || this.#reason !== undefined) return;
+    if (this.#hello === undefined) this.#handleHandshake(kind, body);
+    else if (kind === FRAME_KIND.raft) this.#onRaftMessage(body, this.#hello.id);
+    else if (kind === FRAME_KIND.dataUp || kind === FRAME_KIND.dataDown)
+      dispatchDataFrame(this.#frameTargets, kind, body);
+    else
+      this.#onControlFrame(
+        kind,
+        kind === FRAME_KIND.reply ? this.#replies.read(body) : decodeMsgpack(body),
+      );
+  }
+
+  /** Accepts Raft messages only from servers of this cluster. */
+  #onRaftMessage(body: Buffer, from: NodeId): void {
+    if (this.purpose !== "cluster")
+      throw new KvorumError("corrupt", `Unexpected raft message on a ${this.purpose} connection`);
+    this.#host.raft(from, decodeMsgpack(body));
+  }
+
+  #handleHandshake(kind: number, body: Buffer): void {
+    if (kind === FRAME_KIND.refuse) {
+      const [text] = expectFrameArray(decodeMsgpack(body));
+      const reason = `Refused by ${this.remote}: ${String(text).slice(0, 200)}`;
+      this.#host.unreadable(this.remote, reason);
+      this.fail(new KvorumError("unavailable", reason));
+      return;
+    }
+    if (kind !== FRAME_KIND.hello)
+      throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
+    const hello = decodeHello(body);
+    const rejection = this.#host.refuse(hello, this);
+    if (rejection !== undefined) {
+      this.#rejectPeer(rejection);
+      return;
+    }
+    this.#hello = hello;
+    this.#reader.setLimit(limits.MAX_FRAME_BYTES);
+    if (this.dialed === undefined)
+      this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self("cluster")));
+    this.#watchSilence();
+    this.#host.opened(this, hello);
+  }
+
+  /** Detects a dead peer by pinging an idle connection and closing it if it stays silent. */
+  #watchSilence(): void {
+    if (this.#watch !== undefined) this.#host.deadlines.cancel(this.#watch);
+    this.#watch = this.#host.deadlines.add(limits.IDLE_PING_INTERVAL_MS, () => {
+      const silentMs = this.#host.clock.now() - this.#lastReceivedAt;
+      if (silentMs >= limits.PEER_IDLE_TIMEOUT_MS)
+        this.fail(
+          new KvorumError(
+            "unavailable",
+            `No data received from ${this.remote} for ${Math.round(silentMs)} ms`,
+          ),
+        );
+      else {
+        this.#retirement.poll();
+        if (silentMs >= limits.IDLE_PING_INTERVAL_MS)
+          this.#outbox.urgent(FRAME_KIND.ping, encodeMsgpack([]));
+        this.#watchSilence();
+      }
+    });
+  }
+
+  #onControlFrame(kind: number, body: unknown): void {
+    const fields = expectFrameArray(body);
+    if (kind === FRAME_KIND.ping) this.#outbox.urgent(FRAME_KIND.pong, encodeMsgpack([]));
+    else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
+    else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();
+    else if (kind !== FRAME_KIND.pong && !dispatchFrame(this.#frameTargets, kind, fields)) {
+      // Ignore unknown frame kinds. A peer with a newer version may send them and does not require
+      // a response.
+      this.#host.logger.debug("Frame of unknown kind", { remote: this.remote, kind });
+    }
+  }
+
+  #onAddressBook(entries: readonly unknown[]): void {
+    if (this.purpose === "cluster") this.#host.onAddressBook(entries);
+  }
+
+  #onClose(error: Error | undefined): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#outbox.close();
+    if (this.#watch !== undefined) this.#host.deadlines.cancel(this.#watch);
+    const reason = new ConnectionLostError(this.#reason ?? error);
+    this.#calls.close(reason);
+    this.#serving.close(reason);
+    if (this.#securing && this.dialed === undefined && error !== undefined)
+      this.#host.insecure(this.remote, error.message);
+    this.#host.closed(this, this.#reason ?? error);
+  }
+}

@@ -1,0 +1,246 @@
+import type { Logger } from "../../lib/platform/index.ts";
+import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { asPromise } from "../../lib/util/maybe-async.ts";
+import { encodeMsgpack } from "../../lib/util/msgpack.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import type { RpcBackend, StreamingRpcMethods } from "../../model/index.ts";
+import { encodeDataFrame, FRAME_KIND } from "./frames.ts";
+import * as limits from "./limits.ts";
+import type { RpcMetrics } from "./metrics.ts";
+import { encodeError } from "./remote-error.ts";
+import { ReplyWriter } from "./replies.ts";
+import { decodeRequest, decodeStreamRequest, isRpcMethodName } from "./requests.ts";
+import type { RpcSendQueue } from "./send-queue.ts";
+import { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
+import { IncomingStream, OutgoingStream } from "./stream.ts";
+
+export interface IncomingCallsOptions {
+  readonly outbox: RpcSendQueue;
+  readonly metrics: RpcMetrics;
+  readonly logger: Logger;
+  /** The peer's address, for logging. */
+  readonly remote: string;
+  /** Returns the backend that handles calls, or `undefined` while the server is starting. */
+  readonly handler: () => RpcBackend | undefined;
+  /**
+   * If the peer may only send certificate signing requests, returns the reason. Otherwise returns
+   * `undefined`.
+   */
+  readonly restriction: () => string | undefined;
+  readonly sign: (request: unknown) => Promise<unknown>;
+  /** Closes the connection. */
+  readonly fail: (error: KvorumError) => void;
+}
+
+/** Handles the incoming calls and streams of one connection. */
+export class IncomingCalls {
+  readonly #options: IncomingCallsOptions;
+  readonly #cancels = new Map<number, () => void>();
+  readonly #uploads = new Map<number, IncomingStream>();
+  readonly #downloads = new Map<number, OutgoingStream>();
+  readonly #replies = new ReplyWriter();
+  #closed = false;
+
+  constructor(options: IncomingCallsOptions) {
+    this.#options = options;
+  }
+
+  call(id: number, method: unknown, request: unknown): void {
+    if (method === SIGN_CERTIFICATE_METHOD) {
+      this.#sign(id, request);
+      return;
+    }
+    const handler = this.#admit(id);
+    if (handler === undefined) return;
+    if (!isRpcMethodName(method)) {
+      this.#fail(
+        id,
+        new KvorumError("not-found", `Unknown method "${String(method).slice(0, 100)}"`),
+      );
+      return;
+    }
+    let decoded: ReturnType<typeof decodeRequest>;
+    try {
+      decoded = decodeRequest(method, request);
+    } catch (error) {
+      this.#options.metrics.requestError.add(1);
+      this.#fail(id, error);
+      return;
+    }
+    this.#cancels.set(id, noop);
+    const onCancel = (cancel: () => void): void => {
+      if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
+    };
+    asPromise(() => handler.call(method, decoded, onCancel)).then(
+      (value) => this.#respond(id, value),
+      (error: unknown) => this.#fail(id, error),
+    );
+  }
+
+  #sign(id: number, request: unknown): void {
+    this.#cancels.set(id, noop);
+    this.#options.sign(request).then(
+      (value) => this.#respond(id, value),
+      (error: unknown) => this.#fail(id, error),
+    );
+  }
+
+  open(id: number, name: unknown, request: unknown): void {
+    const handler = this.#admit(id);
+    if (handler === undefined) return;
+    let decoded: ReturnType<typeof decodeStreamRequest>;
+    try {
+      decoded = decodeStreamRequest(name, request);
+    } catch (error) {
+      this.#options.metrics.requestError.add(1);
+      this.#fail(id, error);
+      return;
+    }
+    this.#cancels.set(id, noop);
+    switch (decoded.name) {
+      case "Snapshot.Save":
+        return this.#send(id, handler.saveSnapshot(decoded.request));
+      case "Snapshot.Restore":
+        return this.#receive(id, handler, decoded.request);
+      default:
+        return assertNever(decoded);
+    }
+  }
+
+  cancel(id: number): void {
+    const cancel = this.#cancels.get(id);
+    this.#cancels.delete(id);
+    const gone = new KvorumError("unavailable", "Stream abandoned by the other server");
+    this.#uploads.get(id)?.end(gone);
+    this.#downloads.get(id)?.abort(gone);
+    cancel?.();
+  }
+
+  data(id: number, bytes: Uint8Array): void {
+    this.#uploads.get(id)?.push(bytes);
+  }
+
+  ended(id: number): void {
+    this.#uploads.get(id)?.end();
+  }
+
+  granted(id: number, bytes: number): void {
+    this.#downloads.get(id)?.granted(bytes);
+  }
+
+  /** Cancels all running calls and streams after the connection has closed. */
+  close(reason: KvorumError): void {
+    this.#closed = true;
+    for (const out of this.#downloads.values()) out.abort(reason);
+    for (const body of this.#uploads.values()) body.end(reason);
+    for (const cancel of this.#cancels.values()) cancel();
+    this.#cancels.clear();
+  }
+
+  #admit(id: number): RpcBackend | undefined {
+    this.#options.metrics.request.add(1);
+    const handler = this.#options.handler();
+    const restriction = this.#options.restriction();
+    if (restriction !== undefined) this.#fail(id, new KvorumError("unavailable", restriction));
+    else if (handler === undefined)
+      this.#fail(id, new KvorumError("no-leader", "Server is starting"));
+    else if (this.#cancels.size >= limits.MAX_CALLS_IN_FLIGHT)
+      this.#fail(id, new KvorumError("unavailable", "Too many calls in flight"));
+    else return handler;
+    return undefined;
+  }
+
+  #respond(id: number, value: unknown): void {
+    if (!this.#cancels.delete(id) || this.#closed) return;
+    const { outbox, fail, remote } = this.#options;
+    try {
+      outbox.bulk(FRAME_KIND.reply, this.#replies.write(id, value));
+    } catch (error) {
+      this.#fail(id, error);
+      return;
+    }
+    if (outbox.bulkBytes > limits.MAX_QUEUED_REPLY_BYTES)
+      fail(new KvorumError("unavailable", `${remote} is not reading its responses`));
+  }
+
+  #fail(id: number, error: unknown): void {
+    this.#cancels.delete(id);
+    if (this.#closed) return;
+    this.#logUnexpectedError(error);
+    this.#options.outbox.bulk(FRAME_KIND.fail, encodeMsgpack([id, ...encodeError(error)]));
+  }
+
+  #logUnexpectedError(error: unknown): void {
+    if (error instanceof KvorumError) return;
+    crashOnBug(error);
+    this.#options.metrics.requestError.add(1);
+    this.#options.logger.error("Call failed because of a bug in Kvorum", {
+      remote: this.#options.remote,
+      error: error instanceof Error ? error.stack : String(error),
+    });
+  }
+
+  #send(id: number, saving: Promise<StreamingRpcMethods["Snapshot.Save"]["response"]>): void {
+    const out = new OutgoingStream();
+    this.#downloads.set(id, out);
+    this.#stream(id, out, saving)
+      .catch((error: unknown) => this.#fail(id, error))
+      .finally(() => {
+        this.#cancels.delete(id);
+        this.#downloads.delete(id);
+      })
+      .catch(noop);
+  }
+
+  async #stream(
+    id: number,
+    out: OutgoingStream,
+    saving: Promise<StreamingRpcMethods["Snapshot.Save"]["response"]>,
+  ): Promise<void> {
+    const { meta, chunks } = await saving;
+    const { outbox } = this.#options;
+    if (this.#closed) return;
+    outbox.bulk(FRAME_KIND.reply, encodeMsgpack([id, meta]));
+    let end: readonly unknown[] = [id];
+    try {
+      await out.pump(chunks, (chunk) =>
+        outbox.bulkFrame(encodeDataFrame(FRAME_KIND.dataDown, id, chunk)),
+      );
+    } catch (error) {
+      this.#logUnexpectedError(error);
+      end = [id, ...encodeError(error)];
+    }
+    if (!this.#closed) outbox.bulk(FRAME_KIND.endDown, encodeMsgpack(end));
+  }
+
+  #receive(
+    id: number,
+    handler: RpcBackend,
+    request: Omit<StreamingRpcMethods["Snapshot.Restore"]["request"], "body">,
+  ): void {
+    const body = new IncomingStream({
+      grant: (bytes) => {
+        if (!this.#closed)
+          this.#options.outbox.urgent(FRAME_KIND.creditUp, encodeMsgpack([id, bytes]));
+      },
+      // No cancellation frame is needed, because the response to the call tells the sender to stop
+      // uploading.
+      abandon: noop,
+    });
+    this.#uploads.set(id, body);
+    handler
+      .restoreSnapshot({ ...V8_SPREAD_WORKAROUND, ...request, body })
+      .then(
+        (response) => this.#respond(id, response),
+        (error: unknown) => this.#fail(id, error),
+      )
+      .finally(() => this.#uploads.delete(id))
+      .catch(noop);
+  }
+}
+
+function noop(): void {
+  // This no-op is the cancel function of calls that cannot be cancelled. It also discards errors
+  // that were already reported.
+}

@@ -1,0 +1,192 @@
+import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
+import { encodeMsgpack } from "../../lib/util/msgpack.ts";
+import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
+import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
+import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
+import * as limits from "./limits.ts";
+import { decodeError } from "./remote-error.ts";
+import type { RpcSendQueue } from "./send-queue.ts";
+import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
+import { IncomingStream, OutgoingStream } from "./stream.ts";
+
+interface PendingCall {
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (error: Error) => void;
+  deadline: Deadline | undefined;
+}
+
+interface Download extends PendingCall {
+  readonly body: IncomingStream;
+}
+
+/** Per-call options. */
+export interface CallOptions {
+  /** The call rejects with code `timeout` after this long. */
+  readonly timeoutMs: number;
+  readonly onCancel: ((cancel: () => void) => void) | undefined;
+}
+
+/** Tracks the outgoing calls and streams of one connection. */
+export class OutgoingCalls {
+  readonly #outbox: RpcSendQueue;
+  readonly #deadlines: DeadlineScheduler;
+  readonly #calls = new Map<number, PendingCall>();
+  readonly #downloads = new Map<number, Download>();
+  readonly #uploads = new Map<number, OutgoingStream>();
+  #nextId = 0;
+  #closed = false;
+
+  constructor(outbox: RpcSendQueue, deadlines: DeadlineScheduler) {
+    this.#outbox = outbox;
+    this.#deadlines = deadlines;
+  }
+
+  get size(): number {
+    return this.#calls.size;
+  }
+
+  /**
+   * Sends a call. Rejects with code `too-large`, without sending anything, if the request exceeds
+   * the peer's size limit.
+   */
+  call(
+    method: MethodName | typeof SIGN_CERTIFICATE_METHOD,
+    request: unknown,
+    options: CallOptions,
+  ): Promise<unknown> {
+    const id = this.#newId();
+    return new Promise((resolve, reject) => {
+      const body = encodeMessage([id, method, request], "Request");
+      const deadline = this.#deadlines.add(options.timeoutMs, () =>
+        this.#abort(id, new KvorumError("timeout", "rpc call timed out")),
+      );
+      this.#calls.set(id, { resolve, reject, deadline });
+      options.onCancel?.(() => this.#abort(id, new CancelledError()));
+      if (this.#calls.has(id)) this.#outbox.bulk(FRAME_KIND.call, body);
+    });
+  }
+
+  /**
+   * Opens a snapshot download. Resolves with the stream's metadata as soon as the peer starts
+   * sending.
+   */
+  download(
+    request: StreamingRpcMethods["Snapshot.Save"]["request"],
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
+    const id = this.#newId();
+    return new Promise((resolve, reject) => {
+      const body = new IncomingStream({
+        grant: (bytes) => this.#outbox.urgent(FRAME_KIND.creditDown, encodeMsgpack([id, bytes])),
+        abandon: () => this.#cancel(id),
+      });
+      // The metadata is not validated, because responses from servers are trusted.
+      const started = (meta: unknown): void =>
+        resolve({
+          meta: meta as StreamingRpcMethods["Snapshot.Save"]["response"]["meta"],
+          chunks: body,
+        });
+      this.#downloads.set(id, { resolve: started, reject, body, deadline: undefined });
+      this.#outbox.bulk(FRAME_KIND.open, encodeMsgpack([id, "Snapshot.Save", request]));
+    });
+  }
+
+  /** Uploads a snapshot. Resolves when the peer has received and applied all of it. */
+  upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
+    const id = this.#newId();
+    const out = new OutgoingStream();
+    this.#uploads.set(id, out);
+    return new Promise((resolve, reject) => {
+      this.#calls.set(id, { resolve, reject, deadline: undefined });
+      this.#outbox.bulk(FRAME_KIND.open, encodeMsgpack([id, "Snapshot.Restore", request]));
+      out
+        .pump(chunks, (chunk) =>
+          this.#outbox.bulkFrame(encodeDataFrame(FRAME_KIND.dataUp, id, chunk)),
+        )
+        .then(
+          () => this.#outbox.bulk(FRAME_KIND.endUp, encodeMsgpack([id])),
+          (error: unknown) =>
+            this.#abort(id, error instanceof Error ? error : new Error(String(error))),
+        );
+    });
+  }
+
+  replied(id: number, value: unknown): void {
+    const call = this.#take(id);
+    if (call !== undefined) call.resolve(value);
+    else this.#downloads.get(id)?.resolve(value);
+  }
+
+  failed(id: number, code: unknown, text: unknown, detail: unknown): void {
+    const call = this.#take(id) ?? this.#downloads.get(id);
+    this.#downloads.delete(id);
+    call?.reject(decodeError(code, text, detail));
+  }
+
+  data(id: number, bytes: Uint8Array): void {
+    this.#downloads.get(id)?.body.push(bytes);
+  }
+
+  /** Handles the end of a download, which may carry an error. */
+  ended(id: number, code: unknown, text: unknown, detail: unknown): void {
+    this.#downloads
+      .get(id)
+      ?.body.end(code === undefined ? undefined : decodeError(code, text, detail));
+    this.#downloads.delete(id);
+  }
+
+  granted(id: number, bytes: number): void {
+    this.#uploads.get(id)?.granted(bytes);
+  }
+
+  /** Fails all pending calls and streams with `reason` after the connection has closed. */
+  close(reason: KvorumError): void {
+    this.#closed = true;
+    for (const call of this.#calls.values()) {
+      if (call.deadline !== undefined) this.#deadlines.cancel(call.deadline);
+      call.reject(reason);
+    }
+    this.#calls.clear();
+    for (const download of this.#downloads.values()) {
+      download.reject(reason);
+      download.body.end(reason);
+    }
+    this.#downloads.clear();
+    for (const out of this.#uploads.values()) out.abort(reason);
+    this.#uploads.clear();
+  }
+
+  #newId(): number {
+    do this.#nextId = (this.#nextId + 1) >>> 0;
+    while (this.#calls.has(this.#nextId) || this.#downloads.has(this.#nextId));
+    return this.#nextId;
+  }
+
+  #take(id: number): PendingCall | undefined {
+    const call = this.#calls.get(id);
+    if (call === undefined) return undefined;
+    this.#calls.delete(id);
+    this.#uploads.get(id)?.abort(new KvorumError("unavailable", "Stream closed by its reader"));
+    this.#uploads.delete(id);
+    if (call.deadline !== undefined) this.#deadlines.cancel(call.deadline);
+    return call;
+  }
+
+  #abort(id: number, error: Error): void {
+    const call = this.#take(id);
+    if (call === undefined) return;
+    this.#cancel(id);
+    call.reject(error);
+  }
+
+  #cancel(id: number): void {
+    this.#downloads.delete(id);
+    if (!this.#closed) this.#outbox.urgent(FRAME_KIND.cancel, encodeMsgpack([id]));
+  }
+}
+
+/** Returns why a new call cannot be sent now, or `undefined` if it can. */
+export function getOverloadReason(calls: OutgoingCalls, outbox: RpcSendQueue): string | undefined {
+  if (calls.size >= limits.MAX_CALLS_IN_FLIGHT) return "Too many calls in flight";
+  if (outbox.bulkBytes > limits.MAX_QUEUED_CALL_BYTES) return "Too many bytes queued";
+  return undefined;
+}

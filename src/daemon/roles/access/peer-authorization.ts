@@ -1,0 +1,203 @@
+import type { PeerAuthorizer, RpcPeer, RpcTransport } from "../../../cluster/rpc/index.ts";
+import { CERTIFICATE_BACKDATE_MS } from "../../../lib/pki/index.ts";
+import { assertNever } from "../../../lib/util/assert.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { type MaybeAsync, toAwaitable } from "../../../lib/util/maybe-async.ts";
+import {
+  type ClusterRow,
+  EMPTY_ASSIGNMENTS,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type RpcBackend,
+} from "../../../model/index.ts";
+import { type StateStore, WatchSet } from "../../../server/state/index.ts";
+import {
+  createAdminOnlyRule,
+  PEER_AUTHORIZATION_RULES,
+  type PeerAuthorizationRule,
+} from "./peer-rules.ts";
+import { fetchRestrictedModeStatus } from "./restriction.ts";
+
+const REMOVED =
+  "This node was removed from the swarm. It must leave and then rejoin with a join token";
+const NOT_A_MANAGER =
+  "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.";
+
+export interface PeerAuthorizerOptions {
+  readonly state: StateStore;
+  readonly aclsDenyByDefault: boolean;
+  /** Whether peers must present a certificate of the swarm, whose common name is the agent ID. */
+  readonly usesSwarmCertificates: () => boolean;
+}
+
+/** Enforces node roles and removals on a server's RPC port until the result is disposed. */
+export function enforcePeerAuthorization(
+  rpc: RpcTransport,
+  options: PeerAuthorizerOptions,
+): Disposable {
+  const guard = new SwarmPeerGuard(options);
+  rpc.guard(guard);
+  const { swarm } = options.state;
+  let subscription: Disposable;
+  let known: ClusterRow["removedAgents"];
+  const disconnectRemoved = (): void => {
+    const watch = new WatchSet();
+    const removed = swarm.cluster(watch).value?.removedAgents;
+    subscription = watch.wait(disconnectRemoved);
+    if (removed !== known)
+      rpc.disconnect((peer) => guard.getRevocation(peer) === "revoked", REMOVED);
+    known = removed;
+  };
+  disconnectRemoved();
+  return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
+}
+
+class SwarmPeerGuard implements PeerAuthorizer {
+  readonly #options: PeerAuthorizerOptions;
+
+  constructor(options: PeerAuthorizerOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns the reason to reject a connection, if any. A removed worker may still connect, but only
+   * to learn of its removal and stop its tasks.
+   */
+  reject(peer: RpcPeer): string | undefined {
+    return peer.hello.purpose !== "client" && this.getRevocation(peer) === "revoked"
+      ? REMOVED
+      : undefined;
+  }
+
+  restrict(backend: RpcBackend, peer: RpcPeer): RpcBackend {
+    return {
+      call: (method, request, onCancel) => {
+        const notice =
+          this.getRevocation(peer) === "revoked" ? this.#removalNotice(method) : undefined;
+        if (notice !== undefined) return notice as MethodResponse<typeof method>;
+        // Admission requests are exempt, because the leader checks them against its up-to-date
+        // state.
+        if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
+        const rule: (request: MethodRequest<typeof method>) => PeerAuthorizationRule =
+          PEER_AUTHORIZATION_RULES[method];
+        return this.#enforce(rule(request), { backend, peer }, () =>
+          backend.call(method, request, onCancel),
+        );
+      },
+      saveSnapshot: (request) =>
+        this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request)),
+      restoreSnapshot: (request) =>
+        this.#enforceOnStream({ backend, peer }, () => backend.restoreSnapshot(request)),
+    };
+  }
+
+  /**
+   * Checks whether the peer's node was removed. Returns `revoked` if the peer's certificate was
+   * issued before the removal. Returns `reissued` if the certificate was issued afterward, which
+   * means that the node has rejoined but this server's state is out of date. A rejoined manager
+   * must be accepted, because it may be the current leader.
+   */
+  getRevocation({ certificate }: RpcPeer): "revoked" | "reissued" | undefined {
+    if (certificate === undefined || !this.#options.usesSwarmCertificates()) return undefined;
+    const removedAt = this.#cluster?.removedAgents?.[certificate.name];
+    if (typeof removedAt !== "number") return undefined;
+    return (certificate.validFrom ?? 0) + CERTIFICATE_BACKDATE_MS <= removedAt
+      ? "revoked"
+      : "reissued";
+  }
+
+  get #cluster(): ClusterRow | undefined {
+    return this.#options.state.swarm.cluster().value;
+  }
+
+  #rejectRemoved(peer: RpcPeer): void {
+    const revocation = this.getRevocation(peer);
+    if (revocation !== undefined)
+      throw new KvorumError(
+        revocation === "revoked" ? "permission-denied" : "unavailable",
+        REMOVED,
+      );
+  }
+
+  /**
+   * Returns the response that tells a node that it was removed, or `undefined` if the method has no
+   * such response.
+   */
+  #removalNotice(
+    method: MethodName,
+  ): MethodResponse<"Swarm.Report" | "Swarm.Assignments"> | undefined {
+    if (method === "Swarm.Report") return { known: false };
+    if (method !== "Swarm.Assignments") return undefined;
+    return {
+      value: EMPTY_ASSIGNMENTS,
+      meta: { index: this.#options.state.lastIndex, lastContactMs: 0, knownLeader: true },
+    };
+  }
+
+  async #enforceOnStream<T>(caller: Caller, run: () => Promise<T>): Promise<T> {
+    this.#rejectRemoved(caller.peer);
+    return toAwaitable(this.#enforce(createAdminOnlyRule(), caller, run));
+  }
+
+  /** Calls `run` if the rule allows it, and throws or rejects otherwise. */
+  #enforce<T>(
+    rule: PeerAuthorizationRule,
+    { backend, peer }: Caller,
+    run: () => MaybeAsync<T>,
+  ): MaybeAsync<T> {
+    if (rule.kind === "open") return run();
+    const isCertified = this.#options.usesSwarmCertificates();
+    if (!isCertified && this.#cluster?.restricted !== true) return run();
+    const agentId = isCertified ? peer.certificate?.name : peer.hello.id;
+    switch (rule.kind) {
+      case "agent":
+        if (rule.agentId !== agentId) throw otherNodeError();
+        return run();
+      case "node":
+        this.#requireOwnNode(rule, agentId);
+        return run();
+      case "admin":
+        return this.#options.aclsDenyByDefault ? run() : this.#unlessRestricted(backend, run);
+      case "managers":
+        return this.#unlessRestricted(backend, run);
+      default:
+        return assertNever(rule);
+    }
+  }
+
+  #requireOwnNode(
+    { nodeId, taskId = "", allowsUnknown }: PeerAuthorizationRule & { readonly kind: "node" },
+    agentId: string | undefined,
+  ): void {
+    const { nodes, tasks } = this.#options.state.swarm.view();
+    const node = nodes.get(nodeId);
+    if (node === undefined && allowsUnknown) return;
+    // This server may not have applied the node's admission yet. Return `unavailable` so that the
+    // caller retries on another server.
+    if (node === undefined)
+      throw new KvorumError("unavailable", `Node ${nodeId} is not known to this server`);
+    if (node.agentId !== agentId || (tasks.get(taskId)?.nodeId ?? nodeId) !== nodeId)
+      throw otherNodeError();
+  }
+
+  async #unlessRestricted<T>(backend: RpcBackend, run: () => MaybeAsync<T>): Promise<T> {
+    const isRestricted =
+      this.#cluster?.restricted === true ||
+      ((await fetchRestrictedModeStatus(backend)) ?? this.#cluster === undefined);
+    if (isRestricted) throw new KvorumError("permission-denied", NOT_A_MANAGER);
+    return toAwaitable(run());
+  }
+}
+
+interface Caller {
+  readonly backend: RpcBackend;
+  readonly peer: RpcPeer;
+}
+
+function otherNodeError(): KvorumError {
+  return new KvorumError(
+    "permission-denied",
+    "Permission denied: a worker can act only for its own node",
+  );
+}

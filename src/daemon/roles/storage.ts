@@ -1,0 +1,49 @@
+import {
+  openDataDirectory,
+  openInMemoryStorage,
+  openLevelDbStorage,
+  writePeersInfo,
+} from "../../cluster/storage/index.ts";
+import { asNodeId } from "../../lib/util/ids.ts";
+import { generateUuid } from "../../server/index.ts";
+import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
+import type { OpenedStorage, OpenStorageOptions } from "./options.ts";
+
+/**
+ * Opens on-disk storage, or in-memory storage if there is no data directory. Rejects with code
+ * `disk`, `corrupt` or `config`.
+ */
+export async function openNodeStorage({
+  directory,
+  wantedId,
+  platform,
+  encryption,
+}: OpenStorageOptions): Promise<OpenedStorage> {
+  if (directory === "") {
+    const memory = openInMemoryStorage();
+    return {
+      id: asNodeId(wantedId === "" ? generateUuid(platform.random) : wantedId.toLowerCase()),
+      raft: memory,
+      [Symbol.asyncDispose]: () => memory[Symbol.asyncDispose](),
+    };
+  }
+  const data = await openDataDirectory({ platform, directory, encryption });
+  try {
+    const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
+    const raft = await openLevelDbStorage({
+      platform,
+      directory,
+      encryption,
+      versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
+    });
+    await writePeersInfo(platform.files, directory);
+    const close = async (): Promise<void> => {
+      await raft[Symbol.asyncDispose]();
+      await data[Symbol.asyncDispose]();
+    };
+    return { id, raft, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    await data[Symbol.asyncDispose]();
+    throw error;
+  }
+}

@@ -1,0 +1,241 @@
+import { sleepUnlessAborted } from "../lib/platform/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import {
+  generateSwarmId,
+  type RoutingTableUpdate,
+  type RoutingUpdateRequest,
+} from "../model/index.ts";
+import type { OrchestratorContext } from "../server/index.ts";
+import {
+  ROUTING_ACK_TIMEOUT_MS,
+  ROUTING_FIRST_POLL_GRACE_MS,
+  ROUTING_WATCHER_IDLE_TIMEOUT_MS,
+} from "./limits.ts";
+import { NodeAddressList } from "./node-addresses.ts";
+import { VersionedRoutingTable } from "./routing-table.ts";
+
+/** The routing state of a node that load-balances traffic. */
+interface Subscriber {
+  version: number;
+  busy: ReadonlySet<string>;
+  /** Error messages by published port, for ports that the node failed to open. */
+  closed: Readonly<Record<string, string>>;
+  /** Number of long polls in progress. */
+  waiting: number;
+  gone: Disposable | undefined;
+}
+
+/**
+ * Serves the routing table to nodes. Each poll acknowledges the version that the node has applied,
+ * so the leader knows when a task no longer receives traffic and can stop.
+ */
+export class RoutingTablePublisher {
+  readonly #context: OrchestratorContext;
+  readonly #table = new VersionedRoutingTable();
+  readonly #addresses = new NodeAddressList();
+  /** The digest that the node address list had when the long-polling nodes were last notified. */
+  #announcedDigest = "";
+  readonly #subscribers = new Map<string, Subscriber>();
+  /**
+   * Wake-up callbacks for nodes waiting for changes, and for tasks waiting for acknowledgements.
+   */
+  readonly #nodes = new Set<() => void>();
+  readonly #tasks = new Set<() => void>();
+  /**
+   * A random ID that distinguishes this leader's routing table versions from those of other
+   * leaders.
+   */
+  readonly #epochId: string;
+  /** Incremented when this server loses leadership. */
+  #term = 0;
+  #armed = false;
+  /** Whether any node has requested the node addresses. Until then they are not computed. */
+  #servesAddresses = false;
+  /** The time after which nodes that have not polled are assumed to route no traffic. */
+  #knownAt = 0;
+  #closed = false;
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    this.#epochId = generateSwarmId(context.platform.random);
+  }
+
+  /**
+   * Starts serving the routing table when this server becomes leader. The new leader does not know
+   * which nodes route traffic until they poll, which they do promptly.
+   */
+  open(): void {
+    this.#closed = false;
+    this.#knownAt = this.#context.platform.clock.now() + ROUTING_FIRST_POLL_GRACE_MS;
+  }
+
+  /**
+   * Fails current and future polls when this server loses leadership. A pending poll would delay
+   * process exit.
+   */
+  close(): void {
+    this.#closed = true;
+    this.#term += 1;
+    for (const { gone } of this.#subscribers.values()) gone?.[Symbol.dispose]();
+    this.#subscribers.clear();
+    wake(this.#nodes);
+    wake(this.#tasks);
+  }
+
+  /**
+   * Returns why a published port such as `8080/tcp` is not open on a node, or an empty string if no
+   * error is known.
+   */
+  getPortError(nodeId: string, port: string): string {
+    return this.#subscribers.get(nodeId)?.closed[port] ?? "";
+  }
+
+  async changes({
+    nodeId,
+    seen,
+    busy,
+    closed = {},
+    partial = false,
+    extended = false,
+    nodesDigest,
+    waitMs,
+  }: RoutingUpdateRequest): Promise<RoutingTableUpdate> {
+    const [name, version] = seen.split("/");
+    const known = name === this.#epochId ? Number(version) : 0;
+    const subscriber = this.#subscribers.get(nodeId) ?? {
+      version: 0,
+      busy: new Set(),
+      closed: {},
+      waiting: 0,
+      gone: undefined,
+    };
+    this.#subscribers.set(nodeId, subscriber);
+    subscriber.gone?.[Symbol.dispose]();
+    subscriber.version = known;
+    subscriber.busy = new Set(busy);
+    subscriber.closed = closed;
+    subscriber.waiting += 1;
+    this.#servesAddresses ||= nodesDigest !== undefined;
+    wake(this.#tasks);
+    const nodes = () =>
+      nodesDigest === undefined
+        ? undefined
+        : this.#addresses.since(this.#context.view(), nodesDigest);
+    await this.#waitUntil(() => this.#table.version > known || nodes()?.addresses !== undefined, {
+      waitMs,
+      waiters: this.#nodes,
+    });
+    subscriber.waiting -= 1;
+    if (subscriber.waiting === 0) {
+      subscriber.gone = this.#context.platform.clock.after(ROUTING_WATCHER_IDLE_TIMEOUT_MS, () => {
+        if (this.#subscribers.get(nodeId) === subscriber) this.#subscribers.delete(nodeId);
+        wake(this.#tasks);
+      });
+    }
+    const addresses = nodes();
+    const { ingress, ...changes } = this.#table.since(known, { partial, extended });
+    // Only current members of the cluster receive private keys.
+    const isMember = this.#context.view().nodes.get(nodeId) !== undefined;
+    return {
+      seen: `${this.#epochId}/${this.#table.version}`,
+      ...changes,
+      ...(ingress && { ingress: isMember ? ingress : { ...ingress, certificates: [] } }),
+      ...(addresses && { nodes: addresses }),
+    };
+  }
+
+  /**
+   * Removes a task from the routing table and waits for nodes to drain it. The wait for
+   * acknowledgements is short, because a node may be hung.
+   */
+  async retire({
+    taskId,
+    waitMs,
+  }: {
+    readonly taskId: string;
+    readonly waitMs: number;
+  }): Promise<boolean> {
+    this.#table.applyView(this.#context.view());
+    const version = this.#table.retire(taskId);
+    wake(this.#nodes);
+    const all = (condition: (subscriber: Subscriber) => boolean): boolean =>
+      [...this.#subscribers].every(
+        ([nodeId, subscriber]) => condition(subscriber) || this.#isDown(nodeId),
+      );
+    const { clock } = this.#context.platform;
+    if (clock.now() < this.#knownAt)
+      await sleepUnlessAborted(clock, Math.min(waitMs, this.#knownAt - clock.now()));
+    const isAcknowledged = await this.#waitUntil(
+      () => all(({ version: known }) => known >= version),
+      {
+        waitMs: Math.min(waitMs, ROUTING_ACK_TIMEOUT_MS),
+        waiters: this.#tasks,
+      },
+    );
+    return (
+      (await this.#waitUntil(() => all(({ busy }) => !busy.has(taskId)), {
+        waitMs,
+        waiters: this.#tasks,
+      })) && isAcknowledged
+    );
+  }
+
+  #isDown(nodeId: string): boolean {
+    return (this.#context.view().nodes.get(nodeId)?.status.state ?? "down") === "down";
+  }
+
+  /**
+   * Resolves to `true` when the condition holds, or `false` on timeout. Rejects with code
+   * `unavailable` if this server loses leadership.
+   */
+  async #waitUntil(
+    condition: () => boolean,
+    { waitMs, waiters }: { readonly waitMs: number; readonly waiters: Set<() => void> },
+  ): Promise<boolean> {
+    const { clock } = this.#context.platform;
+    const end = clock.now() + waitMs;
+    for (const term = this.#term; ; ) {
+      if (this.#closed || this.#term !== term)
+        throw new KvorumError("unavailable", "The leader has changed; retry the request");
+      this.#table.applyView(this.#context.view());
+      if (condition()) return true;
+      const leftMs = end - clock.now();
+      if (leftMs <= 0) return false;
+      this.#arm();
+      await new Promise<void>((resolve) => {
+        const done = (): void => {
+          timer[Symbol.dispose]();
+          waiters.delete(done);
+          resolve();
+        };
+        const timer = clock.after(leftMs, done);
+        waiters.add(done);
+      });
+    }
+  }
+
+  #addressesChanged(): boolean {
+    if (!this.#servesAddresses) return false;
+    const before = this.#announcedDigest;
+    this.#announcedDigest = this.#addresses.since(this.#context.view(), before).digest;
+    return this.#announcedDigest !== before;
+  }
+
+  #arm(): void {
+    if (this.#armed) return;
+    this.#armed = true;
+    this.#context.onceChanged(() => {
+      this.#armed = false;
+      const { version } = this.#table;
+      this.#table.applyView(this.#context.view());
+      if (this.#table.version !== version || this.#addressesChanged()) {
+        wake(this.#nodes);
+        wake(this.#tasks);
+      } else if (this.#nodes.size + this.#tasks.size > 0) this.#arm();
+    });
+  }
+}
+
+function wake(waiting: ReadonlySet<() => void>): void {
+  for (const done of [...waiting]) done();
+}

@@ -1,0 +1,343 @@
+import { diffTrees } from "../lib/util/cow-diff.ts";
+import { CowTree } from "../lib/util/cow-tree.ts";
+import { deepEqual } from "../lib/util/deep-equal.ts";
+import {
+  ENDPOINT_NETWORK,
+  type EndpointRow,
+  type RoutingTableUpdate,
+  type ServiceEndpointSpec,
+  type ServiceRoutingInfo,
+  type ServiceRow,
+  type TaskRoutingInfo,
+  type TaskRow,
+} from "../model/index.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
+import { IngressResolver } from "./ingress-resolver.ts";
+import { isTaskTerminal } from "./plan/index.ts";
+import { isRoutable, toEndpointBackend, toServiceBackend } from "./routing-backends.ts";
+import { RoutingChangeLog } from "./routing-change-log.ts";
+
+/** Prefix of the service labels that control port publishing. */
+const PUBLISH_LABELS = "kvorum.publish.";
+/**
+ * The ID under which the history records changes to the ingress configuration. It cannot collide
+ * with an object ID.
+ */
+const INGRESS_ID = "/ingress";
+
+type Head = Omit<ServiceRoutingInfo, "tasks">;
+type Changes = Omit<RoutingTableUpdate, "seen">;
+
+/** A service or an endpoint. */
+interface Entry {
+  head: Head;
+  readonly tasks: Map<string, TaskRoutingInfo>;
+  /**
+   * The cached `ServiceRoutingInfo` built from `head` and `tasks`. It is cleared when either field
+   * changes.
+   */
+  service: ServiceRoutingInfo | undefined;
+}
+
+/** The response formats that a node supports. See `RoutingUpdateRequest`. */
+export interface RoutingResponseFormat {
+  readonly partial: boolean;
+  readonly extended: boolean;
+}
+
+/**
+ * The versioned routing table of services, endpoints and routes, from which nodes fetch only what
+ * changed. It is updated incrementally by diffing views of the store.
+ */
+export class VersionedRoutingTable {
+  readonly #entries = new Map<string, Entry>();
+  /** Endpoint specs by namespace and ID. */
+  readonly #endpoints = new Map<string | undefined, Map<string, ServiceEndpointSpec>>();
+  readonly #routes = new IngressResolver();
+  readonly #history = new RoutingChangeLog();
+  /**
+   * Maps each draining task to the table version that removed it. These tasks get no traffic,
+   * whatever their stored state.
+   */
+  readonly #leaving = new Map<string, number>();
+  /** Responses cached by version, since most nodes request the same one. */
+  readonly #responses = new Map<string, Changes>();
+  #view: SwarmStateView | undefined;
+  /** ID of the network that endpoints use, or empty if it does not exist. */
+  #networkId = "";
+
+  get version(): number {
+    return this.#history.version;
+  }
+
+  /** Applies the changes since the previous view. */
+  applyView(view: SwarmStateView): void {
+    const before = this.#view;
+    if (before?.index === view.index) return;
+    this.#view = view;
+    this.#applyRouteChanges(before, view);
+    for (const { key } of diffTrees(
+      before?.services ?? new CowTree<ServiceRow>().freeze(),
+      view.services,
+    ))
+      this.#readService(view, key);
+    this.#applyEndpointChanges(before, view);
+    // Skip the task scan on the first call, because the tasks were just loaded together with their
+    // services. Scanning them again would block a new leader for seconds.
+    if (before !== undefined) this.#applyTaskChanges(before, view);
+    this.#commit();
+  }
+
+  #applyRouteChanges(before: SwarmStateView | undefined, view: SwarmStateView): void {
+    const { ingress, backendIds } = this.#routes;
+    this.#routes.applyView(before, view);
+    if (this.#routes.ingress === ingress) return;
+    this.#history.add(INGRESS_ID, undefined);
+    for (const id of [...backendIds, ...this.#routes.backendIds])
+      if (view.services.get(id) !== undefined) this.#readService(view, id);
+  }
+
+  #applyEndpointChanges(before: SwarmStateView | undefined, view: SwarmStateView): void {
+    const changed = new Map<string, EndpointRow>();
+    const oldEndpoints = before?.endpoints ?? new CowTree<EndpointRow>().freeze();
+    for (const { key, before: old, after } of diffTrees(oldEndpoints, view.endpoints)) {
+      if (old !== undefined) this.#removeEndpoint(old);
+      if (after !== undefined) changed.set(key, after);
+    }
+    const networkId = view.idOf("networks", ENDPOINT_NETWORK) ?? "";
+    if (networkId !== this.#networkId)
+      for (const [id, row] of view.endpoints.entries()) changed.set(id, row);
+    this.#networkId = networkId;
+    if (changed.size === 0) return;
+    const namespaces = new Set([...changed.values()].map(({ spec }) => spec.Namespace));
+    const candidates = [...view.tasks.entries()]
+      .map(([, task]) => task)
+      .filter((task) => namespaces.has(task.spec.Namespace) && !this.#leaving.has(task.id));
+    for (const row of changed.values()) this.#addEndpoint(view, row, candidates);
+  }
+
+  #addEndpoint(view: SwarmStateView, row: EndpointRow, candidates: readonly TaskRow[]): void {
+    const { id, spec } = row;
+    const networkId = this.#networkId;
+    const siblings = this.#endpoints.get(spec.Namespace) ?? new Map<string, ServiceEndpointSpec>();
+    this.#endpoints.set(spec.Namespace, siblings.set(id, spec));
+    const tasks = candidates.flatMap(
+      (task) => toEndpointBackend(view, task, { spec, networkId }) ?? [],
+    );
+    this.#entries.set(id, createEntry(toEndpointHead(row, networkId), tasks));
+    this.#history.add(id, undefined);
+  }
+
+  #removeEndpoint({ id, spec }: EndpointRow): void {
+    const siblings = this.#endpoints.get(spec.Namespace);
+    siblings?.delete(id);
+    if (siblings?.size === 0) this.#endpoints.delete(spec.Namespace);
+    this.#entries.delete(id);
+    this.#history.add(id, undefined);
+  }
+
+  #applyTaskChanges(before: SwarmStateView, view: SwarmStateView): void {
+    for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
+      if (after === undefined || isTaskTerminal(after)) this.#leaving.delete(key);
+      if (after === undefined && old !== undefined) this.#removeTask(old);
+      else if (after === undefined) continue;
+      else if (isRoutable(old) || isRoutable(after) || this.#endpoints.size > 0)
+        this.#readTask(view, after);
+    }
+    for (const { key, before: old, after } of diffTrees(before.nodes, view.nodes)) {
+      const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
+      if (
+        isEngineUnchanged &&
+        old?.status.state === after?.status.state &&
+        old?.status.address === after?.status.address
+      )
+        continue;
+      for (const task of view.tasksOfNode(key)) this.#readTask(view, task);
+    }
+  }
+
+  /** Removes a task that is about to stop, and returns the first version without it. */
+  retire(taskId: string): number {
+    const task = this.#view?.tasks.get(taskId);
+    if (task === undefined || isTaskTerminal(task)) return 0;
+    const known = this.#leaving.get(taskId);
+    if (known !== undefined) return known;
+    this.#removeTask(task);
+    this.#commit();
+    // Use the current version even if the task had already been removed from the table, since that
+    // version also excludes the task.
+    const isListed = this.#entries.has(task.serviceId) || this.#endpoints.has(task.spec.Namespace);
+    const version = isListed ? this.version : 0;
+    this.#leaving.set(taskId, version);
+    return version;
+  }
+
+  /** Returns the changes since a version, or everything for 0. */
+  since(version: number, { partial, extended }: RoutingResponseFormat): Changes {
+    const key = `${version} ${partial} ${extended}`;
+    let response = this.#responses.get(key);
+    if (response === undefined) {
+      const changes = this.#since(version, partial);
+      response = extended ? changes : this.#omitExtensions(changes);
+      this.#responses.set(key, response);
+    }
+    return response;
+  }
+
+  #since(version: number, partial: boolean): Changes {
+    const changes = version === 0 ? undefined : this.#history.since(version);
+    const { ingress } = this.#routes;
+    if (changes === undefined)
+      return {
+        whole: true,
+        services: [...this.#entries.values()].map(toTrafficService),
+        removed: [],
+        ingress,
+      };
+    const services: ServiceRoutingInfo[] = [];
+    const removed: string[] = [];
+    const changed: NonNullable<RoutingTableUpdate["changed"]>[number][] = [];
+    for (const [id, tasks] of changes) {
+      if (id === INGRESS_ID) continue;
+      const entry = this.#entries.get(id);
+      if (entry === undefined) removed.push(id);
+      else if (tasks === "all" || !partial) services.push(toTrafficService(entry));
+      else {
+        const [present, gone]: [TaskRoutingInfo[], string[]] = [[], []];
+        for (const taskId of tasks) {
+          const task = entry.tasks.get(taskId);
+          if (task === undefined) gone.push(taskId);
+          else present.push(task);
+        }
+        changed.push({ id, tasks: present, gone });
+      }
+    }
+    return {
+      whole: false,
+      services,
+      removed,
+      ...(partial && { changed }),
+      ...(changes.has(INGRESS_ID) && { ingress }),
+    };
+  }
+
+  /**
+   * Removes the entries that an older agent would misinterpret. Such an agent would treat an
+   * endpoint as a service, and would listen on all addresses for a port that is restricted to one
+   * address.
+   */
+  #omitExtensions({ ingress: _ingress, changed, ...changes }: Changes): Changes {
+    const isService = ({ id }: { readonly id: string }): boolean =>
+      this.#entries.get(id)?.head.endpoint === undefined;
+    const services = changes.services.filter(isService).map((service) => ({
+      ...service,
+      ports: service.ports.filter(({ HostIp }) => HostIp === undefined),
+    }));
+    return { ...changes, services, ...(changed && { changed: changed.filter(isService) }) };
+  }
+
+  #readService(view: SwarmStateView, id: string): void {
+    const head = toServiceHead(view.services.get(id), this.#routes.backendIds.has(id));
+    const entry = this.#entries.get(id);
+    if (deepEqual(entry?.head, head)) return;
+    this.#history.add(id, undefined);
+    if (head === undefined) this.#entries.delete(id);
+    else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
+    else {
+      const tasks = view
+        .tasksOfService(id)
+        .filter((task) => !this.#leaving.has(task.id))
+        .flatMap((task) => toServiceBackend(view, task) ?? []);
+      this.#entries.set(id, createEntry(head, tasks));
+    }
+  }
+
+  /** Updates a task in its service and in the endpoints of its namespace. */
+  #readTask(view: SwarmStateView, task: TaskRow): void {
+    if (this.#leaving.has(task.id)) return;
+    if (this.#entries.has(task.serviceId))
+      this.#setTask(task.serviceId, task.id, toServiceBackend(view, task));
+    const networkId = this.#networkId;
+    for (const [id, spec] of this.#endpoints.get(task.spec.Namespace) ?? [])
+      this.#setTask(id, task.id, toEndpointBackend(view, task, { spec, networkId }));
+  }
+
+  #removeTask({ id: taskId, serviceId, spec }: TaskRow): void {
+    for (const id of [serviceId, ...(this.#endpoints.get(spec.Namespace)?.keys() ?? [])])
+      this.#setTask(id, taskId, undefined);
+  }
+
+  /** Sets a task's backend in an entry, or removes it if `undefined`. */
+  #setTask(entryId: string, taskId: string, task: TaskRoutingInfo | undefined): void {
+    const entry = this.#entries.get(entryId);
+    if (entry === undefined || deepEqual(entry.tasks.get(taskId), task)) return;
+    if (task === undefined) entry.tasks.delete(taskId);
+    else entry.tasks.set(taskId, task);
+    entry.service = undefined;
+    this.#history.add(entryId, taskId);
+  }
+
+  #commit(): void {
+    if (this.#history.commit()) this.#responses.clear();
+  }
+}
+
+function createEntry(head: Head, tasks: readonly TaskRoutingInfo[]): Entry {
+  return { head, tasks: new Map(tasks.map((task) => [task.id, task])), service: undefined };
+}
+
+function toTrafficService(entry: Entry): ServiceRoutingInfo {
+  entry.service ??= { ...entry.head, tasks: [...entry.tasks.values()] };
+  return entry.service;
+}
+
+/**
+ * Returns a service's routing metadata, or `undefined` if it has no ingress ports, networks or
+ * routes.
+ */
+function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | undefined {
+  if (row === undefined) return undefined;
+  const { id, spec, endpoint } = row;
+  const ports = endpoint.ports.filter(
+    ({ PublishMode, PublishedPort = 0 }) => PublishMode !== "host" && PublishedPort !== 0,
+  );
+  const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
+  if (ports.length === 0 && networks.length === 0 && !hasRoute) return undefined;
+  const labels = Object.fromEntries(
+    Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)),
+  );
+  return {
+    id,
+    name: spec.Name,
+    labels,
+    ports,
+    virtualIps: endpoint.virtualIps,
+    ...(spec.Owner?.FrontEnd === "kubernetes" && { runsPods: true }),
+  };
+}
+
+function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: string): Head {
+  const { Name, Ports, Address, ExternalName, LocalOnly = false, Sticky = false } = spec;
+  return {
+    id,
+    name: Name,
+    labels: {},
+    ports: Ports.flatMap(({ Protocol, Port, Published = [] }) =>
+      Published.map((PublishedPort) => ({ Protocol, TargetPort: Port, PublishedPort })),
+    ),
+    virtualIps: [],
+    endpoint: {
+      createIndex,
+      networkId,
+      address: Address ?? "",
+      externalName: ExternalName ?? "",
+      ports: Ports.map(({ Name: name = "", Protocol: protocol, Port: port }) => ({
+        name,
+        protocol,
+        port,
+      })),
+      isLocalOnly: LocalOnly,
+      isSticky: Sticky,
+    },
+  };
+}

@@ -1,0 +1,56 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { Authorizer } from "../../model/acl/index.ts";
+import type { MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
+import type { StateStore } from "../state/index.ts";
+
+/**
+ * The authorization context of a request: the token's permissions and the state that some checks
+ * need.
+ */
+export interface AuthorizationContext {
+  readonly authorizer: Authorizer;
+  /** Resolves the token stored in a prepared query. */
+  readonly tokens: { authorizer(secret: string): Authorizer };
+  readonly state: StateStore;
+  /** Whether listing keys requires `list` access (`acl.enable_key_list_policy`). */
+  readonly needsKeyList: boolean;
+}
+
+/** The ACL checks for one RPC method. */
+export interface MethodAclChecks<M extends MethodName> {
+  /**
+   * Authorizes the request, and throws an error with code `permission-denied` if it is not allowed.
+   * If omitted, any caller is allowed.
+   */
+  readonly enter?: (requester: AuthorizationContext, request: MethodRequest<M>) => void;
+  /**
+   * Filters the response by the requester's permissions. If omitted, the response is not filtered.
+   */
+  readonly show?: (
+    requester: AuthorizationContext,
+    response: ResponseValue<MethodResponse<M>>,
+    request: MethodRequest<M>,
+  ) => ResponseValue<MethodResponse<M>>;
+}
+
+/** The value of a read response, or the entire response for other methods. */
+export type ResponseValue<Response> = Response extends {
+  readonly value: infer V;
+  readonly meta: unknown;
+}
+  ? V
+  : Response;
+
+/** Throws an error with code `permission-denied` with Consul's message, which clients match on. */
+export function throwPermissionDenied(): never {
+  throw new KvorumError("permission-denied", "Permission denied");
+}
+
+export function requirePermission(allowed: boolean): void {
+  if (!allowed) throwPermissionDenied();
+}
+
+/** Returns the error for an unknown token secret. The message matches Consul's. */
+export function createUnknownTokenError(): KvorumError {
+  return new KvorumError("permission-denied", "ACL not found");
+}

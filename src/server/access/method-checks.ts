@@ -1,0 +1,376 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import {
+  buildControlMethodTable,
+  type EngineRequest,
+  type MethodName,
+  type PreparedQuery,
+  REMOTE_EXEC_EVENT,
+  TASK_LOG_REQUEST_EVENT,
+  USER_EVENT_PREFIX,
+} from "../../model/index.ts";
+import {
+  type AuthorizationContext,
+  type MethodAclChecks,
+  requirePermission,
+  throwPermissionDenied,
+} from "./authorization.ts";
+import { canAccessConfigEntry } from "./config-entries.ts";
+import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
+import { RESOURCE_ACL_CHECKS } from "./resources.ts";
+import { checkStreamAccess } from "./streams.ts";
+import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
+import { USAGE_ACL_CHECKS } from "./usage.ts";
+import {
+  canReadNode,
+  canReadService,
+  filterNodeDump,
+  filterNodeServices,
+  filterPreparedQuery,
+  filterQueryResults,
+  filterReadableChecks,
+  filterReadableInstances,
+  filterReadableNodes,
+  filterVisibleRows,
+  redactJoinTokens,
+  redactTokenSecrets,
+} from "./visible.ts";
+
+const OPEN = {};
+const operatorRead = {
+  enter: ({ authorizer }: AuthorizationContext) =>
+    requirePermission(authorizer.allowsGlobal("operator", "read")),
+};
+const operatorWrite = {
+  enter: ({ authorizer }: AuthorizationContext) =>
+    requirePermission(authorizer.allowsGlobal("operator", "write")),
+};
+const aclWrite = {
+  enter: ({ authorizer }: AuthorizationContext) =>
+    requirePermission(authorizer.allowsGlobal("acl", "write")),
+};
+const sessionById = {
+  enter: (requester: AuthorizationContext, { id }: { readonly id: string }) =>
+    checkSession(requester, id),
+};
+const listsKeys = {
+  enter: (
+    { authorizer, needsKeyList }: AuthorizationContext,
+    { prefix }: { readonly prefix: string },
+  ) => requirePermission(!needsKeyList || authorizer.allows("key", prefix, "list")),
+};
+
+/**
+ * The ACL checks and response filter of each RPC method. The type requires an entry for every
+ * method, so omitting one is a compile error. `Status` methods need no token, as in Consul.
+ */
+export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
+  ...RESOURCE_ACL_CHECKS,
+  ...USAGE_ACL_CHECKS,
+  "KV.Apply": { enter: (requester, { write }) => authorizeKvWrite(requester, write) },
+  "KV.Get": {
+    enter: ({ authorizer }, { key }) => requirePermission(authorizer.allows("key", key, "read")),
+  },
+  "KV.List": {
+    ...listsKeys,
+    show: ({ authorizer }, entries) =>
+      filterVisibleRows(entries, ({ key }) => authorizer.allows("key", key, "read")),
+  },
+  "KV.Keys": {
+    ...listsKeys,
+    show: ({ authorizer }, keys) =>
+      filterVisibleRows(keys, (key) => authorizer.allows("key", key, "read")),
+  },
+  "Session.Create": {
+    enter: ({ authorizer }, { session }) =>
+      requirePermission(authorizer.allows("session", session.node, "write")),
+  },
+  "Session.Destroy": sessionById,
+  "Session.Renew": sessionById,
+  "Session.Get": {
+    show: ({ authorizer }, session) =>
+      session !== undefined && authorizer.allows("session", session.node, "read")
+        ? session
+        : undefined,
+  },
+  "Session.List": {
+    show: ({ authorizer }, sessions) =>
+      filterVisibleRows(sessions, ({ node }) => authorizer.allows("session", node, "read")),
+  },
+  "Session.Node": {
+    show: ({ authorizer }, sessions) =>
+      filterVisibleRows(sessions, ({ node }) => authorizer.allows("session", node, "read")),
+  },
+  "Txn.Apply": { show: filterTxnResults },
+  "Txn.Read": { show: filterTxnResults },
+  "Catalog.Register": {
+    enter: (requester, { registration }) => authorizeRegistration(requester, registration),
+  },
+  "Catalog.Deregister": { enter: authorizeDeregistration },
+  "Catalog.Datacenters": OPEN,
+  "Catalog.Nodes": { show: filterReadableNodes },
+  "Catalog.Services": {
+    show: (requester, services) =>
+      Object.fromEntries(
+        Object.entries(services).filter(([name]) => canReadService(requester, name)),
+      ),
+  },
+  "Catalog.ServiceNodes": { show: filterReadableInstances },
+  "Catalog.NodeServices": {
+    show: (requester, found) =>
+      found === undefined ? undefined : filterNodeServices(requester, found),
+  },
+  "Health.Node": { show: filterReadableChecks },
+  "Health.Checks": { show: filterReadableChecks },
+  "Health.State": { show: filterReadableChecks },
+  "Health.ServiceNodes": { show: filterReadableInstances },
+  "Health.Instances": {
+    show: (requester, page) => ({
+      ...page,
+      instances: filterReadableInstances(requester, page.instances),
+    }),
+  },
+  "Internal.Nodes": {
+    show: (requester, nodes) =>
+      nodes.map((node) => filterNodeDump(requester, node)).filter((node) => node !== undefined),
+  },
+  "Internal.Node": {
+    show: (requester, node) => (node === undefined ? undefined : filterNodeDump(requester, node)),
+  },
+  "Internal.Services": { show: filterReadableInstances },
+  "Coordinate.Update": {
+    enter: ({ authorizer }, { update }) =>
+      requirePermission(authorizer.allows("node", update.node, "write")),
+  },
+  "Coordinate.ListNodes": {
+    show: (requester, coordinates) =>
+      filterVisibleRows(coordinates, ({ node }) => canReadNode(requester, node)),
+  },
+  "Coordinate.Node": {
+    enter: (requester, { node }) => requirePermission(canReadNode(requester, node)),
+  },
+  "Coordinate.Datacenters": OPEN,
+  "Event.Fire": { enter: checkEvent },
+  "Operator.Keyring": {
+    enter: ({ authorizer }, { operation }) =>
+      checkKeyring(
+        authorizer.allowsGlobal("keyring", operation === "list" ? "read" : "write"),
+        operation,
+      ),
+  },
+  "Query.Create": { enter: (requester, { query }) => checkQuery(requester, query) },
+  "Query.Update": { enter: (requester, { query }) => checkQuery(requester, query, query.id) },
+  "Query.Delete": { enter: (requester, { id }) => checkQuery(requester, undefined, id) },
+  "Query.Get": {
+    show: (requester, query) => filterPreparedQuery(requester, query) ?? throwPermissionDenied(),
+  },
+  "Query.List": {
+    show: (requester, queries) =>
+      queries
+        .map((query) => filterPreparedQuery(requester, query))
+        .filter((query) => query !== undefined),
+  },
+  "Query.Resolve": {
+    show: (requester, found, { explain }) =>
+      explain === true
+        ? {
+            query: filterPreparedQuery(requester, found.query) ?? throwPermissionDenied(),
+            instances: [],
+          }
+        : filterQueryResults(requester, found),
+  },
+  "Query.Instances": {
+    show: (requester, found) => ({
+      ...found,
+      instances: filterReadableInstances(requester, found.instances),
+    }),
+  },
+  "Query.Execute": OPEN, // authorized by Query.Resolve and Query.Instances
+  "ConfigEntry.Read": {
+    enter: (requester, { kind, name }) =>
+      requirePermission(
+        name === undefined || canAccessConfigEntry(requester, { kind, name }, "read"),
+      ),
+    show: (requester, entries) =>
+      filterVisibleRows(entries, (entry) => canAccessConfigEntry(requester, entry, "read")),
+  },
+  "ConfigEntry.Apply": {
+    enter: (requester, { entry }) =>
+      requirePermission(canAccessConfigEntry(requester, entry, "write")),
+  },
+  "ConfigEntry.Delete": {
+    enter: (requester, entry) => requirePermission(canAccessConfigEntry(requester, entry, "write")),
+  },
+  "Acl.Read": {
+    enter: ({ authorizer }) => requirePermission(authorizer.allowsGlobal("acl", "read")),
+    show: redactTokenSecrets,
+  },
+  "Acl.Self": OPEN, // a caller may read its own token
+  "Acl.Resolve": OPEN,
+  "Acl.Write": aclWrite,
+  "Acl.Delete": aclWrite,
+  "Acl.Replication": OPEN, // needs no token, as in Consul
+  "Acl.Bootstrap": OPEN, // no token exists yet
+  "Acl.Introduce": OPEN, // authenticated by a signed token
+  "Acl.Login": OPEN,
+  "Acl.Logout": OPEN,
+  // The orchestrator performs an additional check: it applies the `host` ACL rule to the objects
+  // that it is about to write.
+  ...buildControlMethodTable(() => operatorWrite),
+  "Workload.List": operatorRead,
+  "Swarm.Request": {
+    // The orchestrator checks the `host` rule once it has resolved the objects to write.
+    enter: ({ authorizer }, { request }) =>
+      requirePermission(
+        authorizer.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write"),
+      ),
+    show: redactJoinTokens,
+  },
+  "Swarm.Report": {
+    enter: (requester, { report }) => checkSwarmNode(requester, report.nodeId, "write"),
+  },
+  "Swarm.Admit": OPEN, // authenticated by the join token
+  "Swarm.JoinVersion": {
+    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+  },
+  "Swarm.Authorities": OPEN, // the CA certificates are already public through the TLS handshake
+  "Swarm.Restricted": OPEN,
+  "Swarm.RenewToken": { enter: checkTokenRenewal },
+  "Swarm.Assignments": {
+    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+  },
+  "Swarm.Networks": {
+    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+  },
+  "Swarm.Attach": { enter: checkKnownNode },
+  "Swarm.NameAttached": { enter: checkKnownNode },
+  "Swarm.Detach": { enter: checkKnownNode },
+  "Swarm.TellLogs": { enter: checkKnownNode },
+  "Swarm.TakeLogs": operatorRead,
+  "Stream.Open": { enter: checkStreamAccess },
+  "Stream.Accept": { enter: checkKnownNode },
+  // These calls need no ACL token, because the stream's secret key authorizes them.
+  "Stream.Send": OPEN,
+  "Stream.Receive": OPEN,
+  "Stream.KeepAlive": OPEN,
+  "Stream.Close": OPEN,
+  "Swarm.Traffic": { enter: checkKnownNode },
+  "Swarm.Retire": { enter: checkTaskOwner },
+  "Swarm.Services": operatorRead,
+  "Swarm.Tasks": operatorRead,
+  "Swarm.Nodes": operatorRead,
+  "Status.Leader": OPEN,
+  "Status.LogVersion": OPEN,
+  "Status.Peers": OPEN,
+  "Status.Pledge": OPEN,
+  "Status.Server": OPEN,
+  "Journal.Read": OPEN, // filters each event by read access
+  "Internal.Overview": OPEN, // filters each entry by read access
+  "Operator.Usage": operatorRead,
+  "Operator.RaftServers": operatorRead,
+  "Operator.RaftTrace": operatorRead,
+  "Operator.RaftConfiguration": operatorRead,
+  "Operator.RaftRemovePeer": operatorWrite,
+  "Operator.RaftAddPeer": operatorWrite,
+  "Operator.RaftTransferLeader": operatorWrite,
+  "Operator.AutopilotGetConfig": operatorRead,
+  "Operator.AutopilotSetConfig": operatorWrite,
+  "Operator.AutopilotHealth": operatorRead,
+};
+
+/** Requires write access to the session's node. The handler deals with unknown sessions. */
+function checkSession({ authorizer, state }: AuthorizationContext, id: string): void {
+  const session = state.sessions.get(id).value;
+  if (session !== undefined) requirePermission(authorizer.allows("session", session.node, "write"));
+}
+
+function checkEvent(
+  { authorizer }: AuthorizationContext,
+  { name }: { readonly name: string },
+): void {
+  if (name === TASK_LOG_REQUEST_EVENT)
+    return requirePermission(authorizer.allowsGlobal("operator", "read"));
+  const event = name.replace(USER_EVENT_PREFIX, "");
+  requirePermission(authorizer.allows("event", event, "write"));
+  if (event === REMOTE_EXEC_EVENT) requirePermission(authorizer.allowsGlobal("host", "write"));
+}
+
+function checkKeyring(isAllowed: boolean, operation: string): void {
+  if (!isAllowed)
+    throw new KvorumError(
+      "internal",
+      operation === "list"
+        ? "Reading keyring denied by ACLs"
+        : "Modifying keyring denied due to ACLs",
+    );
+}
+
+/**
+ * Requires write access to both the current and the new name of a prepared query. A query that has
+ * no name and is not a template can be modified by any caller that knows its ID.
+ */
+function checkQuery(
+  { authorizer, state }: AuthorizationContext,
+  query: Pick<PreparedQuery, "name" | "template"> | undefined,
+  id = "",
+): void {
+  const before = id === "" ? undefined : state.queries.get(id).value;
+  for (const each of [query, before]) {
+    if (each !== undefined && (each.name !== "" || each.template.type !== ""))
+      requirePermission(authorizer.allows("query", each.name, "write"));
+  }
+}
+
+/** Lets an agent renew the token issued to its own node. Other callers need ACL write access. */
+function checkTokenRenewal(
+  { authorizer, state }: AuthorizationContext,
+  { nodeId }: { readonly nodeId: string },
+): void {
+  const token = state.acl.get("aclTokens", authorizer.accessorId).value;
+  requirePermission(token?.swarmNode === nodeId || authorizer.allowsGlobal("acl", "write"));
+}
+
+/**
+ * Returns true if the request needs only read access. Reading the unlock key requires write access.
+ */
+function isSwarmRead({ method, path }: EngineRequest): boolean {
+  return (method === "GET" || method === "HEAD") && path !== "/swarm/unlockkey";
+}
+
+/** Authorizes against the node that runs the task, regardless of the node named in the request. */
+function checkTaskOwner(
+  requester: AuthorizationContext,
+  { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string },
+): void {
+  checkKnownNode(requester, {
+    nodeId: requester.state.swarm.view().tasks.get(taskId)?.nodeId ?? nodeId,
+  });
+}
+
+/**
+ * Requires write access to the node, or `operator:write` if the node is unknown. This prevents a
+ * fake node ID from bypassing authorization in methods that do not verify that the node exists.
+ */
+function checkKnownNode(
+  { authorizer, state }: AuthorizationContext,
+  { nodeId }: { readonly nodeId: string },
+): void {
+  const name = state.swarm.view().nodes.get(nodeId)?.agentName;
+  requirePermission(
+    name === undefined
+      ? authorizer.allowsGlobal("operator", "write")
+      : authorizer.allows("node", name, "write"),
+  );
+}
+
+/**
+ * Requires access to the agent's own node. Allows unknown node IDs, so that a removed node can find
+ * out that it was removed.
+ */
+function checkSwarmNode(
+  { authorizer, state }: AuthorizationContext,
+  nodeId: string,
+  access: "read" | "write",
+): void {
+  const name = state.swarm.view().nodes.get(nodeId)?.agentName;
+  if (name !== undefined) requirePermission(authorizer.allows("node", name, access));
+}

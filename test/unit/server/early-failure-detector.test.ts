@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { asNodeId } from "../../../src/lib/util/ids.ts";
+import { EarlyFailureDetector } from "../../../src/server/early-failure-detector.ts";
+import type { Member, MemberSource } from "../../../src/server/interfaces.ts";
+import {
+  MIN_FAILURE_CONFIRMATIONS,
+  SUSPECT_NODE_FAILOVER_DELAY_MS,
+} from "../../../src/server/limits.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+const createMember = (name: string, status: Member["status"]): Member => ({
+  ...{
+    id: asNodeId(`id of ${name}`),
+    name,
+    status,
+    address: "10.0.0.1:8301",
+    server: false,
+    voter: false,
+  },
+  ...{ failedForMs: 0, version: "", expect: 0, bootstrap: false },
+});
+
+/** Creates a gossip pool whose suspicions the test controls. */
+function setUp() {
+  const clock = new ManualClock();
+  const suspected = new Map<string, { readonly since: number; readonly accusers: number }>();
+  let notifySuspicion: () => void = () => undefined;
+  const none = { [Symbol.dispose]: () => undefined };
+  const pool: MemberSource = {
+    members: () => [],
+    onChange: () => none,
+    dismiss: async () => undefined,
+    suspicions: () =>
+      [...suspected].map(([name, { since, accusers }]) => ({
+        name,
+        accusers,
+        forMs: clock.now() - since,
+      })),
+    onSuspicion: (listener) => {
+      notifySuspicion = listener;
+      return none;
+    },
+  };
+  const accuse = (name: string, accusers: number): void => {
+    suspected.set(name, { since: clock.now(), accusers });
+    notifySuspicion();
+  };
+  return {
+    clock,
+    accuse,
+    refute: (name: string) => suspected.delete(name),
+    lost: new EarlyFailureDetector(pool, clock),
+  };
+}
+
+describe("EarlyFailureDetector", () => {
+  const members = [
+    createMember("a", "alive"),
+    createMember("b", "alive"),
+    createMember("c", "left"),
+  ];
+
+  it("marks a member as failed after enough peers have suspected it for long enough, until the member refutes the suspicion", () => {
+    const { clock, accuse, refute, lost } = setUp();
+    let changes = 0;
+    using _listening = lost.onChange(() => changes++);
+    const statuses = (): readonly string[] => lost.markLost(members).map(({ status }) => status);
+    clock.advanceTo(60_000);
+    accuse("a", MIN_FAILURE_CONFIRMATIONS);
+    accuse("b", MIN_FAILURE_CONFIRMATIONS - 1);
+    accuse("c", MIN_FAILURE_CONFIRMATIONS);
+
+    clock.advanceTo(60_000 + SUSPECT_NODE_FAILOVER_DELAY_MS - 1);
+    assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 0]);
+
+    clock.advanceTo(61_000 + SUSPECT_NODE_FAILOVER_DELAY_MS);
+    assert.deepEqual([statuses(), changes], [["failed", "alive", "left"], 1]);
+
+    refute("a");
+    clock.advanceTo(62_000 + SUSPECT_NODE_FAILOVER_DELAY_MS);
+    assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 2]);
+  });
+
+  it("reports a change when a member is lost and recovers between two polls", () => {
+    const { clock, accuse, refute, lost } = setUp();
+    let changes = 0;
+    using _listening = lost.onChange(() => changes++);
+    clock.advanceTo(1);
+    accuse("a", MIN_FAILURE_CONFIRMATIONS);
+    clock.advanceTo(1 + SUSPECT_NODE_FAILOVER_DELAY_MS);
+    assert.deepEqual([lost.markLost(members)[0]?.status, changes], ["failed", 0]);
+
+    refute("a");
+    clock.advanceTo(1_001 + SUSPECT_NODE_FAILOVER_DELAY_MS);
+    assert.equal(changes, 1);
+  });
+});

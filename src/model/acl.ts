@@ -29,9 +29,9 @@ export interface TemplatedPolicy {
 /** A row that may have been restored from a Consul snapshot. */
 export interface ImportedAclRow {
   /**
-   * The hash and creation time that Consul reported for the row. The API returns these values until
-   * the row is modified, so that tools see no change after a migration. `modifyIndex` identifies
-   * the version of the row that they describe.
+   * The hash and creation time that Consul reported for the row, and the row's `modifyIndex` at the
+   * time of the import. The API returns Consul's values until the row is modified, so that tools
+   * see no change after a migration.
    */
   readonly imported?: {
     readonly modifyIndex: number;

@@ -32,15 +32,16 @@ export interface StreamingRpcMethods {
 
 /**
  * Handles RPC methods, either in the local server or by forwarding to remote servers. All errors
- * are `KvorumError`s. `onCancel` registers a function that the caller invokes to end a wait early
- * when the client disconnects.
+ * are `KvorumError`s. The backend passes a cancel function to `onCancel`. The caller invokes that
+ * function to abort a blocking call when the client disconnects.
  */
 export interface RpcBackend {
   /**
-   * Calls an RPC method and returns a value to `await`. Errors may be thrown synchronously.
+   * Calls an RPC method and returns a result that can be awaited. Errors may be thrown
+   * synchronously.
    *
-   * For speed, local calls do not return a native promise. A wrapper around a backend must return
-   * the result unchanged, because adding a promise slows down reads.
+   * Local calls avoid native promises for speed. Code that wraps a backend must return the result
+   * unchanged, because an extra promise slows down reads.
    */
   call<M extends MethodName>(
     method: M,

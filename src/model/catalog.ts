@@ -104,7 +104,9 @@ export interface CatalogUsage {
   readonly nodes: number;
   readonly services: number;
   readonly instances: number;
-  /** Instances other than proxies, gateways and the servers' own `consul` service. */
+  /**
+   * The number of service instances, excluding proxies, gateways and the built-in `consul` service.
+   */
   readonly plainInstances: number;
   /** Service mesh instances by kind, including `connect-native`. */
   readonly meshInstances: Readonly<Record<string, number>>;

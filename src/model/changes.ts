@@ -1,4 +1,7 @@
-/** Fields shared by all rows of the generic tables. Times are Unix milliseconds. */
+/**
+ * Fields shared by the rows of all object tables, such as the ACL and orchestrator tables. Times
+ * are Unix milliseconds.
+ */
 export interface ObjectRow {
   readonly id: string;
   /** Index of the log entry that created the row. */
@@ -13,8 +16,8 @@ export interface ObjectRow {
 export type RowInput<Row> = Omit<Row, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 
 /**
- * One change in a batch. `seen` is the `modifyIndex` that the row must have. Use 0 if the row must
- * not exist, and `undefined` to write unconditionally.
+ * One change in a batch. The change applies only if the row's `modifyIndex` equals `seen`. Set
+ * `seen` to 0 to require that the row does not exist, or to `undefined` to write unconditionally.
  */
 export type TableChange<Rows> =
   | { readonly [T in keyof Rows]: PutChange<T, Rows[T]> }[keyof Rows]

@@ -23,8 +23,8 @@ export interface ConfigEntryRows {
 }
 
 /**
- * The permissions needed to read and write one kind of config entry. `service` requires access to
- * the service that the entry is named after.
+ * The permissions needed to read and write one kind of config entry. The value `service` means that
+ * the caller needs access to the service that has the same name as the entry.
  */
 export interface ConfigEntryKind {
   readonly read: "anyone" | "service" | "mesh";

@@ -60,8 +60,8 @@ export interface PreparedQueryResult {
 }
 
 /**
- * The result of executing a prepared query. `meta` is the read metadata from fetching the query's
- * definition.
+ * The result of executing a prepared query. `meta` is the metadata of the read that fetched the
+ * query's definition.
  */
 export interface QueryExecution {
   readonly found: PreparedQueryResult;

@@ -47,7 +47,10 @@ export type JournalPayload =
       /** The node's name, or its ID if the node is unknown. */
       readonly node: string;
       readonly container: string;
-      /** True if the container restarts within its task. */
+      /**
+       * True if the container is restarted within the same task, so that this event describes the
+       * container's previous run.
+       */
       readonly isPreviousRun: boolean;
       readonly exitCode: number | undefined;
       readonly message: string;
@@ -127,8 +130,8 @@ export interface JournalRequest {
   /** Event kinds to return. An empty list means all. */
   readonly kinds: readonly JournalPayload["kind"][];
   /**
-   * Restricts key events to this prefix. If `values` is true, only this exact key matches, and
-   * events include the old and new values.
+   * Returns only the KV events whose key starts with this prefix. If `values` is true, the key must
+   * match exactly, and the events include the old and new values.
    */
   readonly key: ByteString | undefined;
   readonly values: boolean;

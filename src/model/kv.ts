@@ -62,7 +62,7 @@ export type KvReadOp =
 
 /** A page of a key listing. */
 export interface KeyRange {
-  /** Starts after this key, or at the first key if empty. */
+  /** The page starts after this key. If this field is empty, the page starts at the first key. */
   readonly after: ByteString;
   /** Maximum number of rows, or 0 for no limit. */
   readonly limit: number;

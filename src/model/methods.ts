@@ -204,9 +204,9 @@ export const RPC_METHODS = {
   "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, declareResponseType<TxnResponse>()),
 
   /**
-   * Registers a node, service or checks. During anti-entropy, the `heeds` field carries a cutoff
-   * time for each entry. The server skips entries that were deregistered after their cutoff, and
-   * returns their IDs. If `heeds` is absent, the response is empty.
+   * Registers a node, service or checks. During anti-entropy, the agent sets `heeds` to a cutoff
+   * time for each entry. The server skips any entry that was deregistered after its cutoff time,
+   * and returns the IDs of the skipped entries. If `heeds` is absent, the response is empty.
    */
   "Catalog.Register": defineWriteMethod(
     {
@@ -508,20 +508,19 @@ export const RPC_METHODS = {
     declareResponseType<{ readonly isWanted: boolean }>(),
   ),
   /**
-   * Returns the logs that nodes have sent to a session. If there are no logs yet, waits up to
-   * `waitMs`. The caller sets `begin` to create the session.
+   * Returns the task logs that nodes have sent to a log streaming session. If there are no logs
+   * yet, waits up to `waitMs`. The caller sets `begin` to create the session.
    */
   "Swarm.TakeLogs": defineWriteMethod(
     { session: stringSchema, begin: booleanSchema, waitMs: finiteNumberSchema },
     declareResponseType<readonly TaskLogChunk[]>(),
   ),
   /**
-   * Long-polls for task locations. Returns when the locations differ from the version in `seen`
-   * (empty on the first call), or after `waitMs`.
-   *
-   * `busy` lists draining tasks that still have open connections from this node. `closed` maps each
-   * published port that is not open on this node, such as `8080/tcp`, to the reason. If `partial`
-   * is set, the response may contain only the changed tasks of a service.
+   * Long-polls for routing table updates. Returns when the table's version differs from `seen`
+   * (empty on the first call), or after `waitMs`. \n`busy` lists the draining tasks to which this
+   * node still has open connections. `closed` lists the published ports, such as `8080/tcp`, that
+   * are not open on this node, each with a reason. If `partial` is set, the response may contain
+   * only the changed tasks of a service.
    */
   "Swarm.Traffic": defineWriteMethod(
     {
@@ -545,9 +544,9 @@ export const RPC_METHODS = {
     declareResponseType<boolean>(),
   ),
   /**
-   * Returns the tasks assigned to a node. The node sets `changesOnly` if it already has the
-   * assignments as of `minIndex`. To request a delta, the node sets `held` to the IDs of the
-   * secrets, configs and networks that it has.
+   * Returns the tasks assigned to a node. A node that already has the assignments as of `minIndex`
+   * sets `changesOnly`. To request a delta, the node also lists the IDs of its cached secrets,
+   * configs and networks in `held`.
    */
   "Swarm.Assignments": defineReadMethod(
     {
@@ -690,9 +689,9 @@ export const RPC_METHODS = {
     declareResponseType<RaftConfigurationInfo>(),
   ),
   /**
-   * Removes the server with the specified `address`, or with the specified `id` if `address` is
-   * empty. If both are empty, `byAddress` selects lookup by address. Rejects with code
-   * `unknown-server` if no server matches.
+   * Removes a server from the Raft configuration. The server is looked up by `address` if
+   * `byAddress` is true, and by `id` otherwise. `byAddress` defaults to true if `address` is not
+   * empty. Rejects with code `unknown-server` if no server matches.
    */
   "Operator.RaftRemovePeer": defineWriteMethod(
     { id: stringSchema, address: stringSchema, byAddress: optional(booleanSchema) },

@@ -83,9 +83,12 @@ export interface ClusterProblem {
   readonly At?: number;
   /** The most recently affected task, whose logs explain a failure. */
   readonly TaskID?: string;
-  /** The affected container, if the task names its containers. */
+  /** The name of the affected container, if the task has named containers. */
   readonly Container?: string;
-  /** Set if the container restarted within its task. Request its logs with `previous=1`. */
+  /**
+   * True if the container was restarted within the same task. Use `previous=1` to request the logs
+   * of the run before the restart.
+   */
   readonly PreviousRun?: boolean;
   readonly ExitCode?: number;
   /** The memory limit, for `out-of-memory`. */
@@ -125,7 +128,9 @@ export interface OverviewNode {
   readonly Capacity: OverviewResources;
   readonly Reserved: OverviewResources;
   readonly TaskCount: number;
-  /** The node's tasks by service. Large clusters list only the largest groups of each node. */
+  /**
+   * The node's tasks, grouped by service. In a large cluster, only the largest groups are listed.
+   */
   readonly Tasks: readonly OverviewTaskGroup[];
 }
 

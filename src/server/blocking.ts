@@ -246,8 +246,8 @@ function tryRead<T>(read: () => IndexedResult<T>): IndexedResult<T> | KvorumErro
 }
 
 /**
- * Returns true if the result is newer than the client's index. Index 1 means that the client has
- * seen no data, so any reported index above 1 counts as newer.
+ * Returns true if the result is newer than the client's index. A client that sends index 1 has not
+ * seen any data yet, so for that client any reported index above 1 counts as newer.
  */
 function isNewer(found: IndexedResult<unknown>, minIndex: number): boolean {
   return found.index > minIndex || (minIndex === 1 && (found.shown ?? found.index) > 1);

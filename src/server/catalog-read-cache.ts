@@ -31,7 +31,7 @@ interface ReadCall {
 interface CacheEntry {
   readonly found: IndexedResult<unknown>;
   readonly watch: WatchSet;
-  /** The row count, which is charged against the cache's size limit. */
+  /** The number of rows that this entry counts toward the cache's size limit. */
   readonly rows: number;
 }
 

@@ -10,10 +10,10 @@ import {
 const asFailed = memoizeByObject((member: Member): Member => ({ ...member, status: "failed" }));
 
 /**
- * Treats long-suspected members as failed, so that their tasks are rescheduled before gossip
- * declares them dead. Gossip is slower to decide because a false positive invalidates the node's
- * sessions. Rescheduling too early does less harm: when the node returns, it simply keeps or stops
- * its tasks.
+ * Treats members as failed once gossip has suspected them for long enough, so that their tasks are
+ * rescheduled before gossip declares the members dead. Gossip waits longer, because wrongly
+ * declaring a node dead invalidates its sessions. Rescheduling too early does less harm: when the
+ * node returns, it simply keeps or stops its tasks.
  */
 export class EarlyFailureDetector {
   readonly #pool: MemberSource | undefined;

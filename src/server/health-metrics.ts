@@ -2,14 +2,18 @@ import type { GaugeReading } from "../lib/platform/index.ts";
 import type { ServerContext } from "./context.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
 
-/** Exports the gauges that the alert rules need, until the result is disposed of. */
+/**
+ * Registers the gauges that the alert rules use. Dispose of the returned handle to unregister the
+ * gauges.
+ */
 export function registerHealthMetrics(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Disposable {
   const subscription = context.platform.metrics.collect?.(async () => [
     ...listQuorumGauges(context),
-    // Only the leader reports problems, so that each one raises a single alert.
+    // Only the leader exports the problem gauges. Otherwise every server would raise an alert for
+    // the same problem.
     ...(context.leadership.isLeader ? await listProblemGauges(orchestrator) : []),
   ]);
   return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };

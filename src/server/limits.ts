@@ -17,9 +17,9 @@ export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 export const WATCH_NOTIFY_TIME_SLICE_MS = 5;
 export const WAKEUPS_PER_DEADLINE_CHECK = 16;
 /**
- * When a lock is released, only its longest waiter is notified at first. That client has
- * `LOCK_HANDOVER_GRACE_MS` to acquire the lock, and as long again to release it, before the other
- * waiters are notified. Their notification is never delayed by more than
+ * When a lock is released, the server first notifies only the client that has waited longest. That
+ * client has `LOCK_HANDOVER_GRACE_MS` to acquire the lock, and the same time again to release it.
+ * The server then notifies the remaining waiters. No notification is delayed by more than
  * `MAX_LOCK_NOTIFY_DELAY_MS`.
  */
 export const LOCK_HANDOVER_GRACE_MS = 20;
@@ -110,9 +110,9 @@ export const MEMBER_CHECK_INTERVAL_MS = 1_000;
  */
 export const SERVER_FAILURE_TIMEOUT_MS = 10_000;
 /**
- * A member's tasks are rescheduled once enough peers have suspected the member for this long.
- * Gossip takes about as long to declare a member dead in a small pool, and three times as long in a
- * pool of thousands.
+ * A member's tasks are rescheduled once enough peers have suspected the member for this long. For
+ * comparison, gossip declares a member dead after about the same time in a small pool, and after
+ * three times as long in a pool with thousands of members.
  */
 export const SUSPECT_NODE_FAILOVER_DELAY_MS = 5_000;
 export const MIN_FAILURE_CONFIRMATIONS = 2;
@@ -173,8 +173,8 @@ export const MAX_TEMPLATE_DEPTH = 128;
 export const MAX_READ_CACHE_ENTRIES = 1_024;
 export const MAX_READ_CACHE_ROWS = 20_000;
 /**
- * The maximum wait of a journal read, and the batching delay after an event arrives. Readers get at
- * most four responses per second.
+ * The maximum time that a journal read blocks, and the delay for batching events before the
+ * response is sent. The delay limits each reader to four responses per second.
  */
 export const MAX_JOURNAL_WAIT_MS = 20_000;
 export const JOURNAL_BATCH_DELAY_MS = 250;

@@ -3,8 +3,8 @@ import type { ByteString } from "../lib/util/byte-string.ts";
 /**
  * Coalesces concurrent attempts to lock a key. When a lock is released, all waiters race for it and
  * only one wins. Later attempts wait for the first attempt to commit, and then fail without writing
- * a log entry. This is linearizable because the winning entry committed while their requests were
- * in progress.
+ * a log entry. The result is linearizable, because the first attempt committed while the later
+ * requests were still in progress.
  */
 export class LockAttemptCoalescer {
   /**

@@ -3,7 +3,7 @@ import { memoizeByObject } from "../lib/util/memoize.ts";
 import type { LanPoolMember, Member, MemberSource } from "./interfaces.ts";
 import type { RaftMemberList } from "./raft-members.ts";
 
-/** Converts a pool agent to a non-voting member. Only servers can vote. */
+/** Converts a gossip pool member to a `Member` that is not a Raft voter. */
 const toNonVoter = memoizeByObject((agent: LanPoolMember): Member => ({ ...agent, voter: false }));
 
 interface PoolMembers {

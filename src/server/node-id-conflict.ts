@@ -18,8 +18,8 @@ export function findNodeIdConflict(
     .members()
     .filter(({ id, status }) => status === "alive" && isSameUuid(id, node.id));
   const holder = alive.find(({ name }) => name === holderName);
-  // If both names have the same address, the agent was restarted under a new name and is not a
-  // clone.
+  // If the old and new node names have the same address, the agent was restarted under a new name
+  // and is not a clone.
   const isRenamed = alive.some(
     ({ name, address }) => name === node.node && address === holder?.address,
   );

@@ -92,8 +92,8 @@ export interface OrchestratorService {
     readonly address: string;
   }): Promise<void>;
   /**
-   * Returns changes to task endpoints once they differ from the node's version, or when the wait
-   * times out.
+   * Long-polls for routing table updates. Returns when the table differs from the version that the
+   * node has, or when the wait times out.
    */
   traffic(request: RoutingUpdateRequest): Promise<RoutingTableUpdate>;
   /**

@@ -347,8 +347,8 @@ class Dispatcher {
       try {
         return await this.#runAsLeader(method, request);
       } catch (error) {
-        // After `not-leader` the call had no effect, so the forwarder can retry it on the new
-        // leader.
+        // A `not-leader` error means that the call had no effect, so the forwarder can safely retry
+        // the call on the new leader.
         if (!(error instanceof KvorumError) || error.code !== "not-leader") throw error;
       }
     }

@@ -51,8 +51,8 @@ export function listStoredFields(): readonly string[] {
   };
 
   for (const root of checker.getPropertiesOfType(checker.getTypeAtLocation(declaration))) {
-    // Servers store orchestrator and ACL rows without validating their values. In all other data,
-    // servers reject unknown values.
+    // Servers store the field values of orchestrator and ACL rows without validating them. For all
+    // other stored data, servers reject unknown enumeration values.
     const isOpaque = OBJECT_TABLE_NAMES.some((name) => name === root.name);
     visit(checker.getTypeOfSymbol(root), `${root.name}/`, !isOpaque);
   }

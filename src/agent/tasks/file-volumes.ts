@@ -106,7 +106,8 @@ export function normalizeSubpath(path: string): string {
 
 function normalizeFilePath(path: string): string {
   const normal = normalizeSubpath(path);
-  // Names that start with two dots are reserved for the versions of the directory.
+  // Names that start with `..` are reserved for the internal directories that hold each version of
+  // the files.
   if (normal === "" || normal.startsWith(".."))
     throw new TaskError(`${JSON.stringify(path)} is not a valid file name in a volume`);
   return normal;

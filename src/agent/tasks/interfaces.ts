@@ -61,7 +61,7 @@ export interface TaskRegistrar {
 
 /** Provides overlay networks, which connect containers across nodes. */
 export interface OverlayNetworkProvider {
-  /** The file of the network namespace from which this node reaches its containers. */
+  /** Path of the network namespace from which the agent can reach this node's containers. */
   readonly namespace?: string;
   /**
    * The host's DNS servers, which containers use for names that the agent's resolver does not know.
@@ -81,8 +81,8 @@ export interface OverlayNetworkProvider {
   /** Recovers lost network state from the entries of Docker's `GET /networks`. */
   adopt(listed: readonly JsonObject[]): Promise<void>;
   /**
-   * Announces that a task container with this address (without a prefix length) is about to be
-   * created.
+   * Notifies the provider that a task container is about to be created with this IP address. The
+   * address has no prefix length.
    */
   expect(networkId: string, address: string): void;
   /**
@@ -129,7 +129,7 @@ export interface ContainerAttemptLogOptions extends TaskLogOptions {
 export interface TaskSandbox {
   /** The sandbox's ID. It changes whenever the sandbox is recreated or restarted. */
   readonly id: string;
-  /** Empty if the task uses the node's network. */
+  /** The sandbox's IP address, or empty if the task uses the node's network. */
   readonly address: string;
   /**
    * Path of the network namespace from which `address` is reachable. Unset if the address is

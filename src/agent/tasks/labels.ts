@@ -2,7 +2,7 @@ import { buildTaskName, type TaskRow } from "../../model/index.ts";
 
 const PREFIX = "com.docker.swarm";
 export const LABEL_TASK_ID = `${PREFIX}.task.id`;
-/** Label on the engine's copy of a cluster network, holding its cluster ID. */
+/** Docker network label that holds the ID of the corresponding cluster network. */
 export const LABEL_NETWORK = "io.kvorum.network.id";
 /** Label that marks a sandbox container. */
 export const LABEL_SANDBOX = "io.kvorum.sandbox";

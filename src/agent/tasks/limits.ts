@@ -35,7 +35,9 @@ export const ENGINE_PROBE_INTERVAL_MS = 2_000;
  * one.
  */
 export const ENGINE_PROBE_TIMEOUT_MS = 10_000;
-/** How long a starting node waits for its engine before it reports itself without one. */
+/**
+ * How long a starting node waits for Docker Engine before reporting that no engine is available.
+ */
 export const ENGINE_STARTUP_WAIT_MS = 3_000;
 /**
  * Duration of a Docker Engine outage after which running containers are considered lost. A normal

@@ -90,7 +90,10 @@ export class TaskFileStore {
       .then((inMemory) => inMemory ?? onDisk);
   }
 
-  /** The user and group that own all files if the agent is not root, or `undefined` if it is. */
+  /**
+   * The user and group that own all files when the agent runs unprivileged. `undefined` when the
+   * agent runs as root.
+   */
   get fixedOwner(): PrivateFileWriter["fixedOwner"] {
     return this.#files.fixedOwner;
   }

@@ -60,7 +60,10 @@ export class TaskManager {
   /** Tasks that are no longer assigned and are being cleaned up. */
   readonly #removing = new Map<string, TaskController>();
   #usedNetworks: ReadonlySet<string> = new Set();
-  /** The reconciliation in progress, by driver: a hung driver must not hold up the others. */
+  /**
+   * In-flight reconciliations, keyed by driver so that a hung driver does not block the other
+   * drivers.
+   */
   readonly #reconciling = new Map<TaskDriver, Promise<void>>();
   #volumes: readonly VolumeRow[] = [];
   #hasAssignments = false;

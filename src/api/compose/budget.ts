@@ -1,6 +1,6 @@
 import type { SourceLocation } from "./diagnostics.ts";
 
-/** A string counts as one value against the budget for every this many characters. */
+/** Number of string characters that cost one unit of the expansion budget. */
 const CHARACTERS_PER_VALUE = 32;
 
 /**

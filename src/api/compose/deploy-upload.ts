@@ -114,8 +114,8 @@ function listUnusedObjects(
   const services = current.services.flatMap((row) => {
     const action = actions.get(`service ${row.spec.Name}`);
     if (action === "remove" || action === "replace") return [];
-    // An update turns the current spec into the previous spec, so its objects must be kept for a
-    // rollback.
+    // After an update, the service can be rolled back to its current spec. Retain the secrets,
+    // configs and networks that this spec references.
     return [action === "update" ? { ...row, previousSpec: row.spec } : row];
   });
   const { remove = [] } = planCleanup(name, { ...current, services });

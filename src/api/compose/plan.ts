@@ -170,9 +170,9 @@ function withImage(spec: ServiceSpec, image: ResolvedImage | undefined): Service
 }
 
 /**
- * Lists the volume objects for a service's mounts. These objects pin all services that share a
- * volume to the node that stores the volume's data. A global service is not pinned, because it has
- * a separate volume on each node.
+ * Returns the cluster volume specs for a service's mounts. A cluster volume pins every service that
+ * mounts it to the node that stores its data. Global services are skipped, because they have a
+ * separate volume on each node.
  */
 function listVolumes({ project }: TranslatedProject, spec: ServiceSpec): VolumeSpec[] {
   const isGlobal = spec.Mode.Global !== undefined || spec.Mode.GlobalJob !== undefined;

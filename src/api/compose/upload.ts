@@ -23,7 +23,7 @@ import { type TranslatedProject, translateProject } from "./translate/project.ts
 /** The directory in which the uploaded files appear. It exists only in memory. */
 const DIRECTORY = "/upload";
 const MAIN_FILE = "compose.yaml";
-/** The file name in diagnostics about `UploadedProject.variables`. */
+/** The placeholder file name that diagnostics show for errors in `UploadedProject.variables`. */
 const VARIABLES_FILE = "variables";
 
 export interface UploadedProject {

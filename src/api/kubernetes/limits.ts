@@ -29,7 +29,10 @@ export const MAX_FIELD_MANAGER_LENGTH = 128;
  */
 export const MAX_WARNINGS = 20;
 export const MAX_WARNING_LENGTH = 256;
-/** Open connections and concurrent watches per server. Each watch needs a connection. */
+/**
+ * Maximum numbers of open connections and concurrent watches per server. Each watch uses one
+ * connection.
+ */
 export const MAX_CONNECTIONS = 2_048;
 export const MAX_WATCHES = 1_024;
 /** Maximum duration of a watch. The client must then start a new watch. */

@@ -58,8 +58,8 @@ export function createResourceExpiredError(version: number | undefined): StatusE
 }
 
 /**
- * Returns the `meta.k8s.io` kind, such as `Table`, that the client requested instead of the full
- * object, if any.
+ * Returns the `meta.k8s.io` kind, such as `Table`, that the `Accept` header requests. Returns
+ * `undefined` if the client wants the full object.
  */
 function getFormat({ http, subresource }: ApiRequest): string | undefined {
   if (subresource === "scale") return undefined;

@@ -34,7 +34,7 @@ export const SERVED_RESOURCES: readonly ServedResource[] = [
   { kind: "HorizontalPodAutoscaler", view: AUTOSCALER_V1_VIEW, subresources: [] },
 ];
 
-/** The group versions that have stored kinds, with each group's preferred version first. */
+/** The API group versions of all stored resources. Each group's preferred version comes first. */
 export const API_VERSIONS: readonly string[] = [
   ...new Set(SERVED_RESOURCES.map(({ view }) => view.apiVersion)),
 ];

@@ -89,7 +89,8 @@ async function findStart(
   // Always list first. This rejects an unauthorized watch before the response status has been sent.
   const { objects, index } = await client.list(selection.target);
   if (wantsObjects) return { objects: objects.filter(selection.matches), index };
-  // A resource version above the current index must come from an earlier cluster at this address.
+  // A resource version above the current index was issued by a previous cluster at this address, so
+  // report it as expired.
   if (version > index) throw createResourceExpiredError(version);
   return { objects: [], index: version || index };
 }

@@ -4,11 +4,12 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { CorruptError } from "./errors.ts";
 
 /**
- * The numbers in `format.json`. A build refuses a data directory whose number it does not know.
+ * The format versions stored in `format.json`. Kvorum refuses to open a data directory with an
+ * unknown format version.
  *
- * - 1: log versions 0 and 1, in plain text.
- * - 2: the same, encrypted.
- * - From 3: the log version plus one. The field `encrypted` records encryption.
+ * Format 1 holds unencrypted data of log versions 0 and 1, and format 2 holds the same data
+ * encrypted. From format 3 on, the format version is the log version plus one, and the `encrypted`
+ * field records whether the data is encrypted.
  */
 const PLAIN_FORMAT = 1;
 const ENCRYPTED_FORMAT = 2;

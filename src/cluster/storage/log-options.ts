@@ -6,7 +6,7 @@ import type { SyncMarkerFile } from "./sync-marker.ts";
 
 /** Encrypts and decrypts records, binding each to its location. Implemented by `DataKeyring`. */
 export interface RecordCipher {
-  /** The number of the key for new records, or 0 for plaintext. */
+  /** ID of the key that encrypts new records, or 0 if new records are not encrypted. */
   readonly current: number;
   seal(location: string, bytes: Buffer): Buffer;
   open(location: string, bytes: Buffer): Buffer | undefined;

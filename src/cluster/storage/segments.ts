@@ -13,7 +13,7 @@ export interface LogSegment {
    */
   readonly crcs: number[];
   readonly sizeBytes: number;
-  /** The number of the segment's encryption key, or 0 for plaintext. */
+  /** ID of the key that encrypted the segment, or 0 if the segment is not encrypted. */
   keyNumber: number;
 }
 

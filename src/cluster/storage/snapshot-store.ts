@@ -49,8 +49,9 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * Verifies every snapshot and ignores damaged ones, so that an older one can be used. Modifies no
-   * snapshot. Rejects with code `disk` if one cannot be read, since an access error is not damage.
+   * Opens the store and verifies every snapshot without modifying it. Damaged snapshots are
+   * ignored, so that an older snapshot can be used. An I/O error is not treated as damage, and
+   * rejects with code `disk`.
    */
   static async open(options: SnapshotStoreOptions): Promise<FileSnapshotStore> {
     const { files, directory, logger } = options;

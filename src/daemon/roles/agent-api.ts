@@ -82,7 +82,7 @@ export function createAgentApi(
   };
 }
 
-/** Returns the services that event filters match against. */
+/** Returns the names and tags of the local services, which are used to filter user events. */
 function listFilterableServices(local: LocalAgent): readonly AgentService[] {
   return local.services().map(({ service, tags }) => ({ name: service, tags: tags ?? [] }));
 }

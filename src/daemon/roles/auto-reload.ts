@@ -45,7 +45,8 @@ export async function runAutoReload(
 }
 
 /**
- * Returns a hash of the configuration and its TLS files. If they cannot be read, returns the error.
+ * Returns a hash of the configuration and its TLS files, or the error message if they cannot be
+ * read.
  */
 async function readFingerprint({ readConfig, platform }: AutoReloadOptions): Promise<string> {
   try {

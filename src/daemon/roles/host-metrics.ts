@@ -4,8 +4,8 @@ import { isJsonObject } from "../../lib/util/json.ts";
 import { HOST_METRICS_INTERVAL_MS } from "./limits.ts";
 
 /**
- * Lists each metric's name and the section and field of the `agent/host` report that provides its
- * value.
+ * The host gauges. Each entry is a metric name, followed by the section and field of the
+ * `agent/host` report to read.
  */
 const HOST_GAUGES = [
   ["host.memory.total", "Memory", "total"],

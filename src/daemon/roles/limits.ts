@@ -8,7 +8,7 @@ export const AGENT_TOKEN_RESOLVE_TIMEOUT_MS = 1_000;
 /** Maximum pause before retrying after every server has failed. Comparable to Consul's jitter. */
 export const MAX_RPC_RETRY_DELAY_MS = 200;
 /**
- * Interval and jitter at which a client reshuffles its servers, to rebalance load after an outage.
+ * Interval and jitter for shuffling a client's server list, which rebalances load after an outage.
  * Matches Consul's `clientRPCMinReuseDuration`.
  */
 export const SERVER_REBALANCE_INTERVAL_MS = 120_000;
@@ -61,12 +61,17 @@ export const AUTO_CONFIG_RETRY_MAX_MS = 60_000;
 
 /** How often a server checks whether a scheduled backup is due. */
 export const BACKUP_CHECK_INTERVAL_MS = 5_000;
-/** Delay after a failed backup, so that a full disk is not refilled continuously. */
+/**
+ * Delay before retrying a failed backup, so that retries do not keep filling a nearly full disk.
+ */
 export const BACKUP_RETRY_MS = 60_000;
 
 /** How often `auto_reload_config` reads the configuration and its TLS files. */
 export const AUTO_RELOAD_INTERVAL_MS = 1_000;
-/** How often a server records that it is running. Small relative to `server_rejoin_age_max`. */
+/**
+ * Interval at which a server writes its last-seen timestamp to disk. The interval is much shorter
+ * than `server_rejoin_age_max`.
+ */
 export const LAST_SEEN_UPDATE_INTERVAL_MS = 10 * 60_000;
 /**
  * Interval at which host metrics are collected. It matches the aggregation interval of

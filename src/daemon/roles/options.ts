@@ -98,8 +98,8 @@ export interface NodeOptions {
    */
   readonly dockerHost?: string | undefined;
   /**
-   * Returns the Raft state machine, by default the state store. Simulations wrap it to observe
-   * commands.
+   * Creates the Raft state machine, which defaults to the state store. Simulations use this hook to
+   * observe commands.
    */
   readonly machineOf?: (hub: StateEventPublisher) => StateMachine;
   /**
@@ -144,8 +144,8 @@ export interface HostAccessAuthorizer {
    */
   checkHost(token: string, access: "read" | "write"): Promise<void>;
   /**
-   * Like `checkHost`, for actions that do not go through the leader: reading cluster events, and
-   * creating, joining or leaving a swarm.
+   * Checks a token's permission for swarm actions that do not go through the leader: reading
+   * cluster events, and creating, joining or leaving a swarm. Rejects like `checkHost`.
    */
   checkSwarm(token: string, action: "events" | "membership" | "change"): Promise<void>;
   /** Returns a token's accessor ID, or an empty string if it cannot be resolved. */
@@ -172,7 +172,7 @@ export interface RunningAgent extends AsyncDisposable {
   readonly datacenter: string;
   /** The current configuration, including reloaded settings. */
   readonly config: RuntimeConfig;
-  /** The backend for this agent and its clients, rate-limited by `limits.rpc_rate`. */
+  /** The RPC backend for this agent and its API clients, rate-limited by `limits.rpc_rate`. */
   readonly backend: RpcBackend;
   /** `undefined` if gossip is disabled. */
   readonly pools: GossipPools | undefined;

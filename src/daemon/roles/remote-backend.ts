@@ -23,7 +23,10 @@ export interface RemoteBackendOptions {
   readonly datacenter: string;
   /** How long a call keeps retrying to find a responsive server. */
   readonly holdMs: number;
-  /** If positive, replaces the standard timeout of a call (`limits.rpc_client_timeout`). */
+  /**
+   * The RPC timeout from `limits.rpc_client_timeout`. A positive value overrides the default
+   * timeout.
+   */
   readonly timeoutMs?: number;
   /** Wait time for blocking queries that do not specify one. */
   readonly defaultWaitMs: number;
@@ -160,7 +163,7 @@ export class RemoteBackend implements RpcBackend {
   #getTimeoutOverride(method: MethodName, waitMs: number): { readonly timeoutMs?: number } {
     const { timeoutMs = 0 } = this.#options;
     const applies = timeoutMs > 0 && RPC_METHODS[method].timeoutMs === RPC_TIMEOUT_MS;
-    // The server adds jitter to the wait of a blocking query.
+    // Allow 10% more than the wait time, because the server adds jitter to blocking queries.
     return applies ? { timeoutMs: timeoutMs + 1.1 * waitMs } : {};
   }
 

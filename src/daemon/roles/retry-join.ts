@@ -33,8 +33,9 @@ export async function joinStartupPeers({
 }
 
 /**
- * Retries the `retry_join` addresses until another member is found, and again whenever this agent
- * is alone in the pool. Rejects with code `unavailable` after `retry_max` failed attempts.
+ * Tries the `retry_join` addresses until another member is found. Starts over whenever this agent
+ * is the only member of the pool. Rejects with code `unavailable` after `retry_max` failed
+ * attempts.
  */
 export async function runRetryJoinLoop(
   plan: GossipJoinOptions,

@@ -195,8 +195,8 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
 }
 
 /**
- * Opens the data directory's encryption from the configuration, unless the caller has already done
- * so.
+ * Adds data directory encryption to the options as configured, unless the caller has already set it
+ * up.
  */
 async function withEncryption(options: NodeOptions): Promise<NodeOptions> {
   const { config, platform, openStorage } = options;

@@ -87,7 +87,8 @@ export function createAuthorizer(
   if (whole.operator !== undefined) whole.mesh ??= whole.operator;
   const decide = (rule: AccessLevel | undefined, wanted: "read" | "list" | "write"): boolean =>
     rule === undefined ? allowByDefault : ACCESS_LEVELS[rule] >= ACCESS_LEVELS[wanted];
-  // Format the denial lazily: list filtering checks every row and never reads the reason.
+  // Build the denial message only on demand. Filtering a list checks every row, but never reads the
+  // message.
   let denial:
     | { readonly what: string; readonly name: string | undefined; readonly access: string }
     | undefined;

@@ -20,8 +20,8 @@ import { proxySettingsField } from "./proxy.ts";
 import { TENANCY_FIELDS, unimplementedField, unsupportedMeshField } from "./unsupported.ts";
 
 /**
- * The fields that standalone and nested checks have in common. Their behavior was verified against
- * Consul 1.8.7.
+ * The fields shared by standalone checks and checks nested in a service definition. Decoding was
+ * verified against Consul 1.8.7.
  */
 const CHECK_FIELDS = {
   ...TENANCY_FIELDS,

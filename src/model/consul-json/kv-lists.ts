@@ -18,9 +18,8 @@ const LIST_OVERHEAD_BYTES = 1536;
 const ENTRY_OVERHEAD_BYTES = 160;
 
 /**
- * Encodes KV lists in the format of `writeKvEntry` and caches the most recently used ones. An
- * unchanged list is served from the cache. For a changed list, only new or modified entries are
- * encoded.
+ * Encodes lists of KV entries as JSON and stores the results in an LRU cache. If a cached list has
+ * changed, only its new or modified entries are encoded again.
  */
 export class KvListCache {
   /** Cached lists by name, least recently used first. */

@@ -234,7 +234,8 @@ function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
     };
   const instance = toServiceInstance(decoded.Node, {
     ...input,
-    // A deletion only identifies the instance, so it need not satisfy the rules of its kind.
+    // Set the service kind only for writes. Other operations only identify the instance, so
+    // kind-specific validation must not apply to them.
     Kind: verb === "set" || verb === "cas" ? input.Kind : "",
     Connect: input.Connect?.Native === true ? { Native: true } : undefined,
   });

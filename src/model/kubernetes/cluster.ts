@@ -94,8 +94,8 @@ export interface PersistentVolume extends KubeObject<"PersistentVolume"> {
 }
 
 /**
- * The annotation that marks the default storage class, which applies to claims that do not specify
- * a class.
+ * The annotation that marks a StorageClass as the default. The default class applies to
+ * PersistentVolumeClaims that do not specify one.
  */
 export const DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class";
 

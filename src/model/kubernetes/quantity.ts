@@ -9,7 +9,7 @@ const BINARY_SUFFIXES = ["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
 const NANOS_PER_UNIT = 1_000_000_000n;
 
 interface ExactQuantity {
-  /** The value in billionths, rounded away from zero. */
+  /** The quantity in units of 10^-9, rounded away from zero. */
   readonly nanos: bigint;
   readonly notation: "binary" | "decimal" | "exponent";
 }

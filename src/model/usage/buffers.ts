@@ -7,7 +7,7 @@ export interface TaskUsageBuffer extends TaskIdentity {
   readonly series: UsageSeries;
   /** When the task was last sampled. */
   updatedAt: number;
-  /** The task's latest sample, or `undefined` if all of its history was backfilled. */
+  /** The task's latest sample, or `undefined` if the task's history came only from a backfill. */
   latest: TaskSample | undefined;
 }
 

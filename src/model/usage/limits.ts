@@ -1,6 +1,9 @@
 /** Time between samples on a node with tasks. Short enough for an autoscaler to react quickly. */
 export const USAGE_INTERVAL_MS = 5_000;
-/** Time between samples on a node without tasks, where every wakeup adds to the idle cost. */
+/**
+ * Sampling interval on a node without tasks. The interval is long in order to keep idle CPU usage
+ * low.
+ */
 export const IDLE_USAGE_INTERVAL_MS = 30_000;
 
 /** How long samples are retained. */

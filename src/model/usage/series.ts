@@ -1,6 +1,8 @@
 import { HISTORY_RESOLUTIONS, SAMPLE_JITTER_MS } from "./limits.ts";
 
-/** Evenly spaced instants: `count` multiples of `stepMs`, starting at `first * stepMs`. */
+/**
+ * A series of `count` timestamps that are `stepMs` apart. The first timestamp is `first * stepMs`.
+ */
 export interface TimeGrid {
   readonly stepMs: number;
   readonly first: number;

@@ -54,7 +54,7 @@ export type MissingUsageReason = "unreachable" | "no-data";
 export interface NodeUsage {
   /** The agent's name in gossip and the catalog. */
   readonly name: string;
-  /** The orchestrator's node ID, or empty if the agent is not one of its nodes. */
+  /** The agent's node ID in the orchestrator, or empty if the agent is not an orchestrator node. */
   readonly nodeId: string;
   readonly capacity: NodeCapacity | null;
   readonly usage: NodeUsageSample | null;
@@ -115,7 +115,10 @@ export interface TaskUsageHistory extends TaskUsageColumns {
   readonly isRunning: boolean;
 }
 
-/** The columns hold the sum over all tasks, including those that have ended. */
+/**
+ * The usage history of a service. Each value is the sum over all of the service's tasks, including
+ * tasks that have ended.
+ */
 export interface ServiceUsageHistory extends UsageTimeline, TaskUsageColumns {
   readonly id: string;
   readonly name: string;

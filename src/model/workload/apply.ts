@@ -19,8 +19,8 @@ export interface ObjectReference {
  */
 export interface ApplyRequest {
   /**
-   * The namespace to assign to every object in the request, along with `owner`. If absent, each
-   * object keeps its current namespace.
+   * The namespace to assign to every object in the request. If this field is absent, each object
+   * keeps its current namespace.
    */
   readonly namespace?: string;
   /**

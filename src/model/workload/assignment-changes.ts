@@ -92,8 +92,8 @@ export function getAssignedDependencyIds({
 }
 
 /**
- * Rebuilds the full assignments from the known ones and a delta response. `byId` holds the known
- * tasks and is updated in place.
+ * Applies a delta response to the cached assignments and returns the full assignments. `byId` holds
+ * the cached tasks and is updated in place.
  */
 export function applyAssignmentDelta(
   known: NodeAssignments,

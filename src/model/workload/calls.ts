@@ -106,8 +106,8 @@ export interface NodeNetworks {
   readonly networks: readonly {
     readonly network: NetworkRow;
     /**
-     * Task addresses by node. Each item holds one task's addresses, separated by spaces and without
-     * prefix lengths.
+     * Maps each node to the addresses of its tasks. Each list item holds the space-separated
+     * addresses of one task, without prefix lengths.
      */
     readonly members: Readonly<Record<string, readonly string[]>>;
   }[];

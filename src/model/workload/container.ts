@@ -158,7 +158,10 @@ export interface FileSource {
 export interface ContainerStatus {
   readonly name: string;
   readonly state: "waiting" | "running" | "exited";
-  /** Why the container is waiting. Absent while it waits for an earlier container. */
+  /**
+   * The reason why the container is waiting. This field is absent if the container is only waiting
+   * for an earlier container in the start order.
+   */
   readonly reason?: ContainerWaitReason;
   readonly message?: string;
   readonly containerId: string;
@@ -198,8 +201,9 @@ export interface TaskOptions<Container> {
   /** The labels by which endpoints and affinity rules select the task. */
   readonly Labels?: Labels;
   /**
-   * Containers that run to completion, one at a time, before the main container starts. An init
-   * container with `Background` set only has to start. It then keeps running and is stopped last.
+   * Containers that run to completion, one at a time, before the main container starts. If an init
+   * container has `Background` set, the next container starts without waiting for it to exit. A
+   * background container keeps running and is stopped last.
    */
   readonly InitContainers?: readonly (Container & { readonly Background?: boolean })[];
   /**
@@ -226,6 +230,6 @@ export interface TaskOptions<Container> {
   readonly VolumeGroup?: number;
   readonly PidMode?: "host" | "task";
   readonly IpcMode?: "host";
-  /** With `none`, the task has only a loopback interface. */
+  /** If this field is `none`, the task has only a loopback interface. */
   readonly NetworkMode?: "none";
 }

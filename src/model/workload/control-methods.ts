@@ -83,8 +83,9 @@ export const CONTROL_METHODS = {
   /** Resumes an update that paused after deploying its canary tasks. */
   "Service.Promote": defineWriteMethod({ target: stringSchema }, yields<void>()),
   /**
-   * Unbinds a replica slot from the node that holds its volumes. If `slot` is absent, unbinds every
-   * slot that is waiting for its node. If `node` is set, the slots are rebound to that node.
+   * Unbinds a replica slot from the node that holds the slot's volumes. If `slot` is absent,
+   * unbinds all slots that are waiting for the nodes to which they are bound. If `node` is set, the
+   * slots are rebound to that node.
    */
   "Service.Release": defineWriteMethod(
     { target: stringSchema, slot: optional(nonNegativeIntSchema), node: optionalStringSchema },

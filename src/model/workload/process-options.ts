@@ -32,7 +32,8 @@ const RULES: Readonly<Record<keyof ContainerSpec, Rule>> = {
   Dir: supported,
   User: supported,
   Groups: supported,
-  // Process tasks need no init of their own, because the host's init process reaps orphans.
+  // `Init` needs no implementation for process tasks, because the host's init process reaps
+  // orphaned processes.
   Init: supported,
   StopSignal: supported,
   StopGracePeriod: supported,

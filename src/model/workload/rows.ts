@@ -32,8 +32,8 @@ export interface ClusterRow extends Row {
   /** Certificate and key (PEM) of the CA that all nodes trust. */
   readonly authority: { readonly certificate: string; readonly key: string };
   /**
-   * A separate CA that signs agent certificates. It is set only if the cluster's last CA rotation
-   * did not rotate the agent certificates.
+   * A separate CA that signs agent certificates. This field is set only if agent certificates were
+   * excluded from the cluster's last CA rotation.
    */
   readonly agentAuthority?: ClusterRow["authority"];
   /** Set while agents are migrating to certificates from a new CA. */
@@ -192,8 +192,8 @@ export interface ServiceRow extends Row {
    */
   readonly specIndex: number;
   /**
-   * The row's `modifyIndex` just before the last user update. A client that holds a higher
-   * `modifyIndex` has already seen that update.
+   * The `modifyIndex` that the row had just before a user last updated it. A client that has read
+   * the row at a higher index has already seen that update.
    */
   readonly changedOn?: number;
   readonly previousSpec: ServiceSpec | undefined;
@@ -244,8 +244,8 @@ export interface VolumeBinding {
   /** The node's host name, stored so that messages can name the node after it is removed. */
   readonly hostname: string;
   /**
-   * The Raft index at which the binding was written. Tasks created at or before this index do not
-   * override the binding, even if they were placed on another node.
+   * The Raft index at which the binding was written. A task that was created at or before this
+   * index cannot change the binding, even if the task was scheduled on another node.
    */
   readonly index: number;
 }
@@ -421,8 +421,8 @@ export interface TaskNetwork {
 }
 
 /**
- * The source of a decision about a task. `policy` means that the restart policy allows no
- * replacement task.
+ * The cause of a scheduling decision about a task. `policy` means that the restart policy does not
+ * allow the task to be replaced.
  */
 export type TaskDecisionSource =
   | "user"

@@ -56,7 +56,10 @@ export interface ServiceOptions {
   readonly drainMs?: number;
   /** Sends the client's address to tasks with the PROXY protocol. */
   readonly proxyProtocol?: "v1" | "v2";
-  /** Opens the ports only on nodes that run a task, and forwards only to local tasks. */
+  /**
+   * If true, ports are published only on the nodes that run one of the service's tasks, and each
+   * node forwards traffic only to its own tasks.
+   */
   readonly publishLocally?: boolean;
   /** HTTP routes to the service, such as `example.com/api:8080`. */
   readonly routes?: string;

@@ -42,7 +42,8 @@ export interface ServiceSpec extends Annotations {
 export interface ServiceDependency {
   readonly Service: string;
   /**
-   * The state that the dependency must reach. Tasks from earlier versions of its spec are ignored.
+   * The state that the required service must reach. Only tasks that run the current version of that
+   * service's spec are considered.
    */
   readonly Condition: "started" | "ready" | "completed";
   /** Ignores the dependency if the service does not exist or has failed. */
@@ -75,7 +76,10 @@ export interface TaskSpec extends TaskOptions<ContainerSpec> {
   readonly Resources?: {
     readonly Limits?: Resources & { readonly Pids?: number };
     readonly Reservations?: Resources;
-    /** Swap in addition to the memory limit, or -1 for unlimited. */
+    /**
+     * Bytes of swap that the task may use in addition to its memory limit, or -1 for unlimited
+     * swap.
+     */
     readonly SwapBytes?: number;
     readonly MemorySwappiness?: number;
   };
@@ -90,8 +94,8 @@ export interface TaskSpec extends TaskOptions<ContainerSpec> {
 
 export interface ContainerSpec extends ContainerOptions {
   /**
-   * The image `process` runs `Command` and `Args` as a plain process on the node instead of in a
-   * container.
+   * The container image. If the value is `process`, the node runs `Command` and `Args` as a host
+   * process and does not create a container.
    */
   readonly Image?: string;
   readonly Labels?: Labels;
@@ -230,7 +234,10 @@ export interface Placement {
   readonly NodeSelectors?: readonly LabelSelector[];
   /** Rules that place the task near, or away from, matching tasks in the same namespace. */
   readonly Affinities?: readonly TaskAffinity[];
-  /** If true, tasks may also be scheduled on paused nodes. Per-node daemons need this. */
+  /**
+   * If true, tasks may also be scheduled on paused nodes. Daemons that must run on every node use
+   * this option.
+   */
   readonly AllowPaused?: boolean;
 }
 export interface TaskAffinity {
@@ -265,9 +272,9 @@ export interface UpdateConfig {
   readonly MaxFailureRatio: number;
   readonly Order: "stop-first" | "start-first";
   /**
-   * If set, the update ignores `Parallelism`, `Order` and `FailureAction`, and replaces tasks as
-   * fast as these limits allow. Only ready tasks count as available, and failures never end the
-   * update.
+   * If this field is set, the update replaces tasks as fast as `MaxSurge` and `MaxUnavailable`
+   * allow, and ignores `Parallelism`, `Order` and `FailureAction`. Only ready tasks count as
+   * available, and task failures never stop the update.
    */
   readonly Budget?: { readonly MaxSurge: number; readonly MaxUnavailable: number };
   /** Stops all old tasks before it creates any new one. */

@@ -173,8 +173,8 @@ export const STREAM_METHODS = {
   /** Returns the client's key once the task's node has accepted the stream. */
   "Stream.Open": defineWriteMethod({ request: streamRequestSchema }, declareResponseType<string>()),
   /**
-   * Waits for new streams to a node's tasks. The leader keeps offering a stream until the node uses
-   * the stream's key.
+   * Waits for pending streams to the tasks on a node. The leader returns a stream in every response
+   * until the node makes a call with that stream's key.
    */
   "Stream.Accept": defineWriteMethod(
     { nodeId: stringSchema },

@@ -21,9 +21,9 @@ export interface ServiceRoutingInfo {
 }
 
 /**
- * The routing details of an endpoint. For each of the endpoint's tasks, `name` is the instance name
- * and `host` is the address that the task listens on. The task's `ports` map each endpoint port
- * (`TargetPort`) to the port that the task listens on (`PublishedPort`).
+ * The routing details of an endpoint. In each of the endpoint's tasks, `name` is the instance name
+ * and `host` is the task's listen address. In each of a task's `ports`, `TargetPort` is the
+ * endpoint's port and `PublishedPort` is the port that the task listens on.
  */
 export interface EndpointRoutingInfo {
   /**
@@ -96,7 +96,10 @@ export interface RoutingUpdateRequest {
   readonly nodeId: string;
   /** The state version that the node already has, or empty for none. */
   readonly seen: string;
-  /** Draining tasks that receive no new connections from the node but still have open ones. */
+  /**
+   * The draining tasks to which the node still has open connections. The node sends no new
+   * connections to these tasks.
+   */
   readonly busy: readonly string[];
   /** Maps published ports, such as `8080/tcp`, to the reason why they are not open on the node. */
   readonly closed?: Readonly<Record<string, string>> | undefined;

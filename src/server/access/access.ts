@@ -112,8 +112,8 @@ export class AclEnforcer {
   }
 
   /**
-   * Like `checkHost`, but a token that has access only to certain Kubernetes namespaces must have
-   * an explicit `host` rule.
+   * Throws unless the token may use tasks that have host access. Unlike `checkHost`, this method
+   * requires an explicit `host` rule if the token is limited to specific Kubernetes namespaces.
    */
   checkHostTask(token: string): void {
     if (!this.settings.enabled) return;

@@ -57,8 +57,8 @@ export function resolveTokenPermissions(
 }
 
 /**
- * Returns a policy's rules. Adds `host = "write"` for `global-management`, because its stored text
- * must match Consul's, which has no `host` rule.
+ * Returns a policy's rules. For the `global-management` policy, also returns `host = "write"`. That
+ * rule cannot be stored in the policy, because the stored text must match Consul's.
  */
 function getPolicyRules({ id, rules }: AclPolicyRow): readonly string[] {
   return id === MANAGEMENT_POLICY_ID ? [rules, 'host = "write"'] : [rules];

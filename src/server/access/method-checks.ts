@@ -336,7 +336,10 @@ function isSwarmRead({ method, path }: EngineRequest): boolean {
   return (method === "GET" || method === "HEAD") && path !== "/swarm/unlockkey";
 }
 
-/** Authorizes against the node that runs the task, regardless of the node named in the request. */
+/**
+ * Checks that the caller has access to the node that runs the task. The node ID in the request is
+ * used only if the task is unknown.
+ */
 function checkTaskOwner(
   requester: AuthorizationContext,
   { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string },

@@ -22,7 +22,8 @@ export function canAccessKubernetesResources(
   const needed = kind === "Secret" ? "write" : access;
   if (authorizer.allowsGlobal("operator", needed)) return true;
   const scope = kind === "Namespace" ? name : namespace;
-  // These reads are filtered by namespace.
+  // Allow reads across all namespaces, because the results are later filtered to the namespaces
+  // that the token may read.
   if (
     scope === "" &&
     access === "read" &&

@@ -92,7 +92,10 @@ function checkKvRead({ authorizer }: AuthorizationContext, read: KvReadOp): void
   );
 }
 
-/** Requires write access to the new service and to the instance that it replaces. */
+/**
+ * Requires write access to the instance's service. If the write replaces an existing instance, also
+ * requires write access to that instance's service.
+ */
 function checkServiceWrite(
   { authorizer, state }: AuthorizationContext,
   instance: Pick<ServiceInstance, "node" | "id" | "service">,

@@ -82,8 +82,9 @@ export function filterReadableNode<
 }
 
 /**
- * Returns only the node's services for which the token may read both the name and the ID. Consul
- * 1.8 checks only the ID, which could expose an unreadable service.
+ * Filters a node's services by ACL. A service is returned only if the token has read access to both
+ * its name and its ID. Consul 1.8 checks only the ID, which can expose a service that the token may
+ * not read.
  */
 export function filterNodeServices<
   T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },

@@ -37,8 +37,8 @@ export function validateClaims(
     if (!settings.BoundAudiences.some((bound) => audiences.includes(bound)))
       throw createLoginDeniedError("no audience of the token (aud) is in BoundAudiences");
   } else if (audiences.length > 0 && providerIssuer === undefined) {
-    // As in Consul, OpenID Connect tokens do not require `BoundAudiences`, because they always have
-    // an audience.
+    // As in Consul, this check does not apply to OpenID Connect tokens. Such tokens always have an
+    // audience, and `BoundAudiences` is optional for them.
     throw createLoginDeniedError(
       "the token has an audience (aud), but the auth method has no BoundAudiences",
     );

@@ -27,7 +27,10 @@ export function applyConfigEntry(
   });
 }
 
-/** Creates the entries of `config_entries.bootstrap` that do not exist, and changes no others. */
+/**
+ * Creates any entries from `config_entries.bootstrap` that do not exist yet. Existing entries are
+ * not modified.
+ */
 export async function bootstrapConfigEntries(context: ServerContext): Promise<void> {
   for (const entry of context.settings.bootstrapConfigEntries ?? [])
     if (context.state.configEntries.find(entry.kind, entry.name).value.length === 0)

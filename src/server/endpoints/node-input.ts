@@ -6,7 +6,10 @@ import type { NodeAdmissionRequest, NodeReport } from "../../model/index.ts";
 
 /** 32 bytes in canonical base64, as wg(8) requires. */
 const TUNNEL_KEY = /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/;
-/** The characters of an IP address or host name, with an optional zone and port. */
+/**
+ * Matches the characters that are valid in an IP address or host name, including an IPv6 zone and a
+ * port.
+ */
 const ADDRESS = /^[\w.:%[\]-]{0,300}$/;
 
 /**

@@ -20,8 +20,8 @@ import { resolveQuery } from "./query-resolve.ts";
 export interface LocalQueryExecution {
   readonly execution: QueryExecution;
   /**
-   * True if the instances are unordered, so the caller must shuffle them. If false, they are sorted
-   * by network distance. A change in distance does not trigger the watch.
+   * True if the instances are unordered and the caller must shuffle them. False if the instances
+   * are sorted by network distance. Changes in network distance do not trigger `watch`.
    */
   readonly needsShuffle: boolean;
   /**

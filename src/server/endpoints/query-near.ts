@@ -4,8 +4,8 @@ import { sortByNetworkDistance } from "../near.ts";
 import type { StateStore } from "../state/index.ts";
 
 /**
- * An instance on the source node is moved to the front only if it is among this many nearest
- * instances. Matches Consul.
+ * The number of nearest instances that are searched for one that runs on the source node. If such
+ * an instance is found, it is moved to the front of the results, as in Consul.
  */
 const SOURCE_SEARCH_DEPTH = 10;
 

@@ -32,8 +32,9 @@ export type ReadMethodName = MethodsByHandlerRole<"state">;
 export type ReadMethodValue<M extends ReadMethodName> =
   MethodResponse<M> extends ReadResponse<infer V> ? V : never;
 /**
- * `requester` is set when ACLs are enabled, so that paginated reads can skip hidden rows. The ACL
- * filter still runs on every response.
+ * Evaluates one read method against local state. `requester` is set if ACLs are enabled, so that a
+ * paginated read can skip the rows that the caller may not see. Every response is still filtered by
+ * ACL afterward.
  */
 type Reader<M extends ReadMethodName> = (
   state: StateStore,

@@ -91,7 +91,8 @@ function validateMeshSettings({
   proxy,
   connect,
 }: Unindexed<ServiceInstance>): string | undefined {
-  const settings = proxy as JsonObject | undefined; // Already decoded as a JSON object.
+  // The cast is safe because the decoder produced a JSON object.
+  const settings = proxy as JsonObject | undefined;
   const native = (connect as JsonObject | undefined)?.["Native"] === true;
   return formatErrorList(
     getMeshServiceErrors(

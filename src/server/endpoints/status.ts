@@ -14,7 +14,10 @@ export function getVoterAddresses(context: ServerContext): readonly string[] {
     .map((server) => server.address);
 }
 
-/** Returns this server's status, for autopilot and for a leader that is about to add it. */
+/**
+ * Returns this server's status. Autopilot uses the status for health checks, and a leader reads it
+ * before adding this server to the cluster.
+ */
 export function getServerStats(context: ServerContext): ServerStats {
   const status = context.raft.status();
   const { settings, rpc } = context;

@@ -64,7 +64,10 @@ export interface LeaderDeps {
   readonly orchestrator: OrchestratorService | undefined;
 }
 
-/** Each handler has the response type of its own method, which the compiler cannot infer. */
+/**
+ * The cast is needed because the compiler cannot infer that each handler returns the response type
+ * of its own method.
+ */
 const CONTROL_HANDLERS = buildControlMethodTable(
   (method) => (deps: LeaderDeps, request: MethodRequest<ControlMethod>) =>
     requireOrchestrator(deps).control(method, request, () =>

@@ -114,7 +114,7 @@ function includesKind(kinds: JournalRequest["kinds"], kind: JournalPayload["kind
 
 /**
  * Converts an event to a form that the reader supports, or returns `undefined` if the event must be
- * omitted. For a reader that did not request `scale` events, converts them to `deployment` events.
+ * omitted. A `scale` event becomes a `deployment` event unless the reader requested `scale` events.
  */
 function adaptToReader(
   what: JournalPayload,

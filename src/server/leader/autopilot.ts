@@ -130,7 +130,8 @@ export class Autopilot {
       const { heartbeatPostponedMs } = raft.status();
       const stats = await rpc.call({ id: member.id, address: member.address }, "Status.Server", {});
       if (stats.lastContactMs === undefined) return stats;
-      // A follower is not out of contact while the leader is postponing its heartbeat.
+      // Subtract the time by which the leader postponed its heartbeat, so that the follower does
+      // not appear to have lost contact.
       return { ...stats, lastContactMs: Math.max(0, stats.lastContactMs - heartbeatPostponedMs) };
     } catch (error) {
       crashOnBug(error);

@@ -14,7 +14,8 @@ export class MemberFailureLimiter {
   #recentFailures: number[] = [];
 
   /**
-   * Returns true and consumes a slot if another member may be marked failed in a pool of this size.
+   * Returns true and records a failure if the rate limit allows marking one more member as failed.
+   * The limit depends on `members`, the size of the gossip pool.
    */
   take(nowMs: number, members: number): boolean {
     this.#recentFailures = this.#recentFailures.filter((at) => nowMs - at < MASS_FAILURE_WINDOW_MS);

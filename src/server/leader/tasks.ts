@@ -110,8 +110,9 @@ export class LeaderTaskRunner implements AsyncDisposable {
 
   async #waitForEarlierTerms(): Promise<void> {
     const { platform, logVersions } = this.#context;
-    // Avoid a deadlock. A write from the previous term may be waiting for version negotiation, and
-    // only the new term's leader tasks can complete that negotiation.
+    // End version negotiation after a timeout to avoid a deadlock. The previous term's tasks may be
+    // blocked on a write that waits for negotiation. Only the new term's tasks can complete
+    // negotiation, but they are waiting for the previous term's tasks to stop.
     using _deadline = platform.clock.after(VERSION_NEGOTIATION_TIMEOUT_MS, () =>
       logVersions.endNegotiation(),
     );
@@ -124,8 +125,8 @@ export class LeaderTaskRunner implements AsyncDisposable {
   }
 
   /**
-   * Stops the current term's tasks. A task that is still starting is stopped once it has started,
-   * which happens only after the previous term's tasks have stopped.
+   * Stops the current term's tasks. If the tasks are still waiting for the previous term's tasks to
+   * stop, they are stopped as soon as they have started.
    */
   #end(): void {
     const scope = this.#term;

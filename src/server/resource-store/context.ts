@@ -22,8 +22,8 @@ export interface ResourceStoreContext {
 }
 
 /**
- * The changes to commit for a request. If `changes` is empty, nothing is written and the object's
- * `resourceVersion` remains `seen`.
+ * The changes to commit for a request. If `changes` is empty, nothing is written and the object
+ * keeps its current `resourceVersion`, which is stored in `seen`.
  */
 export interface WritePlan {
   readonly kind: "stored" | "deleted";

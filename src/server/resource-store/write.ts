@@ -88,7 +88,8 @@ function planUpdate(object: AnyKubeObject, seen: number, row: ResourceRow | unde
 }
 
 /**
- * Decodes an object and ensures that it refers to the target for which the request was authorized.
+ * Decodes an object and checks that it matches the kind, namespace and name for which the request
+ * was authorized.
  */
 function decodeInput(input: unknown, { kind, namespace, name }: ResourceTarget): AnyKubeObject {
   if (exceedsDepth(input, MAX_OBJECT_DEPTH))

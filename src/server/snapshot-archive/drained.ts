@@ -1,6 +1,8 @@
 import type { EventEmitter } from "node:events";
 
-/** Waits until `stream` drains or `owner` closes, then removes its listeners. */
+/**
+ * Waits until `stream` emits `drain` or `owner` emits `close`. Removes both listeners afterward.
+ */
 export function waitForDrain(stream: EventEmitter, owner: EventEmitter): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {

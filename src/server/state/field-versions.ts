@@ -5,8 +5,8 @@
  * ACL rows, which older servers store without interpreting. An older leader ignores the field and
  * may drop it.
  *
- * With `omit`, the leader writes the command without the field. A controller must not keep retrying
- * the write because the field is missing.
+ * With `omit`, the leader writes the command without the field. Controllers must tolerate the
+ * missing field and must not retry the write in a loop.
  *
  * With `reject`, the write fails with code `unavailable`. Use this for fields that must never be
  * ignored.
@@ -16,8 +16,9 @@ export type VersionSkewPolicy = "keep" | "omit" | "reject";
 export type FieldVersion = readonly [since: number, policy: VersionSkewPolicy];
 
 /**
- * Declares each field under each parent path. Uses the `reject` policy, so a write that sets one of
- * these fields fails while the cluster has older servers.
+ * Builds a version entry for every combination of a parent path and a field. The entries use the
+ * `reject` policy, so a write that sets one of these fields fails while the cluster has older
+ * servers.
  */
 function declareRequired(
   since: number,

@@ -23,7 +23,9 @@ export function createIndexedResult<T>(index: number, value: T): IndexedResult<T
   return { index: Math.max(1, index), value };
 }
 
-/** Like `indexed`, with a table-wide index to report to the client. */
+/**
+ * Like `createIndexedResult`, but also sets the table-wide index that is reported to the client.
+ */
 export function createResultWithTableIndex<T>(
   index: number,
   shown: number,

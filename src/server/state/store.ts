@@ -178,7 +178,8 @@ export class StateStore implements TableReadContext {
   /** Takes a snapshot as of the last `apply`, synchronously. */
   snapshot(): StateSnapshot {
     const staging = this.#staging;
-    // An empty first chunk marks that the restore has begun.
+    // Prepend an empty chunk, so that the snapshot records the in-progress restore even if no data
+    // has arrived yet.
     const staged =
       staging === undefined
         ? []

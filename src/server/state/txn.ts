@@ -32,7 +32,8 @@ export const TXN_COMMANDS = {
     apply: (tx, { ops }) => runTxn(tx, ops),
   }),
   /**
-   * A transaction that deletes services or checks and records their removal, like `catalog.remove`.
+   * A transaction that also records a tombstone for each service or check that it deletes, as
+   * `catalog.remove` does.
    */
   "txn.remove": defineCommand({
     number: 16,

@@ -60,8 +60,8 @@ export function formatTemplateValue(value: QueryTemplateValue): string {
 }
 
 /**
- * Applies an operator. The first numeric operand determines the result type, and the other is
- * converted to it. Two strings are treated as integers.
+ * Applies an arithmetic operator. Both operands are converted to the type of the first numeric
+ * operand. If both operands are strings, they are parsed as integers.
  */
 function applyOperator(
   left: QueryTemplateValue,

@@ -184,7 +184,10 @@ class Parser {
     return { kind: "call", name, argument: argument ?? { kind: "value", value: "" } };
   }
 
-  /** Parses an index expression and records an error, because templates have no lists. */
+  /**
+   * Parses an index expression such as `a[0]`. Always records an error, because no template
+   * variable is a list.
+   */
   #element(name: string, { line, column }: TemplatePosition): QueryTemplateExpression {
     this.#at++;
     this.#nested(() => this.#expression());

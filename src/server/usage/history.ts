@@ -112,8 +112,8 @@ function holdLatest(values: number[], grid: TimeGrid, at: number, value: number 
 }
 
 /**
- * Adds `values` to `sums` element by element, skipping NaN values. If `weight` is set, it is added
- * in place of each value. An element of `sums` stays NaN until something is added to it.
+ * Adds `values` to `sums` element by element, skipping NaN values. If `weight` is set, adds
+ * `weight` instead of each value. An element of `sums` stays NaN until a number is added to it.
  */
 function addColumn(sums: number[], values: readonly number[], weight?: number): void {
   for (let row = 0; row < values.length; row++) {

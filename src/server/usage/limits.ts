@@ -1,4 +1,4 @@
-/** Maximum number of tasks with their own columns in a service's history. */
+/** Maximum number of individual task histories that a service's usage history includes. */
 export const MAX_TASK_SERIES_PER_SERVICE = 50;
 
 /**

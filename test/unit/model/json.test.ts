@@ -90,7 +90,7 @@ describe("response encoding (Consul 1.8.7)", () => {
     assert.deepEqual([inTxn[0].Service.Tags, inTxn[1].Check.ServiceTags], [null, null]);
   });
 
-  it("encodes an unknown node as null or with null fields", () => {
+  it("encodes a nonexistent node as null, or as an object with null fields, depending on the endpoint", () => {
     assert.equal(writeNodeServices(undefined), "null");
     assert.equal(writeNodeServiceList(undefined, false), '{"Node":null,"Services":null}');
     assert.match(writeNodeServices({ node, services: [] }), /"Services":\{\}\}$/);

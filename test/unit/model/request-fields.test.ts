@@ -209,8 +209,8 @@ const OUTPUT_FIELD = /(CreateIndex|ModifyIndex|Hash|CreateTime|^ACLToken\.AuthMe
 interface FieldCase {
   readonly path: readonly string[];
   /**
-   * Request bodies that contain only this field. Its value is empty in `empty` and non-empty in
-   * `set`.
+   * Two request bodies that contain only this field. `empty` holds an empty value for the field,
+   * and `set` holds a non-empty value.
    */
   readonly empty: JsonObject;
   readonly set: JsonObject;

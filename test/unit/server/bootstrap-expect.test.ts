@@ -8,7 +8,7 @@ import { createServerConfig, TestCluster } from "./cluster.ts";
 
 const SELF = "00000000-0000-4000-8000-000000000002";
 
-/** Creates a `BootstrapVoteTracker` tracker for a server whose log ends at the given index. */
+/** Creates a `BootstrapVoteTracker` for a server whose log ends at `lastLogIndex`. */
 function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapVoteTracker {
   const status = {
     id: asNodeId(SELF),

@@ -25,7 +25,7 @@ function setUp() {
 }
 
 describe("CatalogReadCache", () => {
-  it("counts large requests towards its limit", () => {
+  it("counts the size of requests toward the cache limit", () => {
     const { of, reads } = setUp();
     of("web")();
     for (let index = 0; index < 100; index++) of(String(index).padEnd(256 * 1024))();

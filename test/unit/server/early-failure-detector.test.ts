@@ -61,7 +61,7 @@ describe("EarlyFailureDetector", () => {
     createMember("c", "left"),
   ];
 
-  it("marks a member as failed after enough peers have suspected it for long enough, until the member refutes the suspicion", () => {
+  it("reports a long-suspected member as failed until the member refutes the suspicion", () => {
     const { clock, accuse, refute, lost } = setUp();
     let changes = 0;
     using _listening = lost.onChange(() => changes++);

@@ -10,7 +10,7 @@ import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster } from "./cluster.ts";
 
 describe("MemberFailureLimiter", () => {
-  it("allows a quarter of the members, but at least eight, to fail per 30 seconds", () => {
+  it("limits failures per 30 seconds to a quarter of the members or eight members, whichever is greater", () => {
     for (const [members, most] of [
       [3, 8],
       [32, 8],
@@ -49,7 +49,7 @@ describe("a leader during a mass failure", () => {
   };
   const names = Array.from({ length: 20 }, (_, at) => `n${at}`);
 
-  it("marks only eight members critical and skips rate-limited members that recover", async (t) => {
+  it("marks only eight members as critical and never marks members that recover while rate-limited", async (t) => {
     await using cluster = new TestCluster();
     const server = await cluster.add(1, {
       bootstrap: true,

@@ -70,7 +70,7 @@ describe("leader tasks", () => {
     });
   }
 
-  it("time out version negotiation if the previous term's cleanup is blocked", async () => {
+  it("end version negotiation after a timeout if the previous term's cleanup is blocked", async () => {
     const { clock, events, become } = createServer();
     await become("leader");
     clock.advanceTo(VERSION_NEGOTIATION_TIMEOUT_MS);

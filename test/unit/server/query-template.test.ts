@@ -243,7 +243,7 @@ describe("prepared query templates", () => {
     });
   });
 
-  it("does not match names that exceed the length limit", () => {
+  it("does not apply the regular expression to a name that exceeds the length limit", () => {
     const template = query(
       { name: "", template: { type: TYPE, regexp: "(.)$", removeEmptyTags: false } },
       { service: "x${match(1)}" },

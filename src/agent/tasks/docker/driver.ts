@@ -76,7 +76,7 @@ export class DockerTaskDriver implements TaskDriver {
   readonly #volumes: DockerVolumeManager;
   readonly #mounts: ContainerMountBuilder;
   readonly #commands: ContainerCommandRunner;
-  /** Names of the containers that were just created and therefore cannot have been started. */
+  /** Names of newly created containers, which are known not to have started yet. */
   readonly #fresh = new Set<string>();
 
   constructor(scope: Scope, options: DockerTaskDriverOptions) {

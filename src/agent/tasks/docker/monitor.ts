@@ -113,7 +113,8 @@ export class EngineMonitor {
     const { engine, clock } = this.#options;
     const { socketPath } = this.#client.address;
     const isMissing = socketPath !== undefined && isSocketMissing(socketPath);
-    // Many nodes never have an engine. Once that is reported, only watch for the socket to appear.
+    // Many nodes do not run Docker Engine. After reporting the missing socket once, skip the ping
+    // until the socket appears.
     if (isMissing && this.#wasSocketMissing && this.#outage !== undefined) return;
     this.#wasSocketMissing = isMissing;
     const startedAt = clock.now();

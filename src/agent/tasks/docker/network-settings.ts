@@ -5,7 +5,10 @@ import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider } from "../interfaces.ts";
 
-/** Subtracted from the MTU option, so that containers get the same MTU as on an overlay. */
+/**
+ * Size of the VXLAN encapsulation. It is subtracted from the configured MTU, so that a fallback
+ * bridge has the same MTU as an overlay network.
+ */
 const VXLAN_OVERHEAD_BYTES = 50;
 
 /**

@@ -37,9 +37,9 @@ const FILE_HEADER_BYTES = 64;
 const PROGRAM_HEADER_BYTES = 56;
 
 /**
- * Builds the root filesystem of the sandbox image for `POST /images/create`, so that no registry is
- * needed. It contains only `/pause`, which sleeps forever. Returns `undefined` for an unsupported
- * architecture.
+ * Builds the root filesystem of the sandbox image as a tar archive for `POST /images/create`, so
+ * that no registry is needed. The archive contains only `/pause`, a program that sleeps forever.
+ * Returns `undefined` for an unsupported architecture.
  */
 export async function buildPauseImage(architecture: string): Promise<Buffer | undefined> {
   const known = ARCHITECTURES[architecture];

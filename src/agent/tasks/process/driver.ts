@@ -109,8 +109,8 @@ export class ProcessDriver implements TaskDriver {
     if (stopSignal && !this.#options.detached.isSignal(stopSignal))
       throw new TaskError(`Invalid signal: ${stopSignal}`);
     if (work.run === undefined) await this.validate(work.task);
-    // Build the context now, so that a missing secret or config makes a supervised process wait
-    // instead of failing at start.
+    // Build the execution context early to detect a missing secret or config. A supervised process
+    // then waits for the data instead of failing at start.
     else await buildExecContext(work, [], this.#options);
     await this.#taskDirectory(getProcessId(work)).create();
   }
@@ -334,7 +334,10 @@ export class ProcessDriver implements TaskDriver {
     }
   }
 
-  /** Timestamps and rotates a task's output until the signal aborts, then runs one final pass. */
+  /**
+   * Records timestamps for a task's log files and rotates the files until the signal aborts. Runs
+   * once more after the abort to capture the final output.
+   */
   async #maintainOutput(taskId: string, signal: AbortSignal): Promise<void> {
     try {
       await this.#output(taskId).maintain(signal);

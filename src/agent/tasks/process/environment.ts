@@ -24,7 +24,7 @@ export interface ProcessEnvironmentOptions {
   /** The agent's environment. */
   readonly own: Readonly<Record<string, string | undefined>>;
   readonly ports: readonly PortConfig[];
-  /** The port that becomes `PORT`. */
+  /** The port that is passed to the process in the `PORT` environment variable. */
   readonly mainPort: PortConfig | undefined;
   /** The account to run as, or `undefined` for the agent's user. */
   readonly user: UserAccount | undefined;

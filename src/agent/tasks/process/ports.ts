@@ -52,7 +52,7 @@ export class ProcessPortAllocator {
     return taken;
   }
 
-  /** Marks the ports that an earlier run of the agent chose as allocated. */
+  /** Reserves ports that were allocated before the agent restarted. */
   reserve(ports: readonly PortConfig[]): void {
     for (const { PublishedPort } of ports) this.#allocated.add(PublishedPort ?? 0);
   }

@@ -29,8 +29,8 @@ export class RotatingStreamLog {
   /** Offset at which the current file starts. */
   #begin = 0;
   /**
-   * How many bytes of the current file are timestamped, and the number of timestamps. `undefined`
-   * until loaded from disk.
+   * The state of the current file's timestamp index: the number of bytes covered and the number of
+   * entries. `undefined` until the index is loaded from disk.
    */
   #indexed: { readonly size: number; readonly notes: number } | undefined;
 
@@ -49,7 +49,8 @@ export class RotatingStreamLog {
       this.#indexed ??= await this.#loadIndexState();
       const { size: before, notes } = this.#indexed;
       const size = await this.#files.size(this.#path);
-      // Output written while the file was unmonitored may already exceed the limit.
+      // Check the size even if the file has not grown, because it may have exceeded the limit while
+      // the agent was not monitoring it.
       if (size === before && size <= PROCESS_LOG_MAX_BYTES) return;
       // A program can truncate its log, for example with `> /dev/stdout` in a shell.
       const from = size < before ? 0 : before;

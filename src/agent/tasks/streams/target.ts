@@ -20,7 +20,7 @@ export interface StreamTargetOptions {
 /** A container of a local task. `task.status` holds the task's latest status. */
 export interface TargetContainer extends Pick<TaskAssignment, "task" | "assigned"> {
   readonly spec: ContainerSpec;
-  /** `undefined` for a process. */
+  /** The Docker container name, or `undefined` for a process task. */
   readonly dockerName: string | undefined;
 }
 

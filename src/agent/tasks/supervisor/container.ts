@@ -33,7 +33,7 @@ export type ContainerRole = "init" | "background" | "regular";
 export interface ContainerSupervisorDeps extends ContainerActionDeps {
   readonly driver: TaskDriver;
   readonly restart: TaskSpec["ContainerRestart"];
-  /** Returns the task's latest assignment for one run of a container. */
+  /** Builds the assignment for one run of a container from the task's latest assignment. */
   getWork(run: Pick<ContainerAttempt, "name" | "number" | "spec">): ContainerAssignment;
   /** Creates a run's container in the current sandbox, retrying if the task allows it. */
   create(container: ContainerSupervisor, signal: AbortSignal): Promise<void>;

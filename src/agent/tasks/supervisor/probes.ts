@@ -70,8 +70,9 @@ export async function runHooks(
 }
 
 /**
- * Runs a probe periodically until the signal aborts, and yields each result that has reached its
- * threshold. Until the first success, the interval is at most `firstIntervalMs`.
+ * Runs a probe periodically until the signal aborts. Yields a result only if the probe's success or
+ * failure threshold has been reached. Until the first success, the interval is at most
+ * `firstIntervalMs`.
  */
 async function* runProbe(
   probe: Probe,

@@ -51,7 +51,7 @@ export class TaskSupervisor implements TaskLifecycle {
   readonly #options: TaskSupervisorOptions;
   readonly #containers: readonly ContainerSupervisor[];
   readonly #regular: readonly ContainerSupervisor[];
-  /** Callbacks for the next change of a container or of the assignment. */
+  /** Callbacks to invoke the next time a container or the task's assignment changes. */
   readonly #waiters = new Set<() => void>();
   #work: TaskAssignment;
   #sandbox = NO_SANDBOX;
@@ -162,7 +162,10 @@ export class TaskSupervisor implements TaskLifecycle {
     }
   }
 
-  /** Runs the containers until the task ends. Rejects if supervision must be resumed. */
+  /**
+   * Runs the containers until the task ends. Rejects if supervision is interrupted, in which case
+   * the caller must resume it.
+   */
   async #runToEnd(signal: AbortSignal): Promise<TaskOutcome> {
     try {
       if (await this.#ensureSandbox(signal)) await this.#runContainers(signal);

@@ -162,7 +162,10 @@ function normalizeName(name: string): string {
     .replace(/^[_-]+/, "");
 }
 
-/** Returns the name, or throws `ComposeError` if it is invalid. `where` tells how to set another. */
+/**
+ * Validates and returns a project name. Throws `ComposeError` if the name is invalid. `where` is a
+ * hint for the error message about how to set the name, such as "with -p".
+ */
 export function checkProjectName(name: string, where = "with -p"): string {
   if (name !== "" && name === normalizeName(name)) return name;
   throw createComposeError(

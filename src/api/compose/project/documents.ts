@@ -31,7 +31,7 @@ interface Unit {
   /** The directory against which relative paths are resolved. */
   readonly directory: string;
   readonly scope: VariableScope;
-  /** The files that include this unit, directly or indirectly. */
+  /** The files that include this project, directly or indirectly. */
   readonly ancestors: readonly string[];
 }
 

@@ -16,7 +16,7 @@ export const STDIN_PATH = "-";
 /** Placeholder location for errors that do not come from a file, such as an invalid flag. */
 export const UNKNOWN_SOURCE_LOCATION: SourceLocation = { file: "", line: 0, path: "" };
 
-/** Parsing a file deducts one value from the `ExpansionBudget` for every this many bytes. */
+/** Number of parsed file bytes that cost one unit of the `ExpansionBudget`. */
 const PARSED_BYTES_PER_VALUE = 2;
 
 /** The interface through which the loader accesses the file system and the environment. */

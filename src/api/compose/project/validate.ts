@@ -7,7 +7,7 @@ import { getKeyLocation, getOwnProperty, getSourceInfo, isMapping } from "../sch
 import { type ComposeServiceMap, listDependencies, sortByDependencies } from "./dependencies.ts";
 
 interface Validation {
-  /** The project, with only the services that its profiles enable. */
+  /** The project's document, without the services that the active profiles do not enable. */
   readonly document: ComposeDocument;
   readonly allServices: ComposeServiceMap;
   readonly dialect: ComposeDialect;

@@ -134,7 +134,8 @@ export function withRequiredKey<K extends string, T extends { readonly [P in K]?
   return (value, context) => {
     const struct = read(value, context);
     if (struct[key] !== undefined) return struct as T & { [P in K]-?: NonNullable<T[P]> };
-    // If the key is present but invalid, `read` has already reported that.
+    // If the key is present but invalid, `read` has already reported an error, so do not report a
+    // second one.
     if (getSourceInfo(struct).keys.has(key)) throw new ComposeError([]);
     throw createComposeError(value.at, `the key ${key} is required`);
   };
@@ -204,7 +205,8 @@ export function structOf<S extends Readonly<Record<string, Field>>>(
     const keys = new Map<string, KeySourceInfo>();
     for (const [key, entry] of getEntries(value)) {
       if (key.startsWith("x-")) continue;
-      // The value of a misspelled key is checked too, so that one run reports both mistakes.
+      // Decode a misspelled key as the closest known key, so that an invalid value is reported
+      // along with the typo.
       const name = Object.hasOwn(fields, key) ? key : findClosestWord(key, names);
       if (name !== key) {
         const advice = name === undefined ? hint(key) : formatSpellingSuggestion(key, names);

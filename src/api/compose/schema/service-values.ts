@@ -1,4 +1,4 @@
-// Readers for the service keys that have a syntax of their own.
+// Decoders for service settings with a custom syntax, such as `extra_hosts` and `devices`.
 import { createComposeError } from "../diagnostics.ts";
 import {
   formatSpellingSuggestion,

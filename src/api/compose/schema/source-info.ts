@@ -6,7 +6,7 @@ import type { MergeTag } from "../syntax/yaml.ts";
 
 const ORIGINS = Symbol("origins");
 
-/** The value of a key that Kvorum cannot apply. */
+/** The value of an unsupported Compose key, and the reason why the key is ignored or rejected. */
 export interface UnsupportedValue {
   readonly action: "ignore" | "refuse";
   readonly reason: string;

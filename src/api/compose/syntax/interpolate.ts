@@ -16,10 +16,10 @@ const NAME = /^[A-Za-z_]\w*/;
 const BRACED = /^([A-Za-z_]\w*)(?:(:?[-?+])(.*))?$/s;
 
 /**
- * Expands `$NAME` and `${NAME}`. In braces, the operator `-` supplies a default, `?` fails if the
- * variable is unset, and `+` substitutes a value if it is set. With a colon, an empty variable
- * counts as unset. `$$` is a dollar sign, and so is a `$` that starts no variable. Throws
- * `ComposeError`.
+ * Expands `$NAME` and `${NAME}`. `${NAME-default}` supplies a default, `${NAME?message}` fails if
+ * the variable is unset, and `${NAME+value}` expands to `value` if the variable is set. A colon
+ * before the operator treats an empty variable as unset. `$$` yields a literal `$`, and a `$` that
+ * does not start a variable is left unchanged. Throws `ComposeError`.
  */
 export function interpolate(
   text: string,

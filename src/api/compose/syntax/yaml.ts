@@ -36,7 +36,7 @@ export type YamlValue = { readonly at: SourceLocation; readonly tag?: MergeTag }
 
 /** Unquoted scalars that YAML treats as null. */
 const NULLS = new Set(["", "~", "null", "Null", "NULL"]);
-/** Lines that are a likely cause of a syntax error, such as `build:.` or `80:80`. */
+/** Patterns and fixes for common YAML typos, such as the missing space in `build:.`. */
 const TYPOS = [
   {
     pattern: /^(\s*[A-Za-z_][\w-]*:)(\S.*)$/,

@@ -4,8 +4,8 @@ import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
 
 /**
- * Matches the runtimes that are safe to ignore. They either add no isolation over the default
- * runtime, or their images fail to run under the default runtime.
+ * Matches the `runtime` values that can be ignored without weakening isolation. Either the runtime
+ * is no more isolated than the default one, or its images cannot run on the default runtime at all.
  */
 const ORDINARY_RUNTIME = /^(runc|crun|nvidia|io\.containerd\.(runc|wasm\w*|spin)\.v\d)$/;
 const SELINUX_FIELDS = { user: "User", role: "Role", type: "Type", level: "Level" } as const;

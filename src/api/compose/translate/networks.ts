@@ -34,7 +34,8 @@ function getNetworkMode({
   const { network_mode: mode = "" } = service;
   const at = getKeyLocation(service, "network_mode");
   if (mode === "" || mode === "default") return undefined;
-  // A stack applies `none` too, because it restricts the task.
+  // Stacks ignore `network_mode`, except for `none`. Ignoring `none` would give the task network
+  // access.
   if (project.dialect === "stack" && mode !== "none") {
     diagnostics.warn(at, "ignored: docker stack does not apply it, unlike docker compose");
     return undefined;

@@ -35,7 +35,7 @@ export interface TranslatedProject {
   readonly configs: readonly SpecWithLocation<SecretSpec>[];
   /** Networks that must already exist. */
   readonly externalNetworks: readonly { readonly name: string; readonly at: SourceLocation }[];
-  /** Includes the project's warnings. */
+  /** The warnings from loading and translating the project. */
   readonly warnings: readonly Diagnostic[];
 }
 

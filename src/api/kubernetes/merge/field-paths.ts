@@ -75,7 +75,7 @@ export function flattenObject(object: unknown, type: ValueType): ReadonlyMap<Fie
   return nodes;
 }
 
-/** Returns the paths that were added or whose values changed in `after`. */
+/** Compares `before` with `after`, and returns the paths that were added or changed. */
 export function listChangedPaths(
   before: ReadonlyMap<FieldPath, FieldNode>,
   after: ReadonlyMap<FieldPath, FieldNode>,

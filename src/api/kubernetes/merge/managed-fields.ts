@@ -18,7 +18,7 @@ import {
   parseFieldSet,
 } from "./field-paths.ts";
 
-/** The author of a write. */
+/** Identifies the client that performs a write, for the object's `managedFields`. */
 export interface FieldManager {
   readonly name: string;
   readonly subresource: string | undefined;

@@ -16,7 +16,10 @@ export class PortForwarder {
   readonly #connect: (port: number) => Promise<TaskStream>;
   /** For each connection, the client opens an error stream and then a data stream. */
   readonly #errorStreams = new Map<string, number>();
-  /** Keyed by the ID of the data stream. Resolves to `undefined` if the connection failed. */
+  /**
+   * Connections to the task, keyed by data stream ID. A promise resolves to `undefined` if its
+   * connection failed.
+   */
   readonly #connections = new Map<number, Promise<TaskStream | undefined>>();
 
   constructor(client: Duplex, connect: (port: number) => Promise<TaskStream>) {

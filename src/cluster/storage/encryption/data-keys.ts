@@ -75,7 +75,7 @@ export class DataKeyring {
     | undefined;
   #count = 0;
 
-  /** The number of the key for new records, or 0 for plaintext. */
+  /** ID of the key that encrypts new records, or 0 if new records are not encrypted. */
   get current(): number {
     return this.#writing?.number ?? 0;
   }

@@ -156,7 +156,10 @@ export class EncryptedFileSystem implements FileSystem {
     return this.#files.lock(path);
   }
 
-  /** Rewrites every file that does not have the current key. Stops early if `signal` aborts. */
+  /**
+   * Re-encrypts every file that is not encrypted with the current key. Stops early if `signal`
+   * aborts.
+   */
   async reencrypt(signal: AbortSignal): Promise<void> {
     for (let left = true; left && !signal.aborted; ) {
       const current = this.#keys.current;
@@ -268,7 +271,10 @@ export class EncryptedFileSystem implements FileSystem {
     await swapped;
   }
 
-  /** Creates a file whose encryption is bound to its final path. */
+  /**
+   * Creates a file at `path`. Uses `finalPath` as additional authenticated data, so that the file
+   * can be decrypted after it is renamed.
+   */
   async #newFile(path: string, finalPath: string): Promise<FileWriter> {
     const file = this.#keys.newFile();
     await this.#raiseFormatFor(finalPath);

@@ -18,7 +18,7 @@ const NEVER_ENCRYPTED: readonly RegExp[] = [
   /^(?:acl-bootstrap-reset|raft\/peers\.(?:json|info))$/,
   // Serf snapshots hold only member names and addresses, and are appended to line by line.
   /^serf\/[^/]+\.snapshot(?:\.|$)/,
-  // Process IDs and output of tasks. Tasks outlive the agent and write these files directly.
+  // Task process IDs and logs. Tasks outlive the agent and write these files directly.
   /^tasks(?:\/|$)/,
 ];
 
@@ -77,8 +77,8 @@ export async function listEncryptableFiles(
     const name = parent + entry.name;
     if (!isEncryptable(name)) continue;
     if (entry.isFile()) names.push(name);
-    // Also descend into the agent's directories if they are symlinks, because operators may move
-    // them to other disks.
+    // Follow symlinks for the agent's own directories, because operators may move those directories
+    // to other disks.
     else if (
       entry.isDirectory() ||
       (parent === "" && isAgentFile(`${name}/`)) ||

@@ -4,7 +4,7 @@
 const POLYNOMIAL = 0x82f6_3b78;
 const TABLE = makeTable();
 
-/** Computes the CRC-32C of the bytes, continuing from `start`. */
+/** Computes the CRC-32C of the bytes. To extend an earlier checksum, pass it as `start`. */
 export function computeCrc32c(bytes: Uint8Array, start = 0): number {
   let crc = ~start;
   for (let at = 0; at < bytes.length; at++) {

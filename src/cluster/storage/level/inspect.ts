@@ -18,7 +18,8 @@ export interface LevelDbStatus {
   readonly isNew: boolean;
   readonly torn: TornWalInfo | undefined;
   /**
-   * The manifest's path if its last record is incomplete. LevelDB decides whether that is fatal.
+   * The manifest's path, set only if the manifest ends with an incomplete record. LevelDB decides
+   * whether such a manifest can be opened.
    */
   readonly tornManifest: string | undefined;
 }

@@ -111,9 +111,9 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
   ): Promise<void> {
     const authz =
       requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
-    // A request without a token is authorized with the agent's own token. On a worker, that token
-    // has only a node identity, so accept `host` write access too. Any user who controls the
-    // worker's Docker Engine must be able to run `docker swarm leave`.
+    // A request without a token uses the agent's own token, which has only a node identity on a
+    // worker. Accept `host` write access for such requests, so that any user who controls the
+    // worker's Docker Engine can run `docker swarm leave`.
     const managesNode =
       (requestToken === "" && authz.allowsGlobal("host", "write")) ||
       authz.allows("agent", this.#options.nodeName, "write");

@@ -27,7 +27,10 @@ const NOT_A_MANAGER =
 export interface PeerAuthorizerOptions {
   readonly state: StateStore;
   readonly aclsDenyByDefault: boolean;
-  /** Whether peers must present a certificate of the swarm, whose common name is the agent ID. */
+  /**
+   * Returns whether peers must present a certificate issued by the swarm. The certificate's common
+   * name is the peer's agent ID.
+   */
   readonly usesSwarmCertificates: () => boolean;
 }
 
@@ -140,7 +143,10 @@ class SwarmPeerGuard implements PeerAuthorizer {
     return toAwaitable(this.#enforce(createAdminOnlyRule(), caller, run));
   }
 
-  /** Calls `run` if the rule allows it, and throws or rejects otherwise. */
+  /**
+   * Calls `run` if the authorization rule allows the caller's request. Otherwise, throws or returns
+   * a rejected promise.
+   */
   #enforce<T>(
     rule: PeerAuthorizationRule,
     { backend, peer }: Caller,

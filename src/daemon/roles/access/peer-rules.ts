@@ -190,8 +190,8 @@ export const PEER_AUTHORIZATION_RULES: {
 };
 
 /**
- * Reports whether the request reads swarm networks, which a worker's Engine API does to list them
- * and to attach containers.
+ * Reports whether the request lists or inspects swarm networks. A worker's Engine API sends such
+ * requests to list networks and to attach containers.
  */
 function readsNetworks({ method, path }: EngineRequest): boolean {
   return method === "GET" && /^\/networks(\/[^/]+)?$/.test(path);

@@ -160,7 +160,7 @@ function isInt32(value: unknown): boolean {
   return typeof value === "number" && (value | 0) === value;
 }
 
-/** Returns the value of a `null` item in a list or map. */
+/** Returns the zero value of a scalar type, which replaces `null` items in lists and maps. */
 function getZeroValue({ kind }: ScalarType): unknown {
   return kind === "string" || kind === "bytes" ? "" : 0;
 }

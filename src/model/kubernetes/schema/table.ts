@@ -28,7 +28,7 @@ export interface OpenApiSchema {
 export const OPENAPI_SCHEMAS = schemas as Readonly<Record<string, OpenApiSchema>>;
 export const SCHEMA_REF_PREFIX = "#/components/schemas/";
 
-/** The type of a value, with all references resolved. */
+/** The type of a value in an OpenAPI schema, with every `$ref` resolved. */
 export type ValueType = ScalarType | StructType | ListType | MapType;
 
 export interface ScalarType {

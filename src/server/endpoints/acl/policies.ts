@@ -6,7 +6,7 @@ import { BUILT_IN_POLICIES } from "./built-in-policies.ts";
 import { validateAclPermissions } from "./grants.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
-/** Up to 128 characters, with at most one slash. */
+/** Matches a valid policy name, which has up to 128 characters and at most one slash. */
 const POLICY_NAME = /^(?=.{1,128}$)[\w-]+(\/[\w-]*)?$/;
 const RESERVED_PREFIX = "builtin/";
 const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
@@ -103,7 +103,10 @@ async function deleteLinked(
   await deleteAclRow(context, table, id, [...tokens, ...roles]);
 }
 
-/** Validates the name and ID. Returns the row to update, or `undefined` if it is new. */
+/**
+ * Validates the name and ID of a policy or role. Returns the existing row for an update, or
+ * `undefined` for a creation.
+ */
 function validateAndFindExisting(
   { state }: ServerContext,
   table: "aclPolicies" | "aclRoles",

@@ -188,7 +188,7 @@ function validateTemplateSelector(
     check.at("selector").invalid(selector, "empty selector is invalid");
   validateSelector(selector, check.at("selector"));
   const labels = template.metadata?.labels;
-  // Match the template's labels only if the selector passed validation.
+  // Compare the selector with the template's labels only if the selector is valid.
   if (check.errors.length === errorCount && !matchesSelector(selector, labels))
     check
       .at("template.metadata.labels")

@@ -19,7 +19,10 @@ interface Changes {
 export class AssignmentHistory {
   readonly #byNode = new Map<string, Changes>();
   readonly #nodes: TreeView<unknown>;
-  /** Decaying count of recent changes on all nodes, as of `#loadAt`. */
+  /**
+   * An exponentially decaying count of task changes across all nodes, last updated at time
+   * `#loadAt`.
+   */
   #load = 0;
   #loadAt = 0;
 
@@ -71,8 +74,8 @@ export class AssignmentHistory {
   }
 
   /**
-   * Returns the IDs of the tasks that changed after the change at `index`, or `undefined` if that
-   * change is no longer in the history.
+   * Returns the IDs of the node's tasks that changed after `index`. Returns `undefined` if the
+   * node's history has no entry for `index`.
    */
   changedSince(nodeId: string, index: number): ReadonlySet<string> | undefined {
     const changes = this.#byNode.get(nodeId);

@@ -8,8 +8,8 @@ import {
 } from "../../../lib/util/schema.ts";
 
 /**
- * Large fields that the tasks of a service have in common. Their values are never numbers, so a
- * packed batch can replace a value with its numeric index.
+ * Large fields that are usually identical in all tasks of a service. These fields never hold
+ * numbers, so a packed batch can use a number to refer to a shared value.
  */
 const SHARED_FIELDS = ["spec", "serviceLabels", "ports"] as const;
 

@@ -137,7 +137,10 @@ export class CatalogReader {
   }
 }
 
-/** Returns the query's instances before filtering by tags and metadata. */
+/**
+ * Returns all instances of the queried service, without applying the query's tag and metadata
+ * filters.
+ */
 export function listServiceInstances(
   source: TableReadContext,
   { service, connect }: ServiceQuery,

@@ -108,7 +108,8 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   if (service !== undefined) bumpServiceIndex(tx, service, "checks");
   else if (check.serviceId === "") {
     bumpNodeServiceIndexes(tx, node, "checks");
-    tx.bump("services"); // Consul advances this index even though no service changed.
+    // Advance the services table's index to match Consul, even though no service changed.
+    tx.bump("services");
   }
   tables.checks.remove(buildCompoundKey(normalizeNameCase(node), normalizeNameCase(checkId)));
   recordChange(tx, check);

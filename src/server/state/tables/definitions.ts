@@ -39,7 +39,10 @@ export const SERVICES_TABLE: TableDefinition<ServiceInstance, "name" | "connect"
     name: ({ service, node, id }) => [
       buildCompoundKey(normalizeNameCase(service), normalizeNameCase(node), normalizeNameCase(id)),
     ],
-    /** Indexed by the service that the instance serves over Connect. */
+    /**
+     * Indexes proxies by their destination service, and Connect-native instances by their own
+     * service.
+     */
     connect: (instance) => {
       const name = getConnectServiceName(instance);
       return name === undefined

@@ -37,8 +37,8 @@ export class HealthReader {
   }
 
   /**
-   * Returns a service's checks. With a metadata filter, reports the service's own index, as Consul
-   * does.
+   * Returns a service's checks. If a node metadata filter is set, the result has the service's
+   * index, as in Consul.
    */
   checks(
     service: string,

@@ -18,11 +18,11 @@ const EVERYTHING: AclFilteredKeyRange = {
 };
 
 /**
- * Reads KV entries. A key's index is its modify index, and a prefix's index is that of the latest
- * write or deletion under it. A missing key reports the table's index.
+ * Reads KV entries. Reading a key returns the key's modify index, or the table's index if the key
+ * is missing. Reading a prefix returns the index of the latest write or deletion under that prefix.
  *
- * As in Consul, watching a missing key watches the longest prefix that it shares with an existing
- * key.
+ * As in Consul, a watch on a missing key covers the longest prefix that the missing key shares with
+ * any existing key.
  */
 export class KvReader {
   readonly #source: TableReadContext;

@@ -12,8 +12,8 @@ import {
 import type { KvWriteOp } from "../../../model/index.ts";
 
 /**
- * Packs a KV write as a compact array of verb, key, value, flags and condition, because KV writes
- * dominate the log.
+ * Encodes a KV write as an array of verb, key, value, flags and condition. The compact form matters
+ * because most log entries are KV writes.
  */
 export function packKvWrite(write: KvWriteOp): readonly unknown[] {
   switch (write.verb) {

@@ -199,8 +199,8 @@ function deleteTree(tx: WriteTx, prefix: ByteString): void {
 }
 
 /**
- * Returns the session index keys of the locked entries under the prefix. Scans the entries or the
- * session index, whichever is smaller.
+ * Finds the locked entries under a prefix and returns their keys in the session index. Scans either
+ * the entries or the session index, whichever is smaller.
  */
 function findLocksUnder({ rows, by }: StateTables["kv"], prefix: ByteString): readonly string[] {
   const found: string[] = [];

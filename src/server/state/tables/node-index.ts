@@ -15,7 +15,10 @@ export function bumpNodeIndex(tx: WriteTx, part: Part, node: string): void {
   tx.tables.indexes.rows.set(getNodeIndexName(part, node), tx.index);
 }
 
-/** Deletes a removed node's indexes and advances the shared index for missing nodes. */
+/**
+ * Deletes the blocking query indexes of a removed node. Also records the index of the removal,
+ * which is used for queries about nonexistent nodes.
+ */
 export function dropNodeIndexes(tx: WriteTx, node: string): void {
   for (const part of ["node", "node-checks"] as const)
     tx.tables.indexes.rows.delete(getNodeIndexName(part, node));
@@ -23,10 +26,10 @@ export function dropNodeIndexes(tx: WriteTx, node: string): void {
 }
 
 /**
- * Returns the blocking query index of a node's registration or checks. If it is not recorded, uses
- * the first available of: the node's own index, the index of the last node removal, and the index
- * of `fallbackTables`. Unlike in Consul, changes to other nodes do not advance an existing node's
- * index.
+ * Returns the blocking query index of a node's registration or checks. If no such index is
+ * recorded, falls back to the node's own index, then to the index of the last node removal, and
+ * finally to the index of `fallbackTables`. Unlike in Consul, changes to other nodes do not advance
+ * an existing node's index.
  */
 export function getNodeIndex(
   tables: StateTables,

@@ -5,7 +5,10 @@ import { getConnectServiceName, type ServiceNameFields } from "./definitions.ts"
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import type { StateTables, TableName } from "./tables.ts";
 
-/** Name of the index that records when any service last lost its final instance. */
+/**
+ * Name of the index that records the most recent removal of a service, which happens when its last
+ * instance is deregistered.
+ */
 const EXTINCTION = "service_last_extinction";
 /** Name of the index that records when a service name or instance tag was last added or removed. */
 const NAMES = "service_names";

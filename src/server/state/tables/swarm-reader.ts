@@ -133,10 +133,10 @@ export class SwarmReader {
   }
 
   /**
-   * Returns a node's assignments. The index advances when the assignments change, but not when the
-   * node reports status. If `since` is positive, returns only the changes after that index. If
-   * `held` is set, the node accepts a delta, and `held` lists the secrets, configs and networks
-   * that it already has.
+   * Returns a node's assignments. The result's index advances when the assignments change, but not
+   * when the node reports status. If `since` is positive, returns only the changes after that
+   * index. If `held` is set, the response may be a delta. `held` lists the secrets, configs and
+   * networks that the node already has.
    */
   assignments(
     nodeId: string,

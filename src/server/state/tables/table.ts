@@ -40,7 +40,10 @@ export interface TableDefinition<Row, By extends string = never> {
   readonly key: (row: Row) => string;
   /** The secondary indexes. Each function returns a row's keys in that index. */
   readonly by?: { readonly [B in By]: (row: Row) => readonly string[] };
-  /** Returns a row's weight. `maxUnder` returns the highest weight under a key prefix. */
+  /**
+   * Returns the number to aggregate for a row. The tree's `maxUnder` method returns the maximum of
+   * these numbers under a key prefix.
+   */
   readonly weigh?: (row: Row) => number;
 }
 

@@ -56,7 +56,7 @@ describe("the engine's container settings", () => {
     });
   });
 
-  it("disable the network and select an AppArmor profile", () => {
+  it("apply network mode none and the AppArmor profile from the spec", () => {
     const spec: ContainerSpec = { Privileges: { AppArmor: { Mode: "default", Profile: "web" } } };
     const row = supervisedTask({ NetworkMode: "none", ContainerSpec: spec });
     const attachments = { mode: undefined, endpoints: [], nameServers: undefined };

@@ -25,7 +25,10 @@ export class MockEngine implements AsyncDisposable {
    * `*`.
    */
   readonly calls: string[] = [];
-  /** Holds create and start requests until this many of each kind have arrived. */
+  /**
+   * The engine delays its responses to create and start requests until this many requests of the
+   * same kind have arrived.
+   */
   together = 1;
   /** While true, the engine accepts connections but sends no responses or events. */
   isHung = false;

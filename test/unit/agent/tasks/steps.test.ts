@@ -23,7 +23,7 @@ describe("getNextTaskStep", () => {
     assert.equal(step("preparing", "ready"), "prepare");
   });
 
-  it("stops an unwanted task unless it has already ended", () => {
+  it("stops a task whose desired state is shutdown, unless the task has already ended", () => {
     for (const state of ["assigned", "preparing", "ready", "starting", "running"] as const)
       assert.equal(step(state, "shutdown"), "stop");
     for (const state of ["complete", "shutdown", "failed", "rejected"] as const)

@@ -53,7 +53,7 @@ describe("starting a container with a bind-mounted volume subpath", () => {
     ]);
   });
 
-  it("unpauses each container exactly once after an agent crashed while it was paused", async () => {
+  it("unpauses a container exactly once if an agent crash left it paused", async () => {
     const { calls, guard } = createGuard("writer");
     await guard.recover();
     await guard.recover();

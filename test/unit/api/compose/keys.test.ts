@@ -73,7 +73,7 @@ for (const read of [readCompose, readStack])
     const load = (document: object) =>
       read({ "compose.yaml": JSON.stringify(document), ...FILES }, { V: "v" });
 
-    it("either take effect or cause a warning or error, and security restrictions are never ignored", async () => {
+    it("are never silently ignored, and are applied or rejected if they are security restrictions", async () => {
       const problems: string[] = [];
       const baselines = new Map<string, string>();
       for (const [path, sample, context = {}] of SPECIFICATION_KEYS) {

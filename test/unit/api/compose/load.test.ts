@@ -91,7 +91,7 @@ describe("variables", () => {
     assert.match(getWarnings(workload), /compose.yaml:4: .* constructor is not set/);
   });
 
-  it("are not read from .env for a stack, and each such variable causes a warning", async () => {
+  it("are not read from .env for a stack, which warns about each ignored variable", async () => {
     const workload = await readStack({
       "compose.yaml": app('environment: { PW: "${PW:-demo}" }'),
       ".env": "PW=x",

@@ -41,7 +41,7 @@ describe("translation", () => {
       assert.match(getWarnings(workload), /:6: .*ports: ignored: network_mode is none/);
     });
 
-    it(`refuses cluster and npipe mounts with an alternative in ${read.name}`, async () => {
+    it(`rejects cluster and npipe mounts and suggests another mount type in ${read.name}`, async () => {
       for (const [type, advice] of Object.entries({ cluster: "volume", npipe: "bind" }))
         await assert.rejects(read(app(`volumes: [{ type: ${type}, source: a, target: /a }]`)), {
           message: new RegExp(`:4: .*not supported: .*use the type ${advice}`),

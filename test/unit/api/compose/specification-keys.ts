@@ -37,7 +37,7 @@ const HOOK = { command: "b", user: "u", privileged: true, working_dir: "/w", env
 const FILE_REFERENCE = { target: "/t", uid: "1", gid: "1", mode: "0400" };
 const RESOURCE = { name: "named", external: true, labels: PAIRS };
 
-/** Keys whose samples restrict a task or protect data. */
+/** Matches the Compose keys whose sample values restrict a task or protect data. */
 export const RESTRICTING_KEYS =
   /^services\.app\.(blkio|cap_drop|cgroup$|cpu|mem|pids|read_only|runtime|security|storage|ulimits|user$|network_mode|deploy\.(resources\.limits|placement)|(secrets|configs)\.)|\.(read_only|subpath|recursive|host_ip|internal|external|enable_ipv4)$/;
 

@@ -67,7 +67,7 @@ function generateValue(type: ValueType, random: (below: number) => number): unkn
 }
 
 describe("Kubernetes decoders", () => {
-  it("decode recorded protobuf bodies like their JSON form", () => {
+  it("decode each recorded protobuf body to the same object as its JSON equivalent", () => {
     for (const { command, base64, decoded } of RECORDED) {
       const type = getSchemaForKind(decoded.apiVersion, decoded.kind);
       const value = decodeProtobuf(Buffer.from(base64, "base64"), type);

@@ -87,7 +87,7 @@ describe("JSON patch", () => {
 });
 
 describe("server-side apply", () => {
-  it("removes a struct and its defaulted fields when the manager no longer applies it", () => {
+  it("removes a nested object and its default values when the field manager stops applying it", () => {
     const live = apply(undefined, buildPod({ livenessProbe: { httpGet: { port: 80 } } }), "helm");
     assert.equal(getNestedField(getContainer(live), "livenessProbe.periodSeconds"), 10);
     assert.equal(getContainer(apply(live, buildPod({}), "helm"))["livenessProbe"], undefined);

@@ -112,7 +112,7 @@ describe("Kubernetes API", () => {
     assert.match(pod.warnings, /livenessProbe\.tcpSocket\.host.*spec\.dnsPolicy/);
   });
 
-  it("includes details in the 404 for an unknown subresource, which kubectl debug reads", async () => {
+  it("includes the details field that kubectl debug needs in a 404 for an unknown subresource", async () => {
     const reply = await api.send("GET", `${CORE}/pods/any/ephemeralcontainers`);
     assert.deepEqual([reply.status, reply.at("details")], [404, {}]);
   });
@@ -233,7 +233,7 @@ describe("Kubernetes API", () => {
 });
 
 describe("Kubernetes watches in a cluster", () => {
-  it("continue through a leader change, and expire when the state is restored", async () => {
+  it("survive a leader change, and expire after a snapshot restore", async () => {
     await using cluster = await TestCluster.start(3);
     const [follower] = cluster.followers;
     assert(follower !== undefined);

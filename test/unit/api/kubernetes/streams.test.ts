@@ -89,7 +89,7 @@ describe("pod stream requests", () => {
     it(`rejects logs?${query}`, () =>
       assert.throws(() => parseLogRequest(buildRequest("log", query), 0), message));
 
-  it("requires a command and a channel for exec", () => {
+  it("rejects an exec request that has no command or selects none of stdin, stdout and stderr", () => {
     const parse = (query: string): unknown =>
       parseRemoteCommandRequest(buildRequest("exec", query));
     assert.throws(() => parse("container=app&stdout=true"), /at least one command/);
@@ -128,7 +128,7 @@ describe("SPDY codec", () => {
       ]);
   });
 
-  it("rejects oversized frames, other versions and broken headers", async () => {
+  it("rejects oversized frames, unsupported protocol versions and malformed headers", async () => {
     for (const bytes of [
       Buffer.of(0, 0, 0, 1, 0, 255, 255, 255),
       Buffer.of(0x80, 2, 0, 6, 0, 0, 0, 4, 0, 0, 0, 1),

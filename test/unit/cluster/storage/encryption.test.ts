@@ -305,7 +305,7 @@ interface Opened extends Pick<Awaited<ReturnType<typeof openLevelDbStorage>>, "l
   readonly stored: Stored;
 }
 
-/** A data directory that is opened and closed the way a server does. */
+/** A test data directory that follows the same open and close sequence as a server. */
 class TestDataDir implements AsyncDisposable {
   readonly directory: string;
   readonly platform: StorageFixture["platform"];

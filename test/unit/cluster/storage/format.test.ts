@@ -23,7 +23,7 @@ async function createFile(bench: StorageFixture): Promise<FormatVersionFile> {
 }
 
 describe("the data format number", () => {
-  it("keeps its legacy value until the log version increases, and never decreases afterward", async () => {
+  it("stays at 1 or 2 until the log version increases, and never decreases afterward", async () => {
     await using bench = await StorageFixture.create();
     const file = await createFile(bench);
     await file.update({ encrypted: true });

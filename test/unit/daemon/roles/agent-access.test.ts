@@ -10,7 +10,10 @@ import type { RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
-/** Creates a client agent's ACL resolver whose servers respond with the rules from `servers`. */
+/**
+ * Creates an ACL resolver for a client agent. The `servers` callback simulates the servers by
+ * returning a token's rules.
+ */
 function createAccess(
   servers: (token: string) => string | Promise<string>,
   enableHostPolicy = false,
@@ -67,7 +70,7 @@ describe("AgentAclResolver.checkHost", () => {
     await requested;
   });
 
-  it("when no server is reachable, allows only the agent token, or no token at all if the host policy is enabled", async () => {
+  it("allows only the agent token while no server is reachable, and denies it too if the host policy is enabled", async () => {
     const silent = (): never => {
       throw new KvorumError("unavailable", "No known Consul servers");
     };

@@ -48,7 +48,7 @@ describe("AgentTlsManager", () => {
     ],
   ];
   for (const [tls, message] of invalidConfigs)
-    it(`rejects with: ${message}`, async () =>
+    it(`rejects invalid TLS settings with the error: ${message}`, async () =>
       assert.rejects(open(tls), { code: "config", message }));
 
   it("uses plaintext if TLS is not configured, and reuses the TLS context if a reload changes nothing", async () => {

@@ -93,7 +93,7 @@ describe("loadHttpsCredentials", () => {
     ],
   ];
   for (const [tls, message] of invalidConfigs)
-    it(`rejects with ${message.source}`, async () =>
+    it(`rejects invalid TLS settings with an error matching ${message.source}`, async () =>
       assert.rejects(loadHttpsCredentials(withTls(tls), new LocalFileSystem()), {
         code: "config",
         message,

@@ -17,7 +17,10 @@ const servers = (...names: readonly string[]): RaftConfiguration => ({
   })),
 });
 
-/** Starts a graceful leave of server `b` (one of two), whose token may not remove Raft peers. */
+/**
+ * Starts a graceful leave for server `b` in a two-server cluster. The server's token lacks
+ * permission to remove Raft peers.
+ */
 function startLeave() {
   let configuration = servers("a", "b");
   const clock = new ManualClock();

@@ -105,7 +105,7 @@ describe("startServerAgent", () => {
       );
     }));
 
-  it("stops on SIGTERM and leaves first only if leave_on_terminate is set", async () => {
+  it("stops on SIGTERM, and leaves the cluster only if leave_on_terminate is set", async () => {
     for (const leaveOnTerminate of [false, true]) {
       await using cluster = await TestCluster.start(2);
       await using scope = new Scope();

@@ -24,7 +24,7 @@ describe("TokenBucket", () => {
     assert.equal(countTaken(bucket, 10), 3);
   });
 
-  it("allows everything at an infinite rate and nothing with a burst of 0", () => {
+  it("allows all calls if the rate is infinite, and none if the rate is finite and the burst is 0", () => {
     const clock = new ManualClock();
     assert.equal(
       countTaken(new TokenBucket({ perSecond: Number.POSITIVE_INFINITY, burst: 0 }, clock), 1_000),

@@ -73,7 +73,7 @@ describe("RemoteBackend", () => {
   });
   afterEach(() => scope[Symbol.asyncDispose]());
 
-  /** Adds both servers to the list, with the second one first. */
+  /** Adds both servers to the list. The resulting order is `s2`, then `s1`. */
   const addServers = (): void =>
     list.update(servers.map(({ address }, at) => ({ name: `s${at + 1}`, address })));
   const destroy = (): Promise<void> => remote.call("Session.Destroy", { id: "x", options: WRITE });

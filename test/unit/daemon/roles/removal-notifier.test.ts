@@ -39,7 +39,7 @@ describe("CatalogRemovalNotifier", () => {
     assert.deepEqual(fired(), []);
   });
 
-  it("notifies only the owning agent of a removal from another node", async () => {
+  it("notifies only the owning agent when a remote node's check is deregistered", async () => {
     const { backend, fired } = createFixture();
     await backend.call("Catalog.Deregister", {
       node: "n2",

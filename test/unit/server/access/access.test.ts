@@ -290,7 +290,7 @@ describe("server ACL enforcement", () => {
     );
   });
 
-  it("lets a service owner re-register an unchanged node but not modify it", async () => {
+  it("lets a token with only service write access register a service if the node is unchanged", async () => {
     const fixture = new Fixture();
     const service = {
       ...SERVICE,

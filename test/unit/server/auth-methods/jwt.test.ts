@@ -95,7 +95,7 @@ describe("JWT claims", () => {
     });
   }
 
-  it("maps claims to variables, and leaves out absent ones", async () => {
+  it("maps claims to binding rule variables and omits claims that are missing", async () => {
     const config = {
       ...STATIC,
       ClaimMappings: { sub: "user", "/org/size": "size", x: "x" },

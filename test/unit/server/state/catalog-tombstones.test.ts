@@ -109,7 +109,7 @@ describe("catalog removal records", () => {
     assert.equal(listRegistered(harness), "web,hot,up");
   });
 
-  it("block re-registering a removed service's checks and report the service as removed", () => {
+  it("prevent an agent from re-registering the checks of a removed service and report the service as removed", () => {
     const harness = setUp();
     remove(harness, { serviceId: "web" });
     assert.deepEqual(

@@ -21,7 +21,7 @@ describe("catalog registration", () => {
     assert.equal(bench.store.stateHash(), hash);
   });
 
-  it("advances only the client-visible index when an unchanged check is re-registered, like Consul 1.8.7", () => {
+  it("advances only the checks table's index when an unchanged check is re-registered, like Consul 1.8.7", () => {
     const bench = new StoreHarness();
     bench.node("n1");
     bench.service("web");

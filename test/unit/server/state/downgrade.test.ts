@@ -16,7 +16,7 @@ describe("downgradeCommandBody", () => {
     ],
   };
 
-  it("omits a newer field from the rows of its table only, without modifying the input", () => {
+  it("removes a newer field only from rows of the table that declares the field, and does not modify the input", () => {
     const original = structuredClone(batch);
     const result = downgradeCommandBody("swarm.write", batch, 1, {
       "tasks/networks.extra": [2, "omit"],

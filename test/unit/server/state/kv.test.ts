@@ -193,7 +193,7 @@ describe("key and prefix indexes (used by Docker's cluster store)", () => {
     assert.equal(bench.store.kv.list(key("e/")).index, 7);
   });
 
-  it("advances all enclosing prefixes on delete-tree", () => {
+  it("advances the index of every enclosing prefix when a tree is deleted", () => {
     const bench = new StoreHarness();
     bench.set("p/d/1");
     bench.set("p/x");
@@ -204,7 +204,7 @@ describe("key and prefix indexes (used by Docker's cluster store)", () => {
     assert.equal(bench.store.kv.list(key("p/x")).index, 2);
   });
 
-  it("falls back to existing keys after tombstones are reaped, and keeps newer tombstones", () => {
+  it("derives a prefix's index from its remaining keys after reaping, and keeps newer tombstones", () => {
     const bench = new StoreHarness();
     bench.set("d/1");
     bench.set("d/2");

@@ -128,7 +128,7 @@ describe("a restore that keeps the membership", () => {
     ]);
   });
 
-  it("keeps the current nodes and roles, merging labels from backup nodes with the same name", () => {
+  it("keeps the current nodes and their roles, and merges in the labels of same-named nodes from the backup", () => {
     const running = new Replica([
       cluster("new"),
       node("n1", "h1", "worker", { rack: "b" }),
@@ -149,7 +149,7 @@ describe("a restore that keeps the membership", () => {
     });
   });
 
-  it("drops unfinished tasks of nodes that are not in the cluster and resends the remaining assignments", () => {
+  it("deletes unfinished tasks on nodes that are no longer members and resends the other nodes' assignments", () => {
     const running = new Replica([cluster("c"), node("n1", "h1")]);
     const finished = task("finished", {
       nodeId: "gone",

@@ -90,7 +90,7 @@ describe("sessions", () => {
   });
 
   for (const behavior of ["release", "delete"] as const) {
-    it(`${behavior}s its keys at the same index when destroyed and emits their lock delays`, () => {
+    it(`${behavior}s a session's keys and emits their lock delays in the commit that destroys the session`, () => {
       const store = setUp();
       store.session({ behavior, lockDelayNs: 120e9 });
       store.session({ id: OTHER });

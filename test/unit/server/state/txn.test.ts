@@ -290,7 +290,7 @@ describe("transactions", () => {
     assert.throws(() => bench.store.readTxn([set("a", "b")]), /read-only transaction/);
   });
 
-  it("reports no error when a check-and-set passes the index check but fails later, like Consul 1.8.7", () => {
+  it("reports no error when a check-and-set has a matching index but the store rejects the write, like Consul 1.8.7", () => {
     const bench = setUp();
     const orphan = { ...check("orphan"), node: "nowhere" };
 

@@ -285,7 +285,7 @@ describe("WatchSet", () => {
     assert.equal(woken, 1);
   });
 
-  it("does not fire after disposal, even if another waiter's callback disposes it, and leaks no watches", () => {
+  it("never fires after disposal, even when disposed of by another waiter's callback, and leaks no watches", () => {
     const bench = new StoreHarness();
     const arm = (wake: () => void): Disposable => {
       const watch = new WatchSet();

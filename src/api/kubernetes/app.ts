@@ -8,6 +8,7 @@ import {
 import { authenticate } from "./authenticate.ts";
 import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
 import { findDiscoveryDocument } from "./discovery.ts";
+import { explainNotFound } from "./foreign-services.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import { MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
 import { isMetricsPath, readMetrics } from "./metrics.ts";
@@ -109,7 +110,11 @@ async function handle(
   const pathKind = route.subresource ?? (route.target.name === "" ? "collection" : "object");
   const handler = HANDLERS.get(`${pathKind} ${method}`);
   if (handler === undefined) throw createMethodNotAllowedError();
-  return handler(request);
+  try {
+    return await handler(request);
+  } catch (error) {
+    throw await explainNotFound(client, route.target, error);
+  }
 }
 
 function formatWarnings(warnings: readonly string[]): string[] {

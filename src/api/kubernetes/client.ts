@@ -77,6 +77,25 @@ export class ResourceClient {
     return object;
   }
 
+  /**
+   * Returns the description of an orchestrated service from any front end, or `undefined` if there
+   * is none. Rejects with code `permission-denied` if the token may not read services.
+   */
+  async findServiceDetails(name: string): Promise<unknown> {
+    const request = {
+      method: "GET",
+      path: `/services/${encodeURIComponent(name)}/details`,
+      query: "",
+      version: "1.41",
+      body: undefined,
+      node: "",
+      registryAuth: "",
+    };
+    const options = { datacenter: "", token: this.token };
+    const { status, body } = await this.#backend.call("Swarm.Request", { request, options });
+    return status === 200 ? body : undefined;
+  }
+
   async listNodeUsage(): Promise<readonly NodeUsage[]> {
     return this.#backend.call("Usage.Nodes", { options: this.#options });
   }

@@ -15,6 +15,7 @@ import {
 } from "../../model/kubernetes/schema/index.ts";
 import { checkDepthAndListLimits, getMediaType, readObjectBody, readPatchBody } from "./body.ts";
 import type { VersionedObject } from "./client.ts";
+import { listNameConflictWarnings } from "./foreign-services.ts";
 import { MAX_FIELD_MANAGER_LENGTH, MAX_PATCH_ATTEMPTS, MAX_WARNINGS } from "./limits.ts";
 import { applyConfiguration } from "./merge/apply.ts";
 import { applyJsonPatch, applyMergePatch } from "./merge/json-patches.ts";
@@ -146,6 +147,8 @@ async function store(
     dryRun: isDryRun(query.getAll("dryRun")),
   });
   if (subresource === undefined) request.warnings.push(...listWarnings(outcome.object));
+  if (live === undefined)
+    request.warnings.push(...(await listNameConflictWarnings(client, target)));
   http.status = live === undefined ? 201 : 200;
   return view.present(outcome.object);
 }

@@ -139,3 +139,11 @@ export function getApiVersion(kind: Kind): string {
   const { group, version } = RESOURCE_KINDS[kind];
   return group === "" ? version : `${group}/${version}`;
 }
+
+/**
+ * Returns the preferred name for the service that runs a workload: `NAME` in the default namespace,
+ * and `NAME-NAMESPACE` elsewhere.
+ */
+export function getWorkloadServiceName(namespace: string, name: string): string {
+  return name.replaceAll(".", "-") + (namespace === "default" ? "" : `-${namespace}`);
+}

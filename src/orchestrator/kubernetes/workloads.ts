@@ -8,7 +8,11 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../model/index.ts";
-import type { KubeObject, PodTemplateSpec } from "../../model/kubernetes/index.ts";
+import {
+  getWorkloadServiceName,
+  type KubeObject,
+  type PodTemplateSpec,
+} from "../../model/kubernetes/index.ts";
 import { checkServiceSizeLimits } from "../control/services/cluster-checks.ts";
 import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
 import { recordWarning } from "./events.ts";
@@ -83,13 +87,12 @@ function buildServiceSpec(
   return translated && { ...header, ...translated, TaskTemplate: adjust(translated.TaskTemplate) };
 }
 
-/** Returns `NAME` in the default namespace and `NAME-NAMESPACE` elsewhere, made unique if needed. */
+/** Returns the name for a workload's service, with a suffix if the name is taken or too long. */
 function chooseServiceName(
   { namespace, view }: ReconcileContext,
   { metadata }: KubeObject,
 ): string {
-  const base =
-    metadata.name.replaceAll(".", "-") + (namespace === "default" ? "" : `-${namespace}`);
+  const base = getWorkloadServiceName(namespace, metadata.name);
   if (base.length <= MAX_LABEL_LENGTH && view.idOf("services", base) === undefined) return base;
   const suffix = `-${hashValue(metadata.uid)}`;
   return base.slice(0, MAX_LABEL_LENGTH - suffix.length) + suffix;

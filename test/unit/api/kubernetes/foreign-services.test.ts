@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
+import { ResourceClient } from "../../../../src/api/kubernetes/client.ts";
+import { explainNotFound } from "../../../../src/api/kubernetes/foreign-services.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
+import { createNotFoundError } from "../../../../src/model/kubernetes/schema/index.ts";
+import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { APPS, buildDeployment, TestApi } from "../../../support/kubernetes-api.ts";
+import { until } from "../../../support/until.ts";
+import { TestCluster, WRITE } from "../../server/cluster.ts";
+
+const DEPLOYMENTS = `${APPS}/deployments`;
+
+describe("a Kubernetes workload with the name of another front end's service", () => {
+  let cluster: TestCluster;
+  let api: TestApi;
+  before(async () => {
+    cluster = await TestCluster.start(
+      1,
+      {},
+      { orchestrator: (context) => createOrchestrator(context, {}, createEngineAdapter) },
+    );
+    api = await TestApi.start(cluster.leader);
+    await until("the swarm exists", async () => (await sendToSwarm("GET", "/swarm")) === 200);
+  });
+  after(async () => {
+    await api[Symbol.asyncDispose]();
+    await cluster[Symbol.asyncDispose]();
+  });
+
+  async function sendToSwarm(method: string, path: string, body?: object): Promise<number> {
+    const request = { method, path, body, query: "", version: "1.41", node: "", registryAuth: "" };
+    return (await cluster.leader.backend.call("Swarm.Request", { request, options: WRITE })).status;
+  }
+
+  async function createService(Name: string, Labels = {}): Promise<void> {
+    const spec = { Name, Labels, TaskTemplate: { ContainerSpec: { Image: "busybox:1" } } };
+    assert.equal(await sendToSwarm("POST", "/services/create", spec), 201);
+  }
+
+  it("is not found for reading, editing, scaling or deleting, and the error names the owner", async () => {
+    await createService("shop_web", { "com.docker.stack.namespace": "shop" });
+    const path = `${DEPLOYMENTS}/shop_web`;
+    for (const { status, at } of [
+      await api.send("GET", path),
+      await api.patch(path, { spec: { paused: true } }),
+      await api.patch(`${path}/scale`, { spec: { replicas: 2 } }),
+      await api.send("DELETE", path),
+    ]) {
+      assert.deepEqual([status, at("reason"), at("details.name")], [404, "NotFound", "shop_web"]);
+      assert.match(String(at("message")), /not found; service shop_web is .* Swarm stack shop:/);
+    }
+    const other = await api.send("GET", `${DEPLOYMENTS}/other`);
+    assert.equal(other.at("message"), 'deployments.apps "other" not found');
+  });
+
+  it("is created with a warning that names the owner", async () => {
+    await createService("taken");
+    const { warnings } = await api.create(DEPLOYMENTS, buildDeployment("taken"));
+    assert.match(warnings, /service taken is managed by Swarm and was not changed/);
+    assert.equal((await api.create(DEPLOYMENTS, buildDeployment("free"))).warnings, "");
+  });
+
+  describe("in the error for a missing workload", () => {
+    const target = { kind: "Deployment", namespace: "default", name: "web" } as const;
+    const notFound = createNotFoundError(target);
+    const explain = (call: () => Promise<object>): Promise<unknown> =>
+      explainNotFound(new ResourceClient({ call } as unknown as RpcBackend, ""), target, notFound);
+    const respondWith = (FrontEnd: string) => async () => ({
+      status: 200,
+      body: { Name: "web", Owner: { FrontEnd, Kind: "project", Name: "shop" } },
+    });
+
+    it("names a Compose project, but not another Kubernetes object", async () => {
+      assert.match(String(await explain(respondWith("compose"))), /Compose project shop/);
+      assert.equal(await explain(respondWith("kubernetes")), notFound);
+    });
+
+    it("reveals nothing to a token that may not read services", async () => {
+      const denied = new KvorumError("permission-denied", "Permission denied");
+      assert.equal(await explain(() => Promise.reject(denied)), notFound);
+    });
+  });
+});

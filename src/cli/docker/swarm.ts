@@ -242,7 +242,8 @@ export const swarmUpdateCommand: DockerCommand = {
     const spec = withSettings(getObjectAtPath(swarm, "Spec"), flags);
     const turnsAutolockOn = flags.bool("autolock") && !before;
     const apply = async (fields: JsonObject): Promise<void> => {
-      await update(call, swarm, { ...spec, ...fields }, {});
+      const warnings = await update(call, swarm, { ...spec, ...fields }, {});
+      for (const warning of warnings) terminal.error(warning);
       try {
         if (flags.has("restrict-access")) await restrictAccess(call, flags.bool("restrict-access"));
         terminal.print("Swarm updated.");
@@ -426,16 +427,18 @@ async function restrictAccess({ api }: DockerCommandContext, enabled: boolean): 
   }
 }
 
+/** Updates the swarm and returns the response's warnings. */
 async function update(
   { api }: DockerCommandContext,
   swarm: JsonObject,
   spec: JsonObject,
   query: Readonly<Record<string, string>>,
-): Promise<void> {
-  await api.request("POST", "/swarm/update", {
+): Promise<readonly string[]> {
+  const response = await api.request("POST", "/swarm/update", {
     query: { version: getNumberAtPath(swarm, "Version.Index"), ...query },
     body: spec,
   });
+  return getArrayAtPath(response, "Warnings").map(String);
 }
 
 /**

@@ -7,6 +7,7 @@ import { usesSwarmIssuedCertificate } from "./identity.ts";
 import { parseInitSettings } from "./init-settings.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import type { SwarmNode } from "./swarm-node.ts";
+import { logUnknownFields } from "./unknown-fields.ts";
 
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
@@ -17,6 +18,7 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
  */
 export async function initSwarm(node: SwarmNode, request: EngineRequest): Promise<EngineResponse> {
   const body = new EngineRequestBody(request.body);
+  logUnknownFields(node, "init", body);
   const { config, id: agentId } = node.agent;
   const requested = {
     listen: body.text("ListenAddr"),

@@ -13,6 +13,7 @@ import { requestJoin } from "./join-request.ts";
 import type { SwarmJoinResponse } from "./join-response.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import type { SwarmNode } from "./swarm-node.ts";
+import { logUnknownFields } from "./unknown-fields.ts";
 
 /**
  * Handles `POST /swarm/join`: makes this agent a manager or worker of the token's cluster. Throws
@@ -20,6 +21,7 @@ import type { SwarmNode } from "./swarm-node.ts";
  */
 export async function joinSwarm(node: SwarmNode, request: EngineRequest): Promise<EngineResponse> {
   const body = new EngineRequestBody(request.body);
+  logUnknownFields(node, "join", body);
   const { agent } = node;
   const addresses = resolveManagerAddresses({
     listen: body.text("ListenAddr"),

@@ -8,10 +8,12 @@ import { SwarmRequestError } from "./errors.ts";
  */
 export class EngineRequestBody {
   readonly #fields: ReadonlyMap<string, JsonValue | undefined>;
+  readonly #names: readonly string[];
 
   constructor(body: unknown) {
     if (!isJsonObject(body as JsonValue))
       throw new SwarmRequestError(400, "got EOF while reading request body");
+    this.#names = Object.keys(body as JsonObject);
     this.#fields = new Map(
       Object.entries(body as JsonObject).map(([name, value]) => [name.toLowerCase(), value]),
     );
@@ -49,6 +51,12 @@ export class EngineRequestBody {
 
   object(name: string): JsonObject | undefined {
     return this.#getField(name, "object", (value): value is JsonObject => isJsonObject(value));
+  }
+
+  /** Returns the names of the fields that are not in `known`, as the client spelled them. */
+  listUnknownFields(known: readonly string[]): readonly string[] {
+    const knownNames = new Set(known.map((name) => name.toLowerCase()));
+    return this.#names.filter((name) => !knownNames.has(name.toLowerCase()));
   }
 
   #getField<T extends JsonValue>(

@@ -127,6 +127,10 @@ export class SwarmNode implements AsyncDisposable {
     return this.#deps.overlay;
   }
 
+  get logger(): Logger {
+    return this.#logger;
+  }
+
   get clock(): Clock {
     return this.#deps.platform.clock;
   }

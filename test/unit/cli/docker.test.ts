@@ -216,6 +216,21 @@ describe("Docker-style commands", () => {
     );
   });
 
+  it("print the warnings of a swarm update", async () => {
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/engine/swarm", answer: '{"Version":{"Index":3},"Spec":{}}' },
+      { request: "POST /v1/engine/swarm/update?version=3", answer: '{"Warnings":["No effect"]}' },
+    ]);
+    assert.deepEqual(
+      await kvorum(["swarm", "update", "--max-snapshots", "2"], { env: agent.env }),
+      {
+        code: 0,
+        out: "Swarm updated.\n",
+        err: "No effect\n",
+      },
+    );
+  });
+
   it("parse --env-file without Node intercepting the flag", async () => {
     const directory = createTempDirectory("env-file");
     try {

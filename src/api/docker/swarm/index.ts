@@ -1,3 +1,4 @@
 export { isOlderApiVersion } from "./api-version.ts";
 export { createEngineAdapter, sendSwarmRequest } from "./dispatch.ts";
 export { listNetworks } from "./networks/read.ts";
+export { listUnknownSwarmSpecFields } from "./swarm-spec.ts";

@@ -1,8 +1,9 @@
+import type { JsonObject } from "../../../lib/util/json.ts";
 import type { SwarmSpec } from "../../../model/index.ts";
 import { ControlError } from "../../../model/index.ts";
 import { createBadRequestError, DEFAULT_SWARM_SPEC } from "../../../orchestrator/index.ts";
-import type { InferGoSchemaType } from "./shapes/go-schema.ts";
-import type { swarmSpecUpdateSchema } from "./shapes/objects.ts";
+import { decodeGoJson, type InferGoSchemaType } from "./shapes/go-schema.ts";
+import { swarmSpecUpdateSchema } from "./shapes/objects.ts";
 
 type SwarmSpecInput = InferGoSchemaType<typeof swarmSpecUpdateSchema>;
 
@@ -54,4 +55,17 @@ function rejectCustomCa({ CAConfig: requested }: SwarmSpecInput): void {
       "unsupported",
       "a custom root CA is not supported: rotate the CA without specifying a certificate or key",
     );
+}
+
+/**
+ * Returns the paths of the unknown fields in a swarm spec. Returns none if the spec cannot be
+ * decoded, because the update that applies the spec reports that error.
+ */
+export function listUnknownSwarmSpecFields(spec: JsonObject): readonly string[] {
+  try {
+    return decodeGoJson(swarmSpecUpdateSchema, spec).unknown;
+  } catch (error) {
+    if (!(error instanceof ControlError)) throw error;
+    return [];
+  }
 }

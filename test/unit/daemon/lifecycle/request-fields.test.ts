@@ -34,6 +34,7 @@ function createNode(overrides: object = {}): SwarmNode {
   return {
     agent: { config: { advertiseAddr: "127.0.0.1" } },
     manager: true,
+    logger: { warn: () => undefined },
     interfaces: () => [],
     assertNotInSwarm: () => assert.fail(ACCEPTED.source),
     forceNewCluster: () => assert.fail("a new cluster was forced"),
@@ -62,6 +63,22 @@ describe("the fields of swarm init and join", () => {
       await assert.rejects(joinSwarm(createNode(), toRequest(fields)), expected);
     const node = createNode({ assertNotInSwarm: () => undefined });
     await assert.rejects(joinSwarm(node, toRequest({ JoinToken: "a" })), /invalid join token/);
+  });
+
+  it("are logged by name, without their values, if they are unknown", async () => {
+    const logged: unknown[] = [];
+    const logger = { warn: (_message: string, fields: object) => logged.push(fields) };
+    const node = createNode({ logger });
+    const init = { AutoLock: true, subnetsize: 24, Spec: { Raft: { Snapshots: 2 } } };
+    await assert.rejects(initSwarm(node, toRequest(init)), ACCEPTED);
+    await assert.rejects(joinSwarm(node, toRequest({ Token: "secret" })), ACCEPTED);
+    await assert.rejects(joinSwarm(node, toRequest({ jointoken: "secret" })), ACCEPTED);
+    await assert.rejects(initSwarm(node, toRequest({ Spec: { Labels: 1 } })), ACCEPTED);
+    assert.deepEqual(logged, [
+      { fields: "RemoteAddrs, AutoLock, Spec.Raft.Snapshots", count: 3 },
+      { fields: "Token", count: 1 },
+      { fields: "RemoteAddrs", count: 1 },
+    ]);
   });
 
   it("apply a subnet size to the default address pool", () => {

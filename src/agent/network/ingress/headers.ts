@@ -29,6 +29,12 @@ const REQUEST_OMITTED = new Set([
   "x-real-ip",
 ]);
 
+/**
+ * Task headers that are not copied. Trailers are discarded, and Node.js rejects a Trailer header in
+ * a response that is not chunked.
+ */
+const RESPONSE_OMITTED = new Set([...HOP_HEADERS, "content-length", "trailer"]);
+
 /** The target of a request: its host, and its path including the query string. */
 export interface RequestTarget {
   readonly authority: string;
@@ -84,8 +90,12 @@ export function formatHeaders(rawHeaders: readonly string[]): string {
 }
 
 /** Returns the headers to send to the client, as alternating names and values. */
-export function buildResponseHeaders({ rawHeaders, connection }: ResponseHead): string[] {
-  return copyHeaders(rawHeaders, connection, HOP_HEADERS);
+export function buildResponseHeaders(head: ResponseHead): string[] {
+  const headers = copyHeaders(head.rawHeaders, head.connection, RESPONSE_OMITTED);
+  // Content-Length comes last, because Node.js corrupts or rejects a Content-Disposition header
+  // that follows it and is not ASCII.
+  if (head.contentLength !== undefined) headers.push("Content-Length", String(head.contentLength));
+  return headers;
 }
 
 export function hasBody(request: IncomingMessage): boolean {

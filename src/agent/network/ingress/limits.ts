@@ -17,5 +17,7 @@ export const HEADERS_TIMEOUT_MS = 60_000;
 export const MAX_HEADER_BYTES = 64 * 1024;
 /** Maximum number of concurrent client connections per port. */
 export const MAX_CLIENT_CONNECTIONS = 16_384;
+/** Pipelined requests that may wait on one client connection before the proxy closes it. */
+export const MAX_WAITING_CLIENT_REQUESTS = 1_024;
 /** Retry interval for listening on a port that another program is using. */
 export const LISTEN_RETRY_MS = 1_000;

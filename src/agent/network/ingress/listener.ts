@@ -12,6 +12,7 @@ import {
   LISTEN_RETRY_MS,
   MAX_CLIENT_CONNECTIONS,
   MAX_HEADER_BYTES,
+  MAX_WAITING_CLIENT_REQUESTS,
 } from "./limits.ts";
 
 export const INGRESS_HTTP_SERVER_OPTIONS = {
@@ -38,6 +39,8 @@ export class IngressListener implements Disposable {
   readonly #server: Server;
   readonly #options: IngressListenerOptions;
   readonly #sockets = new Set<Socket>();
+  /** Number of pipelined requests that are waiting, by client connection. */
+  readonly #waiting = new WeakMap<Socket, number>();
   #isWanted = false;
   #hasWarned = false;
   #retryTimer: Disposable | undefined;
@@ -57,9 +60,11 @@ export class IngressListener implements Disposable {
       this.#sockets.add(socket);
       socket.once("close", () => this.#sockets.delete(socket));
     });
-    server.on("request", (request, response) =>
-      options.onRequest({ request, response, isUpgrade: false }),
-    );
+    server.on("request", (request, response) => {
+      const exchange = { request, response, isUpgrade: false };
+      if (response.socket === null) this.#deferPipelined(exchange);
+      else options.onRequest(exchange);
+    });
     server.on("upgrade", (request, _socket, head) => this.#handleUpgrade(request, head));
   }
 
@@ -74,6 +79,21 @@ export class IngressListener implements Disposable {
   [Symbol.dispose](): void {
     void this.setOpen(false);
     for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /**
+   * Handles a pipelined request once the responses before it are complete. Until then, its response
+   * emits no event if the client disconnects, so a connection to a task would never be released.
+   */
+  #deferPipelined(exchange: HttpExchange): void {
+    const { socket } = exchange.request;
+    const waiting = (this.#waiting.get(socket) ?? 0) + 1;
+    this.#waiting.set(socket, waiting);
+    if (waiting > MAX_WAITING_CLIENT_REQUESTS) socket.destroy();
+    exchange.response.once("socket", () => {
+      this.#waiting.set(socket, (this.#waiting.get(socket) ?? 1) - 1);
+      if (!socket.destroyed) this.#options.onRequest(exchange);
+    });
   }
 
   #handleUpgrade(request: IncomingMessage, rest: Buffer): void {

@@ -5,7 +5,8 @@ const STATUS_LINE = /^HTTP\/1\.([01]) ([1-9]\d\d)(?: |$)/;
 const HEADER_LINE = /^([\w!#$%&'*+.^`|~-]+):[ \t]*(?![ \t])([\t\x20-\x7e\x80-\xff]*)$/;
 const CHUNK_SIZE_LINE = /^([\da-f]{1,13})[ \t]*(?:;|$)/i;
 const CONTENT_LENGTH = /^\d{1,15}[ \t]*$/;
-const LAST_CODING_IS_CHUNKED = /(?:^|,)[ \t]*chunked[ \t]*$/i;
+const CHUNKED_CODING = /^chunked[ \t]*$/i;
+const IDENTITY_CODING = /^identity[ \t]*$/i;
 const CLOSE_OPTION = /\bclose\b/i;
 const KEEP_ALIVE_OPTION = /\bkeep-alive\b/i;
 
@@ -18,7 +19,7 @@ export interface ResponseHead {
   /** The value of the Connection header, or an empty string. */
   connection: string;
   contentLength: number | undefined;
-  transferEncoding: string | undefined;
+  isChunked: boolean;
 }
 
 export interface ResponseListener {
@@ -147,25 +148,26 @@ export class ResponseParser {
         head.contentLength = Number(value);
         break;
       case "transfer-encoding":
-        head.transferEncoding = value;
+        // The header is not forwarded, so the client could not decode any other coding.
+        if (CHUNKED_CODING.test(value)) head.isChunked = true;
+        else if (!IDENTITY_CODING.test(value)) return "invalid";
         break;
     }
     return "header";
   }
 
   #endHead(): State {
-    const { status, contentLength, transferEncoding } = this.#head;
+    const { status, contentLength, isChunked } = this.#head;
     if (status === 101) return "upgraded";
     if (status < 200) {
       this.#head = createHead();
       return "status";
     }
-    if (contentLength !== undefined && transferEncoding !== undefined) return "invalid";
+    if (contentLength !== undefined && isChunked) return "invalid";
     this.#listener.onHead(this.#head);
     if (this.#method === "HEAD" || status === 204 || status === 304 || contentLength === 0)
       return "complete";
-    if (transferEncoding !== undefined && LAST_CODING_IS_CHUNKED.test(transferEncoding))
-      return "chunk-size";
+    if (isChunked) return "chunk-size";
     this.#remaining = contentLength ?? Number.POSITIVE_INFINITY;
     return contentLength === undefined ? "until-close" : "body";
   }
@@ -185,7 +187,7 @@ function createHead(): ResponseHead {
     rawHeaders: [],
     connection: "",
     contentLength: undefined,
-    transferEncoding: undefined,
+    isChunked: false,
   };
 }
 

@@ -76,13 +76,14 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
     try {
       response.writeHead(head.status, buildResponseHeaders(head));
     } catch {
-      // `writeHead` throws on some invalid headers, such as Trailer combined with Content-Length.
+      // `writeHead` has its own validation, which may be stricter than the parser's.
       this.#close("finished");
       sendStatusResponse(response, 502);
       return;
     }
-    // A streaming response may not send its first data until much later.
-    if (head.contentLength === undefined) response.flushHeaders();
+    // A streaming response may not send its first data until much later. An empty write sends the
+    // headers unchanged, whereas `flushHeaders` would encode them as UTF-8 a second time.
+    if (head.contentLength === undefined) response.write("", "latin1");
   }
 
   onBody(chunk: Buffer): void {

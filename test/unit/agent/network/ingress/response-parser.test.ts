@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MAX_HEADER_BYTES } from "../../../../../src/agent/network/ingress/limits.ts";
 import { ResponseParser } from "../../../../../src/agent/network/ingress/response-parser.ts";
+import { createSeededRandom } from "../../../../support/numbers.ts";
 
 const OK = "HTTP/1.1 200 OK\r\n";
 const CHUNKED = `${OK}Transfer-Encoding: chunked\r\n\r\n`;
@@ -60,12 +61,88 @@ const CASES: Readonly<Record<string, readonly [response: string, expected: strin
     `${OK}Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n`,
     "invalid",
   ],
+  "a transfer coding other than chunked": [
+    `${OK}Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n`,
+    "invalid",
+  ],
+  "a transfer coding in a header of its own": [
+    `${OK}Transfer-Encoding: gzip\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n`,
+    "invalid",
+  ],
+  "the identity coding": [`${OK}Transfer-Encoding: identity\r\n\r\nhi`, "200 [hi] closed"],
   "a space before the colon": [`${OK}Content-Length : 2\r\n\r\nhi`, "invalid"],
   "a folded header": [`${OK}A: b\r\n c\r\n\r\n`, "invalid"],
   "a carriage return in a value": [`${OK}A: b\rC: d\r\n\r\n`, "invalid"],
   "a malformed chunk size": [`${CHUNKED}0x1\r\nx\r\n0\r\n\r\n`, "invalid"],
   "a chunk that exceeds its size": [`${CHUNKED}1\r\nxy\r\n0\r\n\r\n`, "invalid"],
 };
+
+type Random = (below: number) => number;
+
+/** Text that resembles framing, for generated bodies and corruptions. */
+const FRAGMENTS = ["\r\n", "\n", "\r", "0", "0\r\n\r\n", "f", ";", " ", "\0", "\xff", OK];
+
+function pick(random: Random, choices: readonly string[]): string {
+  return choices[random(choices.length)] ?? "";
+}
+
+function splitRandomly(random: Random, text: string): string[] {
+  const chunks: string[] = [];
+  for (let at = 0; at < text.length; ) {
+    const end = at + 1 + random(20);
+    chunks.push(text.slice(at, end));
+    at = end;
+  }
+  return chunks;
+}
+
+/** Generates a valid response that is delimited by a length or by chunks. */
+function generateResponse(random: Random): { readonly response: string; readonly body: string } {
+  const body = Array.from({ length: random(20) }, () => pick(random, FRAGMENTS)).join("");
+  const interim = "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n".repeat(random(3));
+  if (random(2) === 0)
+    return { response: `${interim}${OK}Content-Length: ${body.length}\r\n\r\n${body}`, body };
+  const chunks = splitRandomly(random, body).map(
+    (chunk) => `${chunk.length.toString(16)}${pick(random, ["", " ", ';a="b"'])}\r\n${chunk}\r\n`,
+  );
+  const trailers = "Content-Length: 1\r\n".repeat(random(3));
+  return { response: `${interim}${CHUNKED}${chunks.join("")}0\r\n${trailers}\r\n`, body };
+}
+
+describe("ResponseParser with generated responses", () => {
+  function checkSeeds(check: (random: Random, message: string) => void): void {
+    for (let seed = 1; seed <= 1_000; seed++) check(createSeededRandom(seed), `seed ${seed}`);
+  }
+
+  it("returns the exact body, wherever the data is split", () =>
+    checkSeeds((random, message) => {
+      const { response, body } = generateResponse(random);
+      assert.equal(parse(splitRandomly(random, response)), `200 [${body}] reusable`, message);
+    }));
+
+  it("never accepts a truncated response", () =>
+    checkSeeds((random, message) => {
+      const { response } = generateResponse(random);
+      const truncated = response.slice(0, random(response.length));
+      assert.equal(parse(splitRandomly(random, truncated)), "truncated", message);
+    }));
+
+  it("never reuses a connection if extra data arrives with the response", () =>
+    checkSeeds((random, message) => {
+      const { response, body } = generateResponse(random);
+      assert.equal(parse([response + pick(random, FRAGMENTS)]), `200 [${body}] closed`, message);
+    }));
+
+  it("parses a corrupted response in the same way, wherever the data is split", () =>
+    checkSeeds((random, message) => {
+      const { response } = generateResponse(random);
+      const at = random(response.length);
+      const corrupted = response.slice(0, at) + pick(random, FRAGMENTS) + response.slice(at + 1);
+      // Reusability may differ, because the parser does not see extra data in later chunks.
+      const parseBody = (chunks: string[]): string => parse(chunks).replace(/ \w+$/, "");
+      assert.equal(parseBody(splitRandomly(random, corrupted)), parseBody([corrupted]), message);
+    }));
+});
 
 describe("ResponseParser", () => {
   for (const [name, [response, expected]] of Object.entries(CASES))

@@ -16,6 +16,7 @@ export interface SimRaftOptions {
   readonly process: SimProcess;
   readonly id: NodeId;
   readonly random: SimRandom;
+  readonly raftMultiplier: number;
   readonly storage: RaftStorage;
   readonly transport: RaftTransport;
   readonly machine: StateMachine;
@@ -37,7 +38,7 @@ export function openSimRaft(options: SimRaftOptions): Promise<RaftNode> {
     random,
     log: simLog(scheduler, process).logger.named("raft"),
     metrics: NO_METRICS,
-    raftMultiplier: 1,
+    raftMultiplier: options.raftMultiplier,
     snapshotEntries: 40,
     tailEntries: 10,
     onDiskFailure: (error) =>

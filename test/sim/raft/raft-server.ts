@@ -27,6 +27,7 @@ export interface RaftServerDeps {
   readonly scheduler: Scheduler;
   readonly net: DatagramNet;
   readonly random: SimRandom;
+  readonly raftMultiplier: number;
   readonly weather: FaultProfile;
   readonly rules: RaftInvariants;
   readonly images: Map<NodeId, RaftImage>;
@@ -168,6 +169,7 @@ export class RaftServer implements FaultTarget {
       process,
       id,
       random: random.fork(`raft ${id}`),
+      raftMultiplier: this.#deps.raftMultiplier,
       storage: plants.storage?.(honest, this.#image, process) ?? honest,
       transport: net.transport(process, id, this.host),
       machine: plants.machine?.(own, process) ?? own,

@@ -21,6 +21,10 @@ const LAST_READS_MS = 5_000;
 export interface RaftWorldOptions extends RaftBugHooks {
   readonly seed: number;
   readonly servers: number;
+  /** Defaults to 1. */
+  readonly raftMultiplier?: number;
+  /** The pause between a client's operations. Long pauses let the leader become idle. */
+  readonly thinkMs?: number;
   readonly weather?: FaultProfile;
   readonly onLine?: ((line: string) => void) | undefined;
   readonly tamper?: Tamper;
@@ -38,6 +42,8 @@ export class RaftWorld {
   readonly #operators: Operators;
   readonly #weather: FaultProfile;
   readonly #first: number;
+  readonly #raftMultiplier: number;
+  readonly #thinkMs: number;
 
   constructor(options: RaftWorldOptions) {
     const random = new SimRandom(options.seed, "raft world");
@@ -47,6 +53,8 @@ export class RaftWorld {
     this.scheduler = scheduler;
     this.#weather = weather;
     this.#first = options.servers;
+    this.#raftMultiplier = options.raftMultiplier ?? 1;
+    this.#thinkMs = options.thinkMs ?? 40;
     this.#links = new Links(random.fork("links"), weather);
     this.rules = new RaftInvariants({
       scheduler,
@@ -64,6 +72,7 @@ export class RaftWorld {
           scheduler,
           net,
           random: random.fork(`server ${at}`),
+          raftMultiplier: this.#raftMultiplier,
           weather,
           rules: this.rules,
           images,
@@ -99,11 +108,14 @@ export class RaftWorld {
     void bootstrapServer?.node?.bootstrap(
       initialServers.map(({ id, host, name }) => ({ id, address: host, suffrage: "voter", name })),
     );
-    await this.scheduler.run(3_000, () => this.#operators.leader() !== undefined);
+    await this.scheduler.run(
+      3_000 * this.#raftMultiplier,
+      () => this.#operators.leader() !== undefined,
+    );
     this.#links.weather = this.#weather;
     this.#faults.begin();
     this.#operators.begin(this.#faults, this.#weather);
-    this.clients.begin(4, 40);
+    this.clients.begin(4, this.#thinkMs);
     await this.scheduler.run(forMs);
   }
 
@@ -141,7 +153,7 @@ export class RaftWorld {
         left--;
       });
     }
-    await this.scheduler.run(LAST_READS_MS, () => left === 0);
+    await this.scheduler.run(LAST_READS_MS * this.#raftMultiplier, () => left === 0);
     if (left > 0)
       this.scheduler.fail(
         "convergence",

@@ -37,7 +37,7 @@ export async function benchUsageQueries({ figures }: BenchContext): Promise<void
     "every task is measured",
     async () => {
       await world.swarm.run(1_000);
-      return listServiceUsage(world.store, "")[0]?.measuredTasks === CLUSTER.tasks;
+      return (await listServiceUsage(world.store, ""))[0]?.measuredTasks === CLUSTER.tasks;
     },
     START_TIMEOUT_MS,
   );
@@ -51,7 +51,7 @@ export async function benchUsageQueries({ figures }: BenchContext): Promise<void
   for (const [name, query] of Object.entries(queries))
     for (let round = 0; round < 9; round++) {
       const before = process.cpuUsage();
-      JSON.stringify(query());
+      JSON.stringify(await query());
       const { user, system } = process.cpuUsage(before);
       figures.add(0, `usage query: ${name}`, "ms of CPU time", "less", (user + system) / 1_000);
     }

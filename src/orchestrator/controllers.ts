@@ -1,4 +1,4 @@
-import { parseAddress, sleepUnlessAborted } from "../lib/platform/index.ts";
+import { parseAddress, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
@@ -14,7 +14,6 @@ import {
   Planner,
 } from "./plan/index.ts";
 import { TaskIdGenerator } from "./task-ids.ts";
-import { TimeSlicer } from "./time-slicer.ts";
 
 /**
  * Reconciles nodes, services and tasks with their desired state while this server is the leader.

@@ -8,4 +8,3 @@ export {
   type EngineAdapterFactory,
   type PublishedPortStatusSource,
 } from "./orchestrator.ts";
-export { TimeSlicer } from "./time-slicer.ts";

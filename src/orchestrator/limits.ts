@@ -1,7 +1,3 @@
-/** Maximum planning time per event-loop tick. Requests and heartbeats are blocked meanwhile. */
-export const PLANNER_TIME_SLICE_MS = 5;
-/** Number of planning steps between clock checks. */
-export const PLANNER_STEPS_PER_DEADLINE_CHECK = 16;
 /**
  * Maximum changes per log entry: enough to amortize a write, but few enough to apply in one tick.
  */

@@ -52,6 +52,7 @@ export {
   startStandbyServer,
   stopStandbyServer,
 } from "./standby-server.ts";
+export { TimeSlicer } from "./time-slicer.ts";
 export {
   getCertificateValidity,
   TlsContext,

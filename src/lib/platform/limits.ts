@@ -117,3 +117,8 @@ export const SOCKET_PATH_MAX_BYTES = 107;
  * socket may belong to an unrelated process that never responds.
  */
 export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;
+
+/** Maximum time that long work runs per event-loop tick. Requests and heartbeats wait meanwhile. */
+export const TIME_SLICE_MS = 5;
+/** Number of steps of time-sliced work between clock checks. */
+export const STEPS_PER_DEADLINE_CHECK = 16;

@@ -1,3 +1,4 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
@@ -10,7 +11,6 @@ import {
 import type { OrchestratorContext } from "../../server/index.ts";
 import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
-import { TimeSlicer } from "../time-slicer.ts";
 import { decideReplicas, type ScalingDecision } from "./decide.ts";
 import { describeScalingReason, summarizeScalingDecision } from "./describe.ts";
 import {

@@ -1,8 +1,8 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import type { ControlRequest, RebalancePlan } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { SwarmStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata, previewRebalancing } from "../plan/index.ts";
-import { TimeSlicer } from "../time-slicer.ts";
 import { checkOwner } from "./ownership.ts";
 import { findService, listRows } from "./references.ts";
 import type { Transaction } from "./transaction.ts";

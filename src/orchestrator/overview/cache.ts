@@ -1,6 +1,6 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import type { OrchestratorContext, WorkloadSummary } from "../../server/index.ts";
 import type { SwarmStateView } from "../../server/state/index.ts";
-import { TimeSlicer } from "../time-slicer.ts";
 import {
   MAX_SUMMARY_AGE_MS,
   MAX_SUMMARY_STALENESS_MS,

@@ -1,3 +1,4 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import {
   createTimeGrid,
   type NodeUsageHistory,
@@ -6,6 +7,7 @@ import {
   type TaskMetric,
   type TaskUsageBuffer,
   type TaskUsageColumns,
+  type TaskUsageHistory,
   type TimeGrid,
   type UsageSeriesValues,
   type UsageTimeline,
@@ -21,6 +23,8 @@ interface ServiceTask {
   readonly log: Readonly<TaskUsageBuffer>;
   readonly node: string;
   readonly isRunning: boolean;
+  /** The slot of a running task. Ended tasks have the highest number. */
+  readonly slot: number;
 }
 
 /** Reads the history of the node with this agent name or node ID. */
@@ -44,24 +48,27 @@ export function readNodeUsageHistory(
 }
 
 /** Reads the history of the service with this name or ID, in total and by task. */
-export function readServiceUsageHistory(
+export async function readServiceUsageHistory(
   store: UsageStore,
   request: { readonly service: string; readonly windowMs: number },
-): ServiceUsageHistory | undefined {
+): Promise<ServiceUsageHistory | undefined> {
   const service = findService(store.options.view(), request.service);
   if (service === undefined) return undefined;
   const grid = createTimeGrid(store.options.clock.now(), request.windowMs);
   const total = { cpuCores: createGap(grid), memoryBytes: createGap(grid) };
   const measuredTasks = createGap(grid);
-  const all = listServiceTasks(store, service.id, grid);
-  const tasks = all.flatMap((task, rank) => {
+  const slices = new TimeSlicer(store.options.clock);
+  const all = await slices.drive(listServiceTasks(store, service.id, grid));
+  const tasks: TaskUsageHistory[] = [];
+  for (const task of all) {
     const columns = readTask(store, task, grid);
     for (const metric of TASK_METRICS) addColumn(total[metric], columns[metric]);
     addColumn(measuredTasks, columns.cpuCores, 1);
-    if (rank >= MAX_TASK_SERIES_PER_SERVICE) return [];
     const { log, node, isRunning } = task;
-    return { id: log.id, name: log.name, node, isRunning, ...toTaskColumns(columns) };
-  });
+    if (tasks.length < MAX_TASK_SERIES_PER_SERVICE)
+      tasks.push({ id: log.id, name: log.name, node, isRunning, ...toTaskColumns(columns) });
+    await slices.next();
+  }
   return {
     id: service.id,
     name: service.spec.Name,
@@ -77,17 +84,24 @@ export function readServiceUsageHistory(
  * Lists the tasks that have samples in the time window. Running tasks come first, ordered by slot,
  * followed by ended tasks, most recent first.
  */
-function listServiceTasks(store: UsageStore, serviceId: string, grid: TimeGrid): ServiceTask[] {
+function* listServiceTasks(
+  store: UsageStore,
+  serviceId: string,
+  grid: TimeGrid,
+): Generator<void, ServiceTask[]> {
   const rows = store.options.view().tasksOfService(serviceId).filter(isRunning);
   const slots = new Map(rows.map(({ id, slot }) => [id, slot]));
   const tasks: ServiceTask[] = [];
-  for (const [node, nodeLog] of store.logs)
-    for (const log of nodeLog.tasks.values())
-      if (log.serviceId === serviceId && log.updatedAt >= (grid.first - 1) * grid.stepMs)
-        tasks.push({ log, node, isRunning: slots.has(log.id) });
-  const getSlot = ({ log }: ServiceTask): number => slots.get(log.id) ?? Number.MAX_SAFE_INTEGER;
+  for (const [node, nodeLog] of store.logs) {
+    for (const log of nodeLog.tasks.values()) {
+      if (log.serviceId !== serviceId || log.updatedAt < (grid.first - 1) * grid.stepMs) continue;
+      const slot = slots.get(log.id) ?? Number.MAX_SAFE_INTEGER;
+      tasks.push({ log, node, isRunning: slots.has(log.id), slot });
+    }
+    yield;
+  }
   return tasks.sort(
-    (a, b) => getSlot(a) - getSlot(b) || (a.isRunning ? 0 : b.log.updatedAt - a.log.updatedAt),
+    (a, b) => a.slot - b.slot || (a.isRunning ? 0 : b.log.updatedAt - a.log.updatedAt),
   );
 }
 

@@ -1,3 +1,4 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import {
   getTaskDisplayName,
   NODE_METRICS,
@@ -9,6 +10,7 @@ import {
   sumUsage,
   type TaskRow,
   type TaskUsage,
+  type TaskUsageSample,
 } from "../../model/index.ts";
 import type { SwarmStateView } from "../state/index.ts";
 import { getAgentName, type UsageStore } from "./store.ts";
@@ -32,51 +34,59 @@ export function listNodeUsage(store: UsageStore): readonly NodeUsage[] {
 }
 
 /** Lists the services of a namespace, or all of them, ordered by name. */
-export function listServiceUsage(store: UsageStore, namespace: string): readonly ServiceUsage[] {
+export async function listServiceUsage(
+  store: UsageStore,
+  namespace: string,
+): Promise<readonly ServiceUsage[]> {
   const view = store.options.view();
-  return selectServices(view, { namespace, service: "" }).map(({ id, spec }) => {
+  const slices = new TimeSlicer(store.options.clock);
+  const services: ServiceUsage[] = [];
+  for (const { id, spec } of selectServices(view, { namespace, service: "" })) {
     const running = view.tasksOfService(id).filter(isRunning);
-    const samples = running.flatMap(
-      (task) => store.getTaskSample(getAgentName(view, task), task.id) ?? [],
-    );
-    return {
+    const samples: TaskUsageSample[] = [];
+    for (const task of running) {
+      const sample = store.getTaskSample(getAgentName(view, task), task.id);
+      if (sample !== undefined) samples.push(sample);
+      await slices.next();
+    }
+    services.push({
       id,
       name: spec.Name,
       namespace: spec.Namespace ?? "",
       runningTasks: running.length,
       measuredTasks: samples.length,
       usage: samples.length === 0 ? null : sumUsage(samples),
-    };
-  });
+    });
+  }
+  return services;
 }
 
 /** Lists running tasks, ordered by service and slot. An empty filter value selects all. */
-export function listTaskUsage(
+export async function listTaskUsage(
   store: UsageStore,
   filter: { readonly namespace: string; readonly service: string; readonly node: string },
-): readonly TaskUsage[] {
+): Promise<readonly TaskUsage[]> {
   const view = store.options.view();
-  const isOnNode = (task: TaskRow): boolean =>
-    ["", task.nodeId, getAgentName(view, task)].includes(filter.node);
-  return selectServices(view, filter).flatMap(({ id: serviceId, spec }) => {
-    const tasks = view
-      .tasksOfService(serviceId)
-      .filter((task) => isRunning(task) && isOnNode(task));
-    return tasks
-      .sort((a, b) => a.slot - b.slot)
-      .map((task) => {
-        const node = getAgentName(view, task);
-        return {
-          id: task.id,
-          name: getTaskDisplayName(task),
-          serviceId,
-          service: spec.Name,
-          namespace: spec.Namespace ?? "",
-          node,
-          usage: store.getTaskSample(node, task.id) ?? null,
-        };
+  const slices = new TimeSlicer(store.options.clock);
+  const tasks: TaskUsage[] = [];
+  for (const { id: serviceId, spec } of selectServices(view, filter)) {
+    const running = view.tasksOfService(serviceId).filter(isRunning);
+    for (const task of running.sort((a, b) => a.slot - b.slot)) {
+      await slices.next();
+      const node = getAgentName(view, task);
+      if (!["", task.nodeId, node].includes(filter.node)) continue;
+      tasks.push({
+        id: task.id,
+        name: getTaskDisplayName(task),
+        serviceId,
+        service: spec.Name,
+        namespace: spec.Namespace ?? "",
+        node,
+        usage: store.getTaskSample(node, task.id) ?? null,
       });
-  });
+    }
+  }
+  return tasks;
 }
 
 /** Returns the capacity that a node last reported, even if the sample is stale. */

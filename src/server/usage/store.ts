@@ -19,7 +19,7 @@ import type { SwarmStateView } from "../state/index.ts";
 import { MAX_ENDED_TASK_HISTORIES } from "./limits.ts";
 
 export interface UsageStoreOptions {
-  readonly clock: Pick<Clock, "now" | "wall">;
+  readonly clock: Pick<Clock, "now" | "wall" | "soon">;
   readonly view: () => SwarmStateView;
   readonly members: () => readonly Pick<Member, "id" | "name" | "status">[];
 }

@@ -1,4 +1,4 @@
-import { formatGoJsonTime } from "../../../lib/platform/index.ts";
+import { formatGoJsonTime, TimeSlicer } from "../../../lib/platform/index.ts";
 import type { ServiceRow, SwarmExplainResponse, TaskRow } from "../../../model/index.ts";
 import { ControlError } from "../../../model/index.ts";
 import {
@@ -10,7 +10,6 @@ import {
   getNextRunTime,
   getNodeHostname,
   listRows,
-  TimeSlicer,
 } from "../../../orchestrator/index.ts";
 import {
   type ExplanationSubject,

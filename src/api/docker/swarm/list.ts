@@ -1,6 +1,6 @@
+import { TimeSlicer } from "../../../lib/platform/index.ts";
 import { type JsonValue, writeLargeJson } from "../../../lib/util/json.ts";
 import type { EngineResponse } from "../../../model/index.ts";
-import { TimeSlicer } from "../../../orchestrator/index.ts";
 import { LIST_SERIALIZATION_BATCH_SIZE } from "./limits.ts";
 import { buildResponse, type SwarmReadContext } from "./request-context.ts";
 

@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { readNodeUsageHistory } from "../../../../src/server/usage/history.ts";
-import { listNodeUsage, listServiceUsage } from "../../../../src/server/usage/latest.ts";
+import {
+  listNodeUsage,
+  listServiceUsage,
+  listTaskUsage,
+} from "../../../../src/server/usage/latest.ts";
 import { TASK_BYTES, TASK_CORES, UsageWorld } from "./world.ts";
 
 const MINUTE_MS = 60_000;
@@ -37,7 +41,7 @@ describe("usage monitor and the leader's store", () => {
     await world.run(3);
     assert.equal(await countCallsPerMinute(), 2);
     await world.deploy(1);
-    assert.equal(listServiceUsage(world.store, "")[0]?.measuredTasks, 1);
+    assert.equal((await listServiceUsage(world.store, ""))[0]?.measuredTasks, 1);
     assert.equal(await countCallsPerMinute(), 12);
   });
 
@@ -49,10 +53,10 @@ describe("usage monitor and the leader's store", () => {
     await world.deploy(2);
     for (let second = 0; second < 20; second++) {
       await world.run(1);
-      assert.equal(world.readHistory(MINUTE_MS).cpuCores.at(-1), 2 * TASK_CORES);
+      assert.equal((await world.readHistory(MINUTE_MS)).cpuCores.at(-1), 2 * TASK_CORES);
     }
     await world.deploy(1);
-    const { memoryBytes, tasks } = world.readHistory(MINUTE_MS);
+    const { memoryBytes, tasks } = await world.readHistory(MINUTE_MS);
     assert.deepEqual(listChanges(memoryBytes).slice(-2), [2 * TASK_BYTES, TASK_BYTES]);
     assert.deepEqual(
       tasks.map(({ isRunning }) => isRunning),
@@ -68,12 +72,15 @@ describe("usage monitor and the leader's store", () => {
     agent.isConnected = false;
     await world.run(30);
     assert.equal(listNodeUsage(world.store)[0]?.usage, null);
-    assert.equal(listServiceUsage(world.store, "")[0]?.usage, null);
+    assert.equal((await listServiceUsage(world.store, ""))[0]?.usage, null);
     assert.equal(world.store.getTaskUsage(world.swarm.tasks("web")[0]?.id ?? ""), undefined);
-    assert.deepEqual(listChanges(world.readHistory(MINUTE_MS).cpuCores), [TASK_CORES, null]);
+    assert.deepEqual(listChanges((await world.readHistory(MINUTE_MS)).cpuCores), [
+      TASK_CORES,
+      null,
+    ]);
     agent.isConnected = true;
     await world.run(5);
-    assert.deepEqual(listChanges(world.readHistory(MINUTE_MS).cpuCores), [TASK_CORES]);
+    assert.deepEqual(listChanges((await world.readHistory(MINUTE_MS)).cpuCores), [TASK_CORES]);
   });
 
   it("shows a failed member as unreachable even if its last sample is recent", async () => {
@@ -92,7 +99,7 @@ describe("usage monitor and the leader's store", () => {
     await world.run(3_700);
     world.store.clear();
     await world.run(5);
-    const { cpuCores, timestamps, stepSeconds } = world.readHistory(HOUR_MS);
+    const { cpuCores, timestamps, stepSeconds } = await world.readHistory(HOUR_MS);
     assert.deepEqual([timestamps.length, stepSeconds], [120, 30]);
     assert.deepEqual(listChanges(cpuCores), [TASK_CORES]);
   });
@@ -115,9 +122,9 @@ describe("usage monitor and the leader's store", () => {
     await world.run(60);
     agent.resetAt = world.swarm.clock.now();
     await world.run(5);
-    assert.equal(listServiceUsage(world.store, "")[0]?.usage, null);
+    assert.equal((await listServiceUsage(world.store, ""))[0]?.usage, null);
     await world.run(15);
-    const values = world.readHistory(MINUTE_MS).cpuCores.filter((value) => value !== null);
+    const values = (await world.readHistory(MINUTE_MS)).cpuCores.filter((value) => value !== null);
     assert.deepEqual(listChanges(values), [TASK_CORES]);
   });
 
@@ -134,11 +141,12 @@ describe("usage monitor and the leader's store", () => {
       };
       world.addAgent("a", { object }).hasVisibleCgroups = false;
       await world.deploy(1);
-      const readUsage = (): unknown => listServiceUsage(world.store, "")[0]?.usage;
-      assert.deepEqual(readUsage(), { cpuCores: 0.5, memoryBytes: 700 });
+      const readUsage = async (): Promise<unknown> =>
+        (await listServiceUsage(world.store, ""))[0]?.usage;
+      assert.deepEqual(await readUsage(), { cpuCores: 0.5, memoryBytes: 700 });
       isUp = false;
       await world.run(5);
-      assert.equal(readUsage(), null);
+      assert.equal(await readUsage(), null);
     });
 
   it("ignores samples that an agent reports for another node or for another node's tasks", async () => {
@@ -151,15 +159,34 @@ describe("usage monitor and the leader's store", () => {
     world.store.record({ agentId: "a", node: "b", sample });
     assert.equal(world.store.getNodeSample("b"), undefined);
     world.store.record({ agentId: "b", node: "b", sample });
-    assert.equal(world.readHistory(MINUTE_MS).tasks.length, 1);
+    assert.equal((await world.readHistory(MINUTE_MS)).tasks.length, 1);
   });
 
   it("limits the number of tasks listed in a usage history, but includes all tasks in the totals", async () => {
     await using world = new UsageWorld();
     world.addAgent("a");
     await world.deploy(60);
-    const { tasks, omittedTasks, cpuCores } = world.readHistory(MINUTE_MS);
+    const { tasks, omittedTasks, cpuCores } = await world.readHistory(MINUTE_MS);
     assert.deepEqual([tasks.length, omittedTasks, cpuCores.at(-1)], [50, 10, 60 * TASK_CORES]);
+  });
+
+  it("yields to the event loop while it reads the usage of many tasks", async (t) => {
+    await using world = new UsageWorld();
+    world.addAgent("a");
+    await world.deploy(60);
+    const { store, swarm } = world;
+    let now: number = swarm.clock.now();
+    t.mock.method(swarm.clock, "now", () => (now += 5));
+    const soon = t.mock.method(swarm.clock, "soon", (run: () => void) => run());
+    for (const countTasks of [
+      async () => (await world.readHistory(MINUTE_MS)).measuredTasks.at(-1),
+      async () => (await listServiceUsage(store, ""))[0]?.measuredTasks,
+      async () => (await listTaskUsage(store, { namespace: "", service: "", node: "" })).length,
+    ]) {
+      soon.mock.resetCalls();
+      assert.equal(await countTasks(), 60);
+      assert.ok(soon.mock.callCount() >= 3);
+    }
   });
 
   it("drops the gauges of an ended task immediately, and its history after an hour", async () => {

@@ -136,8 +136,8 @@ export class UsageWorld implements AsyncDisposable {
     }
   }
 
-  readHistory(windowMs: number): ServiceUsageHistory {
-    const history = readServiceUsageHistory(this.store, { service: "web", windowMs });
+  async readHistory(windowMs: number): Promise<ServiceUsageHistory> {
+    const history = await readServiceUsageHistory(this.store, { service: "web", windowMs });
     if (history === undefined) throw new Error("The service does not exist");
     return history;
   }

@@ -1,13 +1,13 @@
-import type { Clock } from "../lib/platform/index.ts";
-import { PLANNER_STEPS_PER_DEADLINE_CHECK, PLANNER_TIME_SLICE_MS } from "./limits.ts";
+import type { Clock } from "./interfaces.ts";
+import { STEPS_PER_DEADLINE_CHECK, TIME_SLICE_MS } from "./limits.ts";
 
 /** Splits long-running work into time slices, yielding to the event loop between them. */
 export class TimeSlicer {
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, "now" | "soon">;
   #since: number;
   #steps = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Pick<Clock, "now" | "soon">) {
     this.#clock = clock;
     this.#since = clock.now();
   }
@@ -26,8 +26,8 @@ export class TimeSlicer {
   next(): Promise<void> | undefined {
     this.#steps += 1;
     if (
-      this.#steps % PLANNER_STEPS_PER_DEADLINE_CHECK !== 0 ||
-      this.#clock.now() - this.#since < PLANNER_TIME_SLICE_MS
+      this.#steps % STEPS_PER_DEADLINE_CHECK !== 0 ||
+      this.#clock.now() - this.#since < TIME_SLICE_MS
     )
       return undefined;
     return new Promise((resolve) =>

@@ -34,7 +34,8 @@ export class Journal {
   }
 
   record(what: JournalPayload): void {
-    this.#last += 1;
+    // A `scale` event reserves the preceding ID for its `deployment` form. See `adaptScaleEvent`.
+    this.#last += what.kind === "scale" ? 2 : 1;
     if (what.kind === "key") this.#keys.push(this.#last, this.#wall(), what);
     else this.#others.push({ id: this.#last, at: this.#wall(), what });
     if (this.#waiters.size > 0) this.#wake();
@@ -48,16 +49,14 @@ export class Journal {
     const { journal, after, limit, kinds, key, values, service } = request;
     const isSameJournal = journal === "" || journal === this.id;
     const from = isSameJournal ? after : 0;
-    const select = (event: JournalEvent): JournalEvent | undefined => {
-      const what = adaptToReader(event.what, request);
-      const isWanted =
-        what !== undefined &&
-        includesKind(kinds, what.kind) &&
-        (key === undefined || affectsKey(what, key, values)) &&
-        (service === undefined || isEventAboutService(what, service)) &&
-        isVisible(what);
-      return isWanted ? { ...event, what } : undefined;
-    };
+    const isWanted = ({ id, what }: JournalEvent): boolean =>
+      id > from &&
+      includesKind(kinds, what.kind) &&
+      (key === undefined || affectsKey(what, key, values)) &&
+      (service === undefined || isEventAboutService(what, service)) &&
+      isVisible(what);
+    const select = (event: JournalEvent): readonly JournalEvent[] =>
+      adaptToReader(event, request).filter(isWanted);
     const wantsKeys = service === undefined && includesKind(kinds, "key");
     const wantsOthers = kinds.some((kind) => kind !== "key") || kinds.length === 0;
     const buffers = [...(wantsKeys ? [this.#keys] : []), ...(wantsOthers ? [this.#others] : [])];
@@ -96,14 +95,13 @@ function findNewest(
   }: {
     readonly after: number;
     readonly limit: number;
-    readonly select: (event: JournalEvent) => JournalEvent | undefined;
+    readonly select: (event: JournalEvent) => readonly JournalEvent[];
   },
 ): JournalEvent[] {
   const found: JournalEvent[] = [];
   for (const event of buffer) {
-    if (event.id <= after || found.length === limit) break;
-    const selected = select(event);
-    if (selected !== undefined) found.push(selected);
+    if (event.id <= after || found.length >= limit) break;
+    found.push(...select(event));
   }
   return found;
 }
@@ -112,19 +110,32 @@ function includesKind(kinds: JournalRequest["kinds"], kind: JournalPayload["kind
   return kinds.length === 0 || kinds.includes(kind);
 }
 
+/** Returns the forms of an event that the reader supports. There may be none. */
+function adaptToReader(event: JournalEvent, request: JournalRequest): readonly JournalEvent[] {
+  const { what } = event;
+  if (what.kind === "scale") return adaptScaleEvent(event, what.service, request);
+  if (request.workloads === true) return [event];
+  if (what.kind === "deployment" && what.cause !== undefined)
+    return [{ ...event, what: { ...what, cause: "" } }];
+  return what.kind === "task" ? [] : [event];
+}
+
 /**
- * Converts an event to a form that the reader supports, or returns `undefined` if the event must be
- * omitted. A `scale` event becomes a `deployment` event unless the reader requested `scale` events.
+ * Returns a `scale` event, the `deployment` event that earlier versions reported instead, or both.
+ * A reader without a filter may predate `scale` events, so it receives both. They share a first ID,
+ * which lets a newer reader replace one with the other.
  */
-function adaptToReader(
-  what: JournalPayload,
-  { kinds, workloads = false }: JournalRequest,
-): JournalPayload | undefined {
-  if (what.kind === "scale" && !(workloads && includesKind(kinds, "scale")))
-    return { kind: "deployment", service: what.service, change: "changed", message: "" };
-  if (workloads) return what;
-  if (what.kind === "deployment" && what.cause !== undefined) return { ...what, cause: "" };
-  return what.kind === "task" ? undefined : what;
+function adaptScaleEvent(
+  event: JournalEvent,
+  service: string,
+  request: JournalRequest,
+): readonly JournalEvent[] {
+  const { id, at } = event;
+  const what = { kind: "deployment", service, change: "changed", message: "" } as const;
+  const deployment = { id: id - 1, at, what };
+  if (request.workloads !== true || !includesKind(request.kinds, "scale")) return [deployment];
+  if (request.kinds.length > 0 || request.service !== undefined) return [event];
+  return [deployment, { ...event, merged: { count: 1, firstId: deployment.id, firstAt: at } }];
 }
 
 /**

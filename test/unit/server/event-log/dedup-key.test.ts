@@ -80,6 +80,15 @@ describe("journal events about workloads", () => {
     assert.deepEqual(list({ service: "WEB" }), [SCALED, failure("a")]);
   });
 
+  it("report scaling also as a deployment, which the scale event replaces, if there is no filter", () => {
+    const [, deployment, scale] = read(journal);
+    assert.deepEqual([deployment?.what, scale?.what], [changed, SCALED]);
+    assert.equal(scale?.merged?.firstId, deployment?.id);
+    assert.deepEqual(list({ after: deployment?.id ?? 0 }), [SCALED, failure("a")]);
+    assert.deepEqual(list({ limit: 2 }), [SCALED, failure("a")]);
+    assert.deepEqual(list({ kinds: ["deployment", "scale"] }), [paused, SCALED]);
+  });
+
   it("are converted to deployment events or omitted if the reader does not request workload events", () => {
     assert.deepEqual(list({ workloads: undefined }), [{ ...paused, cause: "" }, changed]);
     assert.deepEqual(list({ kinds: ["deployment"] }), [paused, changed]);

@@ -10,9 +10,6 @@ export const ON_DEMAND_SAMPLE_DELAY_MS = 1_000;
  */
 export const REPORT_JITTER_PER_MEMBER_MS = 10;
 
-/** Number of task histories per backfill request. A full request is about 120 KB. */
-export const USAGE_BACKFILL_BATCH_SIZE = 50;
-
 /** Number of containers to sample before yielding to the event loop. One batch takes about 3 ms. */
 export const CONTAINER_STATS_BATCH_SIZE = 32;
 

@@ -1,8 +1,12 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { NodeSample, NodeUsageBuffer, RpcBackend } from "../../model/index.ts";
-import { USAGE_BACKFILL_BATCH_SIZE } from "./limits.ts";
+import {
+  type NodeSample,
+  type NodeUsageBuffer,
+  type RpcBackend,
+  USAGE_BACKFILL_BATCH_SIZE,
+} from "../../model/index.ts";
 
 export interface UsageReporterOptions {
   readonly agentId: string;

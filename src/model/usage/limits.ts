@@ -34,3 +34,9 @@ export const MISSED_SAMPLES_BEFORE_STALE = 4;
 
 /** Maximum number of ended tasks whose history a node retains. Bounds the cost of crash loops. */
 export const MAX_ENDED_TASKS_PER_NODE = 200;
+
+/** Maximum number of task histories per backfill request. A full request is about 120 KB. */
+export const USAGE_BACKFILL_BATCH_SIZE = 50;
+
+/** Maximum length of a reported name or ID. The leader retains them for an hour. */
+export const MAX_USAGE_NAME_LENGTH = 1_024;

@@ -12,6 +12,7 @@ import {
 import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
 import { getInstanceName } from "../workload/instances.ts";
 import type { TaskRow } from "../workload/rows.ts";
+import { MAX_USAGE_NAME_LENGTH, USAGE_BACKFILL_BATCH_SIZE } from "./limits.ts";
 import type {
   ContainerUsage,
   NodeUsage,
@@ -68,8 +69,14 @@ const amount: Schema<number> = (value, path) => {
   const number = finiteNumberSchema(value, path);
   return number >= 0 ? number : throwSchemaError("a number that is not negative", path);
 };
+const shortText: Schema<string> = (value, path) => {
+  const text = stringSchema(value, path);
+  return text.length <= MAX_USAGE_NAME_LENGTH
+    ? text
+    : throwSchemaError(`at most ${MAX_USAGE_NAME_LENGTH} characters`, path);
+};
 const resources = { cpuCores: amount, memoryBytes: amount };
-const identity = { id: stringSchema, serviceId: stringSchema, name: stringSchema };
+const identity = { id: shortText, serviceId: shortText, name: shortText };
 const reporter = { agentId: stringSchema, node: stringSchema };
 
 const sample = record<NodeSample>({
@@ -81,14 +88,22 @@ const sample = record<NodeSample>({
     record<TaskSample>({
       ...identity,
       windowMs: amount,
-      containers: list(record<ContainerUsage>({ ...resources, name: stringSchema })),
+      containers: list(record<ContainerUsage>({ ...resources, name: shortText })),
     }),
   ),
 });
 
+const taskBackfills = list(
+  record<TaskBackfill>({ ...identity, ageMs: amount, series: bytesSchema }),
+);
+
 const backfill = record<UsageBackfill>({
   series: bytesSchema,
-  tasks: list(record<TaskBackfill>({ ...identity, ageMs: amount, series: bytesSchema })),
+  // The leader allocates a whole history for each entry, however small the entry is.
+  tasks: (value, path) =>
+    Array.isArray(value) && value.length > USAGE_BACKFILL_BATCH_SIZE
+      ? throwSchemaError(`at most ${USAGE_BACKFILL_BATCH_SIZE} tasks`, path)
+      : taskBackfills(value, path),
 });
 
 /**

@@ -6,3 +6,6 @@ export const MAX_TASK_SERIES_PER_SERVICE = 50;
  * limit is divided evenly among the nodes.
  */
 export const MAX_ENDED_TASK_HISTORIES = 10_000;
+
+/** Minimum time between checks for nodes whose whole history has expired. */
+export const NODE_EXPIRY_CHECK_INTERVAL_MS = 60_000;

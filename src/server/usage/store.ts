@@ -16,7 +16,7 @@ import {
 } from "../../model/index.ts";
 import type { Member } from "../member.ts";
 import type { SwarmStateView } from "../state/index.ts";
-import { MAX_ENDED_TASK_HISTORIES } from "./limits.ts";
+import { MAX_ENDED_TASK_HISTORIES, NODE_EXPIRY_CHECK_INTERVAL_MS } from "./limits.ts";
 
 export interface UsageStoreOptions {
   readonly clock: Pick<Clock, "now" | "wall" | "soon">;
@@ -34,6 +34,7 @@ const indexByName = memoizeByObject(
 export class UsageStore implements TaskUsageSource {
   readonly options: UsageStoreOptions;
   readonly #logs = new Map<string, NodeUsageBuffer>();
+  #nextExpiryCheckAt = 0;
 
   constructor(options: UsageStoreOptions) {
     this.options = options;
@@ -57,8 +58,8 @@ export class UsageStore implements TaskUsageSource {
   } {
     if (this.findMember(node)?.id !== agentId) return { needsHistory: false };
     const now = this.options.clock.now();
+    this.#dropExpiredNodes(now);
     const known = this.#logs.get(node);
-    if (known === undefined) this.#dropExpiredNodes(now);
     const log = known ?? new NodeUsageBuffer();
     this.#logs.set(node, log);
     const view = this.options.view();
@@ -126,6 +127,8 @@ export class UsageStore implements TaskUsageSource {
   }
 
   #dropExpiredNodes(now: number): void {
+    if (now < this.#nextExpiryCheckAt) return;
+    this.#nextExpiryCheckAt = now + NODE_EXPIRY_CHECK_INTERVAL_MS;
     for (const [name, { latest }] of this.#logs)
       if (latest === undefined || now - latest.at > MAX_USAGE_WINDOW_MS) this.#logs.delete(name);
   }

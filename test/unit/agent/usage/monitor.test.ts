@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { USAGE_METHODS } from "../../../../src/model/index.ts";
 import { readNodeUsageHistory } from "../../../../src/server/usage/history.ts";
 import {
   listNodeUsage,
@@ -187,6 +188,29 @@ describe("usage monitor and the leader's store", () => {
       assert.equal(await countTasks(), 60);
       assert.ok(soon.mock.callCount() >= 3);
     }
+  });
+
+  it("drops the history of a node that has not reported for an hour", async () => {
+    await using world = new UsageWorld();
+    world.addAgent("a");
+    const departed = world.addAgent("b");
+    await world.run(3);
+    departed.isConnected = false;
+    await world.run(3_700);
+    assert.deepEqual([...world.store.logs.keys()], ["a"]);
+  });
+
+  it("rejects a backfill with too many tasks, a very long name or an invalid number", () => {
+    const series = new Uint8Array();
+    const task = { id: "t", serviceId: "s", name: "web.1", ageMs: 0, series };
+    const request = { agentId: "a", node: "a", options: { datacenter: "", token: "" } };
+    const decode = (tasks: readonly object[]): unknown =>
+      USAGE_METHODS["Usage.Backfill"].request({ ...request, backfill: { series, tasks } }, "");
+    assert.doesNotThrow(() => decode(new Array(50).fill(task)));
+    assert.throws(() => decode(new Array(51).fill(task)), /at most 50 tasks/);
+    assert.throws(() => decode([{ ...task, name: "x".repeat(2_000) }]), /at most 1024 characters/);
+    for (const ageMs of [Number.NaN, Number.POSITIVE_INFINITY, -1])
+      assert.throws(() => decode([{ ...task, ageMs }]), /ageMs/);
   });
 
   it("drops the gauges of an ended task immediately, and its history after an hour", async () => {

@@ -117,6 +117,6 @@ function stageStatus(
 ): void {
   const status = buildHpaStatus(hpa, decision, policy, pass.now);
   const row = getResource(pass.view.resources, KIND, pass.namespace, hpa.metadata.name);
-  const isFresh = pass.now - (row?.updatedAt ?? 0) < HPA_STATUS_UPDATE_INTERVAL_MS;
+  const isFresh = Math.abs(pass.now - (row?.updatedAt ?? 0)) < HPA_STATUS_UPDATE_INTERVAL_MS;
   if (!isFresh || !differsOnlyInMetrics(hpa.status, status)) pass.put({ ...hpa, status });
 }

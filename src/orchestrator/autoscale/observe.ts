@@ -43,7 +43,10 @@ function observeTask(
   const wasNeverReady = ready === false && readyChangedAt === undefined;
   if (!isRunning(task) || wasNeverReady) return { state: "starting" };
   const sampledAt = now - (usage?.ageMs ?? 0);
-  const isWarming = sampledAt - (getTaskReadyTime(task) ?? startedAt) < TASK_WARM_UP_PERIOD_MS;
+  const readyAt = getTaskReadyTime(task) ?? startedAt;
+  // After the clock is set back, tasks would otherwise be warming until it has caught up.
+  const isInFuture = readyAt - now > TASK_WARM_UP_PERIOD_MS;
+  const isWarming = !isInFuture && sampledAt - readyAt < TASK_WARM_UP_PERIOD_MS;
   if (isWarming && now - startedAt < STARTUP_PERIOD_MS) return { state: "warming" };
   return usage === undefined ? { state: "missing" } : { state: "measured", usage };
 }

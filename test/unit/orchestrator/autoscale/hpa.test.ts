@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { listWarnings } from "../../../../src/api/kubernetes/warnings.ts";
 import type { AnyKubeObject } from "../../../../src/model/kubernetes/index.ts";
 import { validateObject } from "../../../../src/server/resource-store/validation/index.ts";
+import { listServiceEvents } from "../../../../src/server/state/objects/journal-events.ts";
 import { until } from "../../../support/until.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "../kubernetes/support.ts";
 import { buildSample, runSeconds, startAutoscaler } from "./support.ts";
@@ -88,6 +90,57 @@ describe("a HorizontalPodAutoscaler", () => {
         ["kube-controller-manager", { "f:spec": { "f:replicas": {} } }],
       ],
     );
+  });
+
+  it("keeps scaling and updating its status after the clock is set back", async (t) => {
+    await using swarm = await KubeSwarm.start();
+    await using _term = startAutoscaler(swarm);
+    const { clock } = swarm;
+    const wall = t.mock.method(clock, "wall", () => clock.now() + 3_600_000);
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { template: TEMPLATE, replicas: 1 }));
+    swarm.apply(KIND, "web", buildHpa("Deployment"));
+    await runLoad(swarm, 0.25, 30);
+    wall.mock.restore();
+    await runLoad(swarm, 0.26, 20);
+    const [metric] = swarm.get(KIND, "web")?.status?.currentMetrics ?? [];
+    assert.equal(metric?.resource?.current?.averageUtilization, 52);
+    await runLoad(swarm, 0.5, 20);
+    assert.equal(swarm.get("Deployment", "web")?.spec.replicas, 2);
+  });
+
+  it("produces an automatic scale event with the reason for its decision", async () => {
+    await using swarm = await KubeSwarm.start();
+    await using _term = startAutoscaler(swarm);
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { template: TEMPLATE, replicas: 1 }));
+    swarm.apply(KIND, "web", buildHpa("Deployment"));
+    await runLoad(swarm, 0.25, 30);
+    const [[id, before] = assert.fail("no service")] = swarm.view.services.entries();
+    await runLoad(swarm, 0.5, 20);
+    const [event, ...others] = listServiceEvents(before, swarm.view.services.get(id));
+    assert(event?.kind === "scale");
+    assert.deepEqual([event.from, event.to, event.isAutomatic, others], [1, 2, true, []]);
+    assert.match(event.message, /CPU/);
+  });
+
+  it("scales up but never down if one of its metrics is unsupported", async () => {
+    await using swarm = await KubeSwarm.start();
+    await using _term = startAutoscaler(swarm);
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { template: TEMPLATE, replicas: 1 }));
+    const target = { type: "Value", value: "1" };
+    const metrics = [
+      { type: "Resource", resource: CPU },
+      { type: "External", external: { metric: { name: "queue" }, target } },
+    ];
+    const behavior = { scaleDown: { stabilizationWindowSeconds: 0 } };
+    swarm.apply(KIND, "web", buildHpa("Deployment", { metrics, behavior }));
+    assert.match(
+      listWarnings(swarm.get(KIND, "web") ?? assert.fail("no autoscaler")).join("\n"),
+      /^spec\.metrics\[1\]: .* never scales down$/,
+    );
+    await runLoad(swarm, 0.5, 40);
+    await runLoad(swarm, 0, 60);
+    assert.equal(swarm.get("Deployment", "web")?.spec.replicas, 2);
+    assert.equal(listReasons(swarm)[1], "InvalidMetricSourceType");
   });
 
   it("reports why it is inactive", async () => {

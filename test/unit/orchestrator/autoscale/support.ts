@@ -35,7 +35,7 @@ export async function runSeconds(
 ): Promise<void> {
   for (let second = 0; second < seconds; second++) {
     each();
-    swarm.clock.advanceTo(swarm.clock.wall() + 950);
+    swarm.clock.advanceTo(swarm.clock.now() + 950);
     await swarm.run(50);
   }
 }

@@ -292,8 +292,8 @@ export class FakeSwarm implements AsyncDisposable {
 
   /** Advances the simulation by `ms`. */
   async run(ms: number, each?: () => void): Promise<void> {
-    for (const end = this.clock.wall() + ms; this.clock.wall() < end; ) {
-      this.clock.advanceTo(this.clock.wall() + STEP_MS);
+    for (const end = this.clock.now() + ms; this.clock.now() < end; ) {
+      this.clock.advanceTo(this.clock.now() + STEP_MS);
       await settle();
       for (const node of this.nodes.values()) await this.#stepNode(node);
       await settle();

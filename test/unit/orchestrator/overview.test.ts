@@ -8,7 +8,7 @@ import {
 } from "../../../src/orchestrator/overview/limits.ts";
 import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
-import { KubeSwarm } from "./kubernetes/support.ts";
+import { buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";
 import {
@@ -227,6 +227,40 @@ describe("the workload summary", () => {
       assert.equal(Message, "task: non-zero exit (1)");
       assert.equal(swarm.view.tasks.get(TaskID)?.spec.ContainerSpec?.Image, "crash");
     });
+
+  it("reports a rollback that has paused because the previous version fails too", async () => {
+    let isBroken = false;
+    await using swarm = createSwarm(1, {
+      ...CRASHING,
+      ends: () => (isBroken ? "failed" : undefined),
+    });
+    swarm.addService("web", {
+      ...replicas(2),
+      TaskTemplate: template(),
+      UpdateConfig: updateConfig({ FailureAction: "rollback" }),
+      RollbackConfig: updateConfig({ FailureAction: "pause" }),
+    });
+    await swarm.run(1_000);
+    isBroken = true;
+    swarm.setImage("web", "app:2");
+    await swarm.run(15_000);
+    assert.equal(findProblem(swarm, "rollback-paused").Message, "task: non-zero exit (1)");
+    assert.deepEqual(summarize(swarm).rollouts, []);
+  });
+
+  it("reports a Deployment that exceeds its progress deadline until a fix is deployed", async () => {
+    const starts: Behaviour["starts"] = ({ spec }) => spec.ContainerSpec?.Image !== "web:2";
+    await using swarm = await KubeSwarm.start({ behaviour: { starts } });
+    const deploy = async (image: string): Promise<void> => {
+      swarm.apply("Deployment", "web", buildWorkload(image, { progressDeadlineSeconds: 2 }));
+      await swarm.run(4_000);
+    };
+    await deploy("web:1");
+    await deploy("web:2");
+    assert.equal(findProblem(swarm, "update-stalled").Resource, "Deployment default/web");
+    await deploy("web:3");
+    assert.deepEqual(listCodes(swarm), []);
+  });
 
   it("reports nodes that are down or draining", async () => {
     await using swarm = createSwarm(3);

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
+import { realClock } from "../../../src/lib/platform/index.ts";
 import type { ClusterOverview } from "../../../src/model/index.ts";
+import type { ServerContext } from "../../../src/server/context.ts";
+import { readClusterOverview } from "../../../src/server/overview.ts";
+import { StateStore } from "../../../src/server/state/index.ts";
 import { until } from "../../support/until.ts";
 import { TestCluster, WRITE } from "./cluster.ts";
 
@@ -35,5 +39,26 @@ describe("the overview of a cluster without the orchestrator", () => {
     });
     assert.equal(lost.Problems[0]?.Code, "no-leader");
     assert.equal(lost.Nodes.length, 2);
+  });
+
+  it("reports a server that is in the Raft configuration but not alive", async () => {
+    await using cluster = await TestCluster.start(1);
+    const { leader } = cluster;
+    const status = leader.raft.status();
+    const [self = assert.fail("no server")] = status.configuration.servers;
+    const servers = [self, { ...self, id: "lost", name: "s2" }];
+    const context = {
+      access: { settings: { enabled: false } },
+      platform: { clock: realClock },
+      raft: { status: () => ({ ...status, configuration: { servers } }) },
+      members: { servers: () => [{ id: self.id, status: "alive" }] },
+      state: new StateStore({ pause: async () => undefined }),
+    } as unknown as ServerContext;
+    const request = { service: "", workloads: false, options: WRITE };
+    const { Problems } = await readClusterOverview(context, request, undefined);
+    assert.deepEqual(
+      Problems.map(({ Code, Node, Severity }) => [Code, Node, Severity]),
+      [["server-unhealthy", "s2", "critical"]],
+    );
   });
 });

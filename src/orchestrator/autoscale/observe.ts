@@ -33,17 +33,23 @@ export function collectTaskObservations(
   );
 }
 
+/** Limits the error of a time from a node's clock, using the leader's timestamps on the task. */
+function clampToLeaderTime({ createdAt, updatedAt }: TaskRow, time: number): number {
+  return Math.min(Math.max(time, createdAt), updatedAt);
+}
+
 function observeTask(
   task: TaskRow,
   usage: TaskUsageSample | undefined,
   now: number,
 ): TaskObservation {
-  const { ready, readyChangedAt, at, startedAt = at } = task.status;
+  const { ready, readyChangedAt, at } = task.status;
+  const startedAt = clampToLeaderTime(task, task.status.startedAt ?? at);
   // A task that has stopped being ready is still measured, since overload may be the cause.
   const wasNeverReady = ready === false && readyChangedAt === undefined;
   if (!isRunning(task) || wasNeverReady) return { state: "starting" };
   const sampledAt = now - (usage?.ageMs ?? 0);
-  const readyAt = getTaskReadyTime(task) ?? startedAt;
+  const readyAt = clampToLeaderTime(task, getTaskReadyTime(task) ?? startedAt);
   // After the clock is set back, tasks would otherwise be warming until it has caught up.
   const isInFuture = readyAt - now > TASK_WARM_UP_PERIOD_MS;
   const isWarming = !isInFuture && sampledAt - readyAt < TASK_WARM_UP_PERIOD_MS;

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { TASK_WARM_UP_PERIOD_MS } from "../../../../src/orchestrator/autoscale/limits.ts";
+import { collectTaskObservations } from "../../../../src/orchestrator/autoscale/observe.ts";
+import { createSwarm } from "../support/workloads.ts";
+import { buildSample } from "./support.ts";
+
+describe("a new task's warm-up period", () => {
+  for (const [skew, skewMs] of Object.entries({ ahead: 120_000, behind: -120_000 }))
+    it(`follows the leader's clock if the node's clock is ${skew}`, async () => {
+      await using swarm = createSwarm(1, { ready: () => undefined });
+      swarm.clock.advanceTo(600_000);
+      swarm.addService("web");
+      await swarm.run(1_000);
+      const { id, serviceId, modifyIndex, status } = swarm.tasks("web")[0] ?? assert.fail();
+      const skewed = { ...status, startedAt: status.at + skewMs };
+      await swarm.context.report([{ taskId: id, seen: modifyIndex, status: skewed }]);
+      const usage = { getTaskUsage: () => buildSample(1) };
+      const observe = (afterMs: number): string | undefined =>
+        collectTaskObservations(swarm.view, usage, serviceId, swarm.clock.wall() + afterMs)[0]
+          ?.state;
+      assert.deepEqual([0, TASK_WARM_UP_PERIOD_MS, 120_000].map(observe), [
+        "warming",
+        "measured",
+        "measured",
+      ]);
+    });
+});

@@ -9,8 +9,8 @@ import { resolveRequestTarget } from "../../src/api/consul/resolve.ts";
 import { HTTP_API_ROUTES } from "../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../src/api/consul/table.ts";
 import { parseJsonBody } from "../../src/api/docker/body.ts";
-import { decodeGoJson } from "../../src/api/docker/swarm/shapes/go-schema.ts";
-import { serviceSpecGoSchema } from "../../src/api/docker/swarm/shapes/service.ts";
+import { decodeGoJson } from "../../src/api/docker/swarm/schemas/go-schema.ts";
+import { serviceSpecGoSchema } from "../../src/api/docker/swarm/schemas/service.ts";
 import { parseEngineRequestTarget } from "../../src/api/docker/target.ts";
 import {
   DockerFrameReader,

@@ -26,7 +26,7 @@ import {
   type SwarmReadContext,
   type SwarmReadHandler,
 } from "./request-context.ts";
-import { nodeSpecGoSchema } from "./shapes/objects.ts";
+import { nodeSpecGoSchema } from "./schemas/objects.ts";
 import { serializeTlsInfo } from "./swarm.ts";
 
 const FILTERS = ["name", "id", "label", "node.label", "role", "membership"];

@@ -11,8 +11,8 @@ import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
 import type { SwarmStateView } from "../../../server/state/index.ts";
 import { MAX_UNKNOWN_FIELD_WARNINGS } from "./limits.ts";
+import { decodeGoJson, type GoSchema } from "./schemas/go-schema.ts";
 import type { ServiceTaskCounter } from "./services/task-counts.ts";
-import { decodeGoJson, type GoSchema } from "./shapes/go-schema.ts";
 
 /** A request that has been matched to a route. */
 export interface RoutedRequest {

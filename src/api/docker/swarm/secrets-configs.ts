@@ -15,8 +15,8 @@ import {
   NO_CONTENT,
   type SwarmReadHandler,
 } from "./request-context.ts";
-import { type InferGoSchemaType, selectKnownFields } from "./shapes/go-schema.ts";
-import { configSpecGoSchema, secretSpecGoSchema } from "./shapes/objects.ts";
+import { type InferGoSchemaType, selectKnownFields } from "./schemas/go-schema.ts";
+import { configSpecGoSchema, secretSpecGoSchema } from "./schemas/objects.ts";
 
 const SCHEMAS = { secret: secretSpecGoSchema, config: configSpecGoSchema } as const;
 const METHOD_PREFIXES = { secret: "Secret", config: "Config" } as const;

@@ -17,7 +17,7 @@ import {
   EMPTY_OK_RESPONSE,
   type SwarmReadHandler,
 } from "./request-context.ts";
-import { swarmSpecUpdateSchema } from "./shapes/objects.ts";
+import { swarmSpecUpdateSchema } from "./schemas/objects.ts";
 import { normalizeSwarmSpec } from "./swarm-spec.ts";
 
 /** `GET /swarm` */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { GoSchema } from "../../../../src/api/docker/swarm/shapes/go-schema.ts";
-import * as schemas from "../../../../src/api/docker/swarm/shapes/objects.ts";
+import type { GoSchema } from "../../../../src/api/docker/swarm/schemas/go-schema.ts";
+import * as schemas from "../../../../src/api/docker/swarm/schemas/objects.ts";
 import { createCa } from "../../../../src/lib/pki/index.ts";
 import { requireCluster } from "../../../../src/orchestrator/index.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";

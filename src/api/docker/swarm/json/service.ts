@@ -7,8 +7,8 @@ import type {
   TaskSpec,
   UpdateStatus,
 } from "../../../../model/index.ts";
-import { selectKnownFields } from "../shapes/go-schema.ts";
-import { endpointSpecGoSchema, serviceSpecGoSchema, taskSpecGoSchema } from "../shapes/service.ts";
+import { selectKnownFields } from "../schemas/go-schema.ts";
+import { endpointSpecGoSchema, serviceSpecGoSchema, taskSpecGoSchema } from "../schemas/service.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** Serializes a service for `GET /services/{id}`. */

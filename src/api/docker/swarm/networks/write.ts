@@ -4,8 +4,8 @@ import { createInternalServerError, SwarmApiError } from "../errors.ts";
 import { parseFilters } from "../filters.ts";
 import type { SwarmWriteHandler } from "../request-context.ts";
 import { buildResponse, decodeBodyWithWarnings, NO_CONTENT } from "../request-context.ts";
-import type { InferGoSchemaType } from "../shapes/go-schema.ts";
-import { networkCreateRequestSchema } from "../shapes/objects.ts";
+import type { InferGoSchemaType } from "../schemas/go-schema.ts";
+import { networkCreateRequestSchema } from "../schemas/objects.ts";
 
 type CreateNetworkRequest = InferGoSchemaType<typeof networkCreateRequestSchema>;
 

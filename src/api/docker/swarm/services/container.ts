@@ -1,6 +1,6 @@
 import type { ConfigReference, ContainerSpec, Mount, Privileges } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
-import type { ContainerSpecInput, MountInput } from "../shapes/service.ts";
+import type { ContainerSpecInput, MountInput } from "../schemas/service.ts";
 
 const MOUNT_TYPES = ["bind", "volume", "tmpfs", "npipe"];
 const PROPAGATIONS = ["rprivate", "private", "rshared", "shared", "rslave", "slave"];

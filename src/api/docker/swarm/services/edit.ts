@@ -3,8 +3,8 @@ import type { JsonValue } from "../../../../lib/util/json.ts";
 import type { ContainerSpec, ServiceSpec } from "../../../../model/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { omitTaskVolumeMounts, serializeServiceSpec } from "../json/service.ts";
-import { decodeGoJson, selectKnownFields } from "../shapes/go-schema.ts";
-import { serviceSpecGoSchema } from "../shapes/service.ts";
+import { decodeGoJson, selectKnownFields } from "../schemas/go-schema.ts";
+import { serviceSpecGoSchema } from "../schemas/service.ts";
 import { normalizeServiceSpec } from "./spec.ts";
 
 type Fields = Readonly<Record<string, unknown>>;

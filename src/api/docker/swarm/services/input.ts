@@ -2,9 +2,9 @@ import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
 import type { EngineRequest, ServiceSpec } from "../../../../model/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
-import { decodeGoJson, selectKnownFields } from "../shapes/go-schema.ts";
-import type { ServiceSpecInput } from "../shapes/service.ts";
-import { serviceSpecGoSchema } from "../shapes/service.ts";
+import { decodeGoJson, selectKnownFields } from "../schemas/go-schema.ts";
+import type { ServiceSpecInput } from "../schemas/service.ts";
+import { serviceSpecGoSchema } from "../schemas/service.ts";
 
 /** Removes fields that did not exist in the client's API version. */
 export function restrictToApiVersion(version: string, input: ServiceSpecInput): ServiceSpecInput {

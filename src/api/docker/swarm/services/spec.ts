@@ -9,7 +9,7 @@ import type {
   UpdateConfig,
 } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
-import type { ServiceSpecInput, TaskSpecInput } from "../shapes/service.ts";
+import type { ServiceSpecInput, TaskSpecInput } from "../schemas/service.ts";
 import { normalizeContainerSpec } from "./container.ts";
 
 /**

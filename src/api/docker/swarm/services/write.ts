@@ -9,7 +9,7 @@ import {
   type SwarmWriteContext,
   type SwarmWriteHandler,
 } from "../request-context.ts";
-import { serviceSpecGoSchema } from "../shapes/service.ts";
+import { serviceSpecGoSchema } from "../schemas/service.ts";
 import { mergeServiceSpecUpdate } from "./edit.ts";
 import { addRegistryAuth, listIgnoredFields, restrictToApiVersion } from "./input.ts";
 import { normalizeServiceSpec } from "./spec.ts";

@@ -1,3 +1,4 @@
+import { JsonDecodeError } from "../../lib/util/go-json.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { AclAuthMethodRow, AclPolicyRow } from "../acl.ts";
 import type {
@@ -20,7 +21,6 @@ import {
   goSlice,
   goString,
   goStruct,
-  JsonDecodeError,
   raftIndexField,
 } from "./go-struct.ts";
 import { TENANCY_FIELDS, unsupportedEnterpriseField } from "./unsupported.ts";

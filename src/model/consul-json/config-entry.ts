@@ -1,3 +1,4 @@
+import { JsonDecodeError } from "../../lib/util/go-json.ts";
 import {
   isJsonArray,
   isJsonObject,
@@ -6,7 +7,7 @@ import {
   quoteJson,
 } from "../../lib/util/json.ts";
 import type { ConfigEntryRow } from "../config-entries.ts";
-import { decodeJson, goString, goStruct, JsonDecodeError } from "./go-struct.ts";
+import { decodeJson, goString, goStruct } from "./go-struct.ts";
 
 /** Fields with user-defined contents. The keys inside these fields are not renamed. */
 const OPAQUE_FIELDS = new Set(["Meta", "Config", "Arguments", "Add", "Set"]);

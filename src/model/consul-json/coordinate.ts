@@ -1,15 +1,8 @@
+import { JsonDecodeError } from "../../lib/util/go-json.ts";
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { Coordinate } from "../../lib/util/network-coordinate.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "../coordinate.ts";
-import {
-  decodeJson,
-  goFloat64,
-  goSlice,
-  goString,
-  goStruct,
-  JsonDecodeError,
-  optional,
-} from "./go-struct.ts";
+import { decodeJson, goFloat64, goSlice, goString, goStruct, optional } from "./go-struct.ts";
 import { unsupportedEnterpriseField } from "./unsupported.ts";
 import { writeJsonList } from "./write.ts";
 

@@ -1,15 +1,22 @@
 import { DurationError, formatDuration, parseDuration } from "../../lib/util/duration.ts";
+import {
+  createTypeMismatchError,
+  type GoDecoder,
+  type GoLocation,
+  getGoStructName,
+  indexGoFieldNames,
+  JsonDecodeError,
+  joinGoFieldPath,
+  readGoBool,
+  readGoInteger,
+  readGoMapEntries,
+  readGoNumber,
+  readGoObject,
+  readGoSlice,
+  readGoString,
+} from "../../lib/util/go-json.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
-import { formatGoTypeError } from "../../lib/util/go-type-error.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-
-/**
- * JSON that does not match the schema. The message matches Go's encoding/json, whose errors Consul
- * returns to its clients.
- */
-export class JsonDecodeError extends Error {
-  override readonly name = "JsonDecodeError";
-}
 
 /** The JSON contains a field that the struct does not define. */
 export class UnknownFieldError extends JsonDecodeError {
@@ -21,20 +28,13 @@ export class UnknownFieldError extends JsonDecodeError {
   }
 }
 
-/** Identifies a value in error messages by its enclosing Go struct and its field path. */
-export interface FieldLocation {
-  readonly struct: string;
-  readonly path: string;
+export interface FieldLocation extends GoLocation {
   /** Ignores unknown and unsupported fields at any depth. */
   readonly loose?: boolean | undefined;
 }
 export type DecodeOptions = Pick<FieldLocation, "loose">;
 
-/** A decoder for one Go type, with its zero value. `null` decodes to the zero value. */
-export interface GoFieldDecoder<T> {
-  readonly zero: T;
-  read(value: JsonValue, location: FieldLocation): T;
-}
+export type GoFieldDecoder<T> = GoDecoder<T, FieldLocation>;
 type Fields = { readonly [name: string]: GoFieldDecoder<unknown> };
 /** The decoded type of a struct with the given fields. */
 export type DecodedStruct<F extends Fields> = {
@@ -61,58 +61,23 @@ export function optional<T>(field: GoFieldDecoder<T>): GoFieldDecoder<T | undefi
   };
 }
 
-export const goString: GoFieldDecoder<string> = {
-  zero: "",
-  read(value, location) {
-    if (value === null) return "";
-    if (typeof value !== "string") throw createTypeMismatchError(value, location, "string");
-    return value;
-  },
-};
-
-export const goBool: GoFieldDecoder<boolean> = {
-  zero: false,
-  read(value, location) {
-    if (value === null) return false;
-    if (typeof value !== "boolean") throw createTypeMismatchError(value, location, "bool");
-    return value;
-  },
-};
+export const goString: GoFieldDecoder<string> = { zero: "", read: readGoString };
+export const goBool: GoFieldDecoder<boolean> = { zero: false, read: readGoBool };
 
 /** Decodes a Go int, limited to the safe integer range of JavaScript. */
 export const goInt: GoFieldDecoder<number> = {
   zero: 0,
-  read(value, location) {
-    if (value === null) return 0;
-    if (typeof value !== "number" || !Number.isSafeInteger(value))
-      throw createTypeMismatchError(value, location, "int");
-    return value;
-  },
+  read: (value, location) => Number(readGoInteger(value, location, "safe", "int")),
 };
 
-/** A Go `float64`. */
 export const goFloat64: GoFieldDecoder<number> = {
   zero: 0,
-  read(value, location) {
-    if (value === null) return 0;
-    if (typeof value !== "number" && typeof value !== "bigint")
-      throw createTypeMismatchError(value, location, "float64");
-    return toFloat64(value);
-  },
+  read: (value, location) => toFloat64(readGoNumber(value, location, "float64")),
 };
-
-const UINT64_MAX = (1n << 64n) - 1n;
 
 export const goUint64: GoFieldDecoder<bigint> = {
   zero: 0n,
-  read(value, location) {
-    if (value === null) return 0n;
-    const integer =
-      typeof value === "bigint" ? value : Number.isInteger(value) ? BigInt(Number(value)) : -1n;
-    if (integer < 0n || integer > UINT64_MAX)
-      throw createTypeMismatchError(value, location, "uint64");
-    return integer;
-  },
+  read: (value, location) => BigInt(readGoInteger(value, location, "uint64")),
 };
 
 /** A Raft index: a uint64, clamped to the largest safe integer. */
@@ -182,8 +147,7 @@ export const goBytes: GoFieldDecoder<Uint8Array> = {
   read(value, location) {
     if (value === null) return this.zero;
     if (isJsonArray(value)) return Uint8Array.from(octets.read(value, location) ?? []);
-    if (typeof value !== "string") throw createTypeMismatchError(value, location, "[]uint8");
-    const plain = value.replace(/[\r\n]/g, "");
+    const plain = readGoString(value, location, "[]uint8").replace(/[\r\n]/g, "");
     if (plain.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(plain)) {
       const invalidOffset = plain.search(/[^A-Za-z0-9+/]/);
       throw new JsonDecodeError(
@@ -201,13 +165,11 @@ export function goSlice<T>(
   of: GoFieldDecoder<T>,
   goType: string,
 ): GoFieldDecoder<readonly T[] | undefined> {
+  const type = `[]${goType}`;
   return {
     zero: undefined,
-    read(value, location) {
-      if (value === null) return undefined;
-      if (!isJsonArray(value)) throw createTypeMismatchError(value, location, `[]${goType}`);
-      return value.map((item) => (item === null ? of.zero : of.read(item, location)));
-    },
+    read: (value, location) =>
+      value === null ? undefined : readGoSlice(value, location, of, type),
   };
 }
 
@@ -215,18 +177,13 @@ export function goMap<T>(
   of: GoFieldDecoder<T>,
   goType: string,
 ): GoFieldDecoder<Readonly<Record<string, T>> | undefined> {
+  const type = `map[string]${goType}`;
   return {
     zero: undefined,
     read(value, location) {
       if (value === null) return undefined;
-      if (!isJsonObject(value))
-        throw createTypeMismatchError(value, location, `map[string]${goType}`);
-      const read = Object.keys(value).map((name): [string, T] => [
-        name,
-        of.read(value[name] ?? null, location),
-      ]);
-      // Object.fromEntries creates an own property for every key, including `__proto__`.
-      return Object.fromEntries(read.sort(([a], [b]) => (a < b ? -1 : 1)));
+      const entries = readGoMapEntries(value, location, of, type);
+      return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
     },
   };
 }
@@ -249,21 +206,21 @@ export function goStruct<F extends Fields>(
   fields: F,
   options: StructOptions = {},
 ): GoFieldDecoder<DecodedStruct<F>> {
-  const byFold = new Map(Object.keys(fields).map((field) => [field.toLowerCase(), field]));
+  const byFold = indexGoFieldNames(fields);
   const spellings = new Map(Object.entries(options.spellings ?? {}));
   // The cast is safe because each zero value has the type of its field.
   const zero = Object.fromEntries(
     Object.entries(fields).map(([field, kind]) => [field, kind.zero]),
   ) as DecodedStruct<F>;
-  const shortName = name.startsWith("struct {") ? "" : name.slice(name.lastIndexOf(".") + 1);
+  const shortName = getGoStructName(name);
   return {
     zero,
     read(value, location) {
       if (value === null) return zero;
-      if (!isJsonObject(value)) throw createTypeMismatchError(value, location, name);
+      const input = readGoObject(value, location, name);
       const out: Record<string, unknown> = { ...zero };
       const aliased: Record<string, unknown> = {};
-      for (const inputName of Object.keys(value)) {
+      for (const inputName of Object.keys(input)) {
         const fold = inputName.toLowerCase();
         const spelling = spellings.get(fold);
         const field = byFold.get(fold) ?? spelling;
@@ -272,14 +229,14 @@ export function goStruct<F extends Fields>(
           if (options.loose === true || location.loose === true) continue;
           throw new UnknownFieldError(inputName);
         }
-        const member = value[inputName] ?? null;
+        const member = input[inputName] ?? null;
         // In Go, `null` leaves a field unchanged unless the field is a pointer, map or slice. This
         // matters only if the input has already set the same field with different capitalization.
         if (member === null && kind.zero !== undefined) continue;
         const read = kind.read(member, {
           struct: shortName,
           loose: location.loose,
-          path: location.path === "" ? field : `${location.path}.${field}`,
+          path: joinGoFieldPath(location, field),
         });
         (byFold.has(fold) ? out : aliased)[field] = read;
       }
@@ -306,16 +263,6 @@ function isZeroValue(value: unknown): boolean {
 /** Formats a duration as Consul does in JSON. */
 export function formatJsonDuration(value: bigint): string {
   return formatDuration(value);
-}
-
-/** Creates the error for a type mismatch. */
-export function createTypeMismatchError(
-  value: JsonValue,
-  location: FieldLocation,
-  goType: string,
-): JsonDecodeError {
-  const showsNumber = goType === "int" || goType === "uint64";
-  return new JsonDecodeError(formatGoTypeError(value, { ...location, type: goType, showsNumber }));
 }
 
 /** Decodes like Go's `interface {}`: all numbers become float64, and object keys are sorted. */

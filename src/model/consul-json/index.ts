@@ -1,3 +1,4 @@
+export { JsonDecodeError } from "../../lib/util/go-json.ts";
 export {
   type AclEncodeContext,
   writeAuthMethod,
@@ -55,7 +56,7 @@ export {
   writeQueryExplanation,
   writeServiceSummaries,
 } from "./discovery.ts";
-export { JsonDecodeError, UnknownFieldError } from "./go-struct.ts";
+export { UnknownFieldError } from "./go-struct.ts";
 export { writeKeyringResponses } from "./gossip.ts";
 export { writeKvEntry, writeKvKeyList, writeSingleKvEntryList } from "./kv.ts";
 export { KvListCache } from "./kv-lists.ts";

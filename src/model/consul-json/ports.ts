@@ -1,7 +1,8 @@
+import { JsonDecodeError } from "../../lib/util/go-json.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import type { ServiceInstance, ServicePort } from "../catalog.ts";
-import { goBool, goInt, goSlice, goString, goStruct, JsonDecodeError } from "./go-struct.ts";
+import { goBool, goInt, goSlice, goString, goStruct } from "./go-struct.ts";
 
 const MAX_PORT = 65_535;
 

@@ -1,7 +1,7 @@
+import { createTypeMismatchError } from "../../lib/util/go-json.ts";
 import { isJsonArray, isJsonObject, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { Session } from "../session.ts";
 import {
-  createTypeMismatchError,
   decodeDuration,
   decodeJson,
   type GoFieldDecoder,

@@ -1,4 +1,5 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
+import { createTypeMismatchError } from "../../lib/util/go-json.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import { getCatalogNodeError, getServiceInstanceError } from "../service-rules.ts";
@@ -6,7 +7,6 @@ import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";
 import { writeNode, writeService } from "./catalog.ts";
 import { checkDefinitionField, writeCheck } from "./check.ts";
 import {
-  createTypeMismatchError,
   type DecodedValue,
   decodeJson,
   goBool,

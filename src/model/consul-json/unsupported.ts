@@ -1,5 +1,6 @@
+import { JsonDecodeError } from "../../lib/util/go-json.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { type GoFieldDecoder, JsonDecodeError, UnknownFieldError } from "./go-struct.ts";
+import { type GoFieldDecoder, UnknownFieldError } from "./go-struct.ts";
 
 /**
  * Creates a decoder for a field that Kvorum does not implement. The decoder accepts empty values

@@ -1,3 +1,4 @@
+import { formatGoTypeError } from "../../../lib/util/go-type-error.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { Labels } from "../../../model/index.ts";
@@ -30,10 +31,7 @@ export function parseFilters(
 function decodeFilters(text: string, status: number): DockerListFilters {
   if (text === "") return new Map();
   const typeError = (what: JsonValue, type: string): SwarmApiError =>
-    new SwarmApiError(
-      status,
-      `json: cannot unmarshal ${getJsonTypeName(what)} into Go value of type ${type}`,
-    );
+    new SwarmApiError(status, formatGoTypeError(what, { type, struct: "", path: "" }));
   const value = parseFilterJson(text, status);
   if (value === null) return new Map();
   if (!isJsonObject(value)) throw typeError(value, "map[string]map[string]bool");
@@ -59,16 +57,6 @@ function parseFilterJson(text: string, status: number): JsonValue {
     if (error instanceof JsonSyntaxError) throw new SwarmApiError(status, error.message);
     throw error;
   }
-}
-
-function getJsonTypeName(value: JsonValue): string {
-  return Array.isArray(value)
-    ? "array"
-    : typeof value === "boolean"
-      ? "bool"
-      : typeof value === "bigint"
-        ? "number"
-        : typeof value;
 }
 
 const wanted = (filters: DockerListFilters, name: string): readonly string[] =>

@@ -1,5 +1,7 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
+import { formatGoTypeError } from "../../../lib/util/go-type-error.ts";
+import type { JsonValue } from "../../../lib/util/json.ts";
 import { canonicalizeQuantity, formatTime, parseTime } from "../index.ts";
 import { createBadRequestError } from "./errors.ts";
 import { isUnstructuredObject, type UnstructuredObject } from "./fields.ts";
@@ -27,7 +29,6 @@ const ZERO_IS_UNSET: ReadonlySet<string> = new Set(
 /** Optional string fields in which an empty string has a different meaning than an absent value. */
 const EMPTY_IS_SET: ReadonlySet<string> = new Set(["storageClassName"]);
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[+-]\d\d:\d\d)$/;
-const GO_JSON_TYPES: Readonly<Record<string, string>> = { boolean: "bool" };
 
 /**
  * Validates a value against its schema and returns its canonical form. This drops nulls, empty
@@ -146,9 +147,8 @@ class Decoder {
   }
 
   #throwMismatch(input: unknown, expected: string, path: string): never {
-    const found = Array.isArray(input) ? "array" : (GO_JSON_TYPES[typeof input] ?? typeof input);
-    const target = path === "" ? "Go value" : `Go struct field ${this.#rootName}.${path}`;
-    return this.#throw(`json: cannot unmarshal ${found} into ${target} of type ${expected}`);
+    const target = { type: expected, struct: this.#rootName, path };
+    return this.#throw(formatGoTypeError(input as JsonValue, target));
   }
 
   #throw(cause: string): never {

@@ -1,11 +1,21 @@
 import { findInvalidBase64Offset } from "../../../../lib/util/base64.ts";
-import { formatGoTypeError } from "../../../../lib/util/go-type-error.ts";
 import {
-  isJsonArray,
-  isJsonObject,
-  type JsonObject,
-  type JsonValue,
-} from "../../../../lib/util/json.ts";
+  type GoDecoder,
+  type GoIntegerRange,
+  type GoLocation,
+  getGoStructName,
+  indexGoFieldNames,
+  JsonDecodeError,
+  joinGoFieldPath,
+  readGoBool,
+  readGoInteger,
+  readGoMapEntries,
+  readGoNumber,
+  readGoObject,
+  readGoSlice,
+  readGoString,
+} from "../../../../lib/util/go-json.ts";
+import type { JsonValue } from "../../../../lib/util/json.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
 
 /**
@@ -13,13 +23,9 @@ import { createBadRequestError } from "../../../../orchestrator/index.ts";
  * case-insensitive, `null` is a no-op, unknown fields are skipped and reported, and empty
  * `omitempty` fields are dropped.
  */
-export interface GoSchema<T> {
+export interface GoSchema<T> extends GoDecoder<T, DecodeContext> {
   /** The Go type name, used in error messages. */
   readonly type: string;
-  /** The zero value, used when the input is missing. */
-  readonly zero: T;
-  /** Decodes a non-null value. Throws Docker's error on a type mismatch. */
-  read(value: Exclude<JsonValue, null>, context: DecodeContext): T;
   /** The fields of a struct. */
   readonly fields?: ReadonlyMap<string, GoSchema<unknown>>;
   /** The element type of a slice. */
@@ -28,10 +34,7 @@ export interface GoSchema<T> {
   readonly since?: string;
 }
 
-/** The location of a value for Go-style errors: the innermost struct and the path from the root. */
-export interface DecodeContext {
-  readonly struct: string;
-  readonly path: readonly string[];
+export interface DecodeContext extends GoLocation {
   /** Collects the paths of unknown fields that have a value, for warnings. */
   readonly unknown: string[];
 }
@@ -72,16 +75,21 @@ export type DecodedGoStruct<M extends StructFields> = {
 /** The type that a schema decodes to. */
 export type InferGoSchemaType<S> = S extends GoSchema<infer T> ? T : never;
 
-/** Decodes a request body. `unknown` lists the paths of unrecognized fields. */
+/**
+ * Decodes a request body. `unknown` lists the paths of unrecognized fields. Throws a bad request
+ * error if the body does not match the schema.
+ */
 export function decodeGoJson<T>(
   schema: GoSchema<T>,
   body: JsonValue,
 ): { readonly value: T; readonly unknown: readonly string[] } {
   const unknown: string[] = [];
-  return {
-    value: body === null ? schema.zero : schema.read(body, { struct: "", path: [], unknown }),
-    unknown,
-  };
+  try {
+    return { value: schema.read(body, { struct: "", path: "", unknown }), unknown };
+  } catch (error) {
+    if (error instanceof JsonDecodeError) throw createBadRequestError(error.message);
+    throw error;
+  }
 }
 
 /** Marks the type of a field that was added in a later API version than 1.41. */
@@ -114,28 +122,28 @@ export function goStruct<M extends StructFields>(
   type: string,
   fields: M,
 ): GoSchema<DecodedGoStruct<M>> {
-  const names = new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
+  const names = indexGoFieldNames(fields);
   const zero = Object.fromEntries(
     Object.entries(fields).flatMap(([name, { kind, schema }]) =>
       kind === "always" ? [[name, schema.zero]] : [],
     ),
-  );
-  const bare = type.slice(type.lastIndexOf(".") + 1);
+  ) as DecodedGoStruct<M>;
+  const struct = getGoStructName(type);
   return {
     type,
-    zero: zero as DecodedGoStruct<M>,
+    zero,
     fields: new Map(Object.entries(fields).map(([name, field]) => [name, field.schema])),
     read(value, context) {
-      if (!isJsonObject(value)) throw typeMismatchError(value, type, context);
+      if (value === null) return zero;
       const found: Record<string, unknown> = { ...zero };
-      for (const [name, member] of listEntries(value)) {
+      for (const [name, member = null] of Object.entries(readGoObject(value, context, type))) {
         const known = names.get(name.toLowerCase());
-        const path = [...context.path, known ?? name];
+        const path = joinGoFieldPath(context, known ?? name);
         const field = known === undefined ? undefined : fields[known];
         if (known === undefined || field === undefined) {
-          if (member !== null && !isZero(member)) context.unknown.push(path.join("."));
+          if (member !== null && !isZero(member)) context.unknown.push(path);
         } else if (member !== null)
-          found[known] = field.schema.read(member, { ...context, struct: bare, path });
+          found[known] = field.schema.read(member, { ...context, struct, path });
         if (known !== undefined && field?.kind === "filled" && isZero(found[known]))
           delete found[known];
       }
@@ -145,47 +153,17 @@ export function goStruct<M extends StructFields>(
 }
 
 export function goString(type = "string"): GoSchema<string> {
-  return {
-    type,
-    zero: "",
-    read(value, context) {
-      if (typeof value !== "string") throw typeMismatchError(value, type, context);
-      return value;
-    },
-  };
+  return { type, zero: "", read: (value, context) => readGoString(value, context, type) };
 }
 
-export const goBool: GoSchema<boolean> = {
-  type: "bool",
-  zero: false,
-  read(value, context) {
-    if (typeof value !== "boolean") throw typeMismatchError(value, "bool", context);
-    return value;
-  },
-};
-
-const RANGES = {
-  int: [-(2n ** 63n), 2n ** 63n - 1n],
-  int64: [-(2n ** 63n), 2n ** 63n - 1n],
-  uint32: [0n, 2n ** 32n - 1n],
-  uint64: [0n, 2n ** 64n - 1n],
-} as const;
+export const goBool: GoSchema<boolean> = { type: "bool", zero: false, read: readGoBool };
 
 /** An integer. Values beyond 2^53 are rounded, since no setting needs that precision. */
-export function goInteger(range: keyof typeof RANGES, type: string = range): GoSchema<number> {
-  const [min, max] = RANGES[range];
+export function goInteger(range: GoIntegerRange, type: string = range): GoSchema<number> {
   return {
     type,
     zero: 0,
-    read(value, context) {
-      if (typeof value !== "number" && typeof value !== "bigint")
-        throw typeMismatchError(value, type, context);
-      if (typeof value === "number" && !Number.isInteger(value))
-        throw typeMismatchError(value, type, context, { showsNumber: true });
-      if (value < min || value > max)
-        throw typeMismatchError(value, type, context, { showsNumber: true });
-      return Number(value);
-    },
+    read: (value, context) => Number(readGoInteger(value, context, range, type)),
   };
 }
 
@@ -194,11 +172,7 @@ export const goDuration = goInteger("int64", "time.Duration");
 export const goFloat32: GoSchema<number> = {
   type: "float32",
   zero: 0,
-  read(value, context) {
-    if (typeof value !== "number" && typeof value !== "bigint")
-      throw typeMismatchError(value, "float32", context);
-    return Number(value);
-  },
+  read: (value, context) => Number(readGoNumber(value, context, "float32")),
 };
 
 /** Base64-encoded bytes. */
@@ -206,11 +180,11 @@ export const goBytes: GoSchema<string> = {
   type: "[]uint8",
   zero: "",
   read(value, context) {
-    if (typeof value !== "string") throw typeMismatchError(value, "[]uint8", context);
-    const error = findInvalidBase64Offset(value);
-    if (error !== undefined)
-      throw createBadRequestError(`illegal base64 data at input byte ${error}`);
-    return value.replace(/[\r\n]/g, "");
+    const text = readGoString(value, context, "[]uint8");
+    const offset = findInvalidBase64Offset(text);
+    if (offset !== undefined)
+      throw new JsonDecodeError(`illegal base64 data at input byte ${offset}`);
+    return text.replace(/[\r\n]/g, "");
   },
 };
 
@@ -219,33 +193,18 @@ export function goSlice<T>(of: GoSchema<T>, type = `[]${of.type}`): GoSchema<rea
     type,
     zero: [],
     element: of,
-    read(value, context) {
-      if (!isJsonArray(value)) throw typeMismatchError(value, type, context);
-      return value.map((item) => (item === null ? of.zero : of.read(item, context)));
-    },
+    read: (value, context) => (value === null ? [] : readGoSlice(value, context, of, type)),
   };
 }
 
 export function goMap<T>(of: GoSchema<T>): GoSchema<Readonly<Record<string, T>>> {
+  const type = `map[string]${of.type}`;
   return {
-    type: `map[string]${of.type}`,
+    type,
     zero: {},
-    read(value, context) {
-      if (!isJsonObject(value)) throw typeMismatchError(value, `map[string]${of.type}`, context);
-      // `fromEntries` defines properties instead of assigning them, so any key is safe, including
-      // `__proto__`.
-      return Object.fromEntries(
-        listEntries(value).map(([name, item]) => [
-          name,
-          item === null ? of.zero : of.read(item, context),
-        ]),
-      );
-    },
+    read: (value, context) =>
+      value === null ? {} : Object.fromEntries(readGoMapEntries(value, context, of, type)),
   };
-}
-
-function listEntries(value: JsonObject): [string, JsonValue][] {
-  return Object.entries(value).map(([name, member]) => [name, member ?? null]);
 }
 
 /** Returns whether a value is empty in the sense of Go's `omitempty`. */
@@ -253,20 +212,4 @@ function isZero(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
   if (typeof value === "object" && value !== null) return Object.keys(value).length === 0;
   return value === 0 || value === "" || value === false || value === undefined;
-}
-
-function typeMismatchError(
-  value: Exclude<JsonValue, null>,
-  type: string,
-  context: DecodeContext,
-  { showsNumber = false } = {},
-): Error {
-  return createBadRequestError(
-    formatGoTypeError(value, {
-      type,
-      struct: context.struct,
-      path: context.path.join("."),
-      showsNumber,
-    }),
-  );
 }

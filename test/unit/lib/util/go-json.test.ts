@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  getGoStructName,
+  readGoInteger,
+  readGoMapEntries,
+  readGoSlice,
+  readGoString,
+} from "../../../../src/lib/util/go-json.ts";
+
+const ROOT = { struct: "", path: "" };
+const stringDecoder = { zero: "", read: readGoString };
+
+test("accepts the bounds of an integer type and rejects the values next to them", () => {
+  for (const [range, min, max] of [
+    ["safe", 1n - 2n ** 53n, 2n ** 53n - 1n],
+    ["int64", -(2n ** 63n), 2n ** 63n - 1n],
+    ["uint32", 0n, 2n ** 32n - 1n],
+    ["uint64", 0n, 2n ** 64n - 1n],
+  ] as const) {
+    for (const value of [min, max]) assert.equal(readGoInteger(value, ROOT, range), value);
+    for (const value of [min - 1n, max + 1n, 1.5])
+      assert.throws(() => readGoInteger(value, ROOT, range, "T"), {
+        name: "JsonDecodeError",
+        message: `json: cannot unmarshal number ${value} into Go value of type T`,
+      });
+  }
+});
+
+test("names the struct and the field path when an element has the wrong type", () => {
+  const location = { struct: getGoStructName("api.Service"), path: "Service.Tags" };
+  assert.throws(() => readGoSlice([1], location, stringDecoder, "[]string"), {
+    message:
+      "json: cannot unmarshal number into Go struct field Service.Service.Tags of type string",
+  });
+});
+
+test("decodes null elements of slices and maps to the zero value", () => {
+  assert.deepEqual(readGoSlice([null, "a"], ROOT, stringDecoder, "[]string"), ["", "a"]);
+  const entries = readGoMapEntries({ a: null }, ROOT, stringDecoder, "map[string]string");
+  assert.deepEqual(entries, [["a", ""]]);
+});

@@ -103,3 +103,8 @@ export function formatSubnet(subnet: Subnet): string {
 export function formatSubnetAddress({ version, first }: Subnet, at: bigint): string {
   return formatIpNumber(first + at, version);
 }
+
+/** Returns the address part of CIDR notation, or the input if it has no prefix length. */
+export function stripPrefixLength(cidr: string): string {
+  return cidr.split("/")[0] ?? "";
+}

@@ -1,4 +1,5 @@
 import type { Clock } from "../../../lib/platform/index.ts";
+import { stripPrefixLength } from "../../../lib/util/subnet.ts";
 import type { NodeNetworks } from "../../../model/index.ts";
 import { IP_RELEASE_GRACE_PERIOD_MS } from "./limits.ts";
 import type { IpamBackend } from "./plugin/ipam-driver.ts";
@@ -134,9 +135,4 @@ export class ContainerAddressTracker implements IpamBackend {
       task.split(" ").includes(address),
     );
   }
-}
-
-/** Strips the prefix length from an address. */
-function stripPrefixLength(address: string): string {
-  return address.split("/")[0] ?? "";
 }

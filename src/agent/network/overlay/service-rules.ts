@@ -1,4 +1,5 @@
 import { isIPv4 } from "node:net";
+import { stripPrefixLength } from "../../../lib/util/subnet.ts";
 import type {
   EndpointRoutingInfo,
   ServiceRoutingInfo,
@@ -95,7 +96,7 @@ export function buildServiceVirtualIps(
   if (endpoint !== undefined)
     return isIPv4(endpoint.address) ? [buildEndpointAddress(endpoint, tasks, offset)] : [];
   return virtualIps.flatMap(({ networkId, address }) => {
-    const ip = withoutPrefix(address);
+    const ip = stripPrefixLength(address);
     if (!isIPv4(ip)) return [];
     const reached = tasks.flatMap((task) => findTaskAddress(networkId, task));
     const targets = reached.map((task) => task.address);
@@ -150,7 +151,7 @@ function findTaskAddress(
   { nodeId, networks }: TaskRoutingInfo,
 ): ServiceVirtualIp["tasks"] {
   const { addresses = [] } = networks.find((network) => network.networkId === networkId) ?? {};
-  const address = addresses.map(withoutPrefix).find(isIPv4);
+  const address = addresses.map(stripPrefixLength).find(isIPv4);
   return address === undefined ? [] : [{ nodeId, address }];
 }
 
@@ -179,7 +180,7 @@ export function buildServiceRules(
   for (const { networkId, address, tasks, rules } of addresses) {
     const network = networks.get(networkId);
     if (network === undefined) continue;
-    const gateway = withoutPrefix(network.gateways[0] ?? "");
+    const gateway = stripPrefixLength(network.gateways[0] ?? "");
     jumps.push(`-d ${address}/32 -j ${getServiceChainName(address)}`);
     nat.set(getServiceChainName(address), rules);
     for (const task of tasks)
@@ -207,7 +208,7 @@ function buildResolverRules({ gateways }: LocalOverlayNetwork): readonly string[
       .filter((other) => other !== own)
       .map(
         (other) =>
-          `-s ${canonicalizeCidr(own)} -d ${withoutPrefix(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${withoutPrefix(own)}`,
+          `-s ${canonicalizeCidr(own)} -d ${stripPrefixLength(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${stripPrefixLength(own)}`,
       ),
   );
 }
@@ -256,7 +257,3 @@ function selectConntrackZone(
 
 /** Conntrack zone IDs are 16 bits wide. */
 const MAX_ZONE = 65_535;
-
-function withoutPrefix(address: string): string {
-  return address.split("/")[0] ?? "";
-}

@@ -1,5 +1,5 @@
 import { isIPv4 } from "node:net";
-import { containsAddress, parseSubnet } from "../../../lib/util/subnet.ts";
+import { containsAddress, parseSubnet, stripPrefixLength } from "../../../lib/util/subnet.ts";
 import {
   ENDPOINT_DOMAIN,
   type NetworkRow,
@@ -238,9 +238,4 @@ function matchTaskAddresses(
 
 function hasAlias({ aliases }: TaskRoutingInfo["networks"][number], name: string): boolean {
   return aliases.some((alias) => alias.toLowerCase() === name);
-}
-
-/** Strips the prefix length from an address. */
-function stripPrefixLength(address: string): string {
-  return address.split("/")[0] ?? "";
 }

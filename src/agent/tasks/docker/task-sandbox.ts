@@ -1,4 +1,5 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { stripPrefixLength } from "../../../lib/util/subnet.ts";
 import {
   type ContainerSpec,
   listContainers,
@@ -122,8 +123,4 @@ export class DockerSandboxDriver implements SandboxDriver {
 function toHeldMount({ Source = "", VolumeOptions: options }: Mount): Mount {
   const { Subpath: _subpath, ...VolumeOptions } = options ?? {};
   return { Type: "volume", Source, Target: `${VOLUMES_DIRECTORY}/${Source}`, VolumeOptions };
-}
-
-function stripPrefixLength(address: string): string {
-  return address.split("/")[0] ?? "";
 }

@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
+import { containsAddress, parseCidr, stripPrefixLength } from "../../../lib/util/subnet.ts";
 import type { FlagSet } from "../../flags.ts";
 import { splitAtFirstSeparator } from "./values.ts";
 
@@ -55,8 +55,4 @@ function findSubnet(subnets: readonly Subnet[], address: string, errorMessage: s
   const subnet = subnets.find(({ text }) => containsAddress(parseCidr(text), address));
   if (subnet === undefined) throw new BadRequestError(errorMessage);
   return subnet;
-}
-
-function stripPrefixLength(text: string): string {
-  return splitAtFirstSeparator(text, "/")[0];
 }

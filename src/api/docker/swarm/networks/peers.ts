@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { stripPrefixLength } from "../../../../lib/util/subnet.ts";
 import type { NetworkRow, NodeRow, TaskRow } from "../../../../model/index.ts";
 import { formatTaskName, listRows } from "../../../../orchestrator/index.ts";
 import { isTaskTerminal } from "../../../../orchestrator/plan/index.ts";
@@ -53,7 +54,7 @@ function withTask(
     Info: { "Host IP": view.nodes.get(task.nodeId)?.status.address ?? "" },
   };
   return {
-    VIP: vip === undefined ? "<nil>" : withoutPrefix(vip),
+    VIP: vip === undefined ? "<nil>" : stripPrefixLength(vip),
     Ports: [],
     LocalLBIndex: 0,
     Tasks: [...(service?.Tasks ?? []), shown],
@@ -62,11 +63,7 @@ function withTask(
 
 function getTaskAddress({ id }: NetworkRow, { networks }: TaskRow): string | undefined {
   const address = networks.find(({ networkId }) => networkId === id)?.addresses[0];
-  return address && withoutPrefix(address);
-}
-
-function withoutPrefix(address: string): string {
-  return address.replace(/\/\d+$/, "");
+  return address && stripPrefixLength(address);
 }
 
 /** Returns a stable 12-digit hexadecimal name for a node. */

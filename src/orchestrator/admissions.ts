@@ -132,8 +132,8 @@ export function admitNode(
 }
 
 /**
- * Computes the node row and changes for a join request. `known` lists the agent's current and
- * former nodes.
+ * Computes the node row and the store changes for a join request. `known` lists the agent's current
+ * and former node rows.
  */
 function decide(
   context: OrchestratorContext,

@@ -102,7 +102,8 @@ export class NetworkAttachmentManager {
       const view = this.#context.view();
       const network = view.networks.get(id);
       if (network === undefined) return;
-      // Drop the attachments of removed nodes, which will never release them.
+      // Drop attachments that belong to removed nodes, because a removed node can no longer release
+      // them.
       const containers = change(
         (network.containers ?? []).filter(({ nodeId }) => view.nodes.get(nodeId) !== undefined),
       );

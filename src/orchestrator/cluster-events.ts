@@ -43,7 +43,7 @@ export function watchSwarmTables(
   return { [Symbol.dispose]: () => armed[Symbol.dispose]() };
 }
 
-/** Returns the differences between two views as events for `GET /events`. */
+/** Compares two views of the store and returns the changes as events for `GET /events`. */
 export function diffClusterEvents(
   before: SwarmStateView,
   after: SwarmStateView,

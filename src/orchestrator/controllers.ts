@@ -63,8 +63,9 @@ export class ControllerManager {
   }
 
   /**
-   * The planner's address allocator, shared so that no address is allocated twice. Throws an error
-   * with code `unavailable` until the planner has loaded all allocations.
+   * Returns the planner's address allocator, which other components share so that no address is
+   * allocated twice. Throws an error with code `unavailable` until the planner has loaded all
+   * allocations.
    */
   get networks(): NetworkAllocator {
     if (this.#planner === undefined)

@@ -54,7 +54,7 @@ export const MAX_LOG_SESSIONS = 100;
  * KiB.
  */
 export const MAX_LOG_BUFFER_BYTES = 1024 * 1024;
-/** Time that a new leader allows nodes for their first poll for routing changes. */
+/** Time for which a new leader waits for nodes to send their first routing table poll. */
 export const ROUTING_FIRST_POLL_GRACE_MS = 1_000;
 /**
  * If a node has not polled for routing changes for this long, the leader assumes that it routes no

@@ -10,8 +10,9 @@ import {
 } from "./limits.ts";
 
 /**
- * Tracks which nodes need replanning because their row or agent changed. Members are listed at most
- * once per `MEMBER_RESCAN_MIN_INTERVAL_MS`, and less often in large clusters.
+ * Tracks the nodes that need replanning because their stored row or gossip state changed. The
+ * gossip member list is read at most once per `MEMBER_RESCAN_MIN_INTERVAL_MS`, and less often in
+ * large clusters.
  */
 export class NodeChangeTracker implements Disposable {
   readonly #context: OrchestratorContext;

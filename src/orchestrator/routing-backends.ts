@@ -82,7 +82,10 @@ function isSelected(spec: ServiceEndpointSpec, task: TaskRow): boolean {
   );
 }
 
-/** Maps an endpoint's port to the port at the task's address, if the task has it. */
+/**
+ * Resolves an endpoint's target port to the port on which the task is reachable. Returns
+ * `undefined` if the task does not declare the named port.
+ */
 function mapEndpointPort(task: TaskRow, port: EndpointPort): PortConfig | undefined {
   const { Protocol, Port, TargetPort } = port;
   const target =

@@ -33,7 +33,7 @@ export class RoutingTablePublisher {
   readonly #context: OrchestratorContext;
   readonly #table = new VersionedRoutingTable();
   readonly #addresses = new NodeAddressList();
-  /** The digest that the node address list had when the long-polling nodes were last notified. */
+  /** The digest of the node address list at the time that polling nodes were last notified. */
   #announcedDigest = "";
   readonly #subscribers = new Map<string, Subscriber>();
   /**

@@ -267,7 +267,10 @@ export class VersionedRoutingTable {
       this.#setTask(id, taskId, undefined);
   }
 
-  /** Sets a task's backend in an entry, or removes it if `undefined`. */
+  /**
+   * Stores a task's routing info under a service or endpoint. If `task` is `undefined`, removes the
+   * task.
+   */
   #setTask(entryId: string, taskId: string, task: TaskRoutingInfo | undefined): void {
     const entry = this.#entries.get(entryId);
     if (entry === undefined || deepEqual(entry.tasks.get(taskId), task)) return;

@@ -17,7 +17,7 @@ describe("rejection handlers that log and continue", () => {
     );
   });
 
-  it("are detected when they swallow bugs", () => {
+  it("are reported if they catch a BugError without stopping the process", () => {
     const [first, second] = [
       "task.catch((error: unknown) => logger.warn(getErrorMessage(error)));",
       "task.catch((error: unknown) => { crashOnBug(error); log.warn(); });",

@@ -10,8 +10,8 @@ for (const file of await loadScenarios<Scenario>("consul")) {
   groups.set(key, [...(groups.get(key) ?? []), file]);
 }
 
-// Scenarios in one group share agents, so they run sequentially. Groups run concurrently, because a
-// scenario spends most of its time waiting.
+// Scenarios that need the same agent configuration form a group and run sequentially on the same
+// agents. Groups run concurrently, because a scenario spends most of its time waiting.
 describe("recorded responses of Consul 1.8.7", { concurrency: 2 }, () => {
   for (const files of groups.values()) {
     describe(`scenarios that share agents with ${files[0]?.id}`, { concurrency: 1 }, () => {

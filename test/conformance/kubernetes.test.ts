@@ -22,7 +22,9 @@ const scenarios = (["kvorum", "scenarios"] as const).flatMap((group) =>
   listScenarioNames(group).map((name) => readScenario(name, group)),
 );
 
-/** A manager and a worker, each with a Docker engine. */
+/**
+ * These tests run against a cluster of one manager and one worker, each with its own Docker Engine.
+ */
 describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
   const directory = createTempDirectory("k");
   let network: Network | undefined;
@@ -32,7 +34,7 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
   before(async () => {
     if (missing !== undefined) return;
     network = new Network(2);
-    // Without firewall rules, host ports work only through the engine's own proxy.
+    // The engine runs with iptables disabled, so host ports need Docker's userland proxy.
     const proxy = `--userland-proxy-path=${join(dirname(engineProgram()), "docker-proxy")}`;
     const engineCommand = [engineProgram(), "--iptables=false", "--ip6tables=false", proxy];
     hosts = network.hosts.map(

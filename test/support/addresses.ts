@@ -2,8 +2,8 @@ import { createServer, type Server } from "node:net";
 
 const TRIES = 50;
 /**
- * Optional two-octet prefix such as `127.27`. It keeps the users of a shared machine in separate
- * ranges.
+ * An optional loopback prefix of two octets, such as `127.27`. Users of a shared machine can set
+ * different prefixes to avoid address conflicts.
  */
 const LOOPBACK_PREFIX = process.env["KVORUM_TEST_LOOPBACK"];
 /**

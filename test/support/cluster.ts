@@ -180,8 +180,8 @@ export async function getVoterIds(server: ServerProcess): Promise<readonly strin
 }
 
 /**
- * Adds the server `joining` to the cluster by sending a request to the server `by`. The joining
- * server must be running with an empty log, and becomes a voter after catching up.
+ * Asks the existing server `by` to add a new server to the cluster. The new server must be running
+ * with an empty Raft log, and becomes a voter after catching up.
  */
 async function addServer(by: ServerProcess, joining: ServerProcess): Promise<void> {
   await until(`${joining.name} is added to the cluster`, async () => {

@@ -29,8 +29,8 @@ export function captureLogTail(key: string): void {
   if (source !== undefined) source.last = source.tail();
 }
 
-// Register the hook only under the test runner. Benchmarks also import this module, and a hook
-// would start the test runner in them.
+// Register the hook only under the test runner. Benchmarks also import this module, and registering
+// a hook there would start the test runner.
 if (process.env["NODE_TEST_CONTEXT"] !== undefined) {
   afterEach((t) => {
     if ("passed" in t && !t.passed)

@@ -14,7 +14,7 @@ export async function readCounter({ api }: ServerProcess, name: string): Promise
   return Number(line[1]);
 }
 
-/** Waits until a counter has increased by `more` on each agent. */
+/** Waits until a counter has increased by the specified amount on each agent. */
 export async function waitForCounterIncrease(
   agents: readonly ServerProcess[],
   name: string,

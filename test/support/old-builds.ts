@@ -9,13 +9,13 @@ import { promisify } from "node:util";
 import { cannotRun } from "./missing.ts";
 
 /**
- * The commits of earlier releases, oldest first. Each commit's array index is the log version of
- * that release.
+ * The commits of earlier releases, oldest first. The release at index N writes Raft log format
+ * version N.
  */
 export const OLD_BUILDS = ["2c957f3", "d1cff22"] as const;
 /**
- * The commits of earlier releases that include an orchestrator. The second release writes log
- * version 2.
+ * The commits of earlier releases that include an orchestrator. The second of these writes Raft log
+ * format version 2.
  */
 export const ORCHESTRATOR_BUILDS = ["d1cff22", "2cb7a45"] as const;
 export type OldBuild = (typeof OLD_BUILDS | typeof ORCHESTRATOR_BUILDS)[number];

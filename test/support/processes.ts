@@ -134,7 +134,7 @@ export class RunningProgram {
   /** Returns the total user and system CPU time in milliseconds. */
   cpuTimeMs(): number {
     const fields = readFileSync(`/proc/${this.pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
-    const total = (Number(fields[11]) + Number(fields[12])) * 10; // a clock tick is 10 ms
+    const total = (Number(fields[11]) + Number(fields[12])) * 10; // One clock tick is 10 ms.
     // Read the total for the whole process, because per-thread counters omit threads that have
     // exited.
     return Math.max(total, getThreadCpuTimeMs(this.pid));

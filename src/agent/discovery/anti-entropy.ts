@@ -250,8 +250,8 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * With `stale`, any server that is not far behind may respond. This spreads the load, since every
-   * agent sends this query every minute.
+   * Builds the read options. With `stale` consistency, any server that is not far behind the leader
+   * may respond. This spreads the load of the agents' periodic full syncs.
    */
   #readOptions(consistency: "default" | "stale"): ReadOptions {
     return {
@@ -349,8 +349,8 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * Rewrites a service that the catalog has lost, for example after a snapshot restore, with its
-   * checks. Then schedules a full sync.
+   * Registers a service and its checks in the catalog again, then schedules a full sync. Called
+   * when the catalog has lost the service, for example after a snapshot restore.
    */
   async #rewriteLostService(serviceId: string): Promise<void> {
     const { local } = this.#options;

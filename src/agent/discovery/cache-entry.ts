@@ -85,7 +85,10 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   readonly #onResize: (growthBytes: number) => void;
   /** Time of the last attempt to authorize the token, whether or not the attempt succeeded. */
   #authorizedAt = 0;
-  /** Whether the next query must return immediately, with the token's current permissions. */
+  /**
+   * Whether the next query must be non-blocking, so that the servers recheck the ACL token
+   * immediately.
+   */
   #mustReauthorize = false;
   /** The sequence number of the latest query. Results of earlier queries are ignored. */
   #queryNumber = 0;
@@ -249,7 +252,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     const { clock } = this.#options;
     const index = getResponseIndex(response);
     const same = index === this.index;
-    // The index can go backwards after a snapshot restore. Start over in that case.
+    // If the index went backward, as it can after a snapshot restore, reset it to 0.
     this.index = index < this.index ? 0 : index;
     this.response = response;
     this.fetchedAt = clock.now();

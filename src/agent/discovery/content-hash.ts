@@ -35,7 +35,8 @@ function serviceHash(service: LocalService): bigint {
       Object.entries(service.meta ?? {}).map(([name, value]) => [name, textHash(value)]),
     ),
     Port: intHash(service.port),
-    // Consul 1.8.7 lacks this field, so hashing it when unset would change every hash.
+    // Hash `Ports` only if it is set. Consul 1.8.7 has no such field, so always including it would
+    // produce hashes that differ from Consul's.
     ...(service.ports && { Ports: textHash(JSON.stringify(service.ports)) }),
     Address: textHash(service.address),
     TaggedAddresses: mapHash(
@@ -59,7 +60,10 @@ function serviceHash(service: LocalService): bigint {
   });
 }
 
-/** Hashes proxy settings in the layout of `model/json`. Missing fields hash as empty. */
+/**
+ * Hashes a service's proxy settings from their JSON form. A missing field is hashed as an empty
+ * value.
+ */
 function proxyHash(settings: JsonValue | undefined): bigint {
   const proxy = asObject(settings);
   const expose = asObject(proxy["Expose"]);

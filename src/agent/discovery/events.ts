@@ -106,7 +106,8 @@ export class UserEventManager {
 
   /** Calls `run` once, after the next event for this agent has been buffered. */
   onNext(run: () => void): Disposable {
-    const wake = (): void => run(); // The wrapper lets the set hold the same callback twice.
+    // Wrap the callback so that it can be added to the set more than once.
+    const wake = (): void => run();
     this.#waiting.add(wake);
     return { [Symbol.dispose]: () => void this.#waiting.delete(wake) };
   }

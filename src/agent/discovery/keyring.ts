@@ -68,8 +68,8 @@ function run(
   { operation, key, relayFactor }: KeyringQuery,
 ): Promise<KeyQueryResult> {
   const options = { relayFactor };
-  // Replaces an invalid key with a placeholder, so that the query can be sent. With gossip
-  // encryption off, members return the same error for every key.
+  // If gossip encryption is off, members return the same error for every key. A key of invalid size
+  // cannot be sent, so send a placeholder to obtain that error.
   const sent = encrypted || KEY_SIZES.includes(key.length) ? key : new Uint8Array(16);
   switch (operation) {
     case "list":

@@ -323,8 +323,8 @@ export class LocalState {
   }
 
   /**
-   * Marks an entry for another catalog write. The server's response indicates whether the entry was
-   * deliberately deregistered.
+   * Schedules a service or check to be written to the catalog again. The server's response tells
+   * the agent whether the entry was deliberately deregistered.
    */
   verifyRemoval({
     serviceId,
@@ -412,7 +412,8 @@ export class LocalState {
 }
 
 function watch(watchers: Map<string, Set<() => void>>, id: string, run: () => void): Disposable {
-  const callback = (): void => run(); // The wrapper lets the set hold the same callback twice.
+  // Wrap the callback so that it can be added to the set more than once.
+  const callback = (): void => run();
   const set = watchers.get(id) ?? new Set();
   watchers.set(id, set.add(callback));
   return {

@@ -55,7 +55,7 @@ export class ReadCache implements Disposable {
     let entry = this.#getOrCreateEntry(method, authorized);
     if (entry.needsReauthorization && !isTooOld(entry, freshness)) {
       await entry.reauthorize();
-      // The entry may have been evicted since its response arrived.
+      // Look up the entry again, because it may have been evicted during reauthorization.
       entry = this.#getOrCreateEntry(method, authorized);
     }
     if (

@@ -64,7 +64,7 @@ export class RegistrationFileStore {
   /** The latest operation on each file, used to serialize operations. */
   readonly #writing = new Map<string, Promise<void>>();
   readonly #createdDirs = new Set<string>();
-  /** The queued write of each file. Later saves are coalesced into it. */
+  /** The queued write for each file. A later save of the same file is coalesced into that write. */
   readonly #queuedWrites = new Map<string, { content: JsonObject; readonly done: Promise<void> }>();
   /** Files that exist or are about to be written. */
   readonly #knownFiles = new Set<string>();

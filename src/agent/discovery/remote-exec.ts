@@ -49,8 +49,8 @@ export class RemoteExec implements AsyncDisposable {
   readonly #options: RemoteExecOptions;
   readonly #scope: Scope;
   /**
-   * Callbacks that kill the running commands. A set is cheaper than many listeners on one abort
-   * signal.
+   * Callbacks that kill the running commands. Storing them in a set is cheaper than adding many
+   * listeners to one abort signal.
    */
   readonly #stops = new Set<() => void>();
   #running = 0;

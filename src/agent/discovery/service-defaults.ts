@@ -3,8 +3,8 @@ import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.
 import type { CheckDefinition, LocalService, ServiceDefinition } from "../../model/index.ts";
 
 /**
- * Returns the IDs of a service's checks. Checks without an explicit ID are numbered by position if
- * there are several.
+ * Returns the IDs of a service's checks. The default ID is `service:ID`, followed by the check's
+ * position if the service has several checks.
  */
 export function resolveCheckIds(
   serviceId: string,

@@ -13,7 +13,7 @@ export interface TaskUsageTargets {
   readonly targets: readonly UsageTarget[];
 }
 
-/** The tasks on this node. The task runner implements it. */
+/** Lists the tasks on this node for usage sampling. The task runner implements this interface. */
 export interface LocalTaskLister {
   readonly engine: Pick<DockerClient, "object"> | undefined;
   /** Lists the tasks that have not ended. */

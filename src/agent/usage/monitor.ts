@@ -57,7 +57,9 @@ export class UsageMonitor implements Disposable {
     this.#loop.next(0);
   }
 
-  /** Includes tasks in the samples until the result is disposed of. */
+  /**
+   * Adds the listed tasks to each usage sample until the caller disposes of the returned handle.
+   */
   track(tasks: LocalTaskLister): Disposable {
     this.#tasks = tasks;
     return {

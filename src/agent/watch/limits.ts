@@ -6,8 +6,8 @@ export const MAX_WATCHES_PER_AGENT = 1_024;
  */
 export const MAX_CONCURRENT_HANDLERS = 32;
 /**
- * A handler that runs longer is assumed to be blocked and stops counting toward the concurrency
- * limit.
+ * A handler that runs longer than this is assumed to be blocked and no longer counts toward the
+ * concurrency limit.
  */
 export const SLOW_HANDLER_THRESHOLD_MS = 1_000;
 /** Number of trailing bytes of handler output to log. Matches Consul. */

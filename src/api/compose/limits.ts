@@ -2,7 +2,7 @@
  * Maximum number of values in a Compose file after expanding aliases. Large files have a few
  * thousand.
  */
-export const MAX_COMPOSE_VALUES = 100_000;
+export const MAX_EXPANDED_YAML_NODES = 100_000;
 /** Maximum size of a Compose or env file. The largest public Compose files have about 100 kB. */
 export const MAX_TEXT_FILE_BYTES = 4 * 1024 * 1024;
 /** Maximum number of Compose files in a project, counting each `include` and `extends`. */

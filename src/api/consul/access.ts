@@ -67,8 +67,8 @@ async function handlePrivileged(
       }),
     );
   } catch (error) {
-    // The request was denied by an internal ACL rule that the caller cannot see. Rerun the
-    // administrator check so that the error states the real reason.
+    // The denial comes from the `host` rule that was added above, which the caller cannot see.
+    // Repeat the administrator check, whose error states the real reason.
     if (error instanceof KvorumError && error.code === "permission-denied")
       await authorizeCaller(callers, { request, privilege: "admin", token: call.token });
     throw error;

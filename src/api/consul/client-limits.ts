@@ -74,8 +74,8 @@ export class PerClientLimiter {
     if (client === undefined) return; // Unix socket clients are not limited.
     if (bytes > 0) {
       const { waitMs } = client.bytes;
-      // Newly counted bytes throttle only later requests, so that a single request larger than the
-      // limit can still succeed.
+      // Decide based on the wait time from before this request's bytes were counted. Otherwise, a
+      // single request that is larger than the limit could never succeed.
       this.#countBytes(client);
       if (waitMs > 0) throw this.#createLimitError("bytes", waitMs);
     }
@@ -156,7 +156,10 @@ function countSocket({ sockets, bytes }: Client, socket: Socket): void {
   sockets.set(socket, transferred);
 }
 
-/** Returns token bucket settings that allow a burst of one second. 0 means unlimited. */
+/**
+ * Returns token bucket settings whose burst size is one second's worth of tokens. A rate of 0 means
+ * unlimited.
+ */
 function toBucketRate(perSecond: number): { readonly perSecond: number; readonly burst: number } {
   return perSecond === 0
     ? { perSecond: Number.POSITIVE_INFINITY, burst: 0 }

@@ -24,9 +24,9 @@ import { enableSharedReadBuffer } from "./shared-read-buffer.ts";
 const FAST_PATH_PREFIXES = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/", "/v1/health/"];
 
 /**
- * Serves simple requests without node:http, at half the cost. Each chunk read from a connection
- * must contain exactly one complete, simple request. When a chunk does not, the chunk and its
- * connection are handed to node:http permanently. Both paths produce byte-identical responses.
+ * Serves simple requests without node:http, at half the cost. If a socket read contains anything
+ * other than one complete, simple request, node:http takes over the connection permanently. Both
+ * paths produce byte-identical responses.
  */
 export class HttpFastPathServer {
   readonly #context: HttpContext;

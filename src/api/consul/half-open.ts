@@ -9,10 +9,9 @@ const STATUS_LINE_PREFIX = "HTTP/1";
 const probedBytes = new WeakMap<ServerResponse, number>();
 
 /**
- * Detects whether a client that closed its sending side is still reading (RFC 9293 §3.6) or has
- * disconnected. TCP reveals this only when data is sent, so each probe sends the next byte of the
- * pending response, which `next` supplies. If the client is still reading, it only receives that
- * byte early. If it has disconnected, the socket closes.
+ * Detects whether a half-closed client is still reading (RFC 9293 §3.6) or has disconnected. TCP
+ * reveals a disconnect only when data is sent, so each probe sends one byte of the pending response
+ * early. The `next` callback supplies that byte. If the client has disconnected, the socket closes.
  */
 export function probeHalfOpenConnection(
   socket: Socket,

@@ -35,13 +35,16 @@ export interface AgentEvent {
   readonly serviceFilter: string;
   readonly tagFilter: string;
   readonly version: number;
-  /** The gossip pool's Lamport time, a uint64. It is 0 in the response to a fire request. */
+  /**
+   * The event's Lamport timestamp, a uint64. It is 0 in the response to the request that fires the
+   * event.
+   */
   readonly ltime: bigint;
 }
 
 export interface FireEventRequest
   extends Pick<AgentEvent, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
-  /** Empty for the local datacenter. */
+  /** The target datacenter, or empty for the local one. */
   readonly datacenter: string;
   readonly token: string;
 }
@@ -87,7 +90,7 @@ export type CachedMethod =
 export interface CacheControl {
   /** A cache entry that is older than this is fetched again. `undefined` means no limit. */
   readonly maxAgeMs: number | undefined;
-  /** Maximum age of an entry that may be served if fetching it again fails. */
+  /** If refreshing a cache entry fails, the stale entry may still be served up to this age. */
   readonly staleIfErrorMs: number;
   readonly mustRevalidate: boolean;
 }
@@ -165,7 +168,7 @@ export interface MemberSuspicion {
 export interface SwarmMember {
   /** This agent's swarm node ID, or empty if it is not in a swarm. */
   readonly nodeId?: string;
-  /** The listener of the Kubernetes API, which only servers have. */
+  /** The Kubernetes API listener. Only servers have one. */
   readonly kubernetes?: { open(adminToken: string): Promise<KubernetesEndpoint> } | undefined;
   /** Handles a request locally. Returns `undefined` if the leader must handle it. */
   response(request: EngineRequest, token: string): Promise<EngineResponse> | undefined;
@@ -218,7 +221,10 @@ export interface AgentApi {
   issuingCas?(): readonly string[];
   /** Reloads the configuration. */
   reload(): Promise<void>;
-  /** Leaves the cluster and stops the agent. Resolves when the response may be sent. */
+  /**
+   * Leaves the cluster and stops the agent. Resolves when the HTTP handler can respond to the leave
+   * request.
+   */
   leave(): Promise<void>;
   /** Read-only access to the metrics. */
   readonly metrics: MetricsReader;

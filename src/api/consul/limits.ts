@@ -63,7 +63,7 @@ export const MAX_STREAM_BACKLOG_BYTES = 512 * 1024;
 export const DROPPED_LOG_REPORT_INTERVAL_MS = 1_000;
 /** Pipelined requests that may wait on one connection before the server stops reading from it. */
 export const MAX_PIPELINED_REQUESTS = 128;
-/** Default time for a TLS handshake, which is also Node's. */
+/** Default TLS handshake timeout. It matches Node's default. */
 export const DEFAULT_HANDSHAKE_TIMEOUT_MS = 120_000;
 
 /** Grace period for in-flight requests at shutdown, after which their connections are destroyed. */
@@ -101,8 +101,8 @@ export const MAX_CPU_PROFILE_SECONDS = 120;
 export const DEFAULT_JOURNAL_PAGE_SIZE = 200;
 export const MAX_JOURNAL_PAGE_SIZE = 5_000;
 /**
- * Page size for clients that stream the journal. It is larger than the journal's capacity, because
- * a truncated page would drop the oldest events.
+ * Page size for clients that stream the journal. It exceeds the journal's capacity so that a page
+ * is never truncated, which would drop the oldest events.
  */
 export const JOURNAL_FOLLOW_PAGE_SIZE = 1_000_000;
 /** Interval between heartbeats on an idle stream, which tell the client that the agent is alive. */
@@ -125,7 +125,7 @@ export const MAX_RESUMABLE_WATCHES = 32;
  */
 export const WATCH_REQUERY_DELAY_MS = 100;
 export const WATCH_ERROR_RETRY_MS = 1_000;
-/** Default time that a trace waits for a write. */
+/** Default time that the Raft trace endpoint waits for a write to occur. */
 export const DEFAULT_TRACE_TIMEOUT_MS = 2_000;
 /** Default number of rows in a list response for the web UI. */
 export const DEFAULT_UI_LIST_ROWS = 100;

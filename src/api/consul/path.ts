@@ -3,13 +3,13 @@ import { decodePercentEscapes } from "./query.ts";
 
 /** A parsed request target. */
 export interface RequestTarget {
-  /** `http://host` of an absolute target, otherwise empty. */
+  /** The `http://host` prefix if the target is an absolute URL, or empty otherwise. */
   readonly origin: string;
   /** The percent-decoded path. */
   readonly path: ByteString;
   /**
-   * The raw path after normalization, set only if the path contained `//`, `.` or `..`. Escaped
-   * slashes and dots are not normalized.
+   * The normalized path, not yet percent-decoded. It is set only if the original path contained
+   * `//`, `.` or `..`. Escaped slashes and dots are left unchanged.
    */
   readonly cleaned: string | undefined;
   /** The raw query string. */

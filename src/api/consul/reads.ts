@@ -46,7 +46,10 @@ export const WRITE_PARAMETERS: readonly RouteParameter[] = [
   queryParam("dc", "text", "The datacenter to write to. Defaults to the agent's datacenter"),
 ];
 
-/** Metadata of a failed read. Consul reports index 1 and no leader on all endpoints except KV. */
+/**
+ * The query metadata of a failed read: index 1 and no known leader. Consul reports these values on
+ * all endpoints except KV.
+ */
 const FAILED_READ: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false };
 const NONE = "";
 

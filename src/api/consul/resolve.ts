@@ -22,15 +22,15 @@ const MALFORMED: ResolvedTarget = { kind: "malformed" };
 /**
  * Resolves a request target like Go's `ServeMux`, for both Koa and the fast path.
  *
- * Consul decodes escapes before cleaning the path and rejects unprintable characters, which makes
- * some stored names impossible to read or delete. This function deliberately does neither.
+ * Unlike Consul, this function cleans the path before decoding escapes, and accepts unprintable
+ * characters. Consul's behavior makes some stored names impossible to read or delete.
  */
 export function resolveRequestTarget(url: string, table: RouteTable): ResolvedTarget {
   const target = parseRequestTarget(url);
   if (target === undefined) return MALFORMED;
   const query = target.query === "" ? "" : `?${target.query}`;
   const found = table.find(target.cleaned ?? target.path);
-  // Escaped slashes and dots are preserved only in the name that follows an endpoint's prefix.
+  // Preserve escaped slashes and dots only in an endpoint's path parameter, such as a KV key.
   const path = found === undefined ? cleanPath(target.path) : target.path;
   if (found?.kind === "slash")
     return { kind: "moved", location: `${escapePath(target.cleaned ?? path)}/${query}` };

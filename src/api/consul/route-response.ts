@@ -12,8 +12,8 @@ export interface EventStreamWriter {
   /** Sends text. Returns false, and discards the text, if the client is too far behind. */
   write(text: string): boolean;
   /**
-   * Calls `run` once everything written so far has been compressed, or immediately without gzip.
-   * Producers wait for this so that compression lag is not mistaken for a slow client.
+   * Calls `run` once all written data has been compressed, or immediately if gzip is off. Producers
+   * wait for this callback so that slow compression is not mistaken for a slow client.
    */
   afterEncoding(run: () => void): void;
   /**

@@ -28,8 +28,8 @@ export class RouteTable {
   readonly #exact = new Map<string, RouteMatch>();
   readonly #subtrees = new Map<string, RouteMatch>();
   /**
-   * The registered path prefixes that are not a prefix of any other registered prefix. A lookup can
-   * stop as soon as it matches one of them.
+   * Path prefixes that have no longer prefix registered below them. A lookup can stop at the first
+   * match in this set.
    */
   readonly #leaves = new Set<string>();
   readonly #maxSlashes: number;

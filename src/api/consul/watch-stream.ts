@@ -33,9 +33,11 @@ const TRANSIENT_ERRORS = new Set<ErrorCode | undefined>([
 
 /** A read that a stream repeats to detect changes. */
 export interface WatchSpec {
-  /** The watch exactly as the client specified it. Events use this text to identify the watch. */
+  /**
+   * The watch's name in events, which is the exact text that the client used to request the watch.
+   */
   readonly name: string;
-  /** The path and query of the equivalent plain read. */
+  /** The path and query string of the GET request that this watch repeats. */
   readonly url: string;
   readonly route: Route;
   readonly where: ResolvedTarget & { readonly kind: "endpoint" };
@@ -142,8 +144,8 @@ class WatchPoller implements RequestTransportInfo {
   readonly stream: AsyncIterable<Uint8Array>;
   index: number;
   /**
-   * The number of times that the client listed this watch. The query runs only once, but its events
-   * are repeated this many times.
+   * The number of times that the client requested this same watch. The duplicates share one query,
+   * but each receives its own events.
    */
   watchers = 0;
   readonly #options: WatchPollerOptions;

@@ -5,9 +5,9 @@ import type { HttpApiRequest } from "./request.ts";
 import type { RouteContext } from "./route.ts";
 
 /**
- * Runs a read whose result includes orchestrator objects only for administrators. If this agent or
- * a server denies access to those objects, calls `read` without them. For example, servers deny
- * that access to workers when `--restrict-access` is enabled.
+ * Calls `read`, and includes orchestrator objects only if the caller is an administrator. If this
+ * agent or a server denies access, the read runs without orchestrator objects. For example, servers
+ * deny access to workers when `--restrict-access` is enabled.
  */
 export async function withWorkloadAccess<T>(
   { source: { request }, token }: HttpApiRequest,

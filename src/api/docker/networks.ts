@@ -92,16 +92,16 @@ async function list(
 }
 
 /**
- * On a worker, ignores cluster errors, so that the worker can list the networks of its tasks
- * without a leader.
+ * Ignores a cluster error on a worker, so that the worker can list its tasks' networks even when
+ * there is no leader. Rethrows the error on a manager.
  */
 function ignoreErrorOnWorker({ port }: EngineApiContext, error: unknown): undefined {
   if (port.state().manager || !(error instanceof KvorumError)) throw error;
 }
 
 /**
- * If a local network backs a swarm network, returns the local network with the swarm network's ID,
- * driver and scope. Any other network is returned unchanged.
+ * Presents a local Docker network as the swarm network that it implements, by replacing its ID,
+ * driver and scope. Other networks are returned unchanged.
  */
 function asSwarmNetwork(network: JsonObject): JsonObject {
   const id = getSwarmNetworkId(network);
@@ -187,7 +187,8 @@ async function handleSingleNetwork(
     scope === "local" ? undefined : callCluster(context, getCall),
     scope === "swarm" ? undefined : callEngine(context, { ...getCall, query: "" }),
   ]);
-  // The engine network of a removed swarm network remains until the task runner deletes it.
+  // After a swarm network is removed, its local Docker network remains until the task runner
+  // deletes it. Report the network as not found in the meantime.
   if (cluster?.status === 404 && local?.status === 200 && !isLocal(local))
     return createEngineApiError(404, `network ${text} not found`);
   const found = getBodyObject(cluster?.status === 200 ? cluster : undefined);

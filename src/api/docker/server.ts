@@ -22,7 +22,10 @@ import { rejectUpgrade, serializeRequestHead, tunnelToEngine } from "./tunnel.ts
 export interface EngineApiOptions {
   /** Where the API is served: `unix:///PATH` or `tcp://HOST:PORT`. */
   readonly api: string;
-  /** The local container engine's address in the same format, or empty if there is none. */
+  /**
+   * The local container engine's address as `unix:///PATH` or `tcp://HOST:PORT`, or empty if there
+   * is no engine.
+   */
   readonly engine: string;
   readonly port: SwarmNodeApi;
   readonly platform: Platform;

@@ -30,8 +30,8 @@ export async function startContainer(
   const body: JsonValue | undefined =
     response.body.length === 0 ? undefined : parseSingleJsonValue(response.body.toString("utf8"));
   const message = isJsonObject(body) ? String(body["message"]) : "";
-  // If a local task uses the network, the engine finds the network but fails to allocate an
-  // address, which produces a different message.
+  // The engine's error is "not found", unless a local task already uses the network. In that case
+  // the network exists, and address allocation fails with "not manually attachable".
   const [, missing, denied] =
     /^network (\S+) not found$|^remote: network (\S+) not manually attachable$/.exec(message) ?? [];
   const name = missing ?? denied;

@@ -12,7 +12,7 @@ import { getFallbackVersion } from "./without-engine.ts";
 export interface EngineApiContext {
   /** `undefined` if this node has no engine. */
   readonly engine: LocalDockerEngine | undefined;
-  /** The permission error that is set if this request's token may not access the engine. */
+  /** The permission error, if the request's token was denied access to the engine. */
   readonly hidden?: KvorumError;
   readonly port: SwarmNodeApi;
   /** Cluster events observed while this node is a manager. */

@@ -1,7 +1,7 @@
 import { getApiVersion, KIND_NAMES, type Kind } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind } from "../../model/kubernetes/schema/index.ts";
 import type { PodStreamName } from "./interfaces.ts";
-import { AUTOSCALER_V1_VIEW, createIdentityView, type ResourceView } from "./views.ts";
+import { AUTOSCALER_V1_VIEW, createPassThroughView, type ResourceView } from "./views.ts";
 
 /** A kind in one API version. */
 export interface ServedResource {
@@ -28,7 +28,7 @@ const SCALABLE_KINDS: readonly Kind[] = [
 export const SERVED_RESOURCES: readonly ServedResource[] = [
   ...KIND_NAMES.map((kind) => ({
     kind,
-    view: createIdentityView(getApiVersion(kind), kind),
+    view: createPassThroughView(getApiVersion(kind), kind),
     subresources: listSubresources(kind),
   })),
   { kind: "HorizontalPodAutoscaler", view: AUTOSCALER_V1_VIEW, subresources: [] },

@@ -22,7 +22,7 @@ export interface ResourceView {
   store(shown: UnstructuredObject, live: UnstructuredObject | undefined): UnstructuredObject;
 }
 
-export function createIdentityView(apiVersion: string, kind: string): ResourceView {
+export function createPassThroughView(apiVersion: string, kind: string): ResourceView {
   return { apiVersion, kind, present: (stored) => stored, store: (shown) => shown };
 }
 

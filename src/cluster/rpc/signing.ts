@@ -30,7 +30,7 @@ export interface SignedCertificate {
 }
 
 /**
- * Signs a request or rejects it. `caller` is the connection's TLS identity, or `undefined` without
+ * Signs or rejects a CSR. `caller` is the connection's TLS identity, or `undefined` without
  * TLS.
  */
 export type CertificateSigner = (

@@ -176,7 +176,10 @@ function access({ access: { enabled }, primaryDatacenter, merged }: RuntimeConfi
   };
 }
 
-/** An empty authorizer. Consul reports every field even if none is set. */
+/**
+ * The value to report if no auto-config authorizer is configured. Consul lists every field even in
+ * that case.
+ */
 const NO_AUTHORIZER: JsonObject = {
   AllowReuse: false,
   AuthMethod: {

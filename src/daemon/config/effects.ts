@@ -4,7 +4,7 @@ import type { SettingDefinition } from "./table/entry.ts";
 import { ALL_SETTINGS } from "./table/index.ts";
 
 /**
- * Returns the configured keys whose setting has the specified `effect` attribute, in sorted order.
+ * Returns the sorted keys that are set in `settings` and whose definition has the `wanted` effect.
  */
 export function findConfigKeysByEffect(
   settings: SettingsTree,

@@ -6,8 +6,8 @@ interface KeyAlias {
   /** The dotted key in another Consul version. */
   readonly from: string;
   /**
-   * The equivalent key in Kvorum. If `undefined`, the setting is ignored, because Kvorum always
-   * behaves as the setting requests.
+   * The equivalent key in Kvorum, or `undefined` if the setting is ignored because Kvorum always
+   * has that behavior.
    */
   readonly to: string | undefined;
   /** Converts the value. Returns `undefined` if the value is not supported. */
@@ -92,8 +92,8 @@ function tlsVersion(raw: JsonValue): JsonValue {
 }
 
 /**
- * `CHECKS` lists the keys that hold check definitions. `DEFINITIONS` also includes the keys, such
- * as `service`, whose values can contain checks.
+ * `CHECKS` lists the keys that hold check definitions. `DEFINITIONS` adds the keys that can contain
+ * nested checks, such as `service`.
  */
 const CHECKS = new Set(["check", "checks"]);
 const DEFINITIONS = new Set([...CHECKS, "service", "services", "connect", "sidecar_service"]);

@@ -57,8 +57,8 @@ export class ConfigReader {
   }
 
   /**
-   * Like `duration`, but for a value that has no dotted key. `key` is used only in the error
-   * message.
+   * Parses `text` as a Go duration and returns milliseconds. If the text is invalid, records an
+   * error that names `key` and returns 0.
    */
   durationText(key: string, text: string): number {
     try {

@@ -113,14 +113,18 @@ export interface EngineSettings {
    * default in dev mode.
    */
   readonly processes: boolean;
-  /** Number of pre-created sandbox containers, each with a network ready for a task. */
+  /**
+   * Number of sandbox (pause) containers to create in advance, so that a new task's network is
+   * already set up.
+   */
   readonly spareSandboxes: number;
   /** Selects whether the agent or the kernel forwards connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
   /** The ports on which this node serves HTTP routes. A port that is not positive is disabled. */
   readonly ingressPorts: { readonly http: number; readonly https: number };
   /**
-   * CIDR blocks that may connect to the node ports of tasks, in addition to the cluster's nodes.
+   * CIDR blocks that may connect to the ports that tasks expose on this node. Cluster nodes may
+   * always connect.
    */
   readonly taskPortAllowedCidrs: readonly string[];
 }
@@ -195,8 +199,8 @@ export interface RuntimeConfig
   /** Raw watch definitions, including their handlers, which the agent runs. */
   readonly watches: readonly SettingsTree[];
   /**
-   * Warnings to log at startup: those that Consul also emits, then those about settings that have
-   * no effect.
+   * Warnings to log at startup. Consul's warnings come first, followed by warnings about settings
+   * that have no effect.
    */
   readonly warnings: readonly string[];
   /**

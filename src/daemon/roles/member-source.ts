@@ -9,7 +9,7 @@ import { MEMBERS_CACHE_TTL_MS } from "./limits.ts";
 import type { GossipPools } from "./options.ts";
 
 /**
- * Exposes the LAN pool as a server's member source. Includes only members whose tags identify them
+ * Provides a server with the LAN pool's members. Includes only members whose tags identify them
  * as agents of this datacenter.
  */
 export class GossipMemberSource implements MemberSource {

@@ -17,7 +17,8 @@ export function coalesceConcurrentCalls(run: () => Promise<void>): () => Promise
     if (next !== undefined) return next;
     if (current === undefined) return begin();
     next = current
-      .catch(() => undefined) // The error is reported to that run's own callers.
+      // Ignore the current run's error here. The callers that are waiting for that run receive it.
+      .catch(() => undefined)
       .then(() => {
         next = undefined;
         return begin();

@@ -116,7 +116,9 @@ class Cursor<V> {
     return item !== undefined && "entry" in item ? item.entry : undefined;
   }
 
-  /** Height of the next node, or 0 at an entry or at the end. */
+  /**
+   * The height of the node at the cursor, or 0 if the cursor points to an entry or is exhausted.
+   */
   get height(): number {
     const item = this.#rest.at(-1);
     return item !== undefined && "node" in item ? item.height : 0;

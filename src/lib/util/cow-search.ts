@@ -127,7 +127,8 @@ export function* iterateRange<V>(
   from: string,
   to: string | undefined,
 ): Generator<readonly [string, V]> {
-  // An explicit stack of ancestors and their next child index avoids nested generators.
+  // Traverse the tree with an explicit stack to avoid nested generators. Each stack frame holds an
+  // ancestor node and the index of its next child.
   const ancestors: { readonly node: TreeNode<V>; next: number }[] = [];
   let node = root;
   for (let start = from; ; start = "") {

@@ -1,10 +1,9 @@
 type Members = Record<string, unknown>;
 
 /**
- * Saves memory by making `fresh` reference the parts of `similar` that are equal to its own.
- * Modifies `fresh` in place, and returns `similar` if the two are fully equal. Objects count as
- * equal only if their keys are in the same order, so the result serializes exactly like the
- * original.
+ * Saves memory by replacing each part of `fresh` with a reference to the equal part of `similar`.
+ * Modifies `fresh` in place, and returns `similar` if the two values are fully equal. Objects are
+ * equal only if their keys are in the same order, so serialization is unaffected.
  */
 export function dedupeEqualValues<T>(fresh: T, similar: unknown): T {
   if (Object.is(fresh, similar)) return similar as T;

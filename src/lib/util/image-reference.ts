@@ -22,7 +22,8 @@ export function isImageReference(text: string): boolean {
   const hosted = parts.length > 1 && (/[.:]/.test(first) || first === "localhost");
   if (hosted && !HOST.test(first)) return false;
   const path = hosted ? parts.slice(1) : parts;
-  // A reference without a registry implies Docker Hub, whose name counts toward the length limit.
+  // If the reference has no registry, the implied `docker.io` prefix counts toward the length
+  // limit.
   const fullName = `${hosted ? first : "docker.io"}/${hosted || path.length > 1 ? "" : "library/"}${path.join("/")}`;
   return path.every((part) => PART.test(part)) && fullName.length <= MAX_NAME;
 }

@@ -259,7 +259,8 @@ function quoteChar(char: string): string {
   const name = named[char];
   if (name !== undefined) return `'${name}'`;
   if (code < 0x20 || code === 0x7f) return `'\\x${code.toString(16).padStart(2, "0")}'`;
-  // Go scans bytes, so it prints the first UTF-8 byte as if it were a character.
+  // For a non-ASCII character, Go prints only the first UTF-8 byte, because its scanner reads
+  // bytes.
   return code < 0x80
     ? `'${char}'`
     : `'${String.fromCharCode(Buffer.from(char, "utf8")[0] ?? code)}'`;

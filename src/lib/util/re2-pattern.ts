@@ -10,7 +10,10 @@ const REPEAT = /\{(\d+)(?:,(\d*))?\}/y;
 function estimatePatternSize(pattern: string): number {
   const outerSizes: number[] = [];
   let size = 0;
-  /** Size of the last term, which a following repetition multiplies. */
+  /**
+   * The size of the most recent term. A repetition operator that follows the term multiplies this
+   * size.
+   */
   let last = 0;
   for (let at = 0; at < pattern.length; ) {
     const char = pattern[at];

@@ -134,7 +134,7 @@ export function validateListedFields<T extends object>(
   };
 }
 
-/** Decodes a discriminated union, selecting the schema by the field `tag`. */
+/** Decodes a discriminated union. `tag` names the field whose value selects the schema. */
 export function discriminatedUnion<T extends object>(
   tag: string,
   schemas: Readonly<Record<string, Schema<T>>>,

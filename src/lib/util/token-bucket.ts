@@ -44,7 +44,9 @@ export class TokenBucket {
     this.#tokens = Math.min(this.#rate.burst, this.#tokens + 1);
   }
 
-  /** Deducts tokens that were already consumed. The balance can become negative. */
+  /**
+   * Deducts tokens without checking that they are available, so the balance can become negative.
+   */
   spend(tokens: number): void {
     this.#refill();
     this.#tokens -= tokens;

@@ -7,8 +7,9 @@ export interface ScalingInput {
   readonly current: number;
   readonly tasks: readonly TaskObservation[];
   /**
-   * `rollout` prevents scaling down. `paused` also prevents scaling up, because new tasks would run
-   * a version that has failed or is not promoted. `conflict` prevents every change.
+   * The condition that restricts scaling, if any. `rollout` prevents scaling down, and `conflict`
+   * prevents any change. `paused` also prevents any change, because new tasks would run a failed or
+   * unpromoted version.
    */
   readonly obstacle: "rollout" | "paused" | "conflict" | undefined;
   readonly history: ScalingHistory;

@@ -27,7 +27,7 @@ export function toScalingPolicy({ spec }: HorizontalPodAutoscaler, pod: PodSpec)
   const { minReplicas = 1, maxReplicas, behavior } = spec;
   const metrics = listHpaMetrics(spec);
   return {
-    // Earlier versions stored autoscalers without validating their bounds.
+    // Clamp the bounds, because earlier versions stored autoscalers without validating them.
     min: Math.max(1, minReplicas),
     max: Math.max(1, minReplicas, maxReplicas),
     metrics: metrics.flatMap((metric) => toScalingMetric(metric, pod) ?? []),
@@ -50,7 +50,10 @@ function toScalingMetric(metric: HpaMetric, pod: PodSpec): ScalingMetric | undef
   return { resource, container, target, base };
 }
 
-/** Sums the requests of the long-running containers. Returns `undefined` if one has none. */
+/**
+ * Sums the resource requests of a pod's containers and sidecars. Returns `undefined` if any of them
+ * does not request the resource.
+ */
 function sumRequests(
   { containers, initContainers = [] }: PodSpec,
   resource: ScalingResource,

@@ -5,7 +5,10 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { omitFields, toObjectOrEmpty } from "../../model/kubernetes/schema/index.ts";
 
-/** The field manager that tools expect to own the replica count of an autoscaled workload. */
+/**
+ * The field manager name under which the autoscaler writes `spec.replicas`. Kubernetes tools expect
+ * this name.
+ */
 const FIELD_MANAGER = "kube-controller-manager";
 
 /**
@@ -35,7 +38,10 @@ export function withReplicas<T extends ScalableObject>(
   };
 }
 
-/** Removes `spec.replicas` from an entry. Returns no entry if that was its only field. */
+/**
+ * Removes `spec.replicas` from a `managedFields` entry. Returns an empty list if the entry has no
+ * other fields.
+ */
 function releaseReplicas(entry: ManagedFieldsEntry): readonly ManagedFieldsEntry[] {
   const fields = toObjectOrEmpty(entry.fieldsV1);
   const spec = omitFields(toObjectOrEmpty(fields["f:spec"]), "f:replicas");

@@ -15,7 +15,10 @@ import type { MetricReading } from "./recommend.ts";
 
 type Verdict = readonly [holds: boolean, reason: string, message: string];
 
-/** Builds the status for a decision. The reasons of the conditions are those of Kubernetes. */
+/**
+ * Builds a HorizontalPodAutoscaler's status from a scaling decision. The condition reasons match
+ * Kubernetes.
+ */
 export function buildHpaStatus(
   { status }: HorizontalPodAutoscaler,
   decision: ScalingDecision,

@@ -33,7 +33,10 @@ export function collectTaskObservations(
   );
 }
 
-/** Limits the error of a time from a node's clock, using the leader's timestamps on the task. */
+/**
+ * Clamps a timestamp from a node's clock to the task's creation and update times. The leader sets
+ * those two times, so this limits the effect of clock skew.
+ */
 function clampToLeaderTime({ createdAt, updatedAt }: TaskRow, time: number): number {
   return Math.min(Math.max(time, createdAt), updatedAt);
 }
@@ -50,14 +53,18 @@ function observeTask(
   if (!isRunning(task) || wasNeverReady) return { state: "starting" };
   const sampledAt = now - (usage?.ageMs ?? 0);
   const readyAt = clampToLeaderTime(task, getTaskReadyTime(task) ?? startedAt);
-  // After the clock is set back, tasks would otherwise be warming until it has caught up.
+  // Skip the warm-up period if the ready time is far in the future. Otherwise, after the clock is
+  // set back, the task would not be measured until the clock catches up.
   const isInFuture = readyAt - now > TASK_WARM_UP_PERIOD_MS;
   const isWarming = !isInFuture && sampledAt - readyAt < TASK_WARM_UP_PERIOD_MS;
   if (isWarming && now - startedAt < STARTUP_PERIOD_MS) return { state: "warming" };
   return usage === undefined ? { state: "missing" } : { state: "measured", usage };
 }
 
-/** Returns how an unfinished update restricts scaling, if it does. */
+/**
+ * Returns the scaling restriction caused by an unfinished service update, or `undefined` if there
+ * is none.
+ */
 export function findRolloutScalingConstraint(
   { updateStatus }: ServiceRow,
   now: number,

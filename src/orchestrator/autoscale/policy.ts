@@ -50,7 +50,10 @@ export interface ScalingRate {
   readonly periodMs: number;
 }
 
-/** Kubernetes' default: every 15 seconds, double the count or add four replicas. */
+/**
+ * The default scale-up rules, as in Kubernetes. Every 15 seconds, the replica count may double or
+ * grow by four, whichever is greater.
+ */
 export const DEFAULT_SCALE_UP_RULES: ScalingRules = {
   windowMs: 0,
   tolerance: DEFAULT_SCALING_TOLERANCE,

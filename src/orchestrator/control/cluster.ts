@@ -30,7 +30,7 @@ export async function updateCluster(
   const current = requireCluster(tx.view);
   checkSwarmSpec(spec);
   if (version !== current.modifyIndex) throw createOutOfSequenceError();
-  // The response to `swarm init` cannot carry warnings, so the leader logs them too.
+  // Log the warnings, because the response to `swarm init` cannot include them.
   for (const warning of listIgnoredSwarmSettings(spec)) tx.context.logger.warn(warning);
   const { random } = tx.context.platform;
   const rotatesCa = (spec.CAConfig.ForceRotate ?? 0) > (current.spec.CAConfig.ForceRotate ?? 0);
@@ -59,8 +59,8 @@ export function setClusterRestrictedMode(
 }
 
 /**
- * Returns the cluster with a new CA, cross-signed by the old one so that agents trust it before
- * they learn of the rotation.
+ * Returns the cluster row with a new CA. The old CA cross-signs the new CA, so agents trust the new
+ * CA even before they learn of the rotation.
  */
 async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
   if (cluster.rotation !== undefined)

@@ -8,8 +8,9 @@ import {
 type OwnedSpec = OwnershipMetadata & { readonly Name: string };
 
 /**
- * Rejects a change to an object that Kubernetes manages, or that belongs to an owner other than
- * `caller`. A caller without an owner, such as the Docker API, may change a Compose project.
+ * Rejects a change if Kubernetes manages the object or if `caller` is not its owner. As an
+ * exception, a request that names no owner, such as a Docker API request, may change the objects of
+ * a Compose project.
  */
 export function checkOwner(kind: ObjectKind, spec: OwnedSpec, caller?: ObjectOwner): void {
   const { Owner: owner, Namespace: namespace, Name: name } = spec;

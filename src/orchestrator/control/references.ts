@@ -110,8 +110,8 @@ export function requireNetwork(view: SwarmStateView, text: string): NetworkRow {
 }
 
 /**
- * Reports whether `version` includes the latest change that a user made to the row. A version
- * remains current if only the planner has written to the row since then.
+ * Reports whether a client's `version` of a row is still current. Only changes by users make a
+ * version stale; writes by the planner do not.
  */
 export function isCurrentVersion(row: ServiceRow | NodeRow, version: number): boolean {
   return version > (row.changedOn ?? 0) && version >= row.createIndex && version <= row.modifyIndex;

@@ -79,7 +79,7 @@ export function describeSecretOrConfigUsage(
 }
 
 /**
- * Finds a secret or config by ID, case-insensitive name or ID prefix. An object that has `Entries`
+ * Finds a secret or config by ID, case-insensitive name or ID prefix. A key-value secret or config
  * is reported as not found, because only its owner may see it.
  */
 export function findSecretOrConfig(

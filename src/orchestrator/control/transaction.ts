@@ -75,7 +75,10 @@ export class Transaction {
     this.#commitHooks.push(hook);
   }
 
-  /** Checks the `host` rule against the rows that are about to be stored. */
+  /**
+   * Checks the caller's `host` ACL permission if any change in the transaction grants host
+   * privileges.
+   */
   authorize(checkHost: HostPermissionCheck | undefined): void {
     const changes = [...this.#changes.values()];
     if (changes.some((change) => grantsHostPrivileges(this, change))) checkHost?.();

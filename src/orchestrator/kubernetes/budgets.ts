@@ -4,7 +4,7 @@ import { isPodFinished, isPodReady } from "./pod-status.ts";
 import { findPodTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
-/** Computes how many more pods of each PodDisruptionBudget may be evicted. */
+/** Updates each PodDisruptionBudget's status with the number of pods that may still be evicted. */
 export function reconcileDisruptionBudgets(pass: ReconcileContext): void {
   for (const budget of pass.list("PodDisruptionBudget")) {
     const { selector, minAvailable = 0, maxUnavailable } = budget.spec;

@@ -109,8 +109,8 @@ export class KubernetesController {
 }
 
 /**
- * Reports whether an object affects all namespaces, because it provides storage or uses ports on
- * the nodes.
+ * Reports whether a change to this object can affect other namespaces. This is true of storage
+ * objects and of objects that use ports on the nodes.
  */
 function isSharedResource(row: ResourceRow | undefined): boolean {
   const object = row?.object;

@@ -77,7 +77,10 @@ function toBackend(pod: Pod, isAlwaysReady: boolean): Backend | undefined {
   return { ip, ready: isAlwaysReady || isPodReady(pod), location };
 }
 
-/** Resolves named target ports against the first pod that has them. */
+/**
+ * Resolves a Service's target ports to numbers. A named port is looked up in the first pod that
+ * declares the name.
+ */
 function resolvePorts({ spec }: Service, pods: readonly Pod[]): readonly EndpointPort[] {
   const declared = pods.flatMap((pod) =>
     listContainers(pod.spec).flatMap(({ ports = [] }) => ports),

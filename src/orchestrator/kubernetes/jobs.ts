@@ -27,7 +27,10 @@ export function findJobOutcome({ status }: Job): Condition | undefined {
   );
 }
 
-/** Runs a Job as a replicated job, and deletes it when its time to live has passed. */
+/**
+ * Runs a Kubernetes Job as a Swarm replicated job, and deletes the finished Job when its TTL
+ * expires.
+ */
 export function reconcileJob(pass: ReconcileContext, job: Job): void {
   const { metadata, spec } = job;
   const { template, parallelism = 1, backoffLimit = DEFAULT_BACKOFF_LIMIT } = spec;

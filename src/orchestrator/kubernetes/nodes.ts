@@ -28,7 +28,7 @@ import type { ReconcileContext } from "./reconcile-context.ts";
 
 /**
  * The annotation that holds a digest of the node spec from which the Node object was built. If the
- * spec and the object later differ, the digest shows which of the two was changed.
+ * spec and the object later differ, the digest shows whether the spec or the object was edited.
  */
 const SPEC_HASH_ANNOTATION = "kvorum.io/spec-hash";
 const CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane";
@@ -68,7 +68,10 @@ export function buildLoadBalancerStatus({ nodes }: SwarmStateView): LoadBalancer
   return { loadBalancer: { ingress: [...addresses].sort().map((ip) => ({ ip })) } };
 }
 
-/** Mirrors each node as a Node object, and applies edits of its labels and `unschedulable`. */
+/**
+ * Maintains a Kubernetes Node object for each cluster node. Edits to the object's labels and
+ * `unschedulable` field are copied back to the node spec.
+ */
 export function reconcileNodes(pass: ReconcileContext): void {
   const names = getNodeNames(pass.view);
   for (const [id, row] of pass.view.nodes.entries()) {

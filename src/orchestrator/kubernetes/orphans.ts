@@ -4,7 +4,10 @@ import { findController, isTerminating } from "./objects.ts";
 import { findPodTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
-/** Removes the services whose owner is gone, unless they still run orphaned pods. */
+/**
+ * Removes each service whose owning workload was deleted, unless the service still runs orphaned
+ * pods.
+ */
 export function removeUnusedServices(pass: ReconcileContext): void {
   for (const service of pass.listOwned("services")) {
     const isOrphaning = findOwner(pass, service)?.metadata.finalizers?.includes("orphan") === true;
@@ -15,8 +18,8 @@ export function removeUnusedServices(pass: ReconcileContext): void {
 }
 
 /**
- * Finds the service that a deleted workload left behind and that still runs this workload's pods.
- * Adopting that service keeps the pods running after an orphan deletion.
+ * Finds an ownerless service that still runs this workload's pods. Such a service remains after a
+ * deletion with the orphan policy, and adopting it keeps the pods running.
  */
 export function findOrphanedService(
   pass: ReconcileContext,

@@ -103,7 +103,10 @@ function isLive(task: TaskRow): boolean {
   return shouldTaskRun(task) && !isTaskTerminal(task);
 }
 
-/** A job keeps the pods that have run, so that their logs stay readable. */
+/**
+ * Reports whether this is a finished job task that has not been deleted. Its pod is retained so
+ * that the logs stay readable.
+ */
 function isFinishedJobTask({ jobIteration, status, desiredState, reason }: TaskRow): boolean {
   const isDeleted =
     desiredState === "remove" || (desiredState === "shutdown" && reason?.by === "user");

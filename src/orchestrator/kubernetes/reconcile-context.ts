@@ -138,7 +138,7 @@ export class ReconcileContext {
     this.#rowChanges.push(change);
   }
 
-  /** Makes the namespace's rows in a table match these specs. */
+  /** Creates, updates and deletes this namespace's rows in `table` so that they match `specs`. */
   syncRows<T extends DerivedTable>(table: T, specs: readonly SwarmRows[T]["spec"][]): void {
     const stale = new Map(this.listOwned(table).map((row) => [row.spec.Name, row]));
     for (const spec of specs) {

@@ -58,7 +58,10 @@ export function recordRevision(
   }
 }
 
-/** Returns the template that a task runs, which is an older one during a partitioned update. */
+/**
+ * Returns the pod template that a task runs. During a partitioned update, this can be the template
+ * of an older revision.
+ */
 export function findTaskTemplate(
   pass: ReconcileContext,
   set: StatefulSet,

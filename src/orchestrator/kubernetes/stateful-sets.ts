@@ -68,7 +68,10 @@ export function reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet): 
   pass.put({ ...set, status });
 }
 
-/** Returns the pod template with the set's subdomain and a volume for each claim template. */
+/**
+ * Returns the pod template with the StatefulSet's subdomain set and a volume added for each volume
+ * claim template.
+ */
 function buildTemplate(
   { metadata, spec }: StatefulSet,
   template: PodTemplateSpec,

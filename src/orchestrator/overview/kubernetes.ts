@@ -34,8 +34,8 @@ function listInvalidWorkloads(
     if (event.reason !== "FailedCreate" || !isResourceKind(kind)) continue;
     const object = getResource(view.resources, kind, namespace, name)?.object;
     const service = services.get(uid);
-    // Skip the event if its workload was deleted or has since been applied, because events remain
-    // after the error is resolved.
+    // Events outlive the errors that they report. Skip this event if the workload no longer exists
+    // or if its service now runs the current pod template.
     if (object?.metadata.uid !== uid || (service !== undefined && isApplied(view, object, service)))
       continue;
     if (updatedAt < (latest.get(uid)?.At ?? 0)) continue;

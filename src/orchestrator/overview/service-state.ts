@@ -74,7 +74,10 @@ export function getNodeName(node: NodeRow | undefined): string {
   return node?.agentName || (node?.description?.Hostname ?? "");
 }
 
-/** Builds a problem of a service. By default, it is critical if the service has no ready task. */
+/**
+ * Builds a problem report for a service. The default severity is critical if the service should
+ * have ready tasks but has none.
+ */
 export function buildServiceProblem(
   { view, service, ready, desired }: ServiceState,
   code: ProblemCode,

@@ -16,7 +16,7 @@ interface TaskGroup {
   readonly countsByNode: Map<string, number>;
 }
 
-/** An affinity rule, evaluated against the tasks that are placed now. */
+/** An affinity rule together with the number of scheduled tasks that currently match it. */
 export interface AffinityTerm {
   readonly rule: TaskAffinity;
   /** Number of matching tasks for each value of the topology label. */
@@ -25,7 +25,10 @@ export interface AffinityTerm {
 
 const NO_TERMS: readonly AffinityTerm[] = [];
 
-/** Tracks where the tasks that affinity rules can select are placed, including stopping tasks. */
+/**
+ * Tracks the node of each task that an affinity rule could select, including tasks that are
+ * stopping.
+ */
 export class AffinityIndex {
   readonly #groupsByNamespace = new Map<string, Map<string, TaskGroup>>();
   readonly #findNode: (nodeId: string) => NodeRow | undefined;

@@ -116,7 +116,7 @@ function improves(from: HostLoad, to: HostLoad, all: boolean): boolean {
   );
   for (const difference of [...differences, from.own - to.own]) {
     if (difference >= 2) return true;
-    // Moving a task would only create an imbalance in the other direction.
+    // The source has no more tasks than the destination, so a move would not improve the balance.
     if (difference < 1) return false;
   }
   return all && from.all - to.all >= 2;

@@ -110,12 +110,12 @@ export class ServiceDraft {
     return [...this.#open].map((key) => [key, this.slot(key)]);
   }
 
-  /** The number of settled slots. */
+  /** The number of slots that need no changes. */
   get settled(): number {
     return this.#slots.size - this.#open.size;
   }
 
-  /** Whether every settled slot is known to run the current spec. */
+  /** Whether all slots that need no changes are known to run the current spec. */
   get areSettledCurrent(): boolean {
     return this.#areSettledCurrent && this.#service === this.#serviceBefore;
   }

@@ -148,7 +148,8 @@ function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
     // Two active runs of a job do not block each other, because the overlap policy allowed both.
     if (shouldTaskRun(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
       continue;
-    // Failover cannot wait for a lost node. Slots with local data never fail over; see volumes.ts.
+    // Do not wait for a task on a lost node, because that would block failover. Slots with local
+    // data never fail over; see volumes.ts.
     if (other.nodeId !== task.nodeId && draft.getFitness(other).kind === "lost") continue;
     until = Math.max(until, getPresumedRunningDeadline(other, draft.findNode(other.nodeId)));
   }

@@ -24,7 +24,7 @@ export function reapTasks(draft: ServiceDraft): void {
   const { Owner, Mode } = draft.service.spec;
   const keepsRun = Owner !== undefined || Mode.ReplicatedJob?.MaxFailures !== undefined;
   for (const [, slot] of draft.openSlots()) {
-    // Keep the last task of a slot that will not be restarted, because it records the reason.
+    // If a slot has exhausted its restarts, keep its last task, which records why the slot stopped.
     const last = hasSlotExhaustedRestarts(slot)
       ? slot.find(({ desiredState }) => desiredState !== "remove")
       : undefined;

@@ -70,8 +70,9 @@ export function planStatefulReplicas(draft: ServiceDraft, replicas: number): voi
 }
 
 /**
- * Stops the tasks of these slots, highest slot first. For an ordered service, a slot stops only
- * after all higher ones have ended. Finished tasks are changed only if they are to be removed.
+ * Stops the tasks in these slots, starting with the highest slot. For an ordered service, a slot is
+ * stopped only after all higher slots have stopped. Finished tasks are skipped unless
+ * `reason.remove` is set.
  */
 export function stopTasksInSlots(
   draft: ServiceDraft,

@@ -3,8 +3,8 @@ export const DEFAULT_TASK_HISTORY_LIMIT = 5;
 /** Hard limit on tasks retained per slot, because every server holds each row in memory. */
 export const MAX_TASK_HISTORY = 1_000;
 /**
- * Default restart delay, as in Swarm. It is also the run time below which an exit counts as early.
- * The delay applies from the second consecutive early exit.
+ * Default restart delay, as in Swarm. A task that runs for less than this time counts as an early
+ * exit, and the delay applies from the second consecutive early exit.
  */
 export const DEFAULT_RESTART_DELAY_MS = 5_000;
 /**
@@ -21,8 +21,8 @@ export const MAX_CONCURRENT_FAILOVERS_PER_NODE = 20;
 /** Delay before checking whether more replacements can start. */
 export const FAILOVER_RECHECK_DELAY_MS = 250;
 /**
- * Delay for batching the shutdown of replaced tasks on lost nodes. It is not urgent, since those
- * nodes are unreachable.
+ * Delay before replaced tasks on lost nodes are marked for shutdown, so that the writes are
+ * batched. The shutdown is not urgent, because the nodes are unreachable.
  */
 export const LOST_TASK_SHUTDOWN_DELAY_MS = 500;
 /**
@@ -50,8 +50,8 @@ export const MAX_RESTART_TIMESTAMPS = 32;
 export const NODE_FAILURE_THRESHOLD = 5;
 export const NODE_FAILURE_WINDOW_MS = 300_000;
 /**
- * Maximum new tasks per service in one plan, so that it fits in an event-loop tick. The rest follow
- * in the next plan.
+ * Maximum number of tasks that one plan creates for a service, so that planning fits in one
+ * event-loop tick. The next plan creates the remaining tasks.
  */
 export const MAX_NEW_TASKS_PER_PLAN = 500;
 /**
@@ -69,7 +69,10 @@ export const TASK_ORPHAN_TIMEOUT_MS = 24 * 3_600_000;
  * for an image pull.
  */
 export const DEFAULT_UPDATE_DEADLINE_MS = 600_000;
-/** Number of previous specs retained per service, each up to a megabyte. Matches Kubernetes. */
+/**
+ * Number of previous specs retained per service. Matches Kubernetes. Each spec can be as large as 1
+ * MB.
+ */
 export const MAX_SERVICE_VERSIONS = 10;
 /**
  * Maximum concurrent runs of a scheduled job that allows overlap, so that a hung job cannot fill
@@ -86,8 +89,8 @@ export const MAX_NODES_IN_EXPLANATION = 3;
 /** Maximum number of tasks in one explanation. */
 export const MAX_TASKS_IN_EXPLANATION = 200;
 /**
- * Limits concurrent rebalancing moves to one for every this many ready nodes. At least one move is
- * always allowed.
+ * Number of ready nodes required for each concurrent rebalancing move. At least one move is always
+ * allowed.
  */
 export const NODES_PER_CONCURRENT_REBALANCE = 10;
 /** Maximum number of moves in a rebalancing preview. */

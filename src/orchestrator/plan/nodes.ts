@@ -23,8 +23,8 @@ interface Absence {
   /** Whether the agent was stopped gracefully. */
   isPlanned: boolean;
   /**
-   * Whether gossip has reported the agent as absent. After that, an `alive` status means that the
-   * agent has returned.
+   * Whether gossip has reported the agent as absent. Once this is true, an `alive` status means
+   * that the agent has returned.
    */
   isConfirmed: boolean;
 }

@@ -23,9 +23,9 @@ export class PlanState {
   readonly #tasks = new Map<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();
 
-  /** Number of replacements for tasks of lost nodes that are not running yet. */
+  /** Number of tasks that replace a task on a lost node and are still starting. */
   #recovering = 0;
-  /** Number of replacements for rebalanced tasks that are not running yet. */
+  /** Number of tasks that were created by rebalancing and are still starting. */
   #rebalancing = 0;
 
   /** Whether more tasks of lost nodes can be replaced now. */

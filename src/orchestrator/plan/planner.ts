@@ -66,8 +66,8 @@ export class Planner {
   /** The services in `#awaitingFailover` that have at least one running replacement task. */
   readonly #failedOver = new Set<string>();
   /**
-   * Tasks by service, as of the last view. Cached because looking them up would take longer than
-   * most plans.
+   * The tasks of each service in the last view of the store. They are cached because looking them
+   * up usually takes longer than planning the service.
    */
   readonly #tasks = new Map<string, ServiceTaskIndex>();
   readonly #options: PlannerOptions;

@@ -31,8 +31,8 @@ export function planReplicas(draft: ServiceDraft): void {
 }
 
 /**
- * Returns the lowest free slot numbers. Prefers slots whose task was evicted and slots that have a
- * volume binding.
+ * Chooses free slot numbers for new tasks. Slots with an evicted task or a volume binding are
+ * chosen first, followed by the lowest free numbers.
  */
 function chooseFreeSlots(
   draft: ServiceDraft,

@@ -217,7 +217,8 @@ function jobAfterEdit(
   if (isForced || (isChanged && !schedule.scheduled))
     return { iteration: job.iteration + 1, startedAt: at };
   let next = job;
-  // Past occurrences of the new schedule do not count as missed runs.
+  // If the schedule changed, record the time so that earlier occurrences do not count as missed
+  // runs.
   if (schedule.expression !== oldSchedule.expression || schedule.timeZone !== oldSchedule.timeZone)
     next = { ...next, skippedAt: at };
   if (oldSchedule.scheduled && !schedule.scheduled && job.iteration === 0)

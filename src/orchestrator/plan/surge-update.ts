@@ -25,7 +25,7 @@ interface SlotProgress {
   readonly isAvailable: boolean;
 }
 
-/** The part of the budget that is unused, in slots. */
+/** The remaining surge and unavailability budget of an update, counted in slots. */
 interface RemainingBudget {
   surge: number;
   /** How many more available slots may be stopped. */

@@ -27,7 +27,7 @@ export interface TaskRequirements {
   readonly nanoCpus: number;
   readonly memoryBytes: number;
   readonly generic: ReadonlyMap<string, number>;
-  /** The host-mode port keys that must be unoccupied. */
+  /** The host-mode ports that must be free on the node, as lookup keys such as `8080/tcp`. */
   readonly ports: readonly string[];
   /** Plugins as `Type/Name`. */
   readonly plugins: readonly string[];

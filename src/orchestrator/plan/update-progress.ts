@@ -22,7 +22,10 @@ export interface UpdateProgress {
   readonly outdated: readonly SlotTaskList[];
   /** Number of slots that have a new task. */
   readonly renewed: number;
-  /** Number of updated slots that are still in progress and count against the parallelism. */
+  /**
+   * Number of slots whose update is still in progress. These slots count toward the parallelism
+   * limit.
+   */
   readonly busy: number;
   /** One task ID for each slot whose new task failed. */
   readonly failed: readonly string[];

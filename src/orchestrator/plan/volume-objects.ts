@@ -15,11 +15,11 @@ export type VolumeClaims =
   | { readonly error: string }
   | {
       readonly volumes: readonly { readonly name: string; readonly row: VolumeRow }[];
-      /** The node to which some of the volumes are bound. */
+      /** The node to which the volumes are bound, or `undefined` if none of them is bound yet. */
       readonly dataNode: VolumeNodeRef | undefined;
     };
 
-/** Finds the volume objects behind a task's persistent volumes. */
+/** Looks up the volume object for each of a task's persistent volumes. */
 export function resolveVolumeClaims(
   task: TaskRow,
   findVolume: (name: string) => VolumeRow | undefined,

@@ -19,7 +19,7 @@ import {
   STREAM_NOTIFY_RETRY_INTERVAL_MS,
 } from "./limits.ts";
 
-/** Lets calls wait for a state change. */
+/** A condition variable on which RPC calls wait for a state change. */
 class Condition {
   readonly #clock: Clock;
   readonly #waiters = new Set<() => void>();

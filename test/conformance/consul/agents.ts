@@ -15,14 +15,14 @@ export interface Agent {
   readonly host: string;
   readonly directory: string;
   /**
-   * The agent's role: `self` for a single server, or else `leader`, `f1` or `f2` according to the
-   * first election.
+   * The name by which scenarios refer to this agent. A single server is `self`. In a cluster, the
+   * first elected leader is `leader`, and the followers are `f1` and `f2`.
    */
   role: string;
   process?: RunningProgram;
 }
 
-/** The servers that a scenario runs against, each on a loopback address of its own. */
+/** The servers that a scenario runs against. Each server has its own loopback address. */
 export class Agents {
   readonly profile: Profile;
   readonly all: Agent[] = [];

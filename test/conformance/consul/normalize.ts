@@ -16,7 +16,10 @@ import { AGENT_RECOVERY_TOKEN, MANAGEMENT_TOKEN, type Step } from "./scenario.ts
 
 const COMPARED_HEADER =
   /^(content-(type|encoding|security-policy)|x-content-type-options|vary|location|allow|x-cache|age|www-authenticate|(x-consul|access-control|x-kit)-.*)$/;
-/** Headers that Kvorum sends because current Consul does. The recordings predate them. */
+/**
+ * Headers that Kvorum and current Consul send, but Consul 1.8.7 does not. They are excluded from
+ * the comparison.
+ */
 const NEWER_HEADERS = [
   "x-consul-default-acl-policy",
   "x-consul-query-backend",
@@ -35,12 +38,15 @@ const HASH_FIELDS = ["Hash", "ContentHash"];
 const UUID = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 const TIMESTAMP = /\b(?!0001-01-01)\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)/g;
 
-/** Longer values are recorded as a digest. */
+/** Strings and bodies that exceed these limits are recorded as a SHA-256 digest. */
 const MAX_STRING_LENGTH = 1500;
 const MAX_TEXT_BODY_LENGTH = 6000;
 const MAX_BINARY_BODY_BYTES = 256;
 
-/** Removes from Consul's responses everything that differs between two runs of a scenario. */
+/**
+ * Normalizes Consul API responses by replacing the values that vary between runs, such as IDs and
+ * timestamps.
+ */
 export class Normalizer {
   readonly #prefix: string;
   readonly #isCluster: boolean;
@@ -150,8 +156,8 @@ export class Normalizer {
   }
 
   /**
-   * `field` is the name of the field that contains the value, or `undefined` for the top-level
-   * value.
+   * Normalizes a JSON value. `field` is the name of the enclosing field, or `undefined` at the top
+   * level.
    */
   #json(step: Step, value: unknown, field?: string, isRoot = field === undefined): unknown {
     const isIn = (fields: unknown): boolean => Array.isArray(fields) && fields.includes(field);
@@ -196,7 +202,10 @@ export class Normalizer {
   }
 }
 
-/** Sorts by content. Items that differ only in volatile values are sorted by creation index. */
+/**
+ * Sorts normalized items by content, ignoring run-specific values such as IDs. Ties are broken by
+ * `CreateIndex`.
+ */
 export function sortNormalized(
   items: readonly unknown[],
   originals: readonly unknown[] = [],

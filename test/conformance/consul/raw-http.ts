@@ -1,8 +1,8 @@
-// Sends bytes that no HTTP client would send, and parses the responses.
+// Sends raw, possibly malformed HTTP requests over TCP, and parses the responses.
 import { connect } from "node:net";
 import type { Failure, Response } from "../replay/http.ts";
 
-/** How long to keep listening after the last response, to see whether the server closes. */
+/** How long to wait after the last response to see whether the server closes the connection. */
 const CLOSE_WAIT_MS = 300;
 
 export interface RawResponse extends Response {

@@ -57,7 +57,10 @@ export function expandText(text: string, variables: Variables): string {
   );
 }
 
-/** Expands placeholders in JSON. A string that is a single placeholder takes the value's type. */
+/**
+ * Expands placeholders in JSON. A string that consists of one placeholder is replaced with the
+ * variable's value, which keeps its JSON type.
+ */
 function expandJson(value: unknown, variables: Variables): unknown {
   if (Array.isArray(value)) return value.map((item) => expandJson(item, variables));
   if (isObject(value))

@@ -193,8 +193,8 @@ export class ScenarioRunner {
 }
 
 /**
- * Generates a random prefix. The prefix has the same length in every run of a scenario, because
- * some responses depend on its length.
+ * Generates a random prefix for the keys and names that a scenario creates. Its length is the same
+ * in every run, because some responses depend on that length.
  */
 function createPrefix(scenarioId: string): string {
   const stem = scenarioId.replace(/^.*\/|[^a-z0-9]/g, "").slice(0, 12);
@@ -207,7 +207,10 @@ function flattenSteps(steps: readonly unknown[]): Step[] {
   return flat.map((step) => (typeof step === "string" ? { do: step } : step));
 }
 
-/** Returns the step's label in the recording, or undefined for a step that has no response. */
+/**
+ * Returns the label that identifies a step in the recorded responses, or `undefined` if the step
+ * has no response.
+ */
 function describeStep(step: Step): string | undefined {
   const parameters = Object.entries(step.q ?? {}).map(([name, value]) => `${name}=${value}`);
   if (step.do !== undefined)

@@ -1,25 +1,28 @@
-// Defines the format of the files in `scenarios/`. In any string, `${name}` expands to a captured
-// value, `${name+1}` to that value plus one, and `${p}` to a prefix that is unique to this run.
+// Defines the format of the test scenarios in `scenarios/`. Strings may contain placeholders.
+// `${name}` expands to a value saved from an earlier response, and `${name+1}` to that value plus
+// one. `${p}` expands to a name prefix that is unique to the run.
 import type { IncomingHttpHeaders } from "node:http";
 import type { JsonObject } from "../replay/json.ts";
 
 export interface Scenario {
   readonly title: string;
-  /** The kind of agent to run on. Defaults to `dev`. */
+  /** The name of the agent configuration profile to use. Defaults to `dev`. */
   readonly on?: keyof typeof PROFILES;
   /**
-   * Extra settings for the agent's configuration. Scenarios with the same `on` and `config` share
-   * agents.
+   * Additional agent settings. Scenarios with the same profile and settings run on the same agents.
    */
   readonly config?: JsonObject;
   /** If true, the scenario needs agents that no other scenario has used. */
   readonly fresh?: boolean;
   /**
-   * The API path that provides the Raft index at the start of the scenario. Set it if the scenario
-   * cannot get that index by writing a key.
+   * The API path from which to read the Raft index before the scenario starts. By default, the
+   * runner gets the index by writing a temporary key.
    */
   readonly base?: string;
-  /** Requests before and after the steps. Their responses are not compared. */
+  /**
+   * Setup and cleanup requests, which run before and after the steps. Their responses are not
+   * checked.
+   */
   readonly setup?: readonly (Step | string)[];
   readonly cleanup?: readonly (Step | string)[];
   /** The scenario's steps. Lists of steps may be nested. */
@@ -27,19 +30,22 @@ export interface Scenario {
 }
 
 export interface Step extends RequestFields, ComparisonFields {
-  /** Explains the step to the reader. */
+  /** A comment that documents the step. The runner ignores it. */
   readonly note?: string;
   /**
-   * Starts the request in the background under this name. The request must still be pending after
-   * `settle` ms.
+   * If set, the request runs in the background, and a later step can await it by this name. The
+   * request must still be pending after `settle` ms.
    */
   readonly bg?: string;
   readonly settle?: number;
-  /** Waits for the response to the request that `bg` started. */
+  /** The name of the background request whose response this step waits for. */
   readonly await?: string;
-  /** Sends the requests concurrently. The responses are compared in any order. */
+  /** Requests to send concurrently. The order of their responses is ignored. */
   readonly parallel?: readonly Step[];
-  /** Sends these lines over a raw TCP connection. `answers` is the expected number of responses. */
+  /**
+   * The lines of a raw HTTP request to send over TCP. `answers` is the expected number of
+   * responses.
+   */
   readonly wire?: string | readonly string[];
   readonly answers?: number;
   /** Kills, terminates or starts the agent that the `node` field names. */
@@ -61,59 +67,67 @@ interface RequestFields {
   /** Query parameters. The runner URL-encodes them. */
   readonly q?: JsonObject;
   readonly headers?: Readonly<Record<string, string>>;
-  /** The request body: text, JSON, `{ $hex }`, `{ $fill: [text, length] }` or `{ $var }`. */
+  /**
+   * The request body, as text or JSON. There are three special forms: `{ $hex }` sends hex-encoded
+   * bytes, `{ $fill: [text, length] }` repeats a text, and `{ $var }` sends a saved value.
+   */
   readonly body?: unknown;
   readonly chunked?: boolean;
-  /** Overrides the profile's token; null sends none. */
+  /** The ACL token to send instead of the default token. If `null`, no token is sent. */
   readonly token?: string | null;
-  /** The cluster member that receives the request: `leader` (the default), `f1` or `f2`. */
+  /**
+   * The server that receives the request: `leader` (the default), or one of the followers `f1` and
+   * `f2`.
+   */
   readonly node?: string;
   readonly timeout?: number;
 }
 
 interface ComparisonFields {
   /**
-   * The expected range of the response time in ms. Distinguishes a blocking query that was woken
-   * from one that timed out.
+   * The minimum and maximum response time in ms. It shows whether a blocking query returned because
+   * of a change or a timeout.
    */
   readonly time?: readonly [number, number];
   /**
-   * Filters a list response. If true, keeps only the items that contain the scenario's prefix. If a
-   * string, keeps only the items that contain that string.
+   * If set, the comparison ignores list items that lack the scenario's unique name prefix. If the
+   * value is a string, items that contain that string are also compared.
    */
   readonly mine?: boolean | string;
   /**
-   * These lists name the JSON fields to keep, the fields to omit, and the fields to compare only by
-   * type.
+   * `pick` lists the only JSON fields to compare, and `omit` lists the fields to ignore. Fields in
+   * `mask` are compared only by type.
    */
   readonly pick?: readonly string[];
   readonly omit?: readonly string[];
   readonly mask?: readonly string[];
-  /** Sorts the top-level list (true), every list (`deep`), or the lists in these fields. */
+  /**
+   * Selects the lists whose order is ignored. `true` selects the top-level list, `"deep"` selects
+   * all lists, and an array selects lists by field name.
+   */
   readonly unordered?: boolean | "deep" | readonly string[];
   /**
-   * These flags accept any value in the X-Consul-Index and X-Consul-LastContact headers,
-   * respectively.
+   * `idx` accepts any nonzero value in the X-Consul-Index header. `contact` accepts any number in
+   * the X-Consul-LastContact header.
    */
   readonly idx?: "any";
   readonly contact?: "any";
   /** JSON fields that hold Raft indexes, besides CreateIndex and ModifyIndex. */
   readonly idxKeys?: readonly string[];
   /**
-   * If true, only the keys and value types of the response are compared. The contents of the fields
-   * listed in `open` are ignored. If `count` is set, the lengths of those fields are still
-   * compared.
+   * If true, only the response's keys and value types are compared. `open` lists fields whose
+   * contents are ignored, except that their lengths are compared if `count` is set.
    */
   readonly shape?: boolean;
   readonly open?: readonly string[];
   readonly count?: boolean;
-  /** Also compares the indentation and the final newline of JSON. */
+  /** If true, the JSON indentation and trailing newline are also compared. */
   readonly format?: boolean;
   readonly bodyAs?: "json" | "text" | "gzip" | "ignore";
-  /** Compares only whether there is a body. */
+  /** If true, the body's content is ignored, and only its presence is compared. */
   readonly loose?: boolean;
   readonly replace?: readonly (readonly [RegExp, string])[];
-  /** Headers to leave out. */
+  /** Response headers to exclude from the comparison. */
   readonly drop?: readonly string[];
 }
 

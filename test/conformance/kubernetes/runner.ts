@@ -14,7 +14,7 @@ export interface RunOptions {
   readonly namespace?: string;
   /** The HTTP address of the agent that `kvorum` commands use. */
   readonly agentAddress?: string;
-  /** Leaves out the steps that need real containers. */
+  /** If true, steps that need real containers are skipped. */
   readonly withoutContainers?: boolean;
 }
 
@@ -27,8 +27,8 @@ interface Shell {
 const TOOLS = ["kubectl", "helm"];
 const STEP_TIMEOUT_MS = 120_000;
 /**
- * A shorter timeout for the steps that follow a timed-out step, because they are likely to time out
- * too.
+ * The step timeout to use once an earlier step has timed out. It is short because the remaining
+ * steps are likely to time out too.
  */
 const TIMEOUT_AFTER_TIMEOUT_MS = 10_000;
 const SETUP: Step = {

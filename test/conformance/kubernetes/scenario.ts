@@ -59,7 +59,10 @@ export function readScenario(name: string, group: ScenarioGroup = "scenarios"): 
   return { name, isExclusive: lines.includes("alone"), steps, cleanup, files };
 }
 
-/** Returns how the output differs from a step's expected lines, or `undefined` if it matches. */
+/**
+ * Compares a command's output with the step's expected lines. Returns a description of the first
+ * mismatch, or `undefined` if there is none.
+ */
 export function findMismatch({ expected }: Step, output: string): string | undefined {
   const lines = output.split("\n").map((line) => line.trim().replace(/\s+/g, " "));
   let next = 0;

@@ -10,7 +10,7 @@ export interface Mismatch {
   readonly actual: unknown;
 }
 
-/** Compares a recorded value with a normalized one, and returns every place where they differ. */
+/** Compares a recorded response with the normalized actual response, and returns all mismatches. */
 export function compare(
   expected: unknown,
   actual: unknown,

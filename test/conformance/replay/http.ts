@@ -27,8 +27,8 @@ export interface SendOptions
 }
 
 /**
- * Sends one request. Network errors and timeouts are returned as results, because the suite also
- * compares them with the recording.
+ * Sends one HTTP request. Network errors and timeouts are returned instead of thrown, so that the
+ * test can report them as mismatches.
  */
 export function send({
   body,

@@ -2,7 +2,10 @@ import { sleep } from "../../support/until.ts";
 
 const POLL_INTERVAL_MS = 100;
 
-/** Repeats `attempt` until `isDone` or the timeout, and returns the last result either way. */
+/**
+ * Calls `attempt` repeatedly until `isDone` returns true or the timeout expires. Returns the last
+ * result in both cases.
+ */
 export async function pollUntil<T>(
   attempt: () => Promise<T>,
   isDone: (result: T) => boolean,
@@ -18,8 +21,8 @@ export async function pollUntil<T>(
 }
 
 /**
- * Evaluates a scenario's condition. The condition may throw while the expected data is still
- * missing.
+ * Evaluates a condition, and returns false if it throws. A condition may throw while the expected
+ * data is still missing.
  */
 export function holds(condition: () => unknown): boolean {
   try {

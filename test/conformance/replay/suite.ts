@@ -7,8 +7,9 @@ import type { JsonObject } from "./json.ts";
 import { assignSymbols, Bindings } from "./symbols.ts";
 
 /**
- * `replay` tests Kvorum. `verify` replays against the real Consul or Swarm, which tests the
- * scenarios and this runner. `record` runs the real system and overwrites the recordings.
+ * The test mode. `replay` compares Kvorum's responses with the recordings. `verify` compares the
+ * responses of real Consul or Swarm with the recordings, to check the tests themselves. `record`
+ * overwrites the recordings with the responses of real Consul or Swarm.
  */
 export const MODE = process.env["KVORUM_CONFORMANCE"] ?? "replay";
 assert(
@@ -16,7 +17,10 @@ assert(
   "KVORUM_CONFORMANCE must be replay, verify or record",
 );
 
-/** Multiplies every timeout and upper time limit of the scenarios, to allow for a busy machine. */
+/**
+ * The factor by which scenario timeouts and maximum response times are multiplied, to allow for a
+ * busy machine.
+ */
 export const TIME_SLACK = 3;
 
 const ROOT = dirname(import.meta.dirname);
@@ -27,7 +31,10 @@ export type SuiteName = "consul" | "swarm";
 
 export interface ScenarioFile<Definition> {
   readonly suite: SuiteName;
-  /** `AREA/NAME`: the path below `scenarios/` and `recordings/`, without the extension. */
+  /**
+   * The scenario's ID, `AREA/NAME`. It is the file's path under `scenarios/` and `recordings/`,
+   * without the extension.
+   */
   readonly id: string;
   readonly path: string;
   readonly source: string;
@@ -58,11 +65,16 @@ interface KnownDifference {
    * the recording.
    */
   readonly steps: Readonly<Record<string, readonly number[]>>;
-  /** True if the steps depend on timing and therefore sometimes match the recording. */
+  /**
+   * True if the difference depends on timing, so that the steps may sometimes match the recording.
+   */
   readonly intermittent?: boolean;
 }
 
-/** Thrown when a step needs a value that an earlier, failed step should have captured. */
+/**
+ * Thrown when a step uses a variable that is not set, because the earlier step that saves the
+ * variable failed.
+ */
 export class MissingVariableError extends Error {
   constructor(name: string) {
     super(`not sent: no earlier step captured "${name}"`);
@@ -91,7 +103,10 @@ export async function loadScenarios<Definition>(
   );
 }
 
-/** Asserts that a run differs from its recording in exactly the steps that are known to differ. */
+/**
+ * Asserts that the results match the recorded responses. Steps listed in known-differences.json are
+ * expected to differ.
+ */
 export function assertMatchesRecording(
   scenario: ScenarioFile<unknown>,
   result: ScenarioResult,

@@ -1,16 +1,19 @@
-// IDs, indexes and addresses differ from run to run. A normalizer wraps each such value in a
-// marker, and the recording stores a numbered symbol such as `<uuid:2>` in place of the value.
-// During a replay, each symbol is bound to the first value it matches, and later occurrences must
-// match the same value.
+// IDs, indexes and addresses differ from run to run, so they cannot be compared literally. In an
+// actual response, each such value is wrapped in delimiters, forming a marker. In a recorded
+// response, the value is replaced with a numbered placeholder such as `<uuid:2>`, called a symbol.
+//
+// During a comparison, each symbol is bound to the first value that it matches. Later occurrences
+// of the symbol must match the same value.
 import { mapStrings } from "./json.ts";
 
 const MARKER = /\uE000([\w/]+)=([^\uE001]*)\uE001/g;
 const SYMBOL = /<((?:idx|uuid|hash|id|hex|digest|secret|key|addr|ver)(?:\/12)?):(\d+|old)>/g;
 
 /**
- * Wraps a run-specific value in a marker of the given kind. Markers of kind `idx` (a Raft index)
- * and `ver` (a Swarm object's `OBJECT:VERSION`) are compared by relative order, and all other kinds
- * by equality. `KIND/12` denotes a value shortened to 12 characters.
+ * Wraps a run-specific value in delimiters, so that it is not compared literally. `kind` is the
+ * value's type. Raft indexes (`idx`) and Swarm object versions (`ver`) are compared by relative
+ * order, and other kinds by equality. The suffix `/12` means that the value is truncated to 12
+ * characters.
  */
 export function mark(kind: string, value: string | number): string {
   return `\uE000${kind}=${value}\uE001`;
@@ -20,7 +23,10 @@ export function hasMarker(text: string): boolean {
   return text.includes("\uE000");
 }
 
-/** Reduces markers and symbols to `<KIND>`, so that values compare equal across runs. */
+/**
+ * Replaces run-specific values and their numbered placeholders with `<KIND>`, so that text from
+ * different runs compares equal.
+ */
 export function eraseText(text: string): string {
   return text.replace(MARKER, "<$1>").replace(SYMBOL, "<$1>");
 }
@@ -29,7 +35,10 @@ export function erase(value: unknown): unknown {
   return mapStrings(value, eraseText);
 }
 
-/** Replaces the markers of a whole scenario with symbols, for a new recording. */
+/**
+ * Prepares a scenario's responses for recording, by replacing each run-specific value with a
+ * numbered placeholder such as `<uuid:2>`.
+ */
 export function assignSymbols(observations: readonly unknown[], baseIndex: number): unknown[] {
   const series = new Map<string, string[]>();
   const locate = (kind: string, value: string): [string[], string] => {
@@ -60,21 +69,25 @@ interface Binding {
   readonly value: string;
 }
 
-/** The values that the symbols of one scenario stand for. */
+/**
+ * Maps the placeholders in a recording, such as `<uuid:2>`, to the actual values in the current
+ * run.
+ */
 export class Bindings {
   readonly #bindings: Binding[] = [];
   readonly #baseIndex: number;
 
   /**
-   * `baseIndex` is the last Raft index before the scenario starts. `<idx:old>` matches any index up
-   * to `baseIndex`.
+   * `baseIndex` is the last Raft index before the scenario starts. The placeholder `<idx:old>`
+   * matches any index up to `baseIndex`.
    */
   constructor(baseIndex = 0) {
     this.#baseIndex = baseIndex;
   }
 
   /**
-   * Reports whether the two strings match. Unbound symbols are bound to the values that they match.
+   * Reports whether the actual text matches the recorded text. Each new placeholder is bound to the
+   * value that it matches.
    */
   matchText(expected: string, actual: string): boolean {
     if (eraseText(expected) !== eraseText(actual)) return false;
@@ -87,7 +100,10 @@ export class Bindings {
     return results.every(Boolean);
   }
 
-  /** Runs `attempt`, and undoes its bindings if it returns false. */
+  /**
+   * Runs `attempt`. If it returns false, discards the placeholder values that were bound during the
+   * attempt.
+   */
   tryMatch(attempt: () => boolean): boolean {
     const length = this.#bindings.length;
     const matched = attempt();
@@ -96,8 +112,8 @@ export class Bindings {
   }
 
   /**
-   * Formats markers for display. Each marker is replaced with its value, plus the bound symbol if
-   * there is one.
+   * Formats a value for a failure message. Each run-specific value is shown with the placeholder
+   * that is bound to it, such as `<idx:2 = 57>`.
    */
   render(value: unknown): unknown {
     const show = (_marker: string, kind: string, text: string): string => {
@@ -128,8 +144,8 @@ function isConsistent(earlier: Binding, later: Binding): boolean {
     return symbolOrder === Math.sign(Number(later.value) - Number(earlier.value));
   if (later.kind !== "ver") return (symbolOrder === 0) === (later.value === earlier.value);
 
-  // The orchestrator may increase an object's version between two steps, even if the recording has
-  // the same version for both.
+  // The orchestrator may update an object in the background. Therefore, accept a higher version
+  // even where the recorded version did not change.
   const [earlierObject, earlierVersion] = earlier.value.split(":");
   const [laterObject, laterVersion] = later.value.split(":");
   if (earlierObject !== laterObject) return true;

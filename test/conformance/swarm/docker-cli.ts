@@ -10,7 +10,10 @@ export interface CliOptions {
   readonly env?: Readonly<Record<string, string>> | undefined;
   readonly stdin?: string | undefined;
   readonly timeoutMs: number;
-  /** If true, the command never exits, so its output is returned when the timeout expires. */
+  /**
+   * Set for a command that never exits by itself. The command is killed at the timeout, and its
+   * output is returned.
+   */
   readonly endless?: boolean;
 }
 

@@ -12,7 +12,10 @@ import { MODE } from "../replay/suite.ts";
 import { type CliOptions, runDocker } from "./docker-cli.ts";
 import type { ApiResult, CommandResult, Scenario } from "./scenario.ts";
 
-/** The recordings were made with Debian 12's docker.io. Other versions print different text. */
+/**
+ * The expected output was recorded with Debian 12's docker.io package. Other Docker versions print
+ * different text.
+ */
 const DOCKER = "/usr/bin/docker";
 const DOCKERD = "/usr/sbin/dockerd";
 const RECORDED_VERSION = "20.10.24";
@@ -125,7 +128,7 @@ export class Hosts {
     return { ...response, text, json: tryParseJson(text) };
   }
 
-  /** Applies an event such as `kill h2`. */
+  /** Injects a host failure or recovery, such as `kill h2` or `start h2`. */
   async inject(event: string): Promise<void> {
     const [action, name = ""] = event.split(" ");
     const host = this.find(name);
@@ -145,7 +148,7 @@ export class Hosts {
     }
   }
 
-  /** Removes what the previous scenario left behind, and forms the swarm that `scenario` needs. */
+  /** Cleans up after the previous scenario, and creates the swarm that the next scenario needs. */
   async reset({ swarm = true, managers = 1 }: Scenario): Promise<void> {
     for (const host of [...this.#poweredOff]) await this.inject(`start ${host.name}`);
     for (const host of this.all.toReversed()) {
@@ -189,7 +192,10 @@ export class Hosts {
     });
   }
 
-  /** Scenarios talk to the agent's Engine API, or to the engine itself to run real Swarm mode. */
+  /**
+   * Returns the socket of Kvorum's Engine API or, when testing real Swarm mode, the socket of the
+   * Docker daemon.
+   */
   #socket(host: Host): string {
     return join(this.directory, host.name, MODE === "replay" ? "a" : "s");
   }

@@ -15,7 +15,7 @@ const AGE =
   "(?:less than a second|about a minute|about an hour|\\d+ (?:second|minute|hour|day|week|month|year)s?)";
 const IP_ADDRESS = "\\d{1,3}(?:\\.\\d{1,3}){3}";
 
-/** Patterns of the values that differ between runs. Earlier ones take precedence. */
+/** Patterns that match values that vary between runs. Earlier patterns take precedence. */
 const VOLATILE_PATTERNS = {
   pem: "-----BEGIN [A-Z ]+-----[\\s\\S]*?-----END [A-Z ]+-----\\n?",
   publicKey: "MFkwEwYHKoZIzj0[\\w+/]+=*",
@@ -44,7 +44,10 @@ export interface NormalizerOptions {
   readonly scenarioText: string;
 }
 
-/** Removes from Docker's output everything that differs between two runs of a scenario. */
+/**
+ * Normalizes Docker's output by replacing the values that vary between runs, such as IDs and
+ * timestamps.
+ */
 export class Normalizer {
   readonly #options: NormalizerOptions;
   readonly #literals: ReadonlySet<string>;
@@ -78,7 +81,10 @@ export class Normalizer {
     return { ...head, text: result.text === "" ? "" : this.#output(result.text, step) };
   }
 
-  /** Represents JSON as a structure, a table as rows of cells, and other text as lines. */
+  /**
+   * Parses and normalizes command output. JSON is decoded, a table is split into rows, and other
+   * text is split into lines.
+   */
   #output(text: string, step: Step): unknown {
     if (text === "") return [];
     if (/^\s*[[{"]/.test(text)) {
@@ -125,7 +131,7 @@ export class Normalizer {
       const field = Object.keys(step.mask ?? {}).find((name) => line.trim().startsWith(`${name}:`));
       return field === undefined ? line : `${line.slice(0, line.indexOf(field))}${field}: <any>`;
     });
-    // Normalized as a whole, since a certificate spans several lines.
+    // Normalize all lines together, because a certificate spans several lines.
     const text = this.#text(
       masked.join("\n").replace(/(\n CPUs:\s+)\d+(\n Memory:\s+)\S+/g, "$1<machine>$2<machine>"),
     );
@@ -135,7 +141,9 @@ export class Normalizer {
     return step.sort ? { [UNORDERED]: lines } : lines;
   }
 
-  /** `ownerId` is the ID of the object that a `Version` field belongs to. */
+  /**
+   * Normalizes a JSON value. `ownerId` is the ID of the object that contains the `Version` field.
+   */
   #json(value: unknown, step: Step, path = "", ownerId = ""): unknown {
     const pathEndsWith = (suffix: string): boolean => `.${path}`.endsWith(`.${suffix}`);
     const field = path.slice(path.lastIndexOf(".") + 1);
@@ -166,8 +174,8 @@ export class Normalizer {
         Value: this.#json(item, step, path === "" ? key : `${path}.${key}`, owner),
       };
     });
-    // Convert entries whose key is an ID or address to list items, because symbols can only be
-    // bound in values.
+    // Placeholders can match values but not object keys. Convert entries that are keyed by an ID or
+    // address to a list of key-value pairs.
     const volatile = fields.filter(({ Key }) => hasMarker(Key));
     const stable = Object.fromEntries(
       fields.filter(({ Key }) => !hasMarker(Key)).map(({ Key, Value }) => [Key, Value]),
@@ -175,7 +183,10 @@ export class Normalizer {
     return volatile.length === 0 ? stable : { ...stable, "<keys>": { [UNORDERED]: volatile } };
   }
 
-  /** `isId` means that the text is known to be an ID, even if it looks like a word. */
+  /**
+   * Normalizes a string. Set `isId` if the string is known to be an ID, even though it may look
+   * like a word.
+   */
   #text(raw: string, isId = false): string {
     let text = raw;
     for (const [fixed, placeholder] of this.#options.replacements)
@@ -225,7 +236,10 @@ export class Normalizer {
   }
 }
 
-/** Selects a dotted path, or several. A path that crosses a list is applied to each item. */
+/**
+ * Returns the JSON values at one or more dotted paths. If a path reaches an array, the rest of the
+ * path is applied to each element.
+ */
 export function pickPaths(json: unknown, paths: string | readonly string[] | undefined): unknown {
   if (paths === undefined) return json;
   if (typeof paths !== "string")

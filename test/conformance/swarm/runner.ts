@@ -24,7 +24,7 @@ const CONTAINER_WAIT_MS = 10_000 * TIME_SLACK;
 const VERSION_CONFLICT_WAIT_MS = 1_000;
 const PLACEHOLDER = /\$\{([\w:.-]+?)([+-]\d+)?\}/g;
 
-/** Runs one scenario on hosts that have been reset for it. */
+/** Runs one scenario. The caller must reset the hosts first. */
 export async function runScenario(
   file: ScenarioFile<Scenario>,
   hosts: Hosts,
@@ -139,7 +139,8 @@ class StepRunner {
       const [program, ...words] = splitWords(line);
       assert.equal(program, "docker", `not a docker command or an HTTP request: ${line}`);
       const args = await Promise.all(words.map((word) => this.#expandText(word, host)));
-      // The orchestrator may change an object between the CLI's read and its write.
+      // Retry on a version conflict, because the orchestrator may update an object between the
+      // CLI's read and write.
       const isSettled = (result: Result | Failure): boolean =>
         !("err" in result && result.err.includes("update out of sequence"));
       const run = () =>

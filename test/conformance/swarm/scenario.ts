@@ -1,6 +1,7 @@
-// Defines the format of the files in `scenarios/`. In a step, `${name}` expands to a saved value
-// and `${name+1}` to that value plus one. `${ip:h2}`, `${token:worker}` and `${ct:web.1}` (the
-// running container of task web.1) are looked up when the step runs.
+// Defines the format of the test scenarios in `scenarios/`. Steps may contain placeholders.
+// `${name}` expands to a value saved by an earlier step, and `${name+1}` to that value plus one.
+// `${ip:h2}` expands to a host's address, `${token:worker}` to a join token, and `${ct:web.1}` to
+// the ID of a task's running container.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Response } from "../replay/http.ts";
@@ -19,33 +20,42 @@ export interface Scenario {
   /** If true, the scenario needs dedicated hosts that no other scenario uses before or after it. */
   readonly fresh?: boolean;
   /**
-   * Files to write to the CLI's working directory, in addition to the files in the directory named
-   * after the scenario.
+   * Additional files to create in the CLI's working directory. Files in the directory that is named
+   * after the scenario are always copied there.
    */
   readonly files?: Readonly<Record<string, string>>;
   /**
-   * The scenario's steps. Lists may be nested, and a string is shorthand for a `do`, `up` or
-   * `event` step.
+   * The scenario's steps, which may be grouped in nested lists. A step may be a string: a command,
+   * `up SERVICE`, or a host event such as `kill h2`.
    */
   readonly steps: readonly (Step | string)[];
 }
 
 export interface Step {
   /**
-   * The command to run, as `docker ARGS…` or `METHOD PATH`. It runs on h1 unless it has a host
-   * prefix such as `h2: `.
+   * The Docker command (`docker ARGS…`) or API request (`METHOD PATH`) to run. It runs on host h1
+   * unless it is prefixed with another host, as in `h2: docker ps`.
    */
   readonly do?: string;
-  /** Runs a command like `do`, but records only whether the `until` condition was met. */
+  /**
+   * A command to repeat until the `until` condition holds. Its output is not compared with the
+   * recording.
+   */
   readonly wait?: string;
   /** Waits until all replicas of this service are running. */
   readonly up?: string;
-  /** A host event: `kill`, `start`, `restart`, `cut` or `heal`, followed by the host's name. */
+  /**
+   * A host failure or recovery to inject, such as `kill h2`. The actions are `kill`, `start`,
+   * `restart`, `cut` (disconnect the network) and `heal` (reconnect it).
+   */
   readonly event?: string;
-  /** `bg` starts the command under a name, and a later step's `end` records its result. */
+  /**
+   * If `bg` is set, the command runs in the background and `bg` is its name. A later step sets
+   * `end` to that name to wait for the result.
+   */
   readonly bg?: string;
   readonly end?: string;
-  /** Explains the step to the reader. */
+  /** A comment that documents the step. The runner ignores it. */
   readonly note?: string;
 
   readonly body?: unknown;
@@ -54,8 +64,7 @@ export interface Step {
   readonly env?: Readonly<Record<string, string>>;
 
   /**
-   * All durations are in seconds. `ends` is the time after which a command that never exits is
-   * stopped.
+   * These durations are in seconds. `ends` sets when to kill a command that never exits by itself.
    */
   readonly sleep?: number;
   readonly timeout?: number;
@@ -64,18 +73,21 @@ export interface Step {
   readonly until?: RegExp | ((result: Result) => unknown);
   readonly within?: number;
   /**
-   * A string saves the whole output under that name. A map saves parts of the output, each selected
-   * by a JSON path or regular expression.
+   * Saves output in variables for later steps. A string names one variable that receives the whole
+   * output. An object maps each variable name to a JSON path or regular expression.
    */
   readonly save?: string | Readonly<Record<string, string | RegExp>>;
 
   /** Compares only these JSON paths. */
   readonly pick?: string | readonly string[];
-  /** Ignores the order of the lines, rows or top-level list (true), or of these JSON fields. */
+  /**
+   * If true, the order of the output's lines, rows or top-level items is ignored. If set to JSON
+   * field names, the order of the lists in those fields is ignored.
+   */
   readonly sort?: boolean | string | readonly string[];
   /**
-   * Maps each JSON field, column or `Field:` line that is excluded from the comparison to the
-   * reason for excluding it.
+   * Values to exclude from the comparison. Each key names a JSON field, table column or output line
+   * label, and its value explains the exclusion.
    */
   readonly mask?: Readonly<Record<string, string>>;
 }

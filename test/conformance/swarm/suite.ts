@@ -5,7 +5,10 @@ import { findMissingRequirement, Hosts } from "./hosts.ts";
 import { runScenario } from "./runner.ts";
 import type { Scenario } from "./scenario.ts";
 
-/** The areas that each test file replays. Separate files can run in parallel. */
+/**
+ * Maps each test shard to the scenario directories that it runs. Each shard has its own test file,
+ * so shards can run in parallel.
+ */
 const SHARDS = {
   services: ["service", "secret", "config"],
   stacks: ["stack", "network", "system", "events"],
@@ -13,8 +16,8 @@ const SHARDS = {
 };
 
 /**
- * Defines a test for each scenario in a shard. The `swarm` shard contains every area that `SHARDS`
- * does not list.
+ * Defines a test for each scenario in a shard. The `swarm` shard runs every scenario directory that
+ * `SHARDS` does not list.
  */
 export async function defineSwarmTests(shard: keyof typeof SHARDS | "swarm"): Promise<void> {
   const findShard = (id: string): string =>

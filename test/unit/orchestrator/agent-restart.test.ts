@@ -118,7 +118,7 @@ describe("the restart grace period", () => {
     assert(hasLeftCluster(getNode(swarm, "n2")));
   });
 
-  it("must be a duration that is not negative", async () => {
+  it("is rejected if it is negative or not a valid duration", async () => {
     await using swarm = await startCluster();
     for (const value of ["soon", "-1s"]) {
       const path = `POST /swarm/update?version=${swarm.view.cluster?.modifyIndex}`;

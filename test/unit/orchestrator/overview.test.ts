@@ -304,7 +304,7 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm), []);
   });
 
-  it("is shared between callers until the state changes", async () => {
+  it("is cached and shared between callers until the cluster state changes", async () => {
     await using swarm = createSwarm(1);
     await swarm.run(200);
     const cache = new WorkloadSummaryCache(swarm.context);

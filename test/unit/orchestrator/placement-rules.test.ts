@@ -162,7 +162,7 @@ describe("affinity rules", () => {
     assert.deepEqual(listNodes(swarm, "db"), Array(60).fill(listNodes(swarm, "web")[0]));
   });
 
-  it("that are only preferred take priority over spreading but never exclude a node", async () => {
+  it("take priority over spreading but never exclude a node when they are preferred rather than required", async () => {
     await using swarm = createSwarm(2);
     swarm.addService("db", { TaskTemplate: template({ Labels: { app: "db" } }) });
     await swarm.run(300);

@@ -56,7 +56,7 @@ describe("A leader that steps down while its planner is loading the tasks", () =
     await ended;
   });
 
-  it("stops planning within one time slice and writes nothing", async () => {
+  it("stops its planner before the next time slice and writes nothing to the store", async () => {
     await using swarm = new FakeSwarm();
     const { term, runSlice } = await startBusyLeader(swarm);
     const { index } = swarm.view;

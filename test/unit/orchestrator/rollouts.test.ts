@@ -82,7 +82,7 @@ describe("an update with a budget", () => {
     [0, 3],
   ] as const) {
     for (const Mode of [replicas(5).Mode, { Global: {} }]) {
-      it(`peaks at ${surge} surge tasks and ${unavailable} unavailable tasks in ${Object.keys(Mode)} mode`, async () => {
+      it(`allows up to ${surge} extra tasks and ${unavailable} unavailable tasks in ${Object.keys(Mode)} mode`, async () => {
         await using swarm = createSwarm(5);
         swarm.addService("app", {
           Mode,

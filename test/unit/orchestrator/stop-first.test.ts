@@ -99,7 +99,7 @@ describe("a stop-first slot", () => {
     assert.equal(swarm.service("app").updateStatus?.state, "completed");
   });
 
-  it("stops waiting for the old task if its node is ready but never started the task", async () => {
+  it("stops waiting for an old task that never started, if that task's node is ready", async () => {
     await using swarm = new FakeSwarm();
     swarm.addNode("n1").connected = false;
     swarm.addService("app");

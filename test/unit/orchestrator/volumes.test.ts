@@ -18,7 +18,10 @@ function template(image: string, more: Partial<TaskSpec> = {}, mount = DATA): Ta
   return { ForceUpdate: 0, ContainerSpec: { Image: image, Mounts: [mount] }, ...more };
 }
 
-/** Starts `db` on n1, then adds a task there so that the scheduler would prefer any other node. */
+/**
+ * Starts the service `db` on node n1. Then adds an unrelated task to n1, so that the scheduler
+ * would prefer any other node.
+ */
 async function startDatabase(
   spec: Partial<ServiceSpec> = {},
   options: FakeSwarmOptions = {},
@@ -204,7 +207,7 @@ describe("a slot with a named local volume", () => {
     assert.match(swarm.running("db").join(), /^1@n[23]$/);
   });
 
-  it("takes priority over lower-numbered slots without volume data when the service scales up", async () => {
+  it("is filled before lower-numbered slots that have no volume data when the service scales up", async () => {
     await using swarm = await startDatabase({ Mode: { Replicated: { Replicas: 0 } } });
     swarm.putService({
       ...swarm.service("db"),

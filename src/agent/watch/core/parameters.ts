@@ -78,8 +78,7 @@ function goSyntax(value: JsonValue): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (value === null) return "interface {}(nil)";
   if (typeof value !== "object") return String(value);
-  // Format a single-element list as its element, because Consul unwraps such lists before
-  // formatting them.
+  // Consul unwraps a single-element list before formatting it, so do the same here.
   if (isJsonArray(value))
     return value.length === 1
       ? goSyntax(value[0] ?? null)

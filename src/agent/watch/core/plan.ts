@@ -83,7 +83,9 @@ export interface CommonWatchParams {
   readonly token: string;
 }
 
-/** Consumes the parameters shared by all watch types. Throws `WatchConfigError`. */
+/**
+ * Parses the parameters that all watch types share. Throws `WatchConfigError` if they are invalid.
+ */
 export function parseCommonWatchParams(params: WatchParameters): CommonWatchParams {
   const datacenter = params.text("datacenter");
   const token = params.text("token");
@@ -122,7 +124,7 @@ export function rejectUnknownWatchParams(params: WatchParameters): void {
     throw new WatchConfigError(`Invalid parameters: [${params.remaining.join(" ")}]`);
 }
 
-/** Consumes the parameters of watches on catalog and health lists. */
+/** Parses the `stale` and `filter` parameters, which catalog and health watches share. */
 function parseListParams(params: WatchParameters): WatchQuery["query"] {
   const stale = params.flag("stale");
   const filter = params.text("filter");

@@ -21,7 +21,9 @@ function struct(fields: Readonly<Record<string, WatchOutputSchema>>): WatchOutpu
   };
 }
 
-/** As in Go, a struct value is printed even when empty, unlike a pointer. */
+/**
+ * This field is printed even when it is empty, because Go's `omitempty` does not apply to structs.
+ */
 const meshGateway = struct({ "Mode?": TEXT });
 const exposePath = struct({
   "ListenerPort?": NUMBER,

@@ -15,7 +15,7 @@ export interface WatchQuery {
 export interface WatchPlan {
   readonly type: string;
   readonly question: WatchQuery;
-  /** The ACL token, or empty to use the agent's. */
+  /** The ACL token for the query. If it is empty, the agent's token is used. */
   readonly token: string;
   readonly schema: WatchOutputSchema;
 }
@@ -52,5 +52,8 @@ export type WatchEffect =
       readonly text: string;
     }
   | { readonly kind: "remember"; readonly seen: WatchCheckpoint }
-  /** Pause. `failed` means that a query failed and should be reported. */
+  /**
+   * Wait for `ms` milliseconds. If `failed` is true, the caller should also report that the query
+   * failed.
+   */
   | { readonly kind: "wait"; readonly ms: number; readonly failed: boolean };

@@ -18,7 +18,7 @@ import {
   type DiagnosticCollector,
   type SourceLocation,
 } from "../diagnostics.ts";
-import { MAX_COMPOSE_VALUES } from "../limits.ts";
+import { MAX_EXPANDED_YAML_NODES } from "../limits.ts";
 
 /** Changes how a value is merged with the one from an earlier file. */
 export type MergeTag = "reset" | "override";
@@ -111,7 +111,7 @@ class TreeReader {
    * Number of values that may still be read. The limit is needed because aliases can expand a small
    * file exponentially.
    */
-  #remaining = MAX_COMPOSE_VALUES;
+  #remaining = MAX_EXPANDED_YAML_NODES;
 
   constructor(file: string, lines: LineCounter, diagnostics: DiagnosticCollector) {
     this.#file = file;
@@ -134,7 +134,7 @@ class TreeReader {
   #readValue(node: unknown, path: string, line: number): YamlValue {
     const at = this.#locate(node, path, line);
     if (--this.#remaining < 0)
-      throw createComposeError(at, `the file has more than ${MAX_COMPOSE_VALUES} values`);
+      throw createComposeError(at, `the file has more than ${MAX_EXPANDED_YAML_NODES} values`);
     if (isAlias(node)) {
       const target = this.#aliasTargets.get(node);
       if (target === undefined)

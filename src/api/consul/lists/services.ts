@@ -14,11 +14,11 @@ import type { UiListHandler, UiListRow, UiRowHealthStatus } from "./row.ts";
  */
 const WORKLOAD_WAIT_MS = 1_200;
 
-/** A service of the orchestrator with its most severe problem. */
+/** An orchestrator service and its most severe problem. */
 interface Workload {
   readonly name: string;
   readonly running: number;
-  /** `null` for a job, whose tasks are expected to end. */
+  /** The desired number of tasks, or `null` for a job, whose tasks run to completion. */
   readonly desired: number | null;
   readonly problem: ClusterProblem | undefined;
 }
@@ -95,7 +95,10 @@ async function fetchWorkloads(
   }));
 }
 
-/** Combines a workload with its catalog row, if there is such a row. */
+/**
+ * Builds the list row of an orchestrator service, merged with the service's catalog row if it has
+ * one.
+ */
 function addWorkload(registered: UiListRow | undefined, workload: Workload): UiListRow {
   const { name, running, desired, problem } = workload;
   const statuses = [registered?.status, problem?.Severity, getReplicaStatus(workload)];

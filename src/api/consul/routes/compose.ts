@@ -28,7 +28,9 @@ import { decodeApplyRequest } from "./workload.ts";
 
 interface ComposeRequest extends UploadedProject {
   readonly removeOrphans?: boolean;
-  /** The ID of a plan. The deployment is refused if the plan has changed. */
+  /**
+   * The ID of the expected deployment plan. The request is rejected if the current plan differs.
+   */
   readonly plan?: string;
 }
 

@@ -83,7 +83,8 @@ export function runPreparedQueryRead(
       return await read();
     } catch (error) {
       if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
-      // Consul responds with 500 if the read went through its cache.
+      // Match Consul, which responds with 500 instead of 404 if the read went through the agent's
+      // cache.
       if (throughCache) throw new KvorumError("internal", error.message, { cause: error });
       return textResponse(404, error.message);
     }

@@ -39,7 +39,7 @@ const NEAR = queryParam(
   "text",
   "With /execute: sort by estimated round-trip time from this node. Use _agent for the agent's node or _ip for the client's",
 );
-/** Substitute for an empty update body. */
+/** The JSON to decode if an update request has an empty body. */
 const EMPTY_OBJECT = Buffer.from("{}");
 const BODY = createJsonBodyRule("Name, Session, Token, Service, DNS, Template");
 

@@ -28,7 +28,7 @@ import {
 
 const SESSION = pathParam("session", "The session's id");
 const NODE_CHECK = "serfHealth";
-/** Substitute for an empty request body. */
+/** The JSON to decode if the request has an empty body. */
 const EMPTY = Buffer.from("{}");
 const DEFAULT_LOCK_DELAY_NS = 15_000_000_000;
 
@@ -176,7 +176,7 @@ function buildSessionRequest(request: SessionBody, thisNode: string): SessionReq
     name: request.name ?? "",
     node: request.node ?? thisNode,
     lockDelayNs: request.lockDelayNs ?? DEFAULT_LOCK_DELAY_NS,
-    // Servers running the oldest supported version reject an empty behavior.
+    // Always set `behavior`, because the oldest supported servers reject an empty value.
     behavior: request.behavior || "release",
     ttl: request.ttl ?? "",
     nodeChecks,

@@ -17,7 +17,7 @@ export const statusRoutes: readonly Route[] = [
       200: "The address as an ip:port string, or an empty string if there is no leader",
     },
     async handle(call, context) {
-      parseReadOptions(call, context); // Only validates the options.
+      parseReadOptions(call, context); // Called only to reject invalid options.
       return jsonResponse(
         quoteJson(
           await context.backend.call("Status.Leader", {
@@ -35,7 +35,7 @@ export const statusRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of ip:port" },
     async handle(call, context) {
-      parseReadOptions(call, context); // Only validates the options.
+      parseReadOptions(call, context); // Called only to reject invalid options.
       return jsonResponse(
         writeStringList(
           await context.backend.call("Status.Peers", {

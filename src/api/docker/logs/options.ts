@@ -10,7 +10,9 @@ export interface LogOptions {
   readonly details: boolean;
 }
 
-/** The container name is limited because a log request must fit into a gossip event. */
+/**
+ * The length of a container name is limited, because a log request must fit into a gossip event.
+ */
 const MAX_CONTAINER_NAME_LENGTH = 128;
 const FALSE_VALUES = ["", "0", "no", "false", "none"];
 

@@ -130,8 +130,8 @@ async function* formatLogs(
 }
 
 /**
- * Builds a stderr line that reports a gap in one task's logs. Docker's error stream is not used,
- * because it would make the client stop reading all tasks' logs.
+ * Builds a stderr line that reports a gap in one task's logs. The line is not sent on Docker's
+ * system error stream, because the client would then stop reading the logs of all tasks.
  */
 function errorLine(reason: string, clock: Clock): LogLine {
   return {
@@ -158,7 +158,8 @@ function formatFixedTime(at: number): string {
 }
 
 /**
- * Builds and caches each task's details prefix, which the Docker CLI displays as `web.1.ID@node`.
+ * Builds and caches the log line prefix that identifies a task's node, service and task ID. The
+ * Docker CLI displays this prefix as `web.1.ID@node`.
  */
 class LogPrefixCache {
   readonly #task: (id: string) => Promise<JsonValue>;

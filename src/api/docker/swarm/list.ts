@@ -5,8 +5,9 @@ import { LIST_SERIALIZATION_BATCH_SIZE } from "./limits.ts";
 import { buildResponse, type SwarmReadContext } from "./request-context.ts";
 
 /**
- * Responds with the rows for which `show` returns a value. Yields to the event loop regularly,
- * because serializing 100,000 rows takes seconds and the leader must keep sending heartbeats.
+ * Responds with a list of rows, each serialized by `show`. Rows for which `show` returns
+ * `undefined` are omitted. Yields to the event loop regularly, because serializing 100,000 rows
+ * takes seconds and the leader must keep sending heartbeats.
  */
 export async function respondWithList<Row>(
   { context, request }: SwarmReadContext,

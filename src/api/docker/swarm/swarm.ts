@@ -75,7 +75,10 @@ export const setRestrictedAdminMode: SwarmWriteHandler = async ({ query, control
   return EMPTY_OK_RESPONSE;
 };
 
-/** Returns the key in the Kvorum-specific request field `NewUnlockKey` as base64, if it is set. */
+/**
+ * Parses the Kvorum-specific request field `NewUnlockKey`. Returns the key as base64, or
+ * `undefined` if the field is not set.
+ */
 function parseNewUnlockKey(proposed: string | undefined): string | undefined {
   if (proposed === undefined) return undefined;
   const encoded = /^SWMKEY-1-([A-Za-z0-9+/]{43})$/.exec(proposed)?.[1];

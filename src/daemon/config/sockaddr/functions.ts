@@ -103,8 +103,8 @@ function offset(list: InterfaceAddressList, by: number): InterfaceAddressList {
 const first = (list: InterfaceAddressList): string => list[0]?.address ?? "";
 const all = (list: InterfaceAddressList): string => list.map(({ address }) => address).join(" ");
 /**
- * Returns the forwardable private or public addresses (by RFC 6890) of all interfaces, not only the
- * one with the default route.
+ * Returns the forwardable addresses of all interfaces, regardless of the default route. `isPrivate`
+ * selects either private (RFC 6890) or public addresses.
  */
 const filterForwardable = (list: InterfaceAddressList, isPrivate: boolean): InterfaceAddressList =>
   list.filter(

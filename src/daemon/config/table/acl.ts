@@ -119,8 +119,8 @@ export const ACL_TOKEN_SETTINGS = {
 };
 
 /**
- * The legacy `acl_datacenter` setting. It needs its own definition because it is not just an old
- * name for a current setting, which would be declared with `formerly`.
+ * The legacy `acl_datacenter` setting. It both enables ACLs and names the primary datacenter, so it
+ * cannot be declared as an alias of a single setting.
  */
 export const ACL_DATACENTER_SETTING = stringSetting(
   "acl_datacenter",

@@ -97,8 +97,8 @@ interface SettingType<T, W extends SettingValue> {
   readonly kind: SettingKind;
   readonly type: string;
   /**
-   * Reads the value at a key, falling back to a default that is written in configuration file
-   * syntax.
+   * Reads the value of `key`, or uses `fallback` if the key is not set. `fallback` has the same
+   * format as a value in a configuration file.
    */
   readonly read: (reader: ConfigReader, key: string, fallback: W | undefined) => T;
   readonly show?: (value: T) => JsonValue;

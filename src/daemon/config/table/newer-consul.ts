@@ -155,7 +155,7 @@ export const IGNORED_NEWER_CONSUL_SETTINGS: readonly SettingDefinition[] = [
     flag: "read-replica",
     ...ENTERPRISE,
   }),
-  // These settings have no effect. If one is set to a value that would restrict access in Consul,
-  // `later-rules.ts` reports an error.
+  // These settings have no effect. Validation rejects any value that would restrict access in
+  // Consul.
   ...ignore(stringSetting, "partition default_intention_policy"),
 ];

@@ -63,7 +63,10 @@ export function applyNetwork(
   };
 }
 
-/** Returns the function that creates a secret or config, or updates its labels and entries. */
+/**
+ * Returns a function that applies a secret or config spec. The function creates the object, or
+ * updates the labels and entries of an existing one.
+ */
 export function createSecretOrConfigApplier(kind: SecretOrConfigKind) {
   return (tx: Transaction, spec: SecretSpec, stored?: SecretRow): ObjectApplyOutcome => {
     if (stored === undefined) return { id: insertSecretOrConfig(tx, kind, spec), action: "create" };

@@ -29,8 +29,8 @@ export function checkServiceSizeLimits(view: SwarmStateView, spec: ServiceSpec):
 }
 
 /**
- * Rejects an explicit attachment to the ingress network, as SwarmKit does, and any use of the
- * network by a task that has none.
+ * Rejects an explicit attachment to the ingress network, as SwarmKit does. Also rejects a service
+ * that needs networking but has the network mode `none`.
  */
 export function rejectIngressNetworkAttachment(view: SwarmStateView, spec: ServiceSpec): void {
   if (spec.TaskTemplate.NetworkMode === "none" && needsNetwork(spec))

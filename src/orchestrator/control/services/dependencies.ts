@@ -98,7 +98,10 @@ export function usesVolume({ Volumes = [] }: TaskSpec, name: string): boolean {
   );
 }
 
-/** Checks that the secrets, configs and volumes of a service exist and that it may use them. */
+/**
+ * Checks that the secrets, configs and volumes that a service refers to exist, and that the service
+ * may use them.
+ */
 export function checkReferencedObjectsExist(view: SwarmStateView, spec: ServiceSpec): void {
   const task = spec.TaskTemplate;
   for (const kind of ["secret", "config"] as const) {

@@ -27,7 +27,10 @@ const TASK_FIELDS: Readonly<Record<string, TaskField>> = {
   "status.podIPs": "address",
 };
 
-/** Resolves a `fieldRef` to a value, or to a task field if only the node knows it. */
+/**
+ * Resolves a downward API `fieldRef` to a literal value. If the value is known only at run time,
+ * returns the task field from which the node reads it.
+ */
 export function resolveFieldRef(
   pod: PodContext,
   { fieldPath }: FieldSelector,

@@ -37,7 +37,7 @@ export function translatePlacement({
 export function translateNodeSelector({
   nodeSelectorTerms,
 }: NodeSelector): readonly LabelSelector[] {
-  // The only field that a term can match is the node's name.
+  // `matchFields` supports only the node name, so translate it to a match on the hostname label.
   return nodeSelectorTerms.map(({ matchExpressions = [], matchFields = [] }) =>
     toLabelRequirements({
       matchExpressions: [

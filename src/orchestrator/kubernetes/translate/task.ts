@@ -33,7 +33,7 @@ const RESTARTS = { Always: "always", OnFailure: "on-failure", Never: "never" } a
 
 export interface PodSource {
   readonly template: PodTemplateSpec;
-  /** Identifies the template. Tasks are replaced only when it changes. */
+  /** The revision of the pod template. Tasks are replaced only when the revision changes. */
   readonly revision: string;
   readonly instance: NonNullable<TaskSpec["Instance"]>;
 }

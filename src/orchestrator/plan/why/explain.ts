@@ -45,7 +45,7 @@ export function* explainPlacement(
   const nodeLoads = shown.some(needsScheduling)
     ? yield* buildNodeLoads(view)
     : new NodeLoadTracker();
-  /** Cached, because tasks with the same spec have the same remedies. */
+  /** Caches suggested fixes, because tasks with the same spec need the same fixes. */
   const remedies = new Map<string, readonly string[]>();
   const explained: TaskPlacementExplanation[] = [];
   const boundSlots = new VolumeBindingExplainer(view, now);

@@ -23,8 +23,8 @@ export interface PortRoutingQuery {
   /** Current Unix time in milliseconds. */
   readonly now: number;
   /**
-   * Returns why a published port such as `8080/tcp` is closed on that node, or an empty string if
-   * it is open.
+   * Returns why a published port such as `8080/tcp` is closed on `node`, or an empty string if the
+   * port is open.
    */
   getPortError(port: string): string;
 }

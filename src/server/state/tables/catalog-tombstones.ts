@@ -43,7 +43,7 @@ export function clearCatalogTombstone(
   if (tx.tables.removals.rows.size > 0) tx.tables.removals.remove(buildCatalogTombstoneKey(target));
 }
 
-/** Deletes removal records older than `before`. */
+/** Deletes tombstones older than `before`. */
 export function reapCatalogTombstones(tx: WriteTx, { before }: { readonly before: number }): void {
   for (const [key, { at }] of [...tx.tables.removals.rows.entries()])
     if (at < before) tx.tables.removals.remove(key);

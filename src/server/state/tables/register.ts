@@ -69,7 +69,7 @@ export const CATALOG_COMMANDS = {
       value: applyAntiEntropySync(tx, body),
     }),
   }),
-  /** Deletes removal records older than `before`, a Unix time in milliseconds. */
+  /** Deletes tombstones older than `before`, a Unix time in milliseconds. */
   "catalog.reap": defineCommand({
     number: 15,
     since: 0,

@@ -25,7 +25,7 @@ export class RemovalFixture {
   cut = false;
   /** If true, the store applies writes but the agent never receives the responses. */
   mute = false;
-  /** How far the leader's clock is ahead of the agent's. */
+  /** The number of milliseconds by which the leader's clock is ahead of the agent's clock. */
   clockOffsetMs = 0;
   #agent: AgentFixture["agent"] | undefined;
 

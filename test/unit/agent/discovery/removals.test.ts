@@ -42,7 +42,7 @@ describe("removal from the catalog", () => {
     await fixture.waitForState(NO_WEB);
   });
 
-  it("immediately drops only the removed service if the agent is notified", async () => {
+  it("immediately drops the removed service and keeps other registrations when the agent is notified", async () => {
     const fixture = await startWithWebService();
     await fixture.remove({ serviceId: "web" });
     fixture.agent.verifyRemoval({ serviceId: "web", checkId: "" });

@@ -146,7 +146,7 @@ describe("watch definitions", () => {
     });
   });
 
-  it("assigns IDs that ignore key order and distinguish duplicates", () => {
+  it("derives the same watch ID regardless of key order, and gives duplicate watches different IDs", () => {
     const [first, second, third] = decodeWatches([
       { ...key, args: ["a"] },
       { args: ["a"], key: "a", type: "key" },

@@ -164,7 +164,7 @@ describe("the API of current Consul", () => {
     assert.match(await kvorum(`acl token read -accessor-id ${AccessorID} -expanded`), /key "k"/);
   });
 
-  it("keeps a token's other grants when the command line appends one", async () => {
+  it("preserves a token's existing identities when acl token update uses -append flags", async () => {
     const { AccessorID } = await json("PUT acl/token", {
       ServiceIdentities: [{ ServiceName: "a" }],
       NodeIdentities: [{ NodeName: "n", Datacenter: "dc1" }],

@@ -209,7 +209,7 @@ describe("request bodies", { timeout: 120_000 }, () => {
     }
   });
 
-  it("pipelined requests are not read while a blocking query is pending, and are all served after it returns", async () => {
+  it("the server defers pipelined requests during a blocking query and serves them all afterward", async () => {
     const blocked = createGate();
     const { port, backend } = await start({
       "KV.Get": () => blocked.promise.then(() => ({ value: ENTRY, meta: META })),

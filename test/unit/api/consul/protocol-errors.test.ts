@@ -13,8 +13,8 @@ import {
 } from "./wire-client.ts";
 
 /**
- * The number of event-loop ticks that a write takes. This gives the server time to read the
- * pipelined requests that follow the write.
+ * The duration of a fake KV write, in event-loop ticks. The delay gives the server time to read the
+ * requests that are pipelined after the write.
  */
 const SLOW_WRITE_TURNS = 50;
 

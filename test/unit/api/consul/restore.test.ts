@@ -9,7 +9,7 @@ const readFixture = (name: string): Buffer =>
 describe("a restored snapshot of Consul 1.8.7", () => {
   useAclAgent();
 
-  it("lets tokens use builtin/global-read-only before the next election", async () => {
+  it("provides the builtin/global-read-only policy without waiting for a leader election", async () => {
     const { master } = JSON.parse(String(readFixture("manifest.json"))).acl.config.acl.tokens;
     const response = await fetch(`http://${agent.httpAddress}/v1/snapshot`, {
       method: "PUT",

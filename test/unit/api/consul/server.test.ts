@@ -67,7 +67,7 @@ describe("startHttpServer", () => {
       );
   });
 
-  it("treats escaped slashes, dots and unprintable characters as part of a name, but redirects unescaped ones", async () => {
+  it("preserves percent-encoded characters in a key, but redirects a path with // or .. segments", async () => {
     const { port, backend } = await start();
     const names = [
       "/settings/colour",

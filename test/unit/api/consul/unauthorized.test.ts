@@ -18,8 +18,8 @@ const access: AgentAclService = {
   setToken: async () => assert.fail("an unauthorized client set a token"),
 };
 /**
- * Routes that are exempt because they reveal at most the version, or because the servers
- * authorize them.
+ * Routes that the agent does not authorize, because they reveal nothing but the version or because
+ * the servers authorize them.
  */
 const OPEN = new Set([
   "GET /v1/agent/journal",

@@ -7,8 +7,8 @@ export interface RawResponse {
 }
 
 /**
- * Sends `bytes` and then `later` on a new connection. Reads until `enough` returns true or the
- * server closes the connection.
+ * Opens a connection and sends `bytes`, followed by `later` in a separate write. Reads the response
+ * until `enough` returns true or the server closes the connection.
  */
 export function sendRaw(
   port: number,

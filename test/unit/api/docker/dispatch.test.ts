@@ -52,7 +52,7 @@ describe("a Docker write on an agent", () => {
     });
   });
 
-  it("fails with 503 if an older server would drop a security option", async () => {
+  it("fails with 503 if the server is too old to support a requested security option", async () => {
     const container = { Privileges: { NoNewPrivileges: true } };
     const { status, methods } = await createService(container, respondAsOldServer);
     assert.deepEqual({ status, methods }, { status: 503, methods: ["Service.Create"] });

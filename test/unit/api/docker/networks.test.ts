@@ -176,7 +176,7 @@ describe("a swarm network", () => {
     assert.deepEqual((await api.send("GET", "/v1.41/networks/app")).json, plain);
   });
 
-  it("matches a predefined network only when requested by ID or with swarm scope", async () => {
+  it("is returned instead of the local bridge network only if requested by ID or with scope=swarm", async () => {
     await using api = await startWithNetworks(["bridge"]);
     const getId = async (path: string): Promise<unknown> =>
       ((await api.send("GET", path)).json as { readonly Id?: string }).Id;

@@ -38,8 +38,8 @@ export class FakeSwarm implements SwarmNodeApi {
   };
   readonly asked: EngineRequest[] = [];
   /**
-   * Maps each token to its host access, or is absent if ACLs are disabled. The empty key stands for
-   * the agent's token.
+   * Maps each token to its level of host access. The empty string represents the agent's token. The
+   * map is absent if ACLs are disabled.
    */
   tokens?: Readonly<Record<string, "deny" | "read" | "write">>;
   /** The token that this instance uses. */

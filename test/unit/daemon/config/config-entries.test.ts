@@ -10,7 +10,7 @@ const load = (...bootstrap: SettingsTree[]) =>
 describe("config_entries.bootstrap", () => {
   const defaults = { kind: "service-defaults", name: "web" };
 
-  it("reports the position and name of an entry that the API would reject", async () => {
+  it("rejects an invalid entry and reports its index and the reason", async () => {
     for (const [entry, reason] of [
       [{ Kind: "service-intentions", Name: "db" }, "service-intentions is not supported"],
       [{ ...defaults, mutual_tls_mode: "strict" }, "MutualTLSMode is not supported"],
@@ -23,7 +23,7 @@ describe("config_entries.bootstrap", () => {
       });
   });
 
-  it("creates the other entries, with a warning that they have no effect", async () => {
+  it("stores valid entries and warns that they have no effect", async () => {
     const config = await load({ ...defaults, protocol: "http" }, { ...defaults, protocol: "tcp" });
     assert.match(config.warnings.join(), /config_entries.bootstrap: .*no effect/);
     await using agent = await startAgent({ config });

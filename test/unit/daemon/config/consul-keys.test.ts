@@ -31,7 +31,7 @@ const ALWAYS_ON = [
   "telemetry.retry_failed_connection",
 ];
 
-/** This key is invalid when set. Consul rejects it too. */
+/** Both Kvorum and Consul reject a configuration that sets this key. */
 const INVALID_IF_SET = "tls.https.verify_server_hostname";
 
 const parse = (key: string, value: SettingValue) =>
@@ -89,7 +89,7 @@ describe("the configuration keys of current Consul", () => {
     assert.doesNotMatch(warnings.join(), /hunter2/);
   });
 
-  it("loads an explicit file regardless of its extension's case, and lists skipped files in the error", async () => {
+  it("loads a .JSON file passed by name, but skips and reports it when loading its directory", async () => {
     const files = { "d/agent.JSON": '{"data_dir": "/d"}' };
     assert.equal((await load({ flags: { "config-file": ["d/agent.JSON"] }, files })).dataDir, "/d");
     await assert.rejects(load({ flags: { "config-file": ["d"] }, files }), {

@@ -4,8 +4,8 @@ import { findNoCarrierAddresses } from "../../../../src/daemon/config/no-carrier
 import { load, loadServerConfig, ONE_INTERFACE } from "./support.ts";
 
 /**
- * Kernel tables from a machine whose `docker0` bridge has no attached devices. The bridge has the
- * addresses 172.17.0.1/16, fd00::1/64 and the host address 10.9.9.9.
+ * Kernel tables from a machine whose `docker0` bridge has no attached devices. The bridge's
+ * addresses are 172.17.0.1/16, fd00::1/64 and 10.9.9.9/32.
  */
 const TABLES = {
   routes: `Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT
@@ -44,7 +44,7 @@ describe("interfaces without a carrier", () => {
     );
   });
 
-  it("lets templates use an interface without a carrier, but advertises another interface's address", async () => {
+  it("resolves an interface without a carrier in templates, but does not advertise its address", async () => {
     const interfaces = [
       ...ONE_INTERFACE,
       ...noCarrier.map((one) => ({

@@ -14,7 +14,10 @@ const DEFAULTS = {
   verify_outgoing: true,
 };
 
-/** Maps each key to a non-default value and the configuration fields that this value changes. */
+/**
+ * The test cases by TLS key. Each case has a value to set and the configuration fields that are
+ * expected to change.
+ */
 const OVERRIDES: Record<string, readonly [string | boolean, Partial<RuntimeConfig["tls"]>]> = {
   ca_file: ["own-ca", { caFile: "own-ca" }],
   ca_path: ["own-cas", { caPath: "own-cas", caFile: "" }],
@@ -70,7 +73,7 @@ describe("tls.<interface>", () => {
     assert.deepEqual((await loadServerConfig(DEFAULTS)).tls, tls);
   });
 
-  it("lets tls.https.verify_incoming, but not verify_incoming_https, turn off the top-level verify_incoming", async () => {
+  it("overrides verify_incoming when tls.https.verify_incoming is false, but not when verify_incoming_https is false", async () => {
     assert.equal(
       (await loadServerConfig({ verify_incoming: true, verify_incoming_https: false })).tls.https
         .verifyIncoming,

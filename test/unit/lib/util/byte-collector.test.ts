@@ -43,7 +43,7 @@ describe("ByteCollector", () => {
     assert.throws(() => begin(MAX_PARTIAL_MESSAGES), { code: "too-large" });
   });
 
-  it("is used by every module of the agent that collects a body from the network", () => {
+  it("is used by every agent module that buffers a body from the network", () => {
     const agentFiles = listProjectFiles().filter((path) =>
       /^src\/(?!cli\/|ui\/).*\.ts$/.test(path),
     );

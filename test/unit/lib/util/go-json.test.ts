@@ -11,7 +11,7 @@ import {
 const ROOT = { struct: "", path: "" };
 const stringDecoder = { zero: "", read: readGoString };
 
-test("accepts the bounds of an integer type and rejects the values next to them", () => {
+test("accepts an integer type's minimum and maximum, and rejects values just outside that range", () => {
   for (const [range, min, max] of [
     ["safe", 1n - 2n ** 53n, 2n ** 53n - 1n],
     ["int64", -(2n ** 63n), 2n ** 63n - 1n],

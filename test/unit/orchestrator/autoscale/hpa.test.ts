@@ -162,7 +162,7 @@ describe("a HorizontalPodAutoscaler", () => {
     assert.equal(swarm.get("Deployment", "web")?.spec.replicas, 1);
   });
 
-  it("is rejected with invalid bounds, metrics or behavior", () => {
+  it("is rejected if its bounds, metrics or behavior are invalid", () => {
     const spec = {
       minReplicas: 7,
       metrics: [

@@ -160,7 +160,7 @@ describe("Workload.Apply", () => {
     assert.deepEqual(await apply(swarm, { remove }), ["remove web", "remove password"]);
   });
 
-  it("accepts a task without a network only if nothing in it needs one", async () => {
+  it("rejects network mode none if the service needs networking, and accepts it otherwise", async () => {
     await using swarm = await createSwarm();
     const none = { NetworkMode: "none" };
     const hook = { Hooks: { PreStop: [{ Tcp: { Port: 80 } }] } };

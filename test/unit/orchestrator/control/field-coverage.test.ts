@@ -173,7 +173,7 @@ async function findOutcome(swarm: ApiSwarm, fields: Json): Promise<Outcome | "dr
 
 describe("the service fields of the Engine API", () => {
   for (const [outcome, samples] of Object.entries(FIELDS))
-    it(`match the coverage table for the outcome "${outcome}"`, async () => {
+    it(`have the outcome "${outcome}" when the coverage table lists them under that outcome`, async () => {
       await using swarm = new ApiSwarm();
       const data = { Name: "data", Data: "YQ==" };
       const network = { Name: "net", Driver: "overlay" };

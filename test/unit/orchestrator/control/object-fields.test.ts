@@ -57,7 +57,7 @@ const BODIES: Readonly<Record<string, RequestBody>> = {
       "/networks/create",
       () => swarm.view.networks.get(swarm.view.idOf("networks", "net") ?? "")?.spec,
     ],
-    // Names are always unique, which is all that this deprecated field requests.
+    // `CheckDuplicate` is deprecated and has no effect, because network names are always unique.
     unstored: ["CheckDuplicate"],
     fields: {
       stored: [
@@ -100,7 +100,7 @@ const BODIES: Readonly<Record<string, RequestBody>> = {
     schema: schemas.swarmSpecUpdateSchema,
     base: {},
     async prepare(swarm) {
-      // Rotating the CA requires a real one.
+      // Store a real CA, because rotating the CA requires one.
       const authority = await createCa("swarm-ca", swarm.clock.wall());
       const put = { ...omitStoreMetadata(requireCluster(swarm.view)), authority };
       swarm.write([{ table: "clusters", seen: undefined, put }]);
@@ -169,7 +169,7 @@ async function findOutcome({ base, prepare }: RequestBody, sample: Json): Promis
 
 describe("the fields of the Engine API", () => {
   for (const [name, body] of Object.entries(BODIES))
-    it(`are each stored, named in a warning or refused by ${name}`, async () => {
+    it(`are each stored, reported in a warning or rejected in a "${name}" request`, async () => {
       const { schema, base, fields, unstored = [] } = body;
       const sent = [...listValues([base, fields.stored, fields.warned, fields.refused])];
       const covered = [...sent, ...unstored.map((field) => `.${field}.`)];
@@ -180,7 +180,7 @@ describe("the fields of the Engine API", () => {
           assert.equal(await findOutcome(body, sample), outcome, JSON.stringify(sample));
     });
 
-  it("include a network's address usage from version 1.52", async () => {
+  it("include a network's IP address usage in API version 1.52 and later", async () => {
     await using swarm = new ApiSwarm();
     swarm.addCluster();
     const network = { Name: "net", Driver: "overlay", IPAM: { Config: [SUBNET] } };
@@ -190,7 +190,8 @@ describe("the fields of the Engine API", () => {
     await swarm.run(1000);
     const inspect = async (version: string) =>
       ((await swarm.request("GET /networks/net", undefined, { version })).body as Json)["Status"];
-    // The network, broadcast and gateway addresses, and the service's virtual IP.
+    // Four addresses are in use: the network, broadcast and gateway addresses, and the service's
+    // virtual IP.
     const Subnets = { [SUBNET.Subnet]: { IPsInUse: 4, DynamicIPsAvailable: 125 } };
     assert.deepEqual(await inspect("1.52"), { IPAM: { Subnets } });
     assert.equal(await inspect("1.51"), undefined);

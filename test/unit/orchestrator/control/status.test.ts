@@ -61,7 +61,7 @@ async function getReplicaCounts(swarm: ApiSwarm): Promise<string> {
 describe("service status (replica counts and GET /swarm/why)", () => {
   for (const [mode, Mode, replicas, summary] of MODES) {
     for (const [loss, lose] of Object.entries(LOSSES)) {
-      it(`excludes the task of a ${mode} service on a node that ${loss}`, async () => {
+      it(`does not count a task of a ${mode} service as running if its node ${loss}`, async () => {
         await using swarm = await start(Mode);
         assert.equal(await getReplicaCounts(swarm), "2/2");
         Object.assign(swarm.nodes.get("n2") ?? {}, { connected: false });

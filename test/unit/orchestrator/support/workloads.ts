@@ -73,7 +73,10 @@ export function addVolume(swarm: FakeSwarm, Name: string, removing = false): voi
   swarm.write([{ table: "volumes", seen: undefined, put }]);
 }
 
-/** Returns the summary, task descriptions and remedies of `why` as one text. */
+/**
+ * Returns the `why` explanation of a service as one string, including its summary, task
+ * descriptions and suggested fixes.
+ */
 export function explain(swarm: FakeSwarm, service: string): string {
   const subject = { kind: "service", row: swarm.service(service) } as const;
   const steps = explainPlacement(swarm.view, subject, swarm.clock.wall());

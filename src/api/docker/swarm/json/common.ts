@@ -22,7 +22,7 @@ export function serializeObjectMeta({
   };
 }
 
-/** Returns an object with the named list, omitted if empty like Go's `omitempty`. */
+/** Returns `{ [name]: values }`, or an empty object if the list is empty, like Go's `omitempty`. */
 export function omitEmptyList<T>(
   name: string,
   values: readonly T[],

@@ -41,8 +41,8 @@ const UNPREPARED = new Set(["new", "allocated", "pending", "assigned", "accepted
 
 function statusJson({ status, ports: published }: TaskRow): Readonly<Record<string, unknown>> {
   const { state, at, message, error, containerId, pid, exitCode } = status;
-  // Hide the ports that are published only for node-to-node forwarding, because Docker has no such
-  // ports.
+  // Hide ports that are published only to forward traffic between nodes, because Docker Swarm has
+  // no equivalent.
   const isShown = ({ TargetPort }: PortConfig): boolean =>
     containerId === "" ||
     published.some((port) => port.PublishMode === "host" && port.TargetPort === TargetPort);

@@ -15,7 +15,8 @@ export const createNetwork: SwarmWriteHandler = async (call) => {
     call,
     networkCreateRequestSchema,
   );
-  // Match Docker's errors for an empty name, which Docker resolves to its default bridge network.
+  // Docker treats an empty name as its default bridge network. Return the same errors as Docker
+  // does in that case.
   if (input.Name === "")
     throw input.CheckDuplicate
       ? new SwarmApiError(409, "network with name  already exists")

@@ -92,7 +92,10 @@ export function decodeGoJson<T>(
   }
 }
 
-/** Marks the type of a field that was added in a later API version than 1.41. */
+/**
+ * Annotates a field's schema with the API version that added the field. Only versions after 1.41
+ * need this.
+ */
 export function addedInApiVersion<T>(since: string, schema: GoSchema<T>): GoSchema<T> {
   return { ...schema, since };
 }

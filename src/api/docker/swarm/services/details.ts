@@ -17,7 +17,10 @@ const STACK_LABEL = "com.docker.stack.namespace";
 /** Maximum number of nodes listed for one volume. */
 const MAX_VOLUME_NODES = 10;
 
-/** One way to reach a service. `Target` is the task's port that receives the traffic. */
+/**
+ * An address at which clients can reach a service. `Target` is the task port that receives the
+ * traffic.
+ */
 interface ServiceRoute {
   readonly Kind: "http" | "port" | "host-port" | "dns";
   readonly Address: string;

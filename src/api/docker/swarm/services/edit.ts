@@ -41,8 +41,9 @@ function withMain(spec: ServiceSpec, ContainerSpec: ContainerSpec): ServiceSpec 
 }
 
 /**
- * Performs a three-way merge. `visible` is the merge base: what the client would have sent if it
- * had changed nothing. Parts that the client did not edit keep their stored value.
+ * Performs a three-way merge of the stored spec and the client's edited spec. The merge base,
+ * `visible`, is the spec that the client would send if it made no edits. Unedited fields keep their
+ * stored values.
  */
 function merge(stored: unknown, visible: unknown, edited: unknown): unknown {
   if (deepEqual(visible, edited)) return stored;

@@ -13,7 +13,10 @@ import type { SwarmStateView } from "../../../../server/state/index.ts";
 interface Counts {
   running: number;
   completed: number;
-  /** For global services, the number of unfinished tasks that should be running, by node ID. */
+  /**
+   * Maps each node ID to a global service's desired task count on that node. Finished tasks are not
+   * counted.
+   */
   readonly wantedByNode: Map<string, number>;
 }
 

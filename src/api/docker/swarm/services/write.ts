@@ -54,17 +54,19 @@ export const removeService: SwarmWriteHandler = async ({ control, id }) => {
   return EMPTY_OK_RESPONSE;
 };
 
-/** Handles `POST /services/{id}/promote`: resumes an update that paused after its canaries. */
+/**
+ * Handles `POST /services/{id}/promote`, which resumes a rolling update that paused after its
+ * canary tasks were updated.
+ */
 export const promoteServiceUpdate: SwarmWriteHandler = async ({ control, id }) => {
   await control("Service.Promote", { target: id });
   return NO_CONTENT;
 };
 
 /**
- * Handles `POST /services/{id}/release`, which unbinds slots from the nodes that hold their local
- * volumes. `slot=N` selects one slot. By default, all slots that are waiting for their node are
- * selected. With `node=NAME`, the slots are rebound to the named node instead of being left
- * unbound.
+ * Handles `POST /services/{id}/release`, which unbinds replicas from the nodes that hold their
+ * local volumes. `slot=N` selects one replica; the default is every replica that is waiting for its
+ * node. `node=NAME` binds the selected replicas to another node.
  */
 export const unbindSlotsFromNodes: SwarmWriteHandler = async ({ control, id, query }) => {
   const text = query.get("slot");

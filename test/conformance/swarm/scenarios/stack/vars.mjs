@@ -30,8 +30,8 @@ const rm = [
 ];
 export default {
   title: "variable interpolation in Compose files, and merging of multiple files",
-  // The CLI visits services and networks in random order, so each input has at most one error, and
-  // a deployment that fails has only one service.
+  // The CLI processes services and networks in random order. To keep the output deterministic, each
+  // input has at most one error, and a failing deployment has only one service.
   files: {
     "vars.yml": body([
       "PLAIN: $TAG",

@@ -67,7 +67,7 @@ function isTrustedOrigin(
  * browsers omit `Sec-Fetch-*` over plain HTTP and a page can replace `User-Agent`, but a page
  * cannot remove `Accept-Language`.
  *
- * Two similar clients are excluded. Node's `fetch` sends `Accept-Language` together with
+ * Two clients only resemble browsers. Node's `fetch` sends `Accept-Language` together with
  * `Sec-Fetch-Mode`, and PowerShell sends a browser-like `User-Agent`.
  */
 function isBrowser(headers: IncomingHttpHeaders): boolean {

@@ -16,7 +16,10 @@ import {
 } from "./limits.ts";
 
 export interface GossipDriverHooks {
-  /** Performs a gossip effect. Membership changes have already been passed to Serf. */
+  /**
+   * Performs an action that the gossip state machine requested. The driver has already notified
+   * Serf of any membership change.
+   */
   gossip(effect: GossipEffect): void;
   serf(effect: SerfEffect): void;
   stalled(ms: number): void;

@@ -256,7 +256,8 @@ export class RaftDriver implements RaftNode {
     const postponedMs = core.postponedTicks * this.#tickMs;
     this.#engine.step({ kind: "tick", elapsed, counted });
     if (core.role === "leader") {
-      // Operators alert on this metric, so exclude the silence that an idle leader chose itself.
+      // Operators alert on this metric, so subtract the time by which an idle leader delayed its
+      // heartbeats.
       const silentMs = this.#contacts.quorumMs(core.configuration, this.#options.id);
       this.#metrics.leaderLastContact.observe(Math.max(0, silentMs - postponedMs));
     }

@@ -1,4 +1,4 @@
-// The startup steps and the agent handle that servers and clients have in common.
+// Startup code that is shared by servers and clients.
 
 import type { Logger } from "../../lib/platform/index.ts";
 import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";

@@ -25,7 +25,10 @@ export class TemplateBudget {
     this.#limit = limit;
   }
 
-  /** Charges characters to the budget. Throws `TemplateError` once the total exceeds the limit. */
+  /**
+   * Counts characters of output toward the size limit. Throws `TemplateError` once the total
+   * exceeds the limit.
+   */
   spend(characters: number): void {
     this.#spent += characters;
     if (this.#spent > this.#limit)

@@ -196,7 +196,7 @@ export interface ContainerExit {
 
 /** Task options that Docker's Swarm API has no field for. */
 export interface TaskOptions<Container> {
-  /** The namespace in which endpoints select the task. */
+  /** The task's namespace. An endpoint selects only tasks in its own namespace. */
   readonly Namespace?: string;
   /** The labels by which endpoints and affinity rules select the task. */
   readonly Labels?: Labels;

@@ -106,7 +106,7 @@ export function isChunked({ headers }: IncomingMessage): boolean {
   return headers["transfer-encoding"]?.toLowerCase().endsWith("chunked") ?? false;
 }
 
-/** Returns the header line that delimits a request's body, or an empty string if none is needed. */
+/** Returns the `Content-Length` or `Transfer-Encoding` line of a request, or an empty string. */
 function buildFramingHeader(request: IncomingMessage): string {
   const { method, headers } = request;
   if (isChunked(request)) return `Transfer-Encoding: ${headers["transfer-encoding"]}\r\n`;

@@ -79,8 +79,8 @@ export class KernelNetworkClient {
     if (type !== "") await this.run("rm", "-df", path);
     const pinned = this.#pinned.get(name);
     if (pinned !== undefined) {
-      // The namespace's name was deleted, but containers still use the namespace, so reattach the
-      // name.
+      // The namespace's entry in /run/netns was deleted while containers still use the namespace,
+      // so recreate the entry.
       await this.run("nsenter", `--net=${pinned}`, "sh", "-c", 'ip netns attach "$0" $$', name);
       return;
     }

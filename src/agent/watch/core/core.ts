@@ -59,7 +59,7 @@ export class WatchStateMachine {
   #handleResult(index: string, value: JsonValue): readonly WatchEffect[] {
     this.#failures = 0;
     const before = this.#index;
-    // The query timed out or the agent does not block. Pause to avoid a busy loop.
+    // The query timed out, or the route does not support blocking. Pause to avoid a busy loop.
     if (index === before)
       return [{ kind: "wait", ms: UNCHANGED_INDEX_RETRY_DELAY_MS, failed: false }];
     // Reset if the index went backward, which indicates a snapshot restore. Event indexes are

@@ -60,7 +60,7 @@ export function listChildFields(
   }));
 }
 
-/** Returns every value within an object by its path. */
+/** Returns all nested values of an object, keyed by field path. */
 export function flattenObject(object: unknown, type: ValueType): ReadonlyMap<FieldPath, FieldNode> {
   const nodes = new Map<FieldPath, FieldNode>();
   const visit = (children: readonly ChildField[], parent: FieldPath): void => {

@@ -212,7 +212,7 @@ export async function writeAclResource(
   return 0;
 }
 
-/** Resolves the resource specified by the flags and runs a task with its key. */
+/** Finds the ACL resource that the flags specify, and calls `task` with the resource's key. */
 export function withResourceKey(
   { flags, terminal }: AclOutputContext,
   kind: AclResourceKind,

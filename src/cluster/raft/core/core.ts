@@ -41,8 +41,8 @@ import {
 import {
   bootstrap,
   changeMembership,
+  handleDiskOrLoopStall,
   handleServerUnreachable,
-  handleStall,
   propose,
   requestReadIndex,
   resign,
@@ -234,7 +234,7 @@ export class RaftCore {
         handleServerUnreachable(state, event.id);
         break;
       case "stalled":
-        handleStall(state, event.what);
+        handleDiskOrLoopStall(state, event.what);
         break;
       case "resign":
         resign(state);

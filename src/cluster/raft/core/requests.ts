@@ -163,7 +163,7 @@ export function handleServerUnreachable(state: RaftCoreState, id: NodeId): void 
  * Handles a local stall. A leader transfers leadership; a follower resets its election timer so
  * that it first processes queued messages.
  */
-export function handleStall(state: RaftCoreState, what: "disk" | "loop"): void {
+export function handleDiskOrLoopStall(state: RaftCoreState, what: "disk" | "loop"): void {
   const { lead } = state;
   if (lead === undefined) {
     state.electionElapsed = 0;

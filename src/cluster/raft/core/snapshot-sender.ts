@@ -84,7 +84,7 @@ function isSuperseded(state: RaftCoreState, peer: Progress): boolean {
   );
 }
 
-/** Handles a missing snapshot file by restarting with the latest snapshot. */
+/** Restarts a snapshot transfer with the latest snapshot if the file being sent is missing. */
 export function handleSnapshotMissing(state: RaftCoreState, peer: Progress, index: number): void {
   const { sending } = peer;
   if (sending === undefined || sending.meta.index !== index) return;

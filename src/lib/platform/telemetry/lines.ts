@@ -26,7 +26,7 @@ export type StatsdMetricType = "c" | "g" | "ms";
  */
 export class StatsdLineFormatter {
   readonly #style: StatsdLineFormat;
-  /** Caches the text before and after the value of each series. */
+  /** Caches the prefix and suffix of each series' StatsD line. */
   readonly #frames = new WeakMap<
     TelemetrySeries,
     { readonly plain: string; readonly gauge: string; readonly after: string }

@@ -163,7 +163,7 @@ function requireSession(session: string): void {
   if (session === "") throw new CommandRejectedError("missing session");
 }
 
-/** Deletes a key with check-and-set. Returns true if the key does not exist. */
+/** Deletes a key with check-and-set. Deleting a missing key also counts as success. */
 function deleteCas(
   tx: WriteTx,
   write: Extract<KvWriteOp, { readonly verb: "delete-cas" }>,

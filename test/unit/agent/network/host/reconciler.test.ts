@@ -103,7 +103,7 @@ describe("planIptablesChanges", () => {
     ]);
   });
 
-  it("deletes an obsolete chain after the jump to it", () => {
+  it("deletes the jump to an obsolete chain before the chain itself", () => {
     assert.deepEqual(plan(":OWN-OLD - [0:0]", "-A FORWARD -j OWN", "-A USER -j OWN-OLD"), [
       ":OWN-OLD - [0:0]",
       "-D USER -j OWN-OLD",

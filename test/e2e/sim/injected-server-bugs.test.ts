@@ -200,10 +200,12 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
     plant: {
       backend: (backend) => {
         let writes = 0;
-        return overrideBackend(backend, (method) => {
+        return overrideBackend(backend, (method, request) => {
           if (method !== "KV.Apply") return undefined;
+          // A falsely granted lock could trigger the session invariant first.
+          if ((request as MethodRequest<"KV.Apply">).write.verb !== "set") return undefined;
           writes++;
-          return writes % 40 === 0 ? Promise.resolve(true) : undefined;
+          return writes % 20 === 0 ? Promise.resolve(true) : undefined;
         });
       },
     },

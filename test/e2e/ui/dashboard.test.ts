@@ -17,8 +17,8 @@ import { useBrowser } from "./fixture.ts";
 import { createScriptService, getUiUrl, send } from "./requests.ts";
 
 const PHONE = { viewport: { width: 360, height: 740 } };
-/** A script that runs until it is stopped or its agent exits. */
-const IDLE = 'while kill -0 "$PPID"; do sleep 1; done';
+/** A script that runs until it is stopped or this test exits. */
+const IDLE = `while kill -0 ${process.pid}; do sleep 1; done`;
 
 function findProblem(page: Page, subject: string): Locator {
   const problems = page.getByRole("list", { name: "Problems" }).getByRole("listitem");
@@ -92,7 +92,7 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
   it("charts the usage of a service and of a node, and loads the library on demand", async (t) => {
     const page = await open(t, getUiUrl(server), PHONE);
     if (page === undefined) return;
-    await createScriptService(server, "busy", 'while kill -0 "$PPID"; do :; done');
+    await createScriptService(server, "busy", `while kill -0 ${process.pid}; do :; done`);
     const link = page.getByRole("article", { name: "s1" }).getByRole("link", { name: /busy/ });
     await link.waitFor();
     const chunks: string[] = [];

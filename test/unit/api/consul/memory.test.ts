@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
+import { createInterface } from "node:readline";
 import { describe, it } from "node:test";
 import { createGunzip } from "node:zlib";
 import { compressWithCache } from "../../../../src/api/consul/gzip.ts";
@@ -128,15 +129,17 @@ for (const encoding of ENCODINGS) {
         await turns(1);
       }
       assert.ok(liveBytes() - before < 8 * MIB);
-      const countLines = (text: string): number =>
-        text.split('"line ').length -
-        1 +
-        [...text.matchAll(/"dropped":(\d+)\D/g)].reduce((sum, [, count]) => sum + Number(count), 0);
-      const text = await read(
-        response,
-        (soFar) => soFar.slice(-300).includes("dropped") && countLines(soFar) >= MAX_EVENTS,
-      );
-      assert.equal(countLines(text), MAX_EVENTS);
+      // The report is not always the last line: a backlog in the compressor can clear early.
+      let [delivered, dropped] = [0, 0];
+      const input = encoding === "gzip" ? response.pipe(createGunzip()) : response;
+      for await (const line of createInterface({ input })) {
+        if (line.includes('"line ')) delivered++;
+        else dropped += JSON.parse(line).dropped ?? 0;
+        if (delivered + dropped >= MAX_EVENTS) break;
+      }
+      response.destroy();
+      assert.ok(dropped > 0);
+      assert.equal(delivered + dropped, MAX_EVENTS);
       await until("the listener is removed", () => log.listening === 0);
     });
 

@@ -57,7 +57,9 @@ export async function benchCosts(bench: BenchContext): Promise<void> {
           throw new Error(`${standing.name}: ${work.name}: ${errors} requests failed`);
         if (round === 0) return; // The first round is only a warm-up.
         const label = `${work.name}, ${work.connections} connection${work.connections === 1 ? "" : "s"}`;
-        bench.figures.add(standing.at, label, "per second", "more", perSecond);
+        // The `rates` section reports write throughput under the same label.
+        if (work.operation !== "put")
+          bench.figures.add(standing.at, label, "per second", "more", perSecond);
         bench.figures.add(standing.at, `${label}: CPU time per request`, "µs", "less", cost);
       });
     }

@@ -65,11 +65,42 @@ export function median(values: readonly number[]): number {
     : ((sorted[middle - 1] ?? Number.NaN) + (sorted[middle] ?? Number.NaN)) / 2;
 }
 
-/** Prints the results as a Markdown table, with an etcd column and ratio if etcd was measured. */
+/** The normal approximation needs this many rounds. */
+const MIN_ROUNDS_FOR_INTERVAL = 20;
+
+/**
+ * Returns the geometric mean of the ratios of each round, with its 95% confidence interval. Pairing
+ * the rounds cancels slow changes in the machine's speed. Returns `undefined` for too few rounds.
+ */
+export function estimatePairedRatio(
+  ours: readonly number[],
+  theirs: readonly number[],
+): { readonly ratio: number; readonly low: number; readonly high: number } | undefined {
+  const count = ours.length;
+  if (count < MIN_ROUNDS_FOR_INTERVAL || theirs.length !== count) return undefined;
+  const logs = ours.map((value, round) => Math.log(value / (theirs[round] ?? Number.NaN)));
+  const mean = logs.reduce((sum, log) => sum + log, 0) / count;
+  const variance = logs.reduce((sum, log) => sum + (log - mean) ** 2, 0) / (count - 1);
+  const margin = 1.96 * Math.sqrt(variance / count);
+  return { ratio: Math.exp(mean), low: Math.exp(mean - margin), high: Math.exp(mean + margin) };
+}
+
+function formatPairedRatio({ ours, theirs }: BenchResult): string {
+  const paired = estimatePairedRatio(ours, theirs);
+  if (paired === undefined) return "";
+  return `${format(paired.ratio)} (${format(paired.low)}–${format(paired.high)})`;
+}
+
+/**
+ * Prints the results as a Markdown table. Adds columns for etcd if it was measured, and for the
+ * paired ratio if there were enough rounds.
+ */
 export function printTable(figures: readonly BenchResult[], names: readonly string[]): void {
   const withEtcd = figures.some(({ etcd }) => etcd.length > 0);
   const others = [...names.slice(1), ...(withEtcd ? ["etcd"] : [])];
-  const rows = figures.map(({ name, unit, better, ours, theirs, etcd }) => {
+  const withPaired = figures.some((figure) => formatPairedRatio(figure) !== "");
+  const rows = figures.map((figure) => {
+    const { name, unit, better, ours, theirs, etcd } = figure;
     const measured = [
       ...(names.length > 1 ? [median(theirs)] : []),
       ...(withEtcd ? [median(etcd)] : []),
@@ -78,6 +109,7 @@ export function printTable(figures: readonly BenchResult[], names: readonly stri
       `${name}, ${unit}`,
       ...[median(ours), ...measured].map(format),
       ...measured.map((value) => format(median(ours) / value)),
+      ...(withPaired ? [formatPairedRatio(figure)] : []),
     ];
     return others.length > 0 ? [...cells, better === "more" ? "above 1" : "below 1"] : cells;
   });
@@ -87,6 +119,7 @@ export function printTable(figures: readonly BenchResult[], names: readonly stri
     names[0] ?? "",
     ...others,
     ...ratios,
+    ...(withPaired ? ["paired (95%)"] : []),
     ...(others.length > 0 ? ["better"] : []),
   ];
   const widths = head.map((title, column) =>

@@ -1,4 +1,6 @@
+import { execFile } from "node:child_process";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { Api } from "../../test/support/api.ts";
 import {
@@ -11,26 +13,32 @@ import { alternate, type BenchContext } from "./contestants.ts";
 
 /**
  * Measures a dev agent's startup: time and CPU until the first HTTP response, and time until the
- * first write.
+ * first write. Also measures the `members` command, most of which is the CLI's startup.
  */
 export async function benchStart(bench: BenchContext): Promise<void> {
   await alternate(Math.max(5, bench.rounds), bench.contestants, async ({ at, program }) => {
-    const { answerMs, processorMs, writeMs } = await start(program);
-    bench.figures.add(at, "Dev agent startup, to the first response", "ms", "less", answerMs);
+    const { responseMs, cpuMs, writeMs, membersMs } = await start(program);
+    bench.figures.add(at, "Dev agent startup, to the first response", "ms", "less", responseMs);
     bench.figures.add(
       at,
       "Dev agent startup, to the first response: CPU time",
       "ms",
       "less",
-      processorMs,
+      cpuMs,
     );
     bench.figures.add(at, "Dev agent startup, to the first write", "ms", "less", writeMs);
+    bench.figures.add(at, "The members command", "ms", "less", membersMs);
   });
 }
 
-async function start(
-  program: string,
-): Promise<{ readonly answerMs: number; readonly processorMs: number; readonly writeMs: number }> {
+interface StartupTimes {
+  readonly responseMs: number;
+  readonly cpuMs: number;
+  readonly writeMs: number;
+  readonly membersMs: number;
+}
+
+async function start(program: string): Promise<StartupTimes> {
   const directory = createTempDirectory("start");
   const address = `${await freeLoopback()}.1`;
   const api = new Api(address);
@@ -42,11 +50,13 @@ async function start(
     env: { CHECKPOINT_DISABLE: "1" }, // Turns off Consul's update check.
   });
   try {
-    const answerMs = (await firstOk(() => api.request("GET", "/v1/status/leader"))) - begun;
-    const processorMs = agent.cpuTimeMs();
+    const responseMs = (await firstOk(() => api.request("GET", "/v1/status/leader"))) - begun;
+    const cpuMs = agent.cpuTimeMs();
     const writeMs =
       (await firstOk(() => api.request("PUT", "/v1/kv/started", { body: "yes" }))) - begun;
-    return { answerMs, processorMs, writeMs };
+    const commandStartedAt = performance.now();
+    await promisify(execFile)(program, ["members", `-http-addr=${address}:8500`]);
+    return { responseMs, cpuMs, writeMs, membersMs: performance.now() - commandStartedAt };
   } finally {
     await agent.kill();
     api.close();

@@ -1,6 +1,6 @@
-// Builds dist/ with esbuild. main.cjs is the command line: one CommonJS bundle, loaded with a V8
-// code cache. index.js is the library: ES modules. Both inline all packages except the external
-// ones. `npm run types` checks the types.
+// Builds dist/ with esbuild. main.cjs is the command line: it loads one of two CommonJS bundles
+// with a V8 code cache. index.js is the library: ES modules. Both inline all packages except the
+// external ones. `npm run types` checks the types.
 //
 // A build is safe for running processes: file names contain a content hash, the entry points are
 // replaced last and atomically, and the files of the previous build are retained.
@@ -30,6 +30,24 @@ const OTHERS = ["types", "kvorum.1", "ui"];
 /** Lists the files in dist/ that npm must not publish. */
 const IGNORE = ".npmignore";
 
+/**
+ * Commands that scripts run in loops. They get a small bundle of their own, because loading the
+ * full one would double their run time. Their modules are `src/cli/consul/NAME.ts` or `NAME-*.ts`.
+ */
+const QUICK_COMMANDS = ["catalog", "info", "kv", "members"];
+
+/** Leaves out the modules that the command line loads on demand for all other commands. */
+const onlyQuickCommands = {
+  name: "only-quick-commands",
+  setup(builder) {
+    const quickModule = new RegExp(`^\\./consul/(${QUICK_COMMANDS.join("|")})[.-]`);
+    builder.onResolve({ filter: /^\.\// }, ({ kind, importer, path }) => {
+      const isCommand = kind === "dynamic-import" && importer.startsWith(join(root, "src", "cli"));
+      return isCommand && !quickModule.test(path) ? { external: true } : undefined;
+    });
+  },
+};
+
 const options = {
   absWorkingDir: root,
   outdir: "dist",
@@ -43,28 +61,29 @@ const options = {
   metafile: true,
   write: false,
 };
-const [cli, library] = await Promise.all([
-  build({
-    ...options,
-    entryPoints: { cli: "src/cli/main.ts" },
-    // Include a content hash in the file name, because V8 checks only the source length when it
-    // validates a code cache.
-    entryNames: "[name]-[hash]",
-    outExtension: { ".js": ".cjs" },
-    format: "cjs",
-    // Strip comments, because a single non-Latin-1 character doubles the memory that V8 uses for
-    // the source.
-    minifyWhitespace: true,
-    lineLimit: 120,
-    supported: { "dynamic-import": false },
-    define: { "import.meta.url": "__url" },
-    // Wrap the bundle here, because wrapping it in the loader would copy the source in memory.
-    banner: {
-      js: `(function (module, exports, require, __filename) { "use strict";
+const cliOptions = {
+  ...options,
+  // Include a content hash in the file name, because V8 checks only the source length when it
+  // validates a code cache.
+  entryNames: "[name]-[hash]",
+  outExtension: { ".js": ".cjs" },
+  format: "cjs",
+  // Strip comments, because a single non-Latin-1 character doubles the memory that V8 uses for
+  // the source.
+  minifyWhitespace: true,
+  lineLimit: 120,
+  supported: { "dynamic-import": false },
+  define: { "import.meta.url": "__url" },
+  // Wrap the bundle here, because wrapping it in the loader would copy the source in memory.
+  banner: {
+    js: `(function (module, exports, require, __filename) { "use strict";
 const __url = require("node:url").pathToFileURL(__filename).href;`,
-    },
-    footer: { js: "})" },
-  }),
+  },
+  footer: { js: "})" },
+};
+const [cli, quick, library] = await Promise.all([
+  build({ ...cliOptions, entryPoints: { cli: "src/cli/main.ts" } }),
+  build({ ...cliOptions, entryPoints: { quick: "src/cli/main.ts" }, plugins: [onlyQuickCommands] }),
   build({
     ...options,
     entryPoints: { index: "src/index.ts" },
@@ -86,16 +105,26 @@ function put(name, contents) {
   created.push(name);
 }
 const files = new Map(
-  [...cli.outputFiles, ...library.outputFiles].map(({ path, contents }) => [
+  [...cli.outputFiles, ...quick.outputFiles, ...library.outputFiles].map(({ path, contents }) => [
     basename(path),
     contents,
   ]),
 );
 for (const [name, contents] of files) if (name !== "index.js") put(name, contents);
-const cliBundle = created.find((name) => name.endsWith(".cjs"));
+const [cliBundle, quickBundle] = created.filter((name) => name.endsWith(".cjs"));
 put(LOADER, readFileSync(join(root, "scripts", LOADER)));
-created.push(writeCodeCache(cliBundle));
-put("main.cjs", `module.exports = require("./${LOADER}").load("${cliBundle}").exports;\n`);
+created.push(
+  writeCodeCache(cliBundle, ["agent", "members"]),
+  writeCodeCache(quickBundle, ["members"]),
+);
+put(
+  "main.cjs",
+  `exports.main = (argv) => {
+  const isQuick = ${JSON.stringify(QUICK_COMMANDS)}.includes(argv[0]) && !process.env.COMP_LINE;
+  return require("./${LOADER}").load(isQuick ? "${quickBundle}" : "${cliBundle}").exports.main(argv);
+};
+`,
+);
 put("index.js", files.get("index.js"));
 const inputs = Object.keys({ ...cli.metafile.inputs, ...library.metafile.inputs });
 putFile(join(dist, NOTICES), noticesOf(root, [...inputs, ...(await buildUi(root))]));
@@ -109,9 +138,10 @@ for (const name of readdirSync(dist))
   if (!retained.has(name) && !name.startsWith("."))
     rmSync(join(dist, name), { recursive: true, force: true });
 
-/** Writes the V8 code cache of a bundle, and returns its file name. */
-function writeCodeCache(bundle) {
+/** Writes a bundle's V8 code cache for the specified commands, and returns its file name. */
+function writeCodeCache(bundle, commands) {
   const reproducible = ["--hash-seed=1", "--min-semi-space-size=64", "--max-semi-space-size=64"];
-  execFileSync(process.execPath, [...reproducible, join(root, "scripts", "compile.mjs"), bundle]);
+  const script = join(root, "scripts", "compile.mjs");
+  execFileSync(process.execPath, [...reproducible, script, bundle, ...commands]);
   return `${bundle}.v8`;
 }

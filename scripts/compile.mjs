@@ -1,16 +1,16 @@
-// Writes the V8 code cache of the command line's bundle. The cache covers the code that runs while
-// the agent's modules load. A fixed hash seed and a large young generation make it reproducible.
+// Writes the V8 code cache of a command line bundle. The cache covers the code that runs while
+// the commands' modules load. A fixed hash seed and a large young generation make it reproducible.
 //
-//     node OPTIONS compile.mjs BUNDLE
+//     node OPTIONS compile.mjs BUNDLE COMMAND...
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { load } from "../dist/load.cjs";
 import { putFile } from "./put-file.mjs";
 
-const [name] = process.argv.slice(2);
+const [name, ...commands] = process.argv.slice(2);
 const { exports: cli, script } = load(name);
 const terminal = { env: {}, write() {}, print() {}, error() {} };
-for (const command of ["agent", "members"]) await cli.runCli([command, "-help"], terminal);
+for (const command of commands) await cli.runCli([command, "-help"], terminal);
 // V8 accepts a cache only under the flags that were set when it was created.
 for (const flag of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"])
   setFlagsFromString(flag);

@@ -43,7 +43,8 @@ export class CatalogReadCache {
   readonly #state: StateStore;
   readonly #entries = new Map<string, CacheEntry>();
   #rows = 0;
-  #asOf = "";
+  #generation = -1;
+  #catalogIndex = -1;
 
   constructor(state: StateStore) {
     this.#state = state;
@@ -68,11 +69,12 @@ export class CatalogReadCache {
   }
 
   #getOrLoad(key: string, read: (watch: WatchSet) => IndexedResult<unknown>): CacheEntry {
-    const asOf = `${this.#state.generation}.${this.#state.catalogIndex}`;
-    if (asOf !== this.#asOf) {
+    const { generation, catalogIndex } = this.#state;
+    if (generation !== this.#generation || catalogIndex !== this.#catalogIndex) {
       this.#entries.clear();
       this.#rows = 0;
-      this.#asOf = asOf;
+      this.#generation = generation;
+      this.#catalogIndex = catalogIndex;
     }
     const cached = this.#entries.get(key);
     if (cached !== undefined) return cached;

@@ -279,7 +279,8 @@ class FastPathConnection implements RequestTransportInfo {
   #write({ head, body }: EncodedResponse): void {
     if (this.#socket.destroyed) return;
     if (body !== undefined) this.#socket.cork();
-    this.#socket.write(this.#probedBytes === 0 ? head : head.subarray(this.#probedBytes));
+    if (typeof head === "string") this.#socket.write(head.slice(this.#probedBytes), "latin1");
+    else this.#socket.write(this.#probedBytes === 0 ? head : head.subarray(this.#probedBytes));
     if (body !== undefined) {
       this.#socket.write(body);
       this.#socket.uncork();

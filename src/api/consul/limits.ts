@@ -81,6 +81,11 @@ export const SHARED_READ_BUFFER_BYTES = 64 * 1024;
  * Maximum size of a request head on the fast path. Typical API clients send a few hundred bytes.
  */
 export const FAST_PATH_MAX_HEADER_BYTES = 4096;
+/**
+ * Maximum size of a body that the fast path writes as a string, which saves allocating a buffer. A
+ * socket copies a string on every write, so a larger response is encoded once and then reused.
+ */
+export const MAX_STRING_RESPONSE_BYTES = 1024;
 /** Unsent response bytes above which the fast path stops reading from a connection. */
 export const FAST_PATH_MAX_UNSENT_BYTES = 1024 * 1024;
 

@@ -14,10 +14,13 @@ export class QueryParams {
   }
 
   static readonly NONE = new QueryParams([], []);
+  /** The most recent result. Clients tend to repeat the same query string. */
+  static #last = { raw: "", query: QueryParams.NONE };
 
   /** Parses a query string. Returns `undefined` if an escape is invalid. */
   static parse(raw: string): QueryParams | undefined {
     if (raw === "") return QueryParams.NONE;
+    if (raw === QueryParams.#last.raw) return QueryParams.#last.query;
     const names: ByteString[] = [];
     const values: ByteString[] = [];
     for (const pair of raw.includes(";") ? raw.split(/[&;]/) : raw.split("&")) {
@@ -30,16 +33,23 @@ export class QueryParams {
       names.push(name);
       values.push(value);
     }
-    return new QueryParams(names, values);
+    const query = new QueryParams(names, values);
+    QueryParams.#last = { raw, query };
+    return query;
   }
 
   has(name: string): boolean {
     return this.#names.includes(name as ByteString);
   }
 
+  hasAny(names: ReadonlySet<string>): boolean {
+    return this.#names.some((name) => names.has(name));
+  }
+
   /** Returns a parameter's value, or an empty string if it is absent. */
   get(name: string): string {
-    return byteStringToUtf8(this.bytes(name));
+    const bytes = this.bytes(name);
+    return bytes === "" ? "" : byteStringToUtf8(bytes);
   }
 
   bytes(name: string): ByteString {

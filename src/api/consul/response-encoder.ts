@@ -3,12 +3,12 @@ import { type Clock, formatHttpDate } from "../../lib/platform/index.ts";
 import type { HttpContext } from "./context.ts";
 import { compressWithCache } from "./gzip.ts";
 import { formatHeaderLines } from "./header-value.ts";
-import { KV_LIST_CACHE_MAX_BYTES } from "./limits.ts";
+import { KV_LIST_CACHE_MAX_BYTES, MAX_STRING_RESPONSE_BYTES } from "./limits.ts";
 import { formatBody, type RouteResponse } from "./route-response.ts";
 
-/** A serialized response. A short body is included in `head`. */
+/** A serialized response. `head` includes an ASCII body, and is in Latin-1 if it is a string. */
 export interface EncodedResponse {
-  readonly head: Buffer;
+  readonly head: string | Buffer;
   readonly body: Uint8Array | undefined;
 }
 
@@ -65,32 +65,29 @@ export class ResponseEncoder {
   }
 
   #encode(response: RouteResponse, text: RouteResponse["body"], zip: boolean): EncodeResult {
-    if (text === undefined) return { head: this.#encodeHead(response, 0, ""), body: undefined };
+    if (text === undefined) return { head: this.#formatHead(response, 0, ""), body: undefined };
     if (typeof text !== "string" && !(text instanceof Uint8Array)) return undefined;
     if (zip) return this.#encodeGzipped(response, text);
     if (text instanceof Uint8Array)
-      return { head: this.#encodeHead(response, text.length, ""), body: text };
+      return { head: this.#formatHead(response, text.length, ""), body: text };
     const bytes = Buffer.byteLength(text);
     if (bytes !== text.length)
-      return { head: this.#encodeHead(response, bytes, ""), body: Buffer.from(text) };
+      return { head: this.#formatHead(response, bytes, ""), body: Buffer.from(text) };
+    const head = this.#formatHead(response, bytes, "") + text;
     return {
-      head: Buffer.from(this.#formatHead(response, bytes, "") + text, "latin1"),
+      head: bytes > MAX_STRING_RESPONSE_BYTES ? Buffer.from(head, "latin1") : head,
       body: undefined,
     };
   }
 
   #encodeGzipped(response: RouteResponse, text: string | Uint8Array): EncodeResult {
     const written = (body: Uint8Array | undefined): EncodedResponse => ({
-      head: this.#encodeHead(response, body?.length ?? 0, "gzip"),
+      head: this.#formatHead(response, body?.length ?? 0, "gzip"),
       body,
     });
     if (text.length === 0) return written(undefined);
     const zipped = compressWithCache(text);
     return zipped instanceof Promise ? zipped.then(written) : written(zipped);
-  }
-
-  #encodeHead(response: RouteResponse, bytes: number, encoding: string): Buffer {
-    return Buffer.from(this.#formatHead(response, bytes, encoding), "latin1");
   }
 
   #formatHead(response: RouteResponse, bytes: number, encoding: string): string {

@@ -1,5 +1,4 @@
 import { createBadRequestError } from "./errors.ts";
-import { QueryParams } from "./query.ts";
 import type { HttpApiRequest } from "./request.ts";
 import type { Route } from "./route.ts";
 
@@ -20,12 +19,18 @@ const UNSUPPORTED_SCOPES = Object.entries({
  */
 const FILTERS = ["filter", "node-meta"];
 
+const CHECKED_PARAMETERS: ReadonlySet<string> = new Set([
+  ...UNSUPPORTED_SCOPES.map(([name]) => name),
+  ...FILTERS,
+  "merge-central-config",
+]);
+
 /**
  * Throws an error with code `bad-request` if the request selects a namespace, partition or peer,
  * asks for service mesh data, or uses a filter that the route does not support.
  */
 export function rejectUnsupportedScope(route: Route, { query }: HttpApiRequest): void {
-  if (query === QueryParams.NONE) return;
+  if (!query.hasAny(CHECKED_PARAMETERS)) return;
   // Skip Engine API routes, because they define their own query parameters.
   if (route.path.startsWith("/v1/engine/")) return;
   for (const name of FILTERS) {

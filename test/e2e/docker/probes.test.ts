@@ -83,8 +83,25 @@ it("updates catalog health from a readiness probe on an internal overlay network
   await untilHealth("critical");
   await apply("ready");
   await untilHealth("passing");
-  assert.equal(
-    (await host.engine("ps", "-aq", "--filter", "label=io.kvorum.container")).split("\n").length,
-    1,
+
+  // The task has one container and no sandbox. It keeps its address when it restarts in place.
+  const [first = "", ...others] = (await host.engine("ps", "-aq")).split("\n");
+  assert.deepEqual(others, []);
+  const getAddress = (id: string): Promise<string> =>
+    host.engine("inspect", "-f", "{{.NetworkSettings.Networks.inner.IPAddress}}", id);
+  const address = await getAddress(first);
+  await apply("other");
+  await untilHealth("critical");
+  await host.engine("kill", first);
+  const second = await until(
+    "the container has restarted",
+    async () => {
+      const id = await host.engine("ps", "-q");
+      return id !== "" && id !== first && id;
+    },
+    WAIT_MS,
   );
+  assert.equal(await getAddress(second), address);
+  await apply("ready");
+  await untilHealth("passing");
 });

@@ -46,7 +46,7 @@ import { findRegistryAuth } from "./registry-auth.ts";
 import { canUseSandbox, SandboxPool } from "./sandboxes.ts";
 import { checkSecurityOptionsSupported, needsImageUser, resolveUser } from "./security-options.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
-import { DockerSandboxDriver } from "./task-sandbox.ts";
+import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
 import { DockerVolumeManager } from "./volumes.ts";
 import { ContainerWatcher } from "./watch.ts";
 
@@ -292,7 +292,8 @@ export class DockerTaskDriver implements TaskDriver {
   }
 
   async #create(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
-    const attachments = work.run === undefined ? await this.#attach(work, spec) : undefined;
+    const joinsSandbox = work.run !== undefined && needsSandboxContainer(work.task);
+    const attachments = joinsSandbox ? undefined : await this.#attach(work, spec);
     await this.sandboxes.holdVolumes(work, spec, signal);
     const mounts = await this.#mounts.prepare(work, spec);
     const name = getDockerContainerName(work);

@@ -1,3 +1,4 @@
+import { isIPv4 } from "node:net";
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { stripPrefixLength } from "../../../lib/util/subnet.ts";
 import {
@@ -5,9 +6,11 @@ import {
   listContainers,
   type Mount,
   type NodeDescription,
+  type TaskRow,
 } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import { expandTemplates } from "../expand-spec.ts";
+import { listMountedVolumes } from "../file-volumes.ts";
 import type { SandboxDriver, TaskAssignment, TaskSandbox } from "../interfaces.ts";
 import type { TaskFileStore } from "../task-files.ts";
 import { buildTaskSandboxConfig } from "./container.ts";
@@ -37,6 +40,36 @@ export interface DockerSandboxDriverOptions {
 
 const NO_NETWORK: ContainerNetworkConfig = { mode: "none", endpoints: [], nameServers: undefined };
 
+/** The sandbox ID of a task whose only container has its own network namespace. */
+const OWN_NETWORK_ID = "own-network";
+
+/**
+ * Reports whether a supervised task needs a sandbox container, which doubles the cost of starting
+ * it. A single container does not need one if nothing but its assigned address has to survive a
+ * restart.
+ */
+export function needsSandboxContainer(task: TaskRow): boolean {
+  const { spec, ports, networks } = task;
+  const containers = listContainers(spec);
+  const mounts = containers.flatMap(({ Mounts = [] }) => Mounts);
+  return (
+    containers.length > 1 ||
+    networks.length !== 1 ||
+    getAssignedAddress(task) === "" ||
+    // The engine picks new host ports each time it starts a container.
+    ports.length > 0 ||
+    (spec.NetworkMode ?? spec.IpcMode ?? spec.PidMode) !== undefined ||
+    // The sandbox keeps volumes mounted, and gives the agent access to their files.
+    listMountedVolumes(spec).some(({ Files }) => Files === undefined) ||
+    mounts.some(({ Type, VolumeOptions }) => Type !== "task" && VolumeOptions?.Subpath)
+  );
+}
+
+/** Returns the IPv4 address that the leader assigned to a task, or an empty string. */
+function getAssignedAddress({ networks }: TaskRow): string {
+  return networks[0]?.addresses.map(stripPrefixLength).find(isIPv4) ?? "";
+}
+
 /**
  * Creates dedicated sandboxes for tasks. A dedicated sandbox runs the same idle process as a pooled
  * sandbox, but has the task's labels, networks, ports and volumes.
@@ -49,6 +82,7 @@ export class DockerSandboxDriver implements SandboxDriver {
   }
 
   async find(work: TaskAssignment): Promise<TaskSandbox | undefined> {
+    if (!needsSandboxContainer(work.task)) return this.#describeOwnNetwork(work);
     const state = await this.#options.pool.inspect(getSandboxName(work.task));
     if (state?.running !== true) return undefined;
     const { address, ports } = state.info;
@@ -60,6 +94,10 @@ export class DockerSandboxDriver implements SandboxDriver {
 
   async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskSandbox> {
     const { engine, pool, networks, volumes, removeLeftovers } = this.#options;
+    if (!needsSandboxContainer(work.task)) {
+      await networks.attach(work);
+      return this.#describeOwnNetwork(work);
+    }
     const name = getSandboxName(work.task);
     await removeLeftovers();
     await removeContainer(engine, name);
@@ -78,7 +116,8 @@ export class DockerSandboxDriver implements SandboxDriver {
   }
 
   async stop({ task }: TaskAssignment): Promise<void> {
-    await removeContainer(this.#options.engine, getSandboxName(task));
+    if (needsSandboxContainer(task))
+      await removeContainer(this.#options.engine, getSandboxName(task));
     await this.#options.files.remove(task.id);
   }
 
@@ -90,6 +129,12 @@ export class DockerSandboxDriver implements SandboxDriver {
   async holdVolumes(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
     if (work.run === undefined && (await this.#options.mounts.listEmulated(spec)).length > 0)
       await this.#create(work, { taskVolumes: [], attachments: NO_NETWORK, signal });
+  }
+
+  #describeOwnNetwork(work: TaskAssignment): TaskSandbox {
+    const address = getAssignedAddress(work.task);
+    const namespace = this.#options.networks.getNamespace(work, address);
+    return { id: OWN_NETWORK_ID, address, namespace, ports: [] };
   }
 
   async #create(

@@ -5,7 +5,12 @@ import type { OrchestratorContext } from "../../server/index.ts";
 import type { SwarmStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { reconcileCluster } from "./cluster.ts";
-import { MAX_CHANGES_PER_WRITE, RECONCILE_RETRY_DELAY_MS } from "./limits.ts";
+import {
+  COOLDOWN_PER_PASS_TIME,
+  MAX_CHANGES_PER_WRITE,
+  MAX_COOLDOWN_MS,
+  RECONCILE_RETRY_DELAY_MS,
+} from "./limits.ts";
 import { reconcileNamespace } from "./namespaces.ts";
 import { diffRows, OwnedRowIndex } from "./owned-rows.ts";
 import { ReconcileContext } from "./reconcile-context.ts";
@@ -22,6 +27,8 @@ export class KubernetesController {
    * milliseconds.
    */
   readonly #queue = new Map<string, number>([[CLUSTER_SCOPE, 0]]);
+  /** The earliest time of the next pass, for namespaces that were reconciled recently. */
+  readonly #cooldowns = new Map<string, number>();
   #view: SwarmStateView | undefined;
 
   constructor(context: OrchestratorContext) {
@@ -68,6 +75,9 @@ export class KubernetesController {
         if (conflicts.length > 0) pass.scheduleAt(0);
       }
       if (pass.due !== Number.POSITIVE_INFINITY) this.#queue.set(namespace, pass.due);
+      // During a rollout, every task update changes the namespace. Let such changes accumulate.
+      const cooldownMs = Math.min(elapsedMs * COOLDOWN_PER_PASS_TIME, MAX_COOLDOWN_MS);
+      if (elapsedMs >= 1) this.#cooldowns.set(namespace, clock.wall() + cooldownMs);
       // Leave at least half of the CPU time to the rest of the server.
       if (elapsedMs >= 1) await sleepUnlessAborted(clock, elapsedMs, signal);
     } catch (error) {
@@ -103,7 +113,13 @@ export class KubernetesController {
       for (const { object } of listResources(view.resources, "Namespace"))
         changed.add(object.metadata.name);
     }
-    for (const namespace of changed) this.#queue.set(namespace, 0);
+    const now = this.#context.platform.clock.wall();
+    for (const [namespace, end] of this.#cooldowns)
+      if (end <= now || end > now + MAX_COOLDOWN_MS) this.#cooldowns.delete(namespace);
+    for (const namespace of changed) {
+      const due = this.#cooldowns.get(namespace) ?? 0;
+      this.#queue.set(namespace, Math.min(due, this.#queue.get(namespace) ?? due));
+    }
     return view;
   }
 }

@@ -22,3 +22,10 @@ export const MAX_LABEL_LENGTH = 63;
  * overflow a timer or a timestamp.
  */
 export const MAX_TERMINATION_GRACE_SECONDS = 20 * 86_400;
+
+/**
+ * After a pass, changes to the same namespace wait for this multiple of the pass's duration, up to
+ * `MAX_COOLDOWN_MS`.
+ */
+export const COOLDOWN_PER_PASS_TIME = 10;
+export const MAX_COOLDOWN_MS = 200;

@@ -47,8 +47,9 @@ export function missingForEngine(): string | undefined {
   return existsSync(BUSYBOX) ? undefined : "busybox-static, for an image";
 }
 
+/** Returns the dockerd that test hosts run. `KVORUM_TEST_ENGINE` selects another version. */
 export function engineProgram(): string {
-  return findPeerProgram(DOCKERD) ?? `/${DOCKERD}`;
+  return process.env["KVORUM_TEST_ENGINE"] ?? findPeerProgram(DOCKERD) ?? `/${DOCKERD}`;
 }
 
 /**

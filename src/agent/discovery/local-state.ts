@@ -24,7 +24,7 @@ interface Entry<T> {
    * The value is `IGNORE_TOMBSTONES_TIMESTAMP` for a new entry, and 0 for a synced entry. It is a real
    * timestamp only if the entry was restored from disk or if a catalog write got no response.
    */
-  readonly heeds: number;
+  readonly removalCutoff: number;
   /** Unix time in milliseconds. */
   readonly registeredAt: number;
 }
@@ -111,18 +111,18 @@ export class LocalState {
 
   /**
    * Adds or replaces a service. Even an unchanged service is synced again, because it may have been
-   * deregistered from the catalog. When restoring a registration, set `heeds` to a cutoff time: the
+   * deregistered from the catalog. When restoring a registration, set `removalCutoff` to a cutoff time: the
    * agent ignores catalog deregistrations before that time.
    */
-  setService(service: LocalService, token: string, heeds?: number): void {
-    const registeredAt = heeds ?? this.#options.clock.wall();
+  setService(service: LocalService, token: string, removalCutoff?: number): void {
+    const registeredAt = removalCutoff ?? this.#options.clock.wall();
     const old = this.#services.get(service.id);
     const isUnchanged = old !== undefined && old.token === token && deepEqual(old.value, service);
     this.#services.set(service.id, {
       value: service,
       token,
       inSync: false,
-      heeds: heeds ?? IGNORE_TOMBSTONES_TIMESTAMP,
+      removalCutoff: removalCutoff ?? IGNORE_TOMBSTONES_TIMESTAMP,
       registeredAt,
     });
     this.#removedServices.delete(service.id);
@@ -132,8 +132,8 @@ export class LocalState {
   }
 
   /** Adds or replaces a check, under the same rules as `setService`. */
-  setCheck(check: LocalCheck, token: string, heeds?: number): void {
-    const registeredAt = heeds ?? this.#options.clock.wall();
+  setCheck(check: LocalCheck, token: string, removalCutoff?: number): void {
+    const registeredAt = removalCutoff ?? this.#options.clock.wall();
     const old = this.#checks.get(check.checkId);
     const value = this.discardOutput ? { ...check, output: "" } : check;
     if (old !== undefined && old.token === token && deepEqual(old.value, value)) {
@@ -141,7 +141,7 @@ export class LocalState {
         ...old,
         value,
         inSync: false,
-        heeds: heeds ?? IGNORE_TOMBSTONES_TIMESTAMP,
+        removalCutoff: removalCutoff ?? IGNORE_TOMBSTONES_TIMESTAMP,
         registeredAt,
       });
       this.#markCheck(check.checkId);
@@ -155,7 +155,7 @@ export class LocalState {
       value,
       token,
       inSync: false,
-      heeds: heeds ?? IGNORE_TOMBSTONES_TIMESTAMP,
+      removalCutoff: removalCutoff ?? IGNORE_TOMBSTONES_TIMESTAMP,
       registeredAt,
       criticalSince,
       transitions,
@@ -253,7 +253,7 @@ export class LocalState {
   serviceWritten(entry: ServiceEntry): void {
     const now = this.#services.get(entry.value.id);
     if (now?.value !== entry.value || now.token !== entry.token) return;
-    this.#services.set(entry.value.id, { ...now, inSync: true, heeds: 0 });
+    this.#services.set(entry.value.id, { ...now, inSync: true, removalCutoff: 0 });
     this.#dirtyServices.delete(entry.value.id);
   }
 
@@ -261,7 +261,7 @@ export class LocalState {
     const id = entry.value.checkId;
     const now = this.#checks.get(id);
     if (now?.value !== entry.value || now.token !== entry.token) return;
-    this.#checks.set(id, { ...now, inSync: true, heeds: 0 });
+    this.#checks.set(id, { ...now, inSync: true, removalCutoff: 0 });
     this.#dirtyChecks.delete(id);
     this.#cancelDeferredSync(id);
   }
@@ -277,14 +277,17 @@ export class LocalState {
     at: number,
   ): void {
     if (
-      service?.heeds === IGNORE_TOMBSTONES_TIMESTAMP &&
+      service?.removalCutoff === IGNORE_TOMBSTONES_TIMESTAMP &&
       this.#services.get(service.value.id) === service
     )
-      this.#services.set(service.value.id, { ...service, heeds: at });
+      this.#services.set(service.value.id, { ...service, removalCutoff: at });
     for (const check of checks) {
       const { checkId } = check.value;
-      if (check.heeds === IGNORE_TOMBSTONES_TIMESTAMP && this.#checks.get(checkId) === check)
-        this.#checks.set(checkId, { ...check, heeds: at });
+      if (
+        check.removalCutoff === IGNORE_TOMBSTONES_TIMESTAMP &&
+        this.#checks.get(checkId) === check
+      )
+        this.#checks.set(checkId, { ...check, removalCutoff: at });
     }
   }
 

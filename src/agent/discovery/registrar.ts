@@ -194,7 +194,7 @@ export class ServiceRegistrar {
         await registrationFiles.deleteService(id);
         continue;
       }
-      this.#setService(definition, { source: "remote", sidecar, isTask, at, heeds: at });
+      this.#setService(definition, { source: "remote", sidecar, isTask, at, removalCutoff: at });
       for (const [index, check] of checks.entries()) add(check, checksAt[index] ?? at);
     }
     for (const stored of await registrationFiles.checks()) {
@@ -301,14 +301,14 @@ export class ServiceRegistrar {
 
   /**
    * Adds a service to the local state. For a restored registration, the agent ignores catalog
-   * deregistrations that happened before the time `heeds`.
+   * deregistrations that happened before the time `removalCutoff`.
    */
   #setService(
     definition: ServiceDefinition,
-    { heeds, ...options }: Registration & { readonly heeds?: number },
+    { removalCutoff, ...options }: Registration & { readonly removalCutoff?: number },
   ): LocalService {
     const service = toLocalService(definition, this.#options.nodeName);
-    this.#options.local.setService(service, definition.token, heeds);
+    this.#options.local.setService(service, definition.token, removalCutoff);
     this.#services.set(service.id, { ...options, definition });
     return service;
   }

@@ -6,7 +6,7 @@ import {
 } from "../../model/index.ts";
 
 interface CutoffEntry {
-  readonly heeds: number;
+  readonly removalCutoff: number;
   readonly registeredAt: number;
 }
 
@@ -29,15 +29,15 @@ export function buildDeregistrationCutoffs(
     service: service?.registeredAt ?? 0,
     checks: checks.map(({ registeredAt }) => registeredAt),
   };
-  const heeds = {
-    service: service?.heeds ?? IGNORE_TOMBSTONES_TIMESTAMP,
-    checks: checks.map((check) => check.heeds),
+  const cutoffs = {
+    service: service?.removalCutoff ?? IGNORE_TOMBSTONES_TIMESTAMP,
+    checks: checks.map((check) => check.removalCutoff),
     registered,
   };
-  return heeds.service === IGNORE_TOMBSTONES_TIMESTAMP &&
-    heeds.checks.every((cutoff) => cutoff === IGNORE_TOMBSTONES_TIMESTAMP)
+  return cutoffs.service === IGNORE_TOMBSTONES_TIMESTAMP &&
+    cutoffs.checks.every((cutoff) => cutoff === IGNORE_TOMBSTONES_TIMESTAMP)
     ? undefined
-    : heeds;
+    : cutoffs;
 }
 
 /**

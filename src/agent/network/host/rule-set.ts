@@ -1,4 +1,4 @@
-import { formatIpNumber, ipToBigInt, parseIpBytes } from "../../../lib/util/ip.ts";
+import { formatSubnet, parseSubnet } from "../../../lib/util/subnet.ts";
 
 /** Rules by chain name, each as `iptables-save` prints it after `-A CHAIN`. */
 export type IptablesChains = ReadonlyMap<string, readonly string[]>;
@@ -28,13 +28,8 @@ export const EMPTY_IPTABLES_RULE_SET: IptablesRuleSet = { chains: {}, hooks: [] 
 
 /** Formats an address or a CIDR block as `iptables-save` does. Returns `undefined` if invalid. */
 export function canonicalizeCidr(text: string): string | undefined {
-  const [, address = "", length] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? [];
-  const bytes = parseIpBytes(address);
-  if (bytes === undefined) return undefined;
-  const bits = length === undefined ? bytes.length * 8 : Number(length);
-  const hostBits = BigInt(bytes.length * 8 - bits);
-  if (hostBits < 0n) return undefined;
-  return `${formatIpNumber((ipToBigInt(bytes) >> hostBits) << hostBits, bytes.length === 4 ? 4 : 6)}/${bits}`;
+  const subnet = parseSubnet(text);
+  return subnet && formatSubnet(subnet);
 }
 
 /** Parses the output of `iptables-save`. */

@@ -16,7 +16,10 @@ export function escapeControlCharacters(text: string): string {
   return text.replace(CONTROL_EXCEPT_LAYOUT, escapeCharacter);
 }
 
-/** Wraps a terminal so that it applies `escapeControlCharacters` to text. Bytes are written unchanged. */
+/**
+ * Wraps a terminal so that it applies `escapeControlCharacters` to text. Bytes are written
+ * unchanged.
+ */
 export function withEscapedOutput(terminal: Terminal): Terminal {
   return {
     env: terminal.env,

@@ -4,8 +4,8 @@
  * it was deregistered after that cutoff.
  *
  * The cutoff is 0 for an entry that the agent has already synced, so any deregistration blocks the
- * write. The cutoff is `IGNORE_TOMBSTONES_TIMESTAMP` for a newly registered entry, so the write is never
- * blocked.
+ * write. The cutoff is `IGNORE_TOMBSTONES_TIMESTAMP` for a newly registered entry, so the write is
+ * never blocked.
  */
 export interface DeregistrationCutoffs extends Times {
   /**

@@ -4,8 +4,8 @@
 export const MAX_PLAN_CHANGES = 500;
 /**
  * Number of tasks per batch that get fully random IDs, which are easy to tell apart. The IDs of the
- * remaining tasks share a prefix of `TASK_ID_BATCH_PREFIX_LENGTH` characters and still have 113 random
- * bits.
+ * remaining tasks share a prefix of `TASK_ID_BATCH_PREFIX_LENGTH` characters and still have 113
+ * random bits.
  */
 export const MAX_RANDOM_TASK_IDS_PER_BATCH = 20;
 export const TASK_ID_BATCH_PREFIX_LENGTH = 3;

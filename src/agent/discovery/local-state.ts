@@ -21,8 +21,8 @@ interface Entry<T> {
    * deregistered from the catalog after this time, the agent deletes its local copy instead of
    * registering it again.
    *
-   * The value is `IGNORE_TOMBSTONES_TIMESTAMP` for a new entry, and 0 for a synced entry. It is a real
-   * timestamp only if the entry was restored from disk or if a catalog write got no response.
+   * The value is `IGNORE_TOMBSTONES_TIMESTAMP` for a new entry, and 0 for a synced entry. It is a
+   * real timestamp only if the entry was restored from disk or if a catalog write got no response.
    */
   readonly removalCutoff: number;
   /** Unix time in milliseconds. */
@@ -111,8 +111,8 @@ export class LocalState {
 
   /**
    * Adds or replaces a service. Even an unchanged service is synced again, because it may have been
-   * deregistered from the catalog. When restoring a registration, set `removalCutoff` to a cutoff time: the
-   * agent ignores catalog deregistrations before that time.
+   * deregistered from the catalog. When restoring a registration, set `removalCutoff` to a cutoff
+   * time: the agent ignores catalog deregistrations before that time.
    */
   setService(service: LocalService, token: string, removalCutoff?: number): void {
     const registeredAt = removalCutoff ?? this.#options.clock.wall();

@@ -109,8 +109,8 @@ export const RESTART_BACKOFF_MAX_MS = 300_000;
 /** A container that has run for this long restarts immediately. */
 export const RESTART_BACKOFF_RESET_MS = 600_000;
 /**
- * Initial delay before retrying the creation of a container. Doubles up to `CONTAINER_CREATE_RETRY_MAX_MS`
- * or, after a failed pull, up to `RESTART_BACKOFF_MAX_MS`.
+ * Initial delay before retrying the creation of a container. Doubles up to
+ * `CONTAINER_CREATE_RETRY_MAX_MS` or, after a failed pull, up to `RESTART_BACKOFF_MAX_MS`.
  */
 export const CONTAINER_CREATE_RETRY_MIN_MS = 1_000;
 export const CONTAINER_CREATE_RETRY_MAX_MS = 10_000;

@@ -4,7 +4,9 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { ENGINE_STATS_TIMEOUT_MS } from "./limits.ts";
 
-/** Queries a container's counters from the engine. Returns `undefined` if it cannot provide them. */
+/**
+ * Queries a container's counters from the engine. Returns `undefined` if it cannot provide them.
+ */
 export async function fetchContainerStats(
   engine: Pick<DockerClient, "object">,
   id: string,

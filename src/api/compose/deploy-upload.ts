@@ -36,7 +36,9 @@ export interface ComposeDeploymentPlan {
   readonly warnings: readonly Diagnostic[];
 }
 
-/** Plans a deployment with a dry run on the leader. Rejects with `ComposeError` if it is refused. */
+/**
+ * Plans a deployment with a dry run on the leader. Rejects with `ComposeError` if it is refused.
+ */
 export async function planComposeDeployment(
   cluster: ClusterClient,
   workload: TranslatedProject,

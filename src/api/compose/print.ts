@@ -34,7 +34,9 @@ export function formatProject(project: ComposeProject, format: "yaml" | "json"):
     : stringify(plain, { aliasDuplicateObjects: false, sortMapEntries: true, version: "1.1" });
 }
 
-/** Makes names and defaults explicit and omits unused resources, as `docker compose config` does. */
+/**
+ * Makes names and defaults explicit and omits unused resources, as `docker compose config` does.
+ */
 function normalizeDocument(project: ComposeProject): object {
   const services = Object.entries(project.document.services ?? {}).map(
     ([key, service]) => [key, normalizeService(service)] as const,

@@ -37,7 +37,9 @@ export interface UploadedProject {
   readonly files?: Readonly<Record<string, Uint8Array>>;
 }
 
-/** Loads and translates an uploaded project. Rejects with a `ComposeError` that lists all errors. */
+/**
+ * Loads and translates an uploaded project. Rejects with a `ComposeError` that lists all errors.
+ */
 export async function translateUploadedProject(
   upload: UploadedProject,
 ): Promise<TranslatedProject> {

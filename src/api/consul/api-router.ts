@@ -51,8 +51,8 @@ function createRouter(
   // The first matching route handles the request, so the most specific ones come first.
   for (const endpoint of endpoints.toSorted((a, b) => b.pattern.length - a.pattern.length)) {
     const path = endpoint.subtree ? `${endpoint.pattern}{*rest}` : endpoint.pattern;
-    // Register every HTTP method, so that `dispatchApiRequest` can apply the access rules before it responds
-    // with 405.
+    // Register every HTTP method, so that `dispatchApiRequest` can apply the access rules before it
+    // responds with 405.
     router.register(path, METHODS, [
       parse,
       observeCall(endpoint, context),

@@ -44,8 +44,8 @@ export async function dispatchApiRequest(
 }
 
 /**
- * Like `dispatchApiRequest`, for a request whose body is already buffered and within the route's limit. Calls
- * `done` once, synchronously if possible.
+ * Like `dispatchApiRequest`, for a request whose body is already buffered and within the route's
+ * limit. Calls `done` once, synchronously if possible.
  */
 export function dispatchBufferedApiRequest(
   route: Route,

@@ -132,7 +132,8 @@ export async function readFromBackend<M extends MethodName>(
 }
 
 /**
- * Like `readFromBackend`, but returns synchronously when the backend can. Used by high-traffic routes.
+ * Like `readFromBackend`, but returns synchronously when the backend can. Used by high-traffic
+ * routes.
  */
 export function readFromBackendSyncOrAsync<M extends MethodName>(
   call: HttpApiRequest,

@@ -30,8 +30,8 @@ export type LookupResult =
   | { readonly kind: "node"; readonly node: CatalogNode | undefined }
   | { readonly kind: "instances"; readonly instances: readonly InstanceWithChecks[] }
   /**
-   * `needsShuffle` is true if the caller must shuffle the instances, and false if they are already in
-   * response order.
+   * `needsShuffle` is true if the caller must shuffle the instances, and false if they are already
+   * in response order.
    */
   | {
       readonly kind: "query";

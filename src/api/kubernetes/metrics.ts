@@ -34,14 +34,18 @@ export interface MetricsRequest {
   readonly now: number;
 }
 
-/** Returns an object's metrics without their metadata, or `undefined` if it has no recent sample. */
+/**
+ * Returns an object's metrics without their metadata, or `undefined` if it has no recent sample.
+ */
 type Measure = (object: AnyKubeObject) => object | undefined;
 
 export function isMetricsPath(path: string): boolean {
   return path.startsWith(PREFIX);
 }
 
-/** Serves the Metrics API, which `kubectl top` reads. Objects without a recent sample are omitted. */
+/**
+ * Serves the Metrics API, which `kubectl top` reads. Objects without a recent sample are omitted.
+ */
 export async function readMetrics(request: MetricsRequest): Promise<object> {
   const { method, path, query, client, now } = request;
   // Metrics have the same paths and selectors as the objects that they describe.

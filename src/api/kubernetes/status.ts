@@ -21,7 +21,9 @@ const FAILURES: Partial<Record<ErrorCode, Omit<ApiFailure, "message">>> = {
   timeout: TIMEOUT,
 };
 
-/** Converts an error to a `Status` object. Logs an error that is neither expected nor operational. */
+/**
+ * Converts an error to a `Status` object. Logs an error that is neither expected nor operational.
+ */
 export function toFailureStatus(error: unknown, logger: Logger): ApiFailure {
   const envelope = { kind: "Status", apiVersion: "v1", metadata: {}, status: "Failure" };
   if (error instanceof StatusError) return { ...envelope, ...error.failure };

@@ -58,7 +58,9 @@ export class EngineApiClient {
     this.#root = root;
   }
 
-  /** Whether the client is connected to the agent's HTTP API rather than to an Engine API socket. */
+  /**
+   * Whether the client is connected to the agent's HTTP API rather than to an Engine API socket.
+   */
   get isAgentApi(): boolean {
     return this.#root !== "";
   }

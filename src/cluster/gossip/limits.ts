@@ -48,8 +48,8 @@ export const LOG_RATE_LIMIT_WINDOW_MS = 10_000;
 export const MAX_UDP_BACKLOG_DRAIN_TICKS = 64;
 /**
  * Thresholds for detecting an event-loop stall. A late timer counts as a stall if the delay exceeds
- * both `MIN_EVENT_LOOP_STALL_MS` and `STALL_TO_PROBE_TIMEOUT_RATIO` of the probe timeout. Shorter delays
- * cannot cause false suspicions.
+ * both `MIN_EVENT_LOOP_STALL_MS` and `STALL_TO_PROBE_TIMEOUT_RATIO` of the probe timeout. Shorter
+ * delays cannot cause false suspicions.
  */
 export const MIN_EVENT_LOOP_STALL_MS = 50;
 export const STALL_TO_PROBE_TIMEOUT_RATIO = 0.25;

@@ -24,7 +24,8 @@ export interface RaftOptions {
    */
   readonly raftMultiplier?: number;
   /**
-   * Entries between snapshots (Consul's `raft_snapshot_threshold`). Defaults to `SNAPSHOT_THRESHOLD_ENTRIES`.
+   * Entries between snapshots (Consul's `raft_snapshot_threshold`). Defaults to
+   * `SNAPSHOT_THRESHOLD_ENTRIES`.
    */
   readonly snapshotEntries?: number;
   /**

@@ -21,7 +21,8 @@ export const MAX_RPC_MESSAGE_BYTES = 256 * 1024 * 1024;
 export const MAX_REASSEMBLY_BUFFER_BYTES = 512 * 1024 * 1024;
 /**
  * Maximum number of incomplete messages on one connection. A well-behaved peer sends full-size
- * parts and reaches `MAX_REASSEMBLY_BUFFER_BYTES` first, so this limit only guards against tiny parts.
+ * parts and reaches `MAX_REASSEMBLY_BUFFER_BYTES` first, so this limit only guards against tiny
+ * parts.
  */
 export const MAX_PARTIAL_MESSAGES = 8_192;
 /**

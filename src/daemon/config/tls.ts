@@ -17,8 +17,8 @@ export interface ProtocolTlsSettings {
 }
 
 /**
- * The agent's TLS settings. The inherited `ProtocolTlsSettings` fields apply to internal RPC, and to
- * health checks if `enable_agent_tls_for_checks` is set. The HTTPS listener uses only `https`.
+ * The agent's TLS settings. The inherited `ProtocolTlsSettings` fields apply to internal RPC, and
+ * to health checks if `enable_agent_tls_for_checks` is set. The HTTPS listener uses only `https`.
  */
 export interface TlsSettings extends SettingValues<typeof TLS_SETTINGS>, ProtocolTlsSettings {
   readonly https: ProtocolTlsSettings;

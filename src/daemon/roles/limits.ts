@@ -78,6 +78,8 @@ export const LAST_SEEN_UPDATE_INTERVAL_MS = 10 * 60_000;
  * `agent/metrics`.
  */
 export const HOST_METRICS_INTERVAL_MS = 10_000;
-/** `limits.request_limits` allows a burst of this many seconds' worth of requests, as Consul does. */
+/**
+ * `limits.request_limits` allows a burst of this many seconds' worth of requests, as Consul does.
+ */
 export const REQUEST_LIMIT_BURST_SECONDS = 10;
 export const REQUEST_LIMIT_LOG_INTERVAL_MS = 10_000;

@@ -38,7 +38,8 @@ export function parseSingleJsonValue(text: string): JsonValue {
 }
 
 /**
- * Like `parseSingleJsonValue`, but errors name the line and column. Use it for files that users write.
+ * Like `parseSingleJsonValue`, but errors name the line and column. Use it for files that users
+ * write.
  */
 export function parseJsonFile(text: string): JsonValue {
   try {

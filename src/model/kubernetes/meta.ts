@@ -1,4 +1,6 @@
-/** A dictionary with user-chosen keys. Read it with `getOwnEntry`, since a key may be `__proto__`. */
+/**
+ * A dictionary with user-chosen keys. Read it with `getOwnEntry`, since a key may be `__proto__`.
+ */
 export type StringMap = Readonly<Record<string, string>>;
 /** An RFC 3339 time in UTC with whole seconds. See `formatTime`. */
 export type Time = string;

@@ -67,7 +67,9 @@ export function toRouteSpec(name: string, labels: Labels): RouteSpec | undefined
   };
 }
 
-/** Reports whether other nodes may send traffic to a task, which must then drain before it stops. */
+/**
+ * Reports whether other nodes may send traffic to a task, which must then drain before it stops.
+ */
 export function mayReceiveTraffic(task: Pick<TaskRow, "spec" | "ports" | "networks">): boolean {
   return (
     task.networks.length > 0 ||

@@ -55,7 +55,9 @@ export interface ClusterRow extends Row {
    * root or as the agent's user.
    */
   readonly restricted?: boolean;
-  /** Set once the Kubernetes API has been turned on. `token` is its administrator's bearer token. */
+  /**
+   * Set once the Kubernetes API has been turned on. `token` is its administrator's bearer token.
+   */
   readonly kubernetes?: { readonly token: string };
 }
 

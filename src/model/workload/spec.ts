@@ -320,8 +320,8 @@ export interface SecretSpec extends Annotations {
   readonly Data?: string;
   /**
    * Maps keys to base64-encoded values. Unlike `Data`, these entries can be updated, and the row's
-   * `modifyIndex` serves as their version. A task that uses a `SecretOrConfigRef` receives the latest
-   * version.
+   * `modifyIndex` serves as their version. A task that uses a `SecretOrConfigRef` receives the
+   * latest version.
    */
   readonly Entries?: Labels;
   readonly Driver?: { readonly Name: string; readonly Options?: Labels };

@@ -79,7 +79,9 @@ export class TaskStream {
     }
   }
 
-  /** Passes the task's output to `write` and returns the exit code. Rejects if the stream breaks. */
+  /**
+   * Passes the task's output to `write` and returns the exit code. Rejects if the stream breaks.
+   */
   async readOutput(write: (frame: StreamFrame) => Promise<void>): Promise<number> {
     for (let frame = await this.receive(); frame !== undefined; frame = await this.receive()) {
       if (frame.kind === "exit") return frame.code;

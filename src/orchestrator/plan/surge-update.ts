@@ -91,8 +91,8 @@ function startReplacement(
   if (serving === undefined) budget.unavailable -= 1;
   else if (!surges && !spend(budget, slot)) return false;
   for (const task of slot.outdated) if (!surges || task !== serving) stopOutdatedTask(draft, task);
-  // If a slot with a stable identity cannot start a task now, `planStatefulReplicas` creates the task
-  // later.
+  // If a slot with a stable identity cannot start a task now, `planStatefulReplicas` creates the
+  // task later.
   const isOccupied = isSlotOccupied(draft, draft.slot(getSlotKey(slot.newest)));
   if (!isOccupied && !isBlockedByLowerOrdinal(draft, slot.newest.slot))
     addUpdatedTask(draft, slot.newest, "running");

@@ -88,8 +88,8 @@ export class SnapshotEndpoint {
    * Verifies the whole archive, then replicates it through the log in chunks. Each server assembles
    * the new state separately and swaps it in at the same index, so the restore is atomic even if a
    * server fails. Concurrent writes are overwritten. The cluster keeps its membership (see
-   * `preserveMembershipOnRestore`). Resolves when a quorum has the new state and the leader loops have
-   * restarted.
+   * `preserveMembershipOnRestore`). Resolves when a quorum has the new state and the leader loops
+   * have restarted.
    */
   async restore({
     body,

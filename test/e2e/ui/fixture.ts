@@ -11,7 +11,9 @@ import { openBrowser } from "./browser.ts";
 
 const PAGE_TIMEOUT_MS = 90_000;
 
-/** Opens a URL. Reports that the test cannot run, and returns `undefined`, if Chromium is missing. */
+/**
+ * Opens a URL. Reports that the test cannot run, and returns `undefined`, if Chromium is missing.
+ */
 type OpenPage = (
   t: TestContext,
   url: string,
@@ -19,8 +21,8 @@ type OpenPage = (
 ) => Promise<Page | undefined>;
 
 /**
- * Runs a browser for the current suite. A test fails if one of its pages throws an error or violates
- * the content security policy.
+ * Runs a browser for the current suite. A test fails if one of its pages throws an error or
+ * violates the content security policy.
  */
 export function useBrowser(): OpenPage {
   let browser: Browser | undefined;

@@ -262,8 +262,8 @@ export class TaskSupervisor implements TaskLifecycle {
       try {
         await driver.prepare(container.work, signal);
       } finally {
-        // Check the sandbox after the image pull, because the engine may have restarted during a long
-        // pull.
+        // Check the sandbox after the image pull, because the engine may have restarted during a
+        // long pull.
         await checkSandbox();
       }
     });

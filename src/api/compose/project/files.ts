@@ -37,8 +37,8 @@ export interface ComposeLoaderHost {
 }
 
 /**
- * Returns a `ComposeLoaderHost` that reads files from memory, for example a Compose file that a user has
- * pasted.
+ * Returns a `ComposeLoaderHost` that reads files from memory, for example a Compose file that a
+ * user has pasted.
  */
 export function createInMemoryLoaderHost(
   workingDirectory: string,

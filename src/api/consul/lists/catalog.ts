@@ -66,7 +66,9 @@ export const listNodeRows: UiListHandler = async (call, context) => {
   return { rows: value.map((node) => nodeRow(node, leader)), meta };
 };
 
-/** Builds a node's row. Its status ignores service checks. `leader` is the leader's Raft address. */
+/**
+ * Builds a node's row. Its status ignores service checks. `leader` is the leader's Raft address.
+ */
 function nodeRow({ node, services, checks }: CatalogNodeDetails, leader: string): UiListRow {
   const { status, check } = findWorstCheck(checks.filter(({ serviceId }) => serviceId === ""));
   const failing = checks.filter(

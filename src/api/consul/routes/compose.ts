@@ -52,7 +52,9 @@ const FIELDS =
   "The file's text in `compose`, and optionally `name`, `variables` (in the syntax of `.env`), `files` (base64 by path) and `removeOrphans`";
 const INVALID = "The project is invalid, and `diagnostics` lists the errors by file and line";
 
-/** Routes that deploy an uploaded Compose file. They never read the agent's files or environment. */
+/**
+ * Routes that deploy an uploaded Compose file. They never read the agent's files or environment.
+ */
 export const composeRoutes: readonly Route[] = [
   {
     method: "POST",

@@ -93,7 +93,9 @@ export const journalRoutes: readonly Route[] = [
   },
 ];
 
-/** Reads a page. Applies the service filter again, because servers of earlier versions ignore it. */
+/**
+ * Reads a page. Applies the service filter again, because servers of earlier versions ignore it.
+ */
 async function readPage({ backend }: RouteContext, request: JournalRequest): Promise<JournalPage> {
   const { service } = request;
   const page = await backend.call("Journal.Read", request);

@@ -16,7 +16,9 @@ const TAIL =
   "xml,text/plain,text/javascript,publicprivatemax-age=gzip,deflate,sdchcharset=utf-8charset=is" +
   "o-8859-1,utf-,*,enq=0.";
 
-/** The zlib dictionary that SPDY/3 specifies for headers: length-prefixed words, then plain text. */
+/**
+ * The zlib dictionary that SPDY/3 specifies for headers: length-prefixed words, then plain text.
+ */
 export const SPDY_DICTIONARY = Buffer.concat([
   ...WORDS.split(",").flatMap((word) => [Buffer.of(0, 0, 0, word.length), Buffer.from(word)]),
   Buffer.from(TAIL),

@@ -87,7 +87,9 @@ export function parseTemplateVariables(flags: FlagSet): JsonObject {
   return { Name: variable.slice("name:".length) };
 }
 
-/** Returns the templated policies of a token or role, as fields of an update that preserves them. */
+/**
+ * Returns the templated policies of a token or role, as fields of an update that preserves them.
+ */
 export function getTemplatedPolicies({ TemplatedPolicies }: JsonObject): JsonObject {
   return TemplatedPolicies === undefined ? {} : { TemplatedPolicies };
 }

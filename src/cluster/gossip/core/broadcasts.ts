@@ -12,8 +12,8 @@ const PART_OVERHEAD_BYTES = 2;
 
 /**
  * A priority queue of gossip broadcasts. The broadcast with the fewest transmissions goes first,
- * and ties favor longer and then newer messages. A broadcast is dropped after `computeRetransmitLimit`
- * transmissions (SWIM §4.1).
+ * and ties favor longer and then newer messages. A broadcast is dropped after
+ * `computeRetransmitLimit` transmissions (SWIM §4.1).
  */
 export class BroadcastQueue {
   readonly #mult: number;

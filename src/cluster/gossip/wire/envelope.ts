@@ -204,8 +204,8 @@ export class StreamReader {
 }
 
 /**
- * Decodes a message that has been fully received. No more bytes can arrive, so a `TruncatedMessageError`
- * is rethrown as a plain `WireError`.
+ * Decodes a message that has been fully received. No more bytes can arrive, so a
+ * `TruncatedMessageError` is rethrown as a plain `WireError`.
  */
 function decodeComplete(read: () => StreamMessage): StreamMessage {
   try {

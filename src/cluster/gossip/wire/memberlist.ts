@@ -189,8 +189,8 @@ export function encodeStreamMessage(message: StreamMessage): Buffer {
 }
 
 /**
- * Decodes a plain stream message. Throws `TruncatedMessageError` if more bytes are needed, or `WireError`
- * if it is malformed.
+ * Decodes a plain stream message. Throws `TruncatedMessageError` if more bytes are needed, or
+ * `WireError` if it is malformed.
  */
 export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
   const from = new GossipMsgpackReader(bytesIn, 1);

@@ -17,8 +17,8 @@ export interface LeadershipTransfer {
 }
 
 /**
- * The subset of `RaftCoreState` that `LeaderState` reads. Importing `RaftCoreState` itself would create a
- * circular dependency.
+ * The subset of `RaftCoreState` that `LeaderState` reads. Importing `RaftCoreState` itself would
+ * create a circular dependency.
  */
 interface LeaderStateView {
   readonly id: NodeId;

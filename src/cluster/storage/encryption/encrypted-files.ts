@@ -22,8 +22,8 @@ import {
 
 const SNAPSHOTS = "raft/snapshots";
 /**
- * Passing this value to `FormatVersionFile` raises the data directory to format 3, the first format that
- * allows every kind of file to be encrypted.
+ * Passing this value to `FormatVersionFile` raises the data directory to format 3, the first format
+ * that allows every kind of file to be encrypted.
  */
 const ALL_FILES_FORMAT = { logVersion: 2 };
 

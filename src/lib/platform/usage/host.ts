@@ -44,7 +44,9 @@ async function readDiskSpace(directory: string): Promise<HostCounters["disk"]> {
   return { usedBytes, totalBytes: usedBytes + stats.bavail * stats.bsize };
 }
 
-/** Reads physical disks only. Partitions, RAID and loop devices would count the same bytes twice. */
+/**
+ * Reads physical disks only. Partitions, RAID and loop devices would count the same bytes twice.
+ */
 function readDisks(root: string): Pick<HostCounters, "diskRead" | "diskWritten"> {
   const disks = readTable(`${root}/proc/diskstats`)
     .map((fields) => fields.slice(2))

@@ -150,8 +150,8 @@ function isRemovedAfter(
 }
 
 /**
- * Deletes an existing service or check and records the removal, so that `applyAntiEntropySync` does not
- * restore it.
+ * Deletes an existing service or check and records the removal, so that `applyAntiEntropySync` does
+ * not restore it.
  */
 export function applyDeregisterWithTombstone(
   tx: WriteTx,

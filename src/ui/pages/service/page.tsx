@@ -16,7 +16,9 @@ import { TaskTables } from "./tasks.tsx";
 /** Events are fetched again at this interval, because they have no blocking query of their own. */
 const EVENTS_INTERVAL_MS = 3_000;
 
-/** The page of a service, whether it is only registered in the catalog or run by the orchestrator. */
+/**
+ * The page of a service, whether it is only registered in the catalog or run by the orchestrator.
+ */
 export function ServicePage({ name }: { readonly name: string }) {
   const { value: workload, error, status } = useWorkload(name);
   const overview = useOverview(name).value;

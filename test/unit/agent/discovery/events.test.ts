@@ -14,8 +14,8 @@ const EMPTY_EVENT = { payload: new Uint8Array(), nodeFilter: "", serviceFilter: 
 const ID = "15d63cc5-7ac7-ccc0-1572-9b45bddd3d37";
 
 /**
- * Creates a `UserEventManager` instance that receives every event that it fires, as if it were the only
- * member of the gossip pool.
+ * Creates a `UserEventManager` instance that receives every event that it fires, as if it were the
+ * only member of the gossip pool.
  */
 function createEvents(changes: Partial<UserEventManagerOptions> = {}): {
   readonly events: UserEventManager;

@@ -14,6 +14,10 @@ interface WatchEvent {
   readonly object: object;
 }
 
+interface ObjectEvent extends WatchEvent {
+  readonly object: VersionedObject;
+}
+
 /**
  * The starting point of a watch: the existing objects to send first, and the index after which
  * changes are sent.
@@ -114,7 +118,9 @@ async function* generateEvents(
       if (changes.length === 0 && next > index && parseBoolQueryParam(query, "allowWatchBookmarks"))
         yield [buildBookmark(request, next)];
       index = next;
-      yield changes.flatMap((change) => toEvent(request, selection, change) ?? []);
+      yield changes
+        .flatMap((change) => toWatchEvents(change, selection))
+        .map(({ type, object }) => ({ type, object: formatObjectResponse(request, object) }));
     } catch (error) {
       if (!isTransient(error)) throw error;
       await sleepUnlessAborted(clock, WATCH_RETRY_MS, signal);
@@ -122,20 +128,22 @@ async function* generateEvents(
   }
 }
 
-/** An object that starts or stops matching the selectors appears as added or deleted. */
-function toEvent(
-  request: ApiRequest,
-  { matches }: ObjectSelector,
+/**
+ * An object that starts or stops matching the selectors appears as added or deleted. An object that
+ * replaces another of the same name, such as a StatefulSet's pod, appears as both.
+ */
+export function toWatchEvents(
   { before, after, index }: ResourceChange,
-): WatchEvent | undefined {
+  { matches }: Pick<ObjectSelector, "matches">,
+): readonly ObjectEvent[] {
   const [previous, current] = [before, after].map((row) =>
     row !== undefined && matches(row.object) ? row.object : undefined,
   );
-  const latest = current ?? previous;
-  if (latest === undefined) return undefined;
-  const object = formatObjectResponse(request, withResourceVersion(latest, index));
-  if (current === undefined) return { type: "DELETED", object };
-  return { type: previous === undefined ? "ADDED" : "MODIFIED", object };
+  const toEvent = (type: WatchEvent["type"], object: typeof current): ObjectEvent[] =>
+    object === undefined ? [] : [{ type, object: withResourceVersion(object, index) }];
+  return previous?.metadata.uid === current?.metadata.uid
+    ? toEvent("MODIFIED", current)
+    : [...toEvent("DELETED", previous), ...toEvent("ADDED", current)];
 }
 
 function buildBookmark({ view }: ApiRequest, index: number, annotations?: object): WatchEvent {

@@ -123,7 +123,7 @@ function listMountPoints(spec: TaskSpec, name: string): readonly string[] {
     return whole
       .filter((mount) => isMountOf(mount, name))
       .flatMap(({ Target: parent = "/" }) =>
-        whole.map(({ Target = "/" }) =>
+        Mounts.map(({ Target = "/" }) =>
           posix.relative(posix.join("/", parent), posix.join("/", Target)),
         ),
       )

@@ -1,14 +1,19 @@
 import {
   type ContainerSpec,
+  type EnvSource,
   expandContainerSpec,
   getInstanceName,
   type NodeDescription,
+  type Probe,
   type SpecTemplateContext,
 } from "../../model/index.ts";
 import { TaskError } from "./errors.ts";
-import type { TaskAssignment } from "./interfaces.ts";
+import type { ContainerAssignment, TaskAssignment } from "./interfaces.ts";
 import { MAX_ENV_EXPANSION_LENGTH, MAX_HOSTNAME_LENGTH } from "./limits.ts";
-import { resolveValueSource } from "./task-data.ts";
+import { resolveValueSource, type TaskFields } from "./task-data.ts";
+
+/** Matches `$(NAME)`, or the escape sequence `$$`. */
+const VARIABLE_REFERENCE = /\$\$|\$\(([^()]*)\)/g;
 
 /** A container's spec after expansion, and the context of its templates. */
 export interface ExpandedSpec {
@@ -22,8 +27,9 @@ export function getContainerSpec({ task, run }: TaskAssignment): ContainerSpec {
 }
 
 /**
- * Expands the templates in a container's spec and sets its default host name. Throws an error with
- * code `bad-request` with Swarm's message for an invalid template.
+ * Expands the templates in a container's spec and the variables in its mounts, and sets its default
+ * host name. Throws an error with code `bad-request` with Swarm's message for an invalid template,
+ * and `TaskError` for an invalid mount.
  */
 export function expandTemplates(
   work: TaskAssignment,
@@ -37,7 +43,8 @@ export function expandTemplates(
     task,
   };
   const { Expansion = "templates" } = spec;
-  const expanded = Expansion === "templates" ? expandContainerSpec(spec, context) : spec;
+  const expanded =
+    Expansion === "templates" ? expandContainerSpec(spec, context) : expandMounts(work, spec);
   const hostNetwork = work.assigned.networks.find((network) => network.spec.Driver === "host");
   const isOnHostNetwork = task.networks.some(({ networkId }) => networkId === hostNetwork?.id);
   const instance = (isOnHostNetwork ? undefined : getInstanceName(task))
@@ -61,9 +68,7 @@ export function expandTaskSpec(
   const { spec, context } = expandTemplates(work, node);
   const { Env = [], EnvSources = [], Command, Args, Expansion } = spec;
   if (EnvSources.length === 0 && Expansion !== "variables") return { spec, context };
-  const variables = new Map(Object.entries(builtIn));
-  for (const [name = "", value] of Env.map((line) => line.split(/=(.*)/s)))
-    if (value !== undefined) variables.set(name, value);
+  const variables = new Map([...Object.entries(builtIn), ...parseEnv(Env)]);
   const expand = (text: string): string =>
     Expansion === "variables" ? expandVariables(text, variables) : text;
   const resolved = new Map<string, string>();
@@ -71,7 +76,8 @@ export function expandTaskSpec(
     const values = work.run === undefined ? [] : resolveValueSource(work, source, work.run.fields);
     for (const [key, base64] of values) {
       const text = Buffer.from(base64, "base64").toString("utf8");
-      const value = source.Value === undefined ? text : expand(text);
+      const value =
+        findNodeResource(node, source) ?? (source.Value === undefined ? text : expand(text));
       for (const map of [variables, resolved]) map.set(source.Name + key, value);
     }
   }
@@ -90,10 +96,87 @@ export function expandTaskSpec(
   };
 }
 
+/** Expands `$(NAME)` in the command of a probe. Throws `TaskError` if an argument gets too long. */
+export function expandProbe(probe: Probe, { run }: ContainerAssignment): Probe {
+  if (probe.Exec === undefined || run.spec.Expansion !== "variables") return probe;
+  if (!probe.Exec.Command.some((word) => word.includes("$"))) return probe;
+  const variables = resolveFixedVariables(run.spec, run.fields);
+  const Command = probe.Exec.Command.map((word) => expandVariables(word, variables));
+  return { ...probe, Exec: { Command } };
+}
+
+/**
+ * Expands `$(NAME)` in subpaths and in the sources of bind mounts. Only fixed variables are
+ * allowed, because the path that is validated at a container's start must be the path that was
+ * mounted at its creation.
+ */
+function expandMounts({ run }: TaskAssignment, spec: ContainerSpec): ContainerSpec {
+  if (run === undefined || spec.Expansion !== "variables" || spec.Mounts === undefined) return spec;
+  let fixed: ReadonlyMap<string, string> | undefined;
+  const expand = (path: string): string => {
+    if (!path.includes("$")) return path;
+    fixed ??= resolveFixedVariables(spec, run.fields);
+    const variables = fixed;
+    const missing = listVariableNames(path).find((name) => !variables.get(name));
+    if (missing !== undefined)
+      throw new TaskError(
+        `cannot expand the path ${path}: ${missing} must be a non-empty variable ` +
+          "that does not come from a secret or config",
+      );
+    const expanded = expandVariables(path, variables);
+    if (expanded.split("/").includes(".."))
+      throw new TaskError(`the path ${path} must not contain ".." after expansion`);
+    return expanded;
+  };
+  const Mounts = spec.Mounts.map((mount) => {
+    const { Type, Source = "", VolumeOptions: options } = mount;
+    if (Type === "bind") return { ...mount, Source: expand(Source) };
+    if (options?.Subpath === undefined) return mount;
+    return { ...mount, VolumeOptions: { ...options, Subpath: expand(options.Subpath) } };
+  });
+  return { ...spec, Mounts };
+}
+
+/** Returns the variables that depend only on the container's spec and on the task's fields. */
+function resolveFixedVariables(
+  { Env = [], EnvSources = [] }: ContainerSpec,
+  fields: TaskFields,
+): ReadonlyMap<string, string> {
+  const variables = new Map(parseEnv(Env));
+  for (const { Name, Value = "", Field, Data, NodeResource } of EnvSources) {
+    const isFixed =
+      Data === undefined &&
+      NodeResource === undefined &&
+      listVariableNames(Value).every((name) => variables.has(name));
+    if (!isFixed) variables.delete(Name);
+    else variables.set(Name, Field ? fields[Field] : expandVariables(Value, variables));
+  }
+  return variables;
+}
+
+/** Returns the value of a variable that refers to the node's capacity, if the capacity is known. */
+function findNodeResource(node: NodeDescription, { NodeResource }: EnvSource): string | undefined {
+  if (NodeResource === undefined) return undefined;
+  const capacity = node.Resources?.[NodeResource.Name];
+  return capacity ? String(Math.ceil(capacity / NodeResource.Divisor)) : undefined;
+}
+
+/** Splits `NAME=VALUE` lines, and skips lines without a value. */
+function parseEnv(lines: readonly string[]): readonly (readonly [name: string, value: string])[] {
+  return lines.flatMap((line) => {
+    const [name = "", value] = line.split(/=(.*)/s);
+    return value === undefined ? [] : [[name, value] as const];
+  });
+}
+
+function listVariableNames(text: string): readonly string[] {
+  return [...text.matchAll(VARIABLE_REFERENCE)].flatMap(([, name]) => name ?? []);
+}
+
 /** Replaces `$(NAME)` with the variable's value and `$$` with `$`. Leaves unknown names. */
 function expandVariables(text: string, variables: ReadonlyMap<string, string>): string {
   let length = text.length;
-  return text.replace(/\$\$|\$\(([^()]*)\)/g, (match, name: string | undefined) => {
+  return text.replace(VARIABLE_REFERENCE, (match, name: string | undefined) => {
     const value = name === undefined ? "$" : (variables.get(name) ?? match);
     length += value.length - match.length;
     if (length > Math.max(MAX_ENV_EXPANSION_LENGTH, text.length))

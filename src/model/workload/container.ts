@@ -20,8 +20,9 @@ export interface ContainerOptions {
   readonly PullSecrets?: readonly SecretOrConfigRef[];
   /**
    * Selects the expansion mode. The default mode, `templates`, expands `{{…}}` in the environment,
-   * host name and mounts. The `variables` mode expands `$(NAME)` in `EnvSources` values, `Command`
-   * and `Args`. The `none` mode disables expansion.
+   * host name and mounts. The `variables` mode expands `$(NAME)` in `EnvSources` values, `Command`,
+   * `Args`, probe commands, subpaths and the sources of bind mounts. The `none` mode disables
+   * expansion.
    */
   readonly Expansion?: "templates" | "variables" | "none";
   /** Variables that the node resolves in order at each container start. They override `Env`. */
@@ -117,6 +118,11 @@ export type TaskField = "id" | "name" | "ordinal" | "address" | "node-name" | "n
 export interface EnvSource {
   readonly Name: string;
   readonly Value?: string;
+  /**
+   * Replaces `Value` with the node's capacity, divided by `Divisor` and rounded up. It has no
+   * effect if the node does not report its capacity.
+   */
+  readonly NodeResource?: { readonly Name: "NanoCPUs" | "MemoryBytes"; readonly Divisor: number };
   readonly Field?: TaskField;
   readonly Data?: SecretOrConfigRef;
   readonly Key?: string;

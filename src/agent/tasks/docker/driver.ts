@@ -44,7 +44,12 @@ import { createContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
 import { findRegistryAuth } from "./registry-auth.ts";
 import { canUseSandbox, SandboxPool } from "./sandboxes.ts";
-import { checkSecurityOptionsSupported, needsImageUser, resolveUser } from "./security-options.ts";
+import {
+  capCpuLimit,
+  checkSecurityOptionsSupported,
+  needsImageUser,
+  resolveUser,
+} from "./security-options.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
 import { DockerVolumeManager } from "./volumes.ts";
@@ -115,7 +120,8 @@ export class DockerTaskDriver implements TaskDriver {
 
   async prepare(work: TaskAssignment, signal: AbortSignal): Promise<void> {
     const { task } = work;
-    const { spec } = expandTaskSpec(work, await this.#options.node());
+    const node = await this.#options.node();
+    const spec = capCpuLimit(expandTaskSpec(work, node).spec, node);
     await this.validate(task);
     // Containers that this agent created under a previous node ID may still hold this task's ports,
     // addresses and volumes.

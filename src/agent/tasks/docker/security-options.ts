@@ -1,5 +1,10 @@
 import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
-import { type ContainerSpec, listContainers, type TaskSpec } from "../../../model/index.ts";
+import {
+  type ContainerSpec,
+  listContainers,
+  type NodeDescription,
+  type TaskSpec,
+} from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 
 /**
@@ -29,6 +34,16 @@ export function checkSecurityOptionsSupported(task: TaskSpec, info: JsonObject):
   const names = [...new Set(unsupported.filter((name) => name !== false))];
   if (names.length > 0)
     throw new TaskError(`the engine of this node does not support ${names.join(" or ")}`);
+}
+
+/**
+ * Lowers a container's own CPU limit to the node's capacity. The engine rejects a greater limit,
+ * although it would have no effect.
+ */
+export function capCpuLimit(spec: ContainerSpec, { Resources }: NodeDescription): ContainerSpec {
+  const capacity = Resources?.NanoCPUs;
+  if (!capacity || (spec.Limits?.NanoCPUs ?? 0) <= capacity) return spec;
+  return { ...spec, Limits: { ...spec.Limits, NanoCPUs: capacity } };
 }
 
 /** Converts a container's privileges to `HostConfig.SecurityOpt`. */

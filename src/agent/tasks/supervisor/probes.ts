@@ -1,7 +1,9 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { ContainerAction, Probe } from "../../../model/index.ts";
 import { CheckThresholds } from "../../discovery/index.ts";
+import { expandProbe } from "../expand-spec.ts";
 import type { ActionTimeoutOptions, ContainerAssignment } from "../interfaces.ts";
 import { INITIAL_READINESS_INTERVAL_MS, POST_START_TIMEOUT_MS } from "../limits.ts";
 import { type ContainerActionDeps, runContainerAction } from "./actions.ts";
@@ -81,6 +83,14 @@ async function* runProbe(
   firstIntervalMs = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<string | undefined, undefined> {
   const { clock, work, startedAt } = options;
+  let action: ContainerAction;
+  try {
+    action = expandProbe(probe, work);
+  } catch (error) {
+    crashOnBug(error);
+    yield getErrorMessage(error);
+    return;
+  }
   const thresholds = new CheckThresholds({
     successBeforePassing: probe.SuccessThreshold,
     failuresBeforeCritical: probe.FailureThreshold,
@@ -95,7 +105,7 @@ async function* runProbe(
   );
   while (!signal.aborted) {
     try {
-      const failure = await runContainerAction(probe, work, { ...options, ...limits });
+      const failure = await runContainerAction(action, work, { ...options, ...limits });
       if (signal.aborted) return;
       if (failure === undefined) intervalMs = probe.Interval / 1e6;
       if (thresholds.shouldReport({ status: failure === undefined ? "passing" : "critical" }))

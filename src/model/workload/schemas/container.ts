@@ -208,7 +208,17 @@ export const containerFieldSchemas: FieldSchemas<ContainerSpec> = {
   Platform: optionalStringSchema,
   PullSecrets: optional(list(dataReference)),
   Expansion: optional(oneOf("templates", "variables", "none")),
-  EnvSources: optional(list(record({ Name: stringSchema, ...valueSource }))),
+  EnvSources: optional(
+    list(
+      record({
+        Name: stringSchema,
+        ...valueSource,
+        NodeResource: optional(
+          record({ Name: oneOf("NanoCPUs", "MemoryBytes"), Divisor: positive }),
+        ),
+      }),
+    ),
+  ),
   Ports: optional(
     list(
       record({ Name: optionalStringSchema, Port: portNumberSchema, Protocol: portProtocolSchema }),

@@ -4,10 +4,11 @@ import { buildContainerConfig } from "../../../../src/agent/tasks/docker/contain
 import { findRegistryAuth } from "../../../../src/agent/tasks/docker/registry-auth.ts";
 import { canUseSandbox } from "../../../../src/agent/tasks/docker/sandboxes.ts";
 import {
+  capCpuLimit,
   checkSecurityOptionsSupported,
   resolveUser,
 } from "../../../../src/agent/tasks/docker/security-options.ts";
-import { expandTaskSpec } from "../../../../src/agent/tasks/expand-spec.ts";
+import { expandProbe, expandTaskSpec } from "../../../../src/agent/tasks/expand-spec.ts";
 import { getTaskFields } from "../../../../src/agent/tasks/task-data.ts";
 import type { ContainerSpec, NodeDescription } from "../../../../src/model/index.ts";
 import { task } from "./servers.ts";
@@ -84,6 +85,13 @@ describe("the engine's container settings", () => {
     );
   });
 
+  it("lower a CPU limit only if it exceeds the node's capacity", () => {
+    const node = { Resources: { NanoCPUs: 2e9 } } as NodeDescription;
+    const cap = (NanoCPUs: number) => capCpuLimit({ Limits: { NanoCPUs, Pids: 9 } }, node).Limits;
+    assert.deepEqual(cap(8e9), { NanoCPUs: 2e9, Pids: 9 });
+    assert.deepEqual(cap(1e9), { NanoCPUs: 1e9, Pids: 9 });
+  });
+
   it("accept only a numeric user other than root with RunAsNonRoot", () => {
     const resolve = (User: string, imageUser = "") =>
       resolveUser({ User, RunAsNonRoot: true }, imageUser);
@@ -129,15 +137,71 @@ describe("pull secrets", () => {
 });
 
 describe("variable expansion", () => {
-  const node = { Hostname: "n", Platform: { Architecture: "", OS: "" } } as NodeDescription;
-  const expand = (spec: ContainerSpec): ContainerSpec => {
+  const node = {
+    Hostname: "n",
+    Platform: { Architecture: "", OS: "" },
+    Resources: { MemoryBytes: 2500 },
+  } as NodeDescription;
+  const assign = (spec: ContainerSpec) => {
     const row = task(spec);
     const sandbox = { id: "", address: "", ports: [] };
     const fields = getTaskFields(row, sandbox, { name: "n", address: "192.0.2.1" });
     const run = { name: "main", number: 0, spec, sandbox, fields };
     const configs = [dataRow("c", { key: "$(A)" })];
-    return expandTaskSpec({ task: row, assigned: { ...NOTHING, configs }, run }, node).spec;
+    return { task: row, assigned: { ...NOTHING, configs }, run };
   };
+  const expand = (spec: ContainerSpec): ContainerSpec => expandTaskSpec(assign(spec), node).spec;
+  const withVariables: ContainerSpec = {
+    Expansion: "variables",
+    EnvSources: [
+      { Name: "NODE", Field: "node-name" },
+      { Name: "DIR", Value: "logs-$(NODE)" },
+      { Name: "EMPTY", Value: "" },
+      { Name: "UP", Value: ".." },
+      { Name: "DATA", Data: { Kind: "config", Name: "c" }, Key: "key" },
+      { Name: "DERIVED", Value: "x$(DATA)" },
+    ],
+  };
+
+  it("expands subpaths and the sources of bind mounts", () => {
+    const { Mounts } = expand({
+      ...withVariables,
+      Mounts: [
+        { Type: "task", Source: "v", VolumeOptions: { Subpath: "$(DIR)/$$(DIR)" } },
+        { Type: "bind", Source: "/srv/$(NODE)" },
+      ],
+    });
+    assert.deepEqual(Mounts, [
+      { Type: "task", Source: "v", VolumeOptions: { Subpath: "logs-n/$(DIR)" } },
+      { Type: "bind", Source: "/srv/n" },
+    ]);
+  });
+
+  it("rejects a mount whose variable is missing, can change or leaves the directory", () => {
+    for (const name of ["UNKNOWN", "EMPTY", "DATA", "DERIVED", "UP"]) {
+      const Mounts = [{ Type: "bind", Source: `/srv/$(${name})` }];
+      assert.throws(() => expand({ ...withVariables, Mounts }), /the path \/srv\//, name);
+    }
+  });
+
+  it("expands the command of a probe only in the variables mode", () => {
+    const timing = { InitialDelay: 0, Interval: 1, Timeout: 1 };
+    const Exec = { Command: ["$(DIR)", "$(date)", "$(DATA)"] };
+    const probe = { ...timing, SuccessThreshold: 1, FailureThreshold: 1, Exec };
+    const expanded = expandProbe(probe, assign(withVariables));
+    assert.deepEqual(expanded.Exec?.Command, ["logs-n", "$(date)", "$(DATA)"]);
+    assert.equal(expandProbe(probe, assign({ ...withVariables, Expansion: "none" })), probe);
+  });
+
+  it("uses the node's capacity if the node reports it", () => {
+    const { Env } = expand({
+      EnvSources: [
+        { Name: "A", Value: "0", NodeResource: { Name: "MemoryBytes", Divisor: 1000 } },
+        { Name: "B", Value: "0", NodeResource: { Name: "NanoCPUs", Divisor: 1 } },
+      ],
+    });
+    assert.deepEqual(Env, ["A=3", "B=0"]);
+  });
 
   it("does not expand Go templates or values that come from configs", () => {
     const { Env } = expand({

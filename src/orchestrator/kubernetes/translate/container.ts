@@ -3,6 +3,7 @@ import type {
   ContainerPort,
   ContainerSpec,
   EnvSource,
+  Resources,
   Probe as TaskProbe,
 } from "../../../model/index.ts";
 import type {
@@ -13,11 +14,13 @@ import type {
   Protocol,
 } from "../../../model/kubernetes/index.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "../limits.ts";
-import { type PodContext, resolveFieldRef, resolveResourceFieldRef } from "./downward-api.ts";
+import { type PodContext, resolveFieldRef, resolveResourceVariable } from "./downward-api.ts";
 import { translateSecurityContext } from "./security.ts";
 import { secondsToNanos, toResources } from "./units.ts";
 import { toSecretOrConfigRef, translateMount } from "./volumes.ts";
 
+/** The smallest CPU limit that Linux can enforce. The kubelet also rounds up to this value. */
+const MIN_CPU_LIMIT_NANOS = 10_000_000;
 const PULL_POLICIES = { Always: "always", IfNotPresent: "missing", Never: "never" } as const;
 const PROTOCOLS = { TCP: "tcp", UDP: "udp", SCTP: "sctp" } as const;
 
@@ -43,7 +46,7 @@ export function translateContainer(pod: PodContext, container: Container): Conta
     PullPolicy: PULL_POLICIES[container.imagePullPolicy],
     Expansion: "variables",
     EnvSources: translateEnvironment(pod, container),
-    Limits: toResources(container.resources?.limits),
+    Limits: translateLimits(container),
     StopGracePeriod: secondsToNanos(
       Math.min(pod.spec.terminationGracePeriodSeconds, MAX_TERMINATION_GRACE_SECONDS),
     ),
@@ -75,6 +78,12 @@ export function translateContainer(pod: PodContext, container: Container): Conta
   };
 }
 
+function translateLimits({ resources }: Container): Resources {
+  const limits = toResources(resources?.limits);
+  if (limits.NanoCPUs === undefined) return limits;
+  return { ...limits, NanoCPUs: Math.max(limits.NanoCPUs, MIN_CPU_LIMIT_NANOS) };
+}
+
 function translateEnvironment(
   pod: PodContext,
   { name, env = [], envFrom = [] }: Container,
@@ -98,8 +107,7 @@ function translateValue(
 ): Omit<EnvSource, "Name"> {
   const { fieldRef, resourceFieldRef, configMapKeyRef, secretKeyRef } = valueFrom;
   if (fieldRef) return resolveFieldRef(pod, fieldRef);
-  if (resourceFieldRef)
-    return { Value: resolveResourceFieldRef(pod, resourceFieldRef, containerName) };
+  if (resourceFieldRef) return resolveResourceVariable(pod, resourceFieldRef, containerName);
   if (configMapKeyRef)
     return { Data: toSecretOrConfigRef(pod, "config", configMapKeyRef), Key: configMapKeyRef.key };
   if (secretKeyRef)

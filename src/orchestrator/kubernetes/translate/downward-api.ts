@@ -27,6 +27,14 @@ const TASK_FIELDS: Readonly<Record<string, TaskField>> = {
   "status.podIPs": "address",
 };
 
+/** The node resource that replaces each unset limit, and its units per Kubernetes unit. */
+const NODE_RESOURCES: Readonly<
+  Record<string, { readonly name: "NanoCPUs" | "MemoryBytes"; readonly scale: number }>
+> = {
+  "limits.cpu": { name: "NanoCPUs", scale: 1e9 },
+  "limits.memory": { name: "MemoryBytes", scale: 1 },
+};
+
 /**
  * Resolves a downward API `fieldRef` to a literal value. If the value is known only at run time,
  * returns the task field from which the node reads it.
@@ -62,6 +70,24 @@ export function resolveResourceFieldRef(
   return String(
     Math.ceil(toMillis(getOwnEntry(amounts, name) ?? "0") / (toMillis(divisor) || 1000)),
   );
+}
+
+/**
+ * Resolves a `resourceFieldRef` of an environment variable. A CPU or memory limit that is not set
+ * resolves to the capacity of the pod's node.
+ */
+export function resolveResourceVariable(
+  pod: PodContext,
+  selector: ResourceFieldSelector,
+  defaultContainer: string,
+): Pick<EnvSource, "Value" | "NodeResource"> {
+  const value = resolveResourceFieldRef(pod, selector, defaultContainer);
+  const divisor = parseQuantity(selector.divisor ?? "1") || 1;
+  const capacity = getOwnEntry(NODE_RESOURCES, selector.resource);
+  if (value !== "0" || capacity === undefined) return { Value: value };
+  const scaled = Math.round(divisor * capacity.scale);
+  const Divisor = Math.min(Math.max(scaled, 1), Number.MAX_SAFE_INTEGER);
+  return { Value: value, NodeResource: { Name: capacity.name, Divisor } };
 }
 
 function formatMap(map: StringMap): string {

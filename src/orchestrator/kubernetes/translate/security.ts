@@ -8,15 +8,12 @@ export function translateSecurityContext(
 ): ContainerSpec {
   const context: SecurityContext = { ...pod, ...container.securityContext };
   const { runAsUser, runAsGroup, capabilities } = context;
-  const groups = [...(pod.supplementalGroups ?? [])];
-  // Add the group as a supplementary group, because Docker cannot set the primary group without
-  // also overriding the image's user.
-  if (runAsUser === undefined && runAsGroup !== undefined) groups.push(runAsGroup);
+  const groups = pod.supplementalGroups ?? [];
+  // The form `:GROUP` keeps the image's user.
+  const user = `${runAsUser ?? ""}${runAsGroup === undefined ? "" : `:${runAsGroup}`}`;
   const privileges = translatePrivileges(context);
   return {
-    ...(runAsUser !== undefined && {
-      User: runAsGroup === undefined ? `${runAsUser}` : `${runAsUser}:${runAsGroup}`,
-    }),
+    ...(user !== "" && { User: user }),
     ...(groups.length > 0 && { Groups: groups.map(String) }),
     ...(context.runAsNonRoot === true && { RunAsNonRoot: true }),
     ...(context.privileged === true && { Privileged: true }),

@@ -123,7 +123,10 @@ function buildSharedOptions(
     ),
     ...(hostname && { Hostname: hostname }),
     ...(hostAliases && {
-      Hosts: hostAliases.map(({ ip, hostnames = [] }) => [ip, ...hostnames].join(" ")),
+      // As in Swarm, only the first name of an entry takes effect.
+      Hosts: hostAliases.flatMap(({ ip, hostnames = [] }) =>
+        hostnames.map((name) => `${ip} ${name}`),
+      ),
     }),
     ...(!isProcess && { DNSConfig: translateDns(pod) }),
   };

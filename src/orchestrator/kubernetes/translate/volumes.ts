@@ -44,8 +44,9 @@ export function translateVolumes(pod: PodContext): readonly TaskVolume[] {
 export function translateMount(pod: PodContext, mount: VolumeMount): Mount {
   const volume = pod.spec.volumes?.find(({ name }) => name === mount.name);
   const isReadOnly = mount.readOnly === true || volume?.persistentVolumeClaim?.readOnly === true;
-  const subpath = mount.subPath ?? mount.subPathExpr;
-  const target = { Target: mount.mountPath, ...(isReadOnly && { ReadOnly: true }) };
+  const subpath = mount.subPathExpr ?? escapeVariables(mount.subPath ?? "");
+  const targetPath = mount.mountPath.startsWith("/") ? mount.mountPath : `/${mount.mountPath}`;
+  const target = { Target: targetPath, ...(isReadOnly && { ReadOnly: true }) };
   if (volume?.hostPath === undefined)
     return {
       Type: "task",
@@ -53,17 +54,23 @@ export function translateMount(pod: PodContext, mount: VolumeMount): Mount {
       ...target,
       ...(subpath && { VolumeOptions: { Subpath: subpath } }),
     };
-  const { path, type = "" } = volume.hostPath;
+  const { type = "" } = volume.hostPath;
+  const path = escapeVariables(volume.hostPath.path);
   const propagation = PROPAGATIONS[mount.mountPropagation ?? ""];
   return {
     Type: "bind",
     Source: subpath ? `${path}/${subpath}` : path,
     ...target,
     BindOptions: {
-      CreateMountpoint: type === "" || type === "DirectoryOrCreate",
+      CreateMountpoint: type === "" || type === "DirectoryOrCreate" || subpath !== "",
       ...(propagation && { Propagation: propagation }),
     },
   };
+}
+
+/** Escapes a literal path, because the node expands `$(NAME)` in the paths of mounts. */
+function escapeVariables(path: string): string {
+  return path.replaceAll("$", () => "$$");
 }
 
 function listFiles(

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { after, before, describe, it } from "node:test";
 import type { TaskRunner } from "../../../../src/agent/tasks/index.ts";
 import { streamClusterTaskLogs } from "../../../../src/daemon/lifecycle/cluster-logs.ts";
 import { LogSender } from "../../../../src/daemon/lifecycle/log-sender.ts";
-import { type Clock, type MonotonicMs, realClock } from "../../../../src/lib/platform/index.ts";
+import { realClock } from "../../../../src/lib/platform/index.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
 import type {
   LogLine,
@@ -14,14 +14,11 @@ import type {
   TaskRow,
 } from "../../../../src/model/index.ts";
 import { TaskLogBroker } from "../../../../src/orchestrator/log-broker.ts";
+import { TickingClock } from "../../../support/ticking-clock.ts";
 import { until } from "../../../support/until.ts";
 
-/** A clock that runs 50 times faster than real time. */
-const clock: Clock = {
-  ...realClock,
-  now: () => (realClock.now() * 50) as MonotonicMs,
-  after: (ms, run) => realClock.after(ms / 50, run),
-};
+const CLOCK_SPEED = 50;
+const clock = new TickingClock();
 const ALL: TaskLogOptions = {
   stdout: true,
   stderr: true,
@@ -147,6 +144,12 @@ async function collectTexts(logs: AsyncIterable<TaskLogEvent>): Promise<readonly
 }
 
 describe("service logs", { timeout: 60_000 }, () => {
+  let ticking: Disposable | undefined;
+  before(() => {
+    ticking = clock.start(CLOCK_SPEED);
+  });
+  after(() => ticking?.[Symbol.dispose]());
+
   it("collects logs from all nodes, reports unresponsive nodes, and then ends the stream", async () => {
     const cluster = new Cluster();
     cluster.node("a", {

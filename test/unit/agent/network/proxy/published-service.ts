@@ -11,6 +11,7 @@ import type {
   TaskRoutingInfo,
 } from "../../../../../src/model/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { TickingClock } from "../../../../support/ticking-clock.ts";
 import { until } from "../../../../support/until.ts";
 
 const WEB: PortConfig = { PublishedPort: 8080, TargetPort: 80, Protocol: "tcp" };
@@ -57,9 +58,12 @@ export class PublishedService implements AsyncDisposable {
       log: { level: "debug", write: (line) => this.log.push(line) },
     });
     this.#metrics = platform.metricsView;
+    const clock = new TickingClock();
+    this.scope.use(clock.start());
     this.traffic = this.scope.use(
       new TrafficRouter({
         ...platform,
+        clock,
         logger: platform.log.logger,
         file,
         hosts: [host],

@@ -13,6 +13,7 @@ import type {
   ServiceRoutingInfo,
   TaskRoutingInfo,
 } from "../../../../../src/model/index.ts";
+import { TickingClock } from "../../../../support/ticking-clock.ts";
 import { until } from "../../../../support/until.ts";
 
 export const HTTP_PORT = 8080;
@@ -59,9 +60,12 @@ export class TestRouter {
     const platform = createRealPlatform(scope, {
       log: { level: "info", write: (line) => this.log.push(line) },
     });
+    const clock = new TickingClock();
+    scope.use(clock.start());
     this.router = scope.use(
       new TrafficRouter({
         ...platform,
+        clock,
         logger: platform.log.logger,
         file: "",
         hosts: [host],

@@ -17,6 +17,7 @@ import {
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
+import { TickingClock } from "../../support/ticking-clock.ts";
 import { until } from "../../support/until.ts";
 
 export const READ = {
@@ -282,6 +283,7 @@ export class TestCluster implements AsyncDisposable {
   /** Logged warnings, each prefixed with the server's name. */
   readonly warnings: string[] = [];
   readonly #orchestrator: NodeOptions["orchestrator"];
+  #clock: TickingClock | undefined;
 
   constructor({ orchestrator }: Pick<NodeOptions, "orchestrator"> = {}) {
     this.#orchestrator = orchestrator;
@@ -294,6 +296,12 @@ export class TestCluster implements AsyncDisposable {
     more: Pick<NodeOptions, "orchestrator"> = {},
   ): Promise<TestCluster> {
     const cluster = new TestCluster(more);
+    if (count > 1) {
+      // A leader that detects a stall of its event loop transfers leadership. Hide stalls, so that
+      // the leader changes only when the test causes it.
+      cluster.#clock = new TickingClock();
+      cluster.#scope.use(cluster.#clock.start());
+    }
     const first = await cluster.add(1, { ...changes, bootstrap: true });
     await until(
       "the first server is the leader",
@@ -325,7 +333,7 @@ export class TestCluster implements AsyncDisposable {
     const { signals: _signals, ...world } = platform;
     const node = await startServerAgent({
       config,
-      platform: world,
+      platform: { ...world, clock: this.#clock ?? world.clock },
       orchestrator: this.#orchestrator,
       openStorage: config.dataDir === "" ? openMemoryStorage : openNodeStorage,
     });

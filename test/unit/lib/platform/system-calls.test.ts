@@ -8,6 +8,15 @@ import { RealNetwork } from "../../../../src/lib/platform/network.ts";
 import { loadSystemCalls, type SystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
+/** Returns a UDP port that is free on all IPv4 and IPv6 addresses. */
+async function findFreeUdpPort(): Promise<number> {
+  const probe = dgram.createSocket("udp6").bind(0, "::");
+  await once(probe, "listening");
+  const { port } = probe.address();
+  await once(probe.close(), "close");
+  return port;
+}
+
 describe("system calls", () => {
   let calls: SystemCalls | undefined;
   before(async () => {
@@ -26,11 +35,9 @@ describe("system calls", () => {
       after(() => client.close());
       client.bind(0, destination.includes(":") ? "::1" : "127.0.0.1");
       await once(client, "listening");
-      // A port close to this ephemeral port is likely to be free on all addresses.
-      const { port } = client.address();
       const senders: string[] = [];
       await using socket = await new RealNetwork().bindDatagrams(
-        `${wildcard}:${port > 60_000 ? port - 7 : port + 7}`,
+        `${wildcard}:${await findFreeUdpPort()}`,
         {
           onMessage: (bytes, from) => {
             senders.push(from.host);

@@ -9,7 +9,10 @@ import { extract } from "tar-stream";
 import { Client } from "../../../src/api/client/index.ts";
 import { archiveDirectory } from "../../../src/cli/consul/debug/archive.ts";
 import { DebugCapture, type DebugCaptureTarget } from "../../../src/cli/consul/debug/capture.ts";
+import { realClock } from "../../../src/lib/platform/index.ts";
+import { captureLongTimers, LONG_TIMEOUT_MS } from "../../support/long-timers.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import { until } from "../../support/until.ts";
 import { kvorum } from "./support.ts";
 
 describe("debug", () => {
@@ -135,7 +138,7 @@ describe("debug", () => {
     ]);
   });
 
-  it("captures metrics, logs and profiles at each interval", async () => {
+  it("captures metrics, logs and profiles at each interval", async (t) => {
     const root = join(directory, "moving");
     mkdirSync(root);
     using client = new Client({ address });
@@ -145,16 +148,34 @@ describe("debug", () => {
       error: (line: string) => void printed.push(line),
     };
     const targets: readonly DebugCaptureTarget[] = ["metrics", "logs", "pprof"];
+    const intervalMs = LONG_TIMEOUT_MS;
+    const endInterval = captureLongTimers(t);
+    let skippedMs = 0;
+    t.mock.method(realClock, "now", () => performance.now() + skippedMs);
+    t.mock.method(realClock, "wall", () => Date.now() + skippedMs);
 
-    await new DebugCapture({
+    const capturing = new DebugCapture({
       client,
       terminal,
       directory: root,
       targets,
-      durationMs: 2_000,
-      intervalMs: 1_100,
+      durationMs: 1.8 * intervalMs,
+      intervalMs,
       signal: new AbortController().signal,
     }).captureDynamic();
+    for (const index of [0, 1]) {
+      await until(`interval ${index + 1} has captured a log line`, () => {
+        const name = readdirSync(root).sort()[index];
+        return name !== undefined && readFileSync(join(root, name, "consul.log")).length > 0;
+      });
+      skippedMs += intervalMs;
+      // The capture sets its timer only after a dynamic import.
+      await until(`interval ${index + 1} has ended`, () => {
+        endInterval();
+        return true;
+      });
+    }
+    await capturing;
 
     const intervals = readdirSync(root).sort();
     const [first = "", second = ""] = intervals;

@@ -11,6 +11,7 @@ import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client
 import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
 import { TailBuffer } from "../../../../src/lib/platform/tail-buffer.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
+import { captureLongTimers, LONG_TIMEOUT_MS } from "../../../support/long-timers.ts";
 import {
   CLIENT_CERT,
   CLIENT_KEY,
@@ -47,10 +48,14 @@ describe("OsProcessRunner", () => {
     assert.deepEqual([output.retained.toString(), output.totalBytes], ["y\ny\ny\ny\ny\n", 100_000]);
   });
 
-  it("kills a program and its children on timeout", async () => {
+  it("kills a program and its children on timeout", async (t) => {
+    const expireTimeout = captureLongTimers(t);
     const began = performance.now();
-    const { exitCode, timedOut, output } = await run("echo begun; sleep 600 & sleep 600", {
-      timeoutMs: 1_500,
+    const { exitCode, timedOut, output } = await processes.run({
+      command: ["/bin/sh", "-c", "sleep 600 & echo begun; sleep 600"],
+      timeoutMs: LONG_TIMEOUT_MS,
+      keepBytes: 100,
+      onOutput: () => void setImmediate(expireTimeout),
     });
     assert.deepEqual(
       [exitCode, timedOut, output.retained.toString()],

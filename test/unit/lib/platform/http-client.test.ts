@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import http from "node:http";
 import https from "node:https";
 import { connect, createServer } from "node:net";
 import { after, describe, it } from "node:test";
 import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
+import { captureLongTimers, LONG_TIMEOUT_MS } from "../../../support/long-timers.ts";
 import { SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 
 const web = new NodeOutboundHttpClient();
@@ -42,11 +44,18 @@ describe("lenient response parsing, as in Go's client", () => {
     });
   }
 
-  it("returns the status when the body times out", async () => {
+  it("returns the status when the body times out", async (t) => {
     const server = createServer(
       (socket) => void socket.once("data", () => socket.write("HTTP/1.1 200 OK\r\n\r\ndata: 1\n")),
     );
-    const result = await send(`http://${await listenOnFreePort(server)}/`, { timeoutMs: 300 });
+    const url = `http://${await listenOnFreePort(server)}/`;
+    const expireTimeout = captureLongTimers(t);
+    // Node publishes to this channel when the client has parsed the head of a response.
+    const channel = "http.client.response.finish";
+    const onResponse = (): void => void setImmediate(expireTimeout);
+    subscribe(channel, onResponse);
+    t.after(() => unsubscribe(channel, onResponse));
+    const result = await send(url, { timeoutMs: LONG_TIMEOUT_MS });
     assert.deepEqual([result.status, result.body.retained.toString()], [200, "data: 1\n"]);
   });
 });

@@ -48,13 +48,13 @@ async function startNameServer(
 
 const createResolver = (
   server: string,
-  conf = "search one.test two.test",
+  conf = "search one.test two.test\noptions timeout:30",
   hosts = "",
 ): HostResolver =>
   new HostResolver({
     hosts: () => parseHosts(hosts),
     resolvConf: () => ({
-      ...parseResolvConf(`${conf}\noptions timeout:1 attempts:1`, "box"),
+      ...parseResolvConf(`${conf}\noptions attempts:1`, "box"),
       servers: [server],
     }),
     elsewhere: async () => [],
@@ -64,15 +64,17 @@ describe("host name resolution", () => {
   it("resolves IP addresses, hosts file entries and localhost while the name server is unresponsive", async () => {
     const names = createResolver(
       await startNameServer(),
-      "",
+      "options timeout:1",
       "10.0.0.1 Shop shop.test # the shop\n10.0.0.2 shop\nnonsense shop",
     );
-    const began = performance.now();
-    const hangs = names.lookUp("gone.test");
+    let isPending = true;
+    const hangs = names.lookUp("gone.test").finally(() => {
+      isPending = false;
+    });
     assert.deepEqual(await names.lookUp("10.1.2.3"), ["10.1.2.3"]);
     assert.deepEqual(await names.lookUp("SHOP."), ["10.0.0.1", "10.0.0.2"]);
     assert.deepEqual(new Set(await names.lookUp("localhost")), new Set(["127.0.0.1", "::1"]));
-    assert(performance.now() - began < 900, "the pending lookup must not block the others");
+    assert(isPending, "the pending lookup must not block the others");
     await assert.rejects(hangs, {
       code: "EAI_AGAIN",
       message: /^lookup gone\.test on 127\.0\.0\.1:\d+: i\/o timeout$/,

@@ -85,6 +85,8 @@ export class DebugCapture {
         terminal.print(`==> Capture successful ${formatGoTime(realClock.wall())} (${number})`);
       await end;
       controller.abort();
+      // A timer can fire a fraction of a millisecond early, which must not start another interval.
+      if (leftMs < intervalMs) return;
     }
   }
 

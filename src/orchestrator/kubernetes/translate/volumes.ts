@@ -62,7 +62,7 @@ export function translateMount(pod: PodContext, mount: VolumeMount): Mount {
     Source: subpath ? `${path}/${subpath}` : path,
     ...target,
     BindOptions: {
-      CreateMountpoint: type === "" || type === "DirectoryOrCreate" || subpath !== "",
+      CreateMountpoint: type === "" || type === "DirectoryOrCreate",
       ...(propagation && { Propagation: propagation }),
     },
   };

@@ -62,7 +62,7 @@ describe("the translation of a pod", () => {
         Type: "bind",
         Source: "/srv/$$(A)/$(A)",
         Target: "/host",
-        BindOptions: { CreateMountpoint: true },
+        BindOptions: { CreateMountpoint: false },
       },
     ]);
   });

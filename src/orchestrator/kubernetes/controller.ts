@@ -6,7 +6,7 @@ import type { SwarmStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { reconcileCluster } from "./cluster.ts";
 import {
-  COOLDOWN_PER_PASS_TIME,
+  COOLDOWN_FACTOR,
   MAX_CHANGES_PER_WRITE,
   MAX_COOLDOWN_MS,
   RECONCILE_RETRY_DELAY_MS,
@@ -27,7 +27,7 @@ export class KubernetesController {
    * milliseconds.
    */
   readonly #queue = new Map<string, number>([[CLUSTER_SCOPE, 0]]);
-  /** The earliest time of the next pass, for namespaces that were reconciled recently. */
+  /** The earliest monotonic time of the next pass, for recently reconciled namespaces. */
   readonly #cooldowns = new Map<string, number>();
   #view: SwarmStateView | undefined;
 
@@ -43,11 +43,25 @@ export class KubernetesController {
     while (!signal.aborted) {
       using _store = this.#context.onceChanged(wake.call, SWARM_TABLES);
       const view = this.#refresh();
-      const now = clock.wall();
-      const [namespace] = [...this.#queue].find(([, due]) => due <= now) ?? [];
-      if (namespace === undefined) await wake.sleep(Math.min(...this.#queue.values()) - now);
+      const delays = this.#listDelays();
+      const [namespace] = [...delays].find(([, delayMs]) => delayMs <= 0) ?? [];
+      if (namespace === undefined) await wake.sleep(Math.min(...delays.values()));
       else await this.#reconcile(view, namespace, signal);
     }
+  }
+
+  /** Returns the milliseconds until each queued namespace is due and has cooled down. */
+  #listDelays(): ReadonlyMap<string, number> {
+    const { clock } = this.#context.platform;
+    const [now, wall] = [clock.now(), clock.wall()];
+    for (const [namespace, end] of this.#cooldowns)
+      if (end <= now) this.#cooldowns.delete(namespace);
+    return new Map(
+      [...this.#queue].map(([namespace, due]) => [
+        namespace,
+        Math.max(due - wall, (this.#cooldowns.get(namespace) ?? now) - now),
+      ]),
+    );
   }
 
   async #reconcile(view: SwarmStateView, namespace: string, signal: AbortSignal): Promise<void> {
@@ -76,8 +90,8 @@ export class KubernetesController {
       }
       if (pass.due !== Number.POSITIVE_INFINITY) this.#queue.set(namespace, pass.due);
       // During a rollout, every task update changes the namespace. Let such changes accumulate.
-      const cooldownMs = Math.min(elapsedMs * COOLDOWN_PER_PASS_TIME, MAX_COOLDOWN_MS);
-      if (elapsedMs >= 1) this.#cooldowns.set(namespace, clock.wall() + cooldownMs);
+      const cooldownMs = Math.min(elapsedMs * COOLDOWN_FACTOR, MAX_COOLDOWN_MS);
+      if (elapsedMs >= 1) this.#cooldowns.set(namespace, clock.now() + cooldownMs);
       // Leave at least half of the CPU time to the rest of the server.
       if (elapsedMs >= 1) await sleepUnlessAborted(clock, elapsedMs, signal);
     } catch (error) {
@@ -113,13 +127,7 @@ export class KubernetesController {
       for (const { object } of listResources(view.resources, "Namespace"))
         changed.add(object.metadata.name);
     }
-    const now = this.#context.platform.clock.wall();
-    for (const [namespace, end] of this.#cooldowns)
-      if (end <= now || end > now + MAX_COOLDOWN_MS) this.#cooldowns.delete(namespace);
-    for (const namespace of changed) {
-      const due = this.#cooldowns.get(namespace) ?? 0;
-      this.#queue.set(namespace, Math.min(due, this.#queue.get(namespace) ?? due));
-    }
+    for (const namespace of changed) this.#queue.set(namespace, 0);
     return view;
   }
 }

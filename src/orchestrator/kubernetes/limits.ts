@@ -24,8 +24,8 @@ export const MAX_LABEL_LENGTH = 63;
 export const MAX_TERMINATION_GRACE_SECONDS = 20 * 86_400;
 
 /**
- * After a pass, changes to the same namespace wait for this multiple of the pass's duration, up to
- * `MAX_COOLDOWN_MS`.
+ * Delay before reconciling a namespace again, as a multiple of the last pass's duration. It is
+ * capped at `MAX_COOLDOWN_MS`.
  */
-export const COOLDOWN_PER_PASS_TIME = 10;
+export const COOLDOWN_FACTOR = 10;
 export const MAX_COOLDOWN_MS = 200;

@@ -100,23 +100,22 @@ export function expandTaskSpec(
 export function expandProbe(probe: Probe, { run }: ContainerAssignment): Probe {
   if (probe.Exec === undefined || run.spec.Expansion !== "variables") return probe;
   if (!probe.Exec.Command.some((word) => word.includes("$"))) return probe;
-  const variables = resolveFixedVariables(run.spec, run.fields);
+  const variables = resolveStaticVariables(run.spec, run.fields);
   const Command = probe.Exec.Command.map((word) => expandVariables(word, variables));
   return { ...probe, Exec: { Command } };
 }
 
 /**
- * Expands `$(NAME)` in subpaths and in the sources of bind mounts. Only fixed variables are
- * allowed, because the path that is validated at a container's start must be the path that was
- * mounted at its creation.
+ * Expands `$(NAME)` in subpaths and in the sources of bind mounts. Variables from secrets and
+ * configs are rejected, because they can change between container creation and path validation.
  */
 function expandMounts({ run }: TaskAssignment, spec: ContainerSpec): ContainerSpec {
   if (run === undefined || spec.Expansion !== "variables" || spec.Mounts === undefined) return spec;
-  let fixed: ReadonlyMap<string, string> | undefined;
+  let cached: ReadonlyMap<string, string> | undefined;
   const expand = (path: string): string => {
     if (!path.includes("$")) return path;
-    fixed ??= resolveFixedVariables(spec, run.fields);
-    const variables = fixed;
+    cached ??= resolveStaticVariables(spec, run.fields);
+    const variables = cached;
     const missing = listVariableNames(path).find((name) => !variables.get(name));
     if (missing !== undefined)
       throw new TaskError(
@@ -138,17 +137,17 @@ function expandMounts({ run }: TaskAssignment, spec: ContainerSpec): ContainerSp
 }
 
 /** Returns the variables that depend only on the container's spec and on the task's fields. */
-function resolveFixedVariables(
+function resolveStaticVariables(
   { Env = [], EnvSources = [] }: ContainerSpec,
   fields: TaskFields,
 ): ReadonlyMap<string, string> {
   const variables = new Map(parseEnv(Env));
   for (const { Name, Value = "", Field, Data, NodeResource } of EnvSources) {
-    const isFixed =
+    const isStatic =
       Data === undefined &&
       NodeResource === undefined &&
       listVariableNames(Value).every((name) => variables.has(name));
-    if (!isFixed) variables.delete(Name);
+    if (!isStatic) variables.delete(Name);
     else variables.set(Name, Field ? fields[Field] : expandVariables(Value, variables));
   }
   return variables;

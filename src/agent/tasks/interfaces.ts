@@ -127,7 +127,10 @@ export interface ContainerAttemptLogOptions extends TaskLogOptions {
 
 /** The network and volumes that the containers of a supervised task share. */
 export interface TaskSandbox {
-  /** The sandbox's ID. It changes whenever the sandbox is recreated or restarted. */
+  /**
+   * The sandbox's ID. It changes whenever the sandbox is recreated or restarted, and is a constant
+   * for a task that needs no sandbox container.
+   */
   readonly id: string;
   /** The sandbox's IP address, or empty if the task uses the node's network. */
   readonly address: string;

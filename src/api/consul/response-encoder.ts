@@ -6,7 +6,10 @@ import { formatHeaderLines } from "./header-value.ts";
 import { KV_LIST_CACHE_MAX_BYTES, MAX_STRING_RESPONSE_BYTES } from "./limits.ts";
 import { formatBody, type RouteResponse } from "./route-response.ts";
 
-/** A serialized response. `head` includes an ASCII body, and is in Latin-1 if it is a string. */
+/**
+ * A serialized response. `head` holds the status line, the headers and, if it is ASCII, the body. A
+ * string `head` must be written as Latin-1.
+ */
 export interface EncodedResponse {
   readonly head: string | Buffer;
   readonly body: Uint8Array | undefined;

@@ -130,7 +130,7 @@ async function* generateEvents(
 
 /**
  * An object that starts or stops matching the selectors appears as added or deleted. An object that
- * replaces another of the same name, such as a StatefulSet's pod, appears as both.
+ * replaces another of the same name, such as a StatefulSet's pod, produces DELETED and then ADDED.
  */
 export function toWatchEvents(
   { before, after, index }: ResourceChange,

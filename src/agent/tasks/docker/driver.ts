@@ -314,8 +314,8 @@ export class DockerTaskDriver implements TaskDriver {
   }
 
   /**
-   * Returns the network configuration for a single-container task. The container joins a
-   * pre-created sandbox if one is available and suitable, and otherwise gets its own network
+   * Returns the network configuration for a task without a dedicated sandbox. The container joins
+   * a pre-created sandbox if one is available and suitable, and otherwise gets its own network
    * namespace.
    */
   async #attach(work: TaskAssignment, spec: ContainerSpec): Promise<ContainerNetworkConfig> {

@@ -36,10 +36,7 @@ export function checkSecurityOptionsSupported(task: TaskSpec, info: JsonObject):
     throw new TaskError(`the engine of this node does not support ${names.join(" or ")}`);
 }
 
-/**
- * Lowers a container's own CPU limit to the node's capacity. The engine rejects a greater limit,
- * although it would have no effect.
- */
+/** Caps a container's CPU limit at the node's capacity, because Docker rejects higher limits. */
 export function capCpuLimit(spec: ContainerSpec, { Resources }: NodeDescription): ContainerSpec {
   const capacity = Resources?.NanoCPUs;
   if (!capacity || (spec.Limits?.NanoCPUs ?? 0) <= capacity) return spec;

@@ -41,12 +41,12 @@ export interface DockerSandboxDriverOptions {
 const NO_NETWORK: ContainerNetworkConfig = { mode: "none", endpoints: [], nameServers: undefined };
 
 /** The sandbox ID of a task whose only container has its own network namespace. */
-const OWN_NETWORK_ID = "own-network";
+const PLACEHOLDER_SANDBOX_ID = "own-network";
 
 /**
- * Reports whether a supervised task needs a sandbox container, which doubles the cost of starting
- * it. A single container does not need one if nothing but its assigned address has to survive a
- * restart.
+ * Reports whether a supervised task needs a sandbox container. A sandbox doubles the cost of
+ * starting a task, so a single-container task skips it if its IP address is the only state that
+ * must survive a restart.
  */
 export function needsSandboxContainer(task: TaskRow): boolean {
   const { spec, ports, networks } = task;
@@ -82,7 +82,7 @@ export class DockerSandboxDriver implements SandboxDriver {
   }
 
   async find(work: TaskAssignment): Promise<TaskSandbox | undefined> {
-    if (!needsSandboxContainer(work.task)) return this.#describeOwnNetwork(work);
+    if (!needsSandboxContainer(work.task)) return this.#buildPlaceholder(work);
     const state = await this.#options.pool.inspect(getSandboxName(work.task));
     if (state?.running !== true) return undefined;
     const { address, ports } = state.info;
@@ -96,7 +96,7 @@ export class DockerSandboxDriver implements SandboxDriver {
     const { engine, pool, networks, volumes, removeLeftovers } = this.#options;
     if (!needsSandboxContainer(work.task)) {
       await networks.attach(work);
-      return this.#describeOwnNetwork(work);
+      return this.#buildPlaceholder(work);
     }
     const name = getSandboxName(work.task);
     await removeLeftovers();
@@ -131,10 +131,10 @@ export class DockerSandboxDriver implements SandboxDriver {
       await this.#create(work, { taskVolumes: [], attachments: NO_NETWORK, signal });
   }
 
-  #describeOwnNetwork(work: TaskAssignment): TaskSandbox {
+  #buildPlaceholder(work: TaskAssignment): TaskSandbox {
     const address = getAssignedAddress(work.task);
     const namespace = this.#options.networks.getNamespace(work, address);
-    return { id: OWN_NETWORK_ID, address, namespace, ports: [] };
+    return { id: PLACEHOLDER_SANDBOX_ID, address, namespace, ports: [] };
   }
 
   async #create(

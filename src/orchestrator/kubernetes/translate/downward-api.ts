@@ -27,7 +27,7 @@ const TASK_FIELDS: Readonly<Record<string, TaskField>> = {
   "status.podIPs": "address",
 };
 
-/** The node resource that replaces each unset limit, and its units per Kubernetes unit. */
+/** Maps each limit to the node capacity that applies if it is unset. `scale` converts units. */
 const NODE_RESOURCES: Readonly<
   Record<string, { readonly name: "NanoCPUs" | "MemoryBytes"; readonly scale: number }>
 > = {

@@ -123,7 +123,7 @@ function buildSharedOptions(
     ),
     ...(hostname && { Hostname: hostname }),
     ...(hostAliases && {
-      // As in Swarm, only the first name of an entry takes effect.
+      // Emit one entry per host name, because the agent uses only the first name of each entry.
       Hosts: hostAliases.flatMap(({ ip, hostnames = [] }) =>
         hostnames.map((name) => `${ip} ${name}`),
       ),

@@ -198,7 +198,12 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
     assert.equal(await page.getByRole("button", { name: /Update|Remove|Roll back/ }).count(), 0);
 
     await page.getByText("1 of 1 running").waitFor();
-    await findProblem(page, "cart").getByRole("link", { name: "Last log lines" }).click();
+    // The page may still list a second problem from before the restart, with its own link.
+    await findProblem(page, "cart")
+      .getByRole("link", { name: "Last log lines" })
+      .and(page.locator('[href*="previous=1"]'))
+      .first()
+      .click();
     await page.getByRole("region", { name: "Logs" }).getByText("first run").waitFor();
   });
 });

@@ -136,7 +136,10 @@ function expandMounts({ run }: TaskAssignment, spec: ContainerSpec): ContainerSp
   return { ...spec, Mounts };
 }
 
-/** Returns the variables that depend only on the container's spec and on the task's fields. */
+/**
+ * Returns the environment variables that cannot change while the task runs: literal values, and
+ * task metadata such as its name and address.
+ */
 function resolveStaticVariables(
   { Env = [], EnvSources = [] }: ContainerSpec,
   fields: TaskFields,

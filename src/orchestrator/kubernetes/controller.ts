@@ -27,7 +27,10 @@ export class KubernetesController {
    * milliseconds.
    */
   readonly #queue = new Map<string, number>([[CLUSTER_SCOPE, 0]]);
-  /** The earliest monotonic time of the next pass, for recently reconciled namespaces. */
+  /**
+   * Rate-limits reconciliation. Maps each recently reconciled namespace to the monotonic time
+   * before which it is not reconciled again.
+   */
   readonly #cooldowns = new Map<string, number>();
   #view: SwarmStateView | undefined;
 
@@ -50,7 +53,7 @@ export class KubernetesController {
     }
   }
 
-  /** Returns the milliseconds until each queued namespace is due and has cooled down. */
+  /** Returns the time until each queued namespace may be reconciled, in milliseconds. */
   #listDelays(): ReadonlyMap<string, number> {
     const { clock } = this.#context.platform;
     const [now, wall] = [clock.now(), clock.wall()];
@@ -89,7 +92,8 @@ export class KubernetesController {
         if (conflicts.length > 0) pass.scheduleAt(0);
       }
       if (pass.due !== Number.POSITIVE_INFINITY) this.#queue.set(namespace, pass.due);
-      // During a rollout, every task update changes the namespace. Let such changes accumulate.
+      // During a rollout, every task update changes the namespace. Delay the next reconciliation,
+      // so that it handles several updates together.
       const cooldownMs = Math.min(elapsedMs * COOLDOWN_FACTOR, MAX_COOLDOWN_MS);
       if (elapsedMs >= 1) this.#cooldowns.set(namespace, clock.now() + cooldownMs);
       // Leave at least half of the CPU time to the rest of the server.

@@ -24,8 +24,8 @@ export const MAX_LABEL_LENGTH = 63;
 export const MAX_TERMINATION_GRACE_SECONDS = 20 * 86_400;
 
 /**
- * Delay before reconciling a namespace again, as a multiple of the last pass's duration. It is
- * capped at `MAX_COOLDOWN_MS`.
+ * Delay before reconciling a namespace again, as a multiple of the previous reconciliation's
+ * duration. It is capped at `MAX_COOLDOWN_MS`.
  */
 export const COOLDOWN_FACTOR = 10;
 export const MAX_COOLDOWN_MS = 200;

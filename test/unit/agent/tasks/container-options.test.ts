@@ -177,14 +177,14 @@ describe("variable expansion", () => {
     ]);
   });
 
-  it("rejects a mount whose variable is missing, can change or leaves the directory", () => {
+  it("rejects a mount path with an undefined or mutable variable, or with .. after expansion", () => {
     for (const name of ["UNKNOWN", "EMPTY", "DATA", "DERIVED", "UP"]) {
       const Mounts = [{ Type: "bind", Source: `/srv/$(${name})` }];
       assert.throws(() => expand({ ...withVariables, Mounts }), /the path \/srv\//, name);
     }
   });
 
-  it("expands the command of a probe only in the variables mode", () => {
+  it("expands $(NAME) in a probe command only if Expansion is variables", () => {
     const timing = { InitialDelay: 0, Interval: 1, Timeout: 1 };
     const Exec = { Command: ["$(DIR)", "$(date)", "$(DATA)"] };
     const probe = { ...timing, SuccessThreshold: 1, FailureThreshold: 1, Exec };
@@ -193,7 +193,7 @@ describe("variable expansion", () => {
     assert.equal(expandProbe(probe, assign({ ...withVariables, Expansion: "none" })), probe);
   });
 
-  it("uses the node's capacity if the node reports it", () => {
+  it("sets a NodeResource variable to the node's capacity, if the node reports it", () => {
     const { Env } = expand({
       EnvSources: [
         { Name: "A", Value: "0", NodeResource: { Name: "MemoryBytes", Divisor: 1000 } },

@@ -32,12 +32,22 @@ export {
 export type * from "./host-interfaces.ts";
 export { formatHttpDate } from "./http-date.ts";
 export type * from "./interfaces.ts";
+export {
+  encodeJsonList,
+  gzipJsonStream,
+  indentJsonStream,
+  type JsonListFormat,
+  type JsonStream,
+  sendJsonStream,
+  writeChunk,
+} from "./json-stream.ts";
 export { enableTcpKeepAlive } from "./keep-alive.ts";
 export { formatLogJson, formatLogLine, isLevelAtLeast } from "./log-format.ts";
 export type { MetricFilterRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";
 export { dialInNamespace, type NamespacedDialTarget } from "./namespace-dial.ts";
 export { NamespaceNetwork } from "./namespace-network.ts";
+export { runPageStep, runPageSteps, streamPages } from "./page-scheduler.ts";
 export { ProcessPauseTracker } from "./pause-tracker.ts";
 export { getDelayUntilNextPeriodMs } from "./period-delay.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";

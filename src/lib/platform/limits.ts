@@ -122,3 +122,11 @@ export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;
 export const TIME_SLICE_MS = 5;
 /** Number of steps of time-sliced work between clock checks. */
 export const STEPS_PER_DEADLINE_CHECK = 16;
+
+/**
+ * Maximum steps of streamed results in one event-loop turn. It also bounds the work that follows
+ * each step outside the time slice, such as a socket write.
+ */
+export const MAX_PAGE_STEPS_PER_TURN = 8;
+/** Time that a client has to accept one chunk of a streamed response before it is disconnected. */
+export const STREAM_WRITE_TIMEOUT_MS = 60_000;

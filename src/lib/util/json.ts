@@ -99,9 +99,10 @@ export function quoteJsonBytes(bytes: ByteString): string {
  * Indents compact JSON like Go's `json.Indent`: `[]` and `{}` stay on one line, and a space follows
  * each colon.
  */
-export function indentJson(text: string, indent = "    "): string {
+export function indentJson(text: string, indent = "    ", position = { depth: 0 }): string {
   let out = "";
-  let depth = 0;
+  // `position` carries the depth from one chunk of a stream to the next.
+  let { depth } = position;
   let from = 0;
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
@@ -128,6 +129,7 @@ export function indentJson(text: string, indent = "    "): string {
       from = at + 1;
     }
   }
+  position.depth = depth;
   return out + text.slice(from);
 }
 

@@ -1,0 +1,197 @@
+import type { Writable } from "node:stream";
+import { promisify } from "node:util";
+import { constants, crc32, deflateRaw } from "node:zlib";
+import { copyToUnpooledBuffer } from "../util/byte-collector.ts";
+import { CancelledError, KvorumError } from "../util/errors.ts";
+import { indentJson } from "../util/json.ts";
+import type { PageStream } from "../util/page-stream.ts";
+import type { Clock } from "./interfaces.ts";
+import { STREAM_WRITE_TIMEOUT_MS } from "./limits.ts";
+import { runPageStep } from "./page-scheduler.ts";
+
+/** A response body in chunks. Each chunk ends between two JSON tokens. */
+export type JsonStream = PageStream<Buffer>;
+
+export interface JsonListFormat<Row> {
+  /** Returns the JSON text of a row, or an empty string to omit the row. */
+  readonly writeRow: (row: Row) => string;
+  /** The text before the first row and after the last. The defaults are `[` and `]`. */
+  readonly open?: string;
+  readonly close?: string;
+  /**
+   * Set if many streams receive the same page objects. Each page is then encoded and compressed
+   * once per `writeRow` function, and the result lives as long as the page.
+   */
+  readonly sharesPages?: boolean;
+}
+
+const sharedChunks = new WeakMap<object, WeakMap<object, Buffer>>();
+/** The compressed form of each shared chunk, or `undefined` until a client asks for it. */
+const sharedBlocks = new WeakMap<Buffer, Promise<Buffer> | undefined>();
+
+/** Encodes pages of rows as one JSON list, one page per step of the shared time slice. */
+export function encodeJsonList<Row>(
+  clock: Clock,
+  pages: PageStream<readonly Row[]>,
+  format: JsonListFormat<Row>,
+): JsonStream {
+  const { open = "[", close = "]" } = format;
+  let state: "empty" | "open" | "closed" = "empty";
+  return {
+    async next() {
+      while (state !== "closed") {
+        const page = await pages.next();
+        if (page === undefined) {
+          const text = state === "empty" ? open + close : close;
+          state = "closed";
+          return Buffer.from(text);
+        }
+        const chunk = await runPageStep(clock, () => encodePage(page, format));
+        if (chunk.length === 0) continue;
+        if (state === "open") return chunk;
+        state = "open";
+        return Buffer.concat([Buffer.from(open), chunk.subarray(1)]);
+      }
+      return undefined;
+    },
+    [Symbol.dispose]: () => pages[Symbol.dispose](),
+  };
+}
+
+/** Encodes the rows of a page, each preceded by a comma. */
+function encodePage<Row>(
+  page: readonly Row[],
+  { writeRow, sharesPages }: JsonListFormat<Row>,
+): Buffer {
+  const known = sharedChunks.get(writeRow)?.get(page);
+  if (known !== undefined) return known;
+  let text = "";
+  for (const row of page) {
+    const json = writeRow(row);
+    if (json !== "") text += `,${json}`;
+  }
+  const chunk = Buffer.from(text);
+  if (sharesPages === true) {
+    sharedChunks.set(writeRow, (sharedChunks.get(writeRow) ?? new WeakMap()).set(page, chunk));
+    sharedBlocks.set(chunk, undefined);
+  }
+  return chunk;
+}
+
+/** Indents a stream as `indentJson` would indent its whole text, and appends a newline. */
+export function indentJsonStream(clock: Clock, json: JsonStream, indent?: string): JsonStream {
+  const position = { depth: 0 };
+  let hasEnded = false;
+  return {
+    async next() {
+      if (hasEnded) return undefined;
+      const chunk = await json.next();
+      hasEnded = chunk === undefined;
+      if (chunk === undefined) return Buffer.from("\n");
+      return runPageStep(clock, () => Buffer.from(indentJson(chunk.toString(), indent, position)));
+    },
+    [Symbol.dispose]: () => json[Symbol.dispose](),
+  };
+}
+
+const GZIP_HEADER = Buffer.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3]);
+const deflateRawAsync = promisify(deflateRaw);
+let lastDeflate: Promise<unknown> = Promise.resolve();
+
+/**
+ * Compresses a stream as one gzip member (RFC 1952). Each chunk is deflated on its own, so that
+ * streams can share the result and a waiting stream holds no compressor.
+ */
+export function gzipJsonStream(json: JsonStream): JsonStream {
+  let checksum = 0;
+  let size = 0;
+  let state: "new" | "open" | "closed" = "new";
+  return {
+    async next() {
+      if (state === "closed") return undefined;
+      if (state === "new") {
+        state = "open";
+        return GZIP_HEADER;
+      }
+      const chunk = await json.next();
+      if (chunk === undefined) {
+        state = "closed";
+        // An empty final block, then the checksum and the size.
+        const trailer = Buffer.from([3, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
+        trailer.writeUInt32LE(checksum, 2);
+        trailer.writeUInt32LE(size % 2 ** 32, 6);
+        return trailer;
+      }
+      checksum = crc32(chunk, checksum);
+      size += chunk.length;
+      if (!sharedBlocks.has(chunk)) return deflateChunk(chunk);
+      const block = sharedBlocks.get(chunk) ?? deflateChunk(chunk).then(copyToUnpooledBuffer);
+      sharedBlocks.set(chunk, block);
+      return block;
+    },
+    [Symbol.dispose]: () => json[Symbol.dispose](),
+  };
+}
+
+/**
+ * Deflates a chunk in the thread pool. Chunks take turns on one thread, because the Raft log's
+ * writes would otherwise queue behind them.
+ */
+function deflateChunk(chunk: Buffer): Promise<Buffer> {
+  const deflate = (): Promise<Buffer> =>
+    deflateRawAsync(chunk, {
+      level: constants.Z_BEST_SPEED,
+      finishFlush: constants.Z_SYNC_FLUSH,
+      chunkSize: Math.max(chunk.length, constants.Z_DEFAULT_CHUNK),
+    });
+  const block = lastDeflate.then(deflate, deflate);
+  lastDeflate = block;
+  return block;
+}
+
+/**
+ * Writes a stream to a response and ends the response. Asks for a chunk only after the previous one
+ * has left the process. On any failure, destroys the response, so that the client cannot mistake a
+ * truncated body for a complete one, and rejects: with `CancelledError` if the client left, and with
+ * code `timeout` if it stopped reading.
+ */
+export async function sendJsonStream(
+  clock: Clock,
+  json: JsonStream,
+  response: Writable,
+): Promise<void> {
+  using chunks = json;
+  const release = (): void => chunks[Symbol.dispose]();
+  response.once("close", release);
+  try {
+    for (let chunk = await chunks.next(); chunk !== undefined; chunk = await chunks.next())
+      await writeChunk(clock, response, chunk);
+    response.end();
+  } catch (error) {
+    const hasClientLeft = response.destroyed && error instanceof KvorumError;
+    response.destroy();
+    throw hasClientLeft ? new CancelledError() : error;
+  } finally {
+    response.removeListener("close", release);
+  }
+}
+
+/** Writes a chunk and waits until it has left the process. Rejects like `sendJsonStream`. */
+export function writeChunk(clock: Clock, response: Writable, chunk: Buffer): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (response.destroyed) return reject(new CancelledError());
+    const settle = (error?: Error): void => {
+      timeout[Symbol.dispose]();
+      response.removeListener("close", onClose);
+      if (error === undefined) resolve();
+      else reject(error);
+    };
+    const onClose = (): void => settle(new CancelledError());
+    const timeout = clock.after(STREAM_WRITE_TIMEOUT_MS, () => {
+      const message = `The client read nothing for ${STREAM_WRITE_TIMEOUT_MS / 1000} s`;
+      settle(new KvorumError("timeout", message));
+    });
+    response.once("close", onClose);
+    response.write(chunk, (error) => (error ? onClose() : settle()));
+  });
+}

@@ -81,7 +81,7 @@ export class ControllerManager {
     signal: AbortSignal,
   ): Promise<void> {
     const { clock } = this.#context.platform;
-    const slices = new TimeSlicer(clock);
+    const slices = new TimeSlicer(clock, { kind: "controller", name: "orchestrator" });
     while (!signal.aborted) {
       const view = this.#context.view();
       // A new leader reads every task here, which takes seconds in a large cluster.

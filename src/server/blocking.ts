@@ -1,5 +1,6 @@
 import type { Deadline, DeadlineScheduler } from "../cluster/rpc/index.ts";
 import type { Clock, Gauge, RandomSource } from "../lib/platform/index.ts";
+import { markActivity } from "../lib/util/activity.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { SyncFuture } from "../lib/util/maybe-async.ts";
 import type { ReadOptions } from "../model/index.ts";
@@ -187,6 +188,7 @@ export class BlockingQueryManager {
   #processWoken(from: number): void {
     const { clock } = this.#options;
     const began = clock.now();
+    markActivity("job", "blocking queries");
     const woken = this.#woken;
     let at = from;
     while (at < woken.length) {

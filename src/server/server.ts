@@ -1,3 +1,4 @@
+import { markActivity } from "../lib/util/activity.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { SyncFuture } from "../lib/util/maybe-async.ts";
 import { Scope } from "../lib/util/scope.ts";
@@ -238,6 +239,7 @@ class Dispatcher {
   backend(forwarded: boolean): RpcBackend {
     return {
       call: (method, raw, onCancel) => {
+        markActivity("rpc", method);
         const rejection = this.#admit?.(method);
         if (rejection !== undefined) return Promise.reject(rejection);
         const request = normalizeUuids(method, raw);

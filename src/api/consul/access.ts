@@ -1,3 +1,4 @@
+import { markActivity } from "../../lib/util/activity.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
@@ -32,6 +33,7 @@ export function handleRoute(
   call: HttpApiRequest,
   context: RouteContext,
 ): MaybeAsync<RouteResponse> {
+  markActivity("route", route.path);
   rejectUnsupportedScope(route, call);
   const privilege = getRequiredPrivilege(route, call);
   return privilege === undefined

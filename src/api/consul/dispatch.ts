@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { markActivity } from "../../lib/util/activity.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -37,7 +38,9 @@ export async function dispatchApiRequest(
     } else if (route.body.kind === "stream") {
       return await runStreamed(route, call, request, context);
     }
-    return await toAwaitable(handleRoute(route, call, context));
+    const response = await toAwaitable(handleRoute(route, call, context));
+    markActivity("route", route.path); // The caller encodes the response next.
+    return response;
   } catch (error) {
     return handleRequestError(error, call, context);
   }

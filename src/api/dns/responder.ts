@@ -1,4 +1,5 @@
 import type { Histogram, Logger, MonotonicMs, Platform } from "../../lib/platform/index.ts";
+import { markActivity } from "../../lib/util/activity.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
@@ -78,6 +79,7 @@ export class DnsResponder {
 
   /** Returns the response to a query. An error fails only that query, with SERVFAIL. */
   respond(bytes: Buffer, client: DnsClientInfo): DnsResponseMessage | Promise<DnsResponseMessage> {
+    markActivity("dns", "query");
     try {
       const response = this.#respond(bytes, client);
       return response instanceof Promise

@@ -1,15 +1,16 @@
 import type { Network, Platform } from "../../lib/platform/index.ts";
+import { TickBudget } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { PerClientNameResolver } from "./client-names.ts";
 import type { AuthoritativeZone } from "./client-zone.ts";
 import type { DnsAgentCache, DnsLocalStateReader, DnsRpcBackend } from "./interfaces.ts";
+import { TIME_SLICE_MS } from "./limits.ts";
 import { LookupResolver } from "./lookup-resolver.ts";
 import { createDnsMetrics } from "./metrics.ts";
 import { UpstreamDnsForwarder } from "./recursors.ts";
 import { DnsResponder } from "./responder.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 import { listenDnsTcp, type SharedTcpListenerState } from "./tcp-listener.ts";
-import { DnsTimeSlicer } from "./time-slicer.ts";
 import { listenDnsUdp } from "./udp-listener.ts";
 
 export interface DnsOptions {
@@ -78,7 +79,7 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   const network = options.listenOn ?? platform.network;
   const connectionCounts: SharedTcpListenerState = {
     open: 0,
-    timeSlicer: new DnsTimeSlicer(clock),
+    timeSlicer: new TickBudget(clock, TIME_SLICE_MS),
   };
   const addresses: string[] = [];
   try {

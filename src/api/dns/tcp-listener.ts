@@ -4,17 +4,17 @@ import {
   type ConnectionHandlers,
   type Listener,
   parseAddress,
+  type TickBudget,
 } from "../../lib/platform/index.ts";
 import { DnsTcpMessageReader, frameDnsMessage } from "./frames.ts";
 import { CONNECTION_IDLE_MS, MAX_TCP_CONNECTIONS, MAX_WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { DnsClientInfo, DnsResponseMessage } from "./responder.ts";
-import type { DnsTimeSlicer } from "./time-slicer.ts";
 import type { DnsListenerOptions } from "./udp-listener.ts";
 
 /** Connection state shared by all of an agent's TCP listeners. */
 export interface SharedTcpListenerState {
   open: number;
-  readonly timeSlicer: DnsTimeSlicer;
+  readonly timeSlicer: TickBudget;
 }
 
 /** Starts a DNS listener on TCP. Supports pipelined queries (RFC 7766). */

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
+import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { waitForIndex } from "./blocking-query.ts";
@@ -59,6 +60,7 @@ export async function serveEngineRequest(
   const sendOptions = { serverInfo: info, version: target.version };
   try {
     await authorizeEngineCaller(context, request);
+    markActivity("route", target.path);
     if (target.path === "/_ping")
       response.setHeader("Swarm", formatSwarmStatus(context.port.state()));
     if (isHandledByAgent(method, target.path)) {
@@ -66,6 +68,7 @@ export async function serveEngineRequest(
       const result =
         versionError ??
         (await handleInAgent(context, { ...target, serverInfo: info, request, response }));
+      markActivity("route", target.path);
       if (result !== undefined)
         sendEngineResponse(
           response,

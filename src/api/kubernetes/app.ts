@@ -1,4 +1,5 @@
 import Koa, { type Context } from "koa";
+import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   ACCESS_REVIEW_API_VERSION,
@@ -49,6 +50,7 @@ export function createApp(options: KubernetesApiOptions): Koa {
     const warnings: string[] = [];
     try {
       const body = await handle(http, { options, watches, warnings });
+      markActivity("route", http.path);
       if (body !== undefined) setBody(http, body);
     } catch (error) {
       const status = toFailureStatus(error, logger);
@@ -88,6 +90,7 @@ async function handle(
 ): Promise<unknown> {
   const { method, path } = http;
   const client = await authenticate(options, http.req);
+  markActivity("route", path);
   if (path === REVIEW_PATH && method === "POST") return reviewAccess(http, client);
   const document = findDiscoveryDocument(path.replace(/\/$/, "")) ?? findOpenApiDocument(path);
   if (document !== undefined) {

@@ -1,4 +1,5 @@
 import type { Logger } from "../../lib/platform/index.ts";
+import { markActivity } from "../../lib/util/activity.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
@@ -60,6 +61,7 @@ export class IncomingCalls {
       );
       return;
     }
+    markActivity("rpc", method);
     let decoded: ReturnType<typeof decodeRequest>;
     try {
       decoded = decodeRequest(method, request);
@@ -73,7 +75,10 @@ export class IncomingCalls {
       if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
     };
     asPromise(() => handler.call(method, decoded, onCancel)).then(
-      (value) => this.#respond(id, value),
+      (value) => {
+        markActivity("rpc", method);
+        this.#respond(id, value);
+      },
       (error: unknown) => this.#fail(id, error),
     );
   }

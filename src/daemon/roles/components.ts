@@ -8,6 +8,7 @@ import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { WatchManager } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttpServer } from "../../api/consul/index.ts";
 import type { DnsLocalStateReader, DnsServer } from "../../api/dns/index.ts";
+import { createStallLogger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import { applyDefaultToken } from "./access/default-token.ts";
@@ -139,6 +140,8 @@ function startOptionalTasks(
   { config, platform, readConfig }: NodeOptions,
   scope: Scope,
 ): void {
+  const logStall = createStallLogger(platform.log.logger.named("runtime"), platform.clock);
+  if (platform.loopLag !== undefined) scope.use(platform.loopLag.onStall(logStall));
   if (config.hostMetrics && platform.machine !== undefined)
     scope.use(startHostMetrics(platform.machine, platform));
   if (config.autoReload && readConfig !== undefined)

@@ -57,12 +57,13 @@ export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from 
 export { RecurringTask, type RecurringTaskOptions } from "./recurring.ts";
 export { sleepUnlessAborted } from "./sleep.ts";
 export { ensureSocketRelay } from "./socket-relay.ts";
+export { createStallLogger } from "./stall-log.ts";
 export {
   type StandbyServerOptions,
   startStandbyServer,
   stopStandbyServer,
 } from "./standby-server.ts";
-export { TimeSlicer } from "./time-slicer.ts";
+export { TickBudget, TimeSlicer } from "./time-slicer.ts";
 export {
   getCertificateValidity,
   TlsContext,

@@ -320,13 +320,24 @@ export interface MetricsReader {
   ): Promise<{ readonly contentType: string; readonly text: string }>;
 }
 
+/** One long event-loop tick. `totalMs` is the sum of `workMs`, `gcMs` and `offCpuMs`. */
+export interface EventLoopStall {
+  readonly totalMs: number;
+  /** CPU time of the main thread, apart from garbage collection. */
+  readonly workMs: number;
+  readonly gcMs: number;
+  /** Time in which the thread was not scheduled, stopped, paged out or blocked in a system call. */
+  readonly offCpuMs: number;
+  /** The activity that took the most time, such as `rpc KV.List`. */
+  readonly cause: string;
+  /** The part of `totalMs` that passed during that activity. */
+  readonly causeMs: number;
+}
+
 /** Reports event-loop stalls. */
 export interface EventLoopLagMonitor {
-  /**
-   * Calls `listener` with the duration of each stall longer than 50 ms. The listener must not
-   * throw.
-   */
-  onStall(listener: (lagMs: number) => void): Disposable;
+  /** Calls `listener` after each stall longer than 50 ms. The listener must not throw. */
+  onStall(listener: (stall: EventLoopStall) => void): Disposable;
 }
 
 export type StopSignal = "SIGINT" | "SIGTERM" | "SIGHUP";

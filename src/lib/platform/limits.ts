@@ -43,6 +43,20 @@ export const MAX_QUANTILE_SAMPLES = 512;
  * shortest election timeout.
  */
 export const EVENT_LOOP_STALL_THRESHOLD_MS = 50;
+/** A stall of this length can cause an election, and is logged as a warning whatever its cause. */
+export const SEVERE_STALL_MS = 500;
+/** Shorter event-loop ticks are normal, and are not recorded in the stall metrics. */
+export const MIN_RECORDED_STALL_MS = 10;
+/** Shorter activities are not candidates for the cause of a stall, which keeps marks cheap. */
+export const MIN_ATTRIBUTED_ACTIVITY_MS = 1;
+/** Window of the gauges of the longest stall. It covers Prometheus's default scrape interval. */
+export const LONGEST_STALL_WINDOW_MS = 60_000;
+/** After this many ticks within one interval, the next sample is taken by a timer. */
+export const MAX_TICK_SAMPLES_PER_INTERVAL = 12;
+export const BUSY_LOOP_SAMPLE_INTERVAL_MS = 5;
+/** Number of distinct causes of stalls that are logged per interval. */
+export const STALL_LOG_LINES_PER_INTERVAL = 5;
+export const STALL_LOG_INTERVAL_MS = 10_000;
 
 /**
  * Interval between event-loop lag probes. At one second, the probe shares its wakeup with the other
@@ -120,8 +134,6 @@ export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;
 
 /** Maximum time that long work runs per event-loop tick. Requests and heartbeats wait meanwhile. */
 export const TIME_SLICE_MS = 5;
-/** Number of steps of time-sliced work between clock checks. */
-export const STEPS_PER_DEADLINE_CHECK = 16;
 
 /**
  * Maximum steps of streamed results in one event-loop turn. It also bounds the work that follows
@@ -130,3 +142,5 @@ export const STEPS_PER_DEADLINE_CHECK = 16;
 export const MAX_PAGE_STEPS_PER_TURN = 8;
 /** Time that a client has to accept one chunk of a streamed response before it is disconnected. */
 export const STREAM_WRITE_TIMEOUT_MS = 60_000;
+/** Maximum time-sliced jobs that resume in one tick. Each costs an immediate while it waits. */
+export const MAX_RESUMED_JOBS_PER_TICK = 64;

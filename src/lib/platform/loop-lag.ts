@@ -1,26 +1,85 @@
-import type { EventLoopLagMonitor, Histogram } from "./interfaces.ts";
-import { EVENT_LOOP_PROBE_INTERVAL_MS, EVENT_LOOP_STALL_THRESHOLD_MS } from "./limits.ts";
+import type { EventLoopLagMonitor, EventLoopStall, Histogram, Metrics } from "./interfaces.ts";
+import {
+  EVENT_LOOP_PROBE_INTERVAL_MS,
+  EVENT_LOOP_STALL_THRESHOLD_MS,
+  LONGEST_STALL_WINDOW_MS,
+} from "./limits.ts";
 import { getDelayUntilNextPeriodMs } from "./period-delay.ts";
+import { TickSampler } from "./tick-sampler.ts";
 
-/** Measures event-loop lag once per second. */
+/** The metric suffix and the description of each part of a stall. */
+const STALL_PARTS = [
+  ["totalMs", "", "Event-loop stall"],
+  ["workMs", ".work", "CPU time of an event-loop stall, apart from garbage collection"],
+  ["gcMs", ".gc", "Garbage collection during an event-loop stall"],
+  ["offCpuMs", ".off_cpu", "Time of an event-loop stall in which the process was not running"],
+] as const;
+
+/** Agents that are embedded in one process share its event loop, and therefore one sampler. */
+const stallListeners = new Set<(stall: EventLoopStall) => void>();
+let sampler: TickSampler | undefined;
+
+function subscribeToStalls(listener: (stall: EventLoopStall) => void): Disposable {
+  stallListeners.add(listener);
+  sampler ??= new TickSampler((stall) => {
+    for (const notify of stallListeners) notify(stall);
+  });
+  return {
+    [Symbol.dispose]() {
+      stallListeners.delete(listener);
+      if (stallListeners.size > 0) return;
+      sampler?.[Symbol.dispose]();
+      sampler = undefined;
+    },
+  };
+}
+
+/**
+ * Exports event-loop stalls as metrics. It also measures the lateness of a timer once per second,
+ * which reveals a process that was suspended while idle.
+ */
 export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {
-  readonly #listeners = new Set<(lagMs: number) => void>();
-  readonly #histogram: Histogram;
+  readonly #listeners = new Set<(stall: EventLoopStall) => void>();
+  readonly #lag: Histogram;
+  readonly #subscriptions: (Disposable | undefined)[] = [];
   #timer: NodeJS.Timeout | undefined;
   #dueAt = 0;
 
-  constructor(histogram: Histogram) {
-    this.#histogram = histogram;
+  constructor(metrics: Metrics) {
+    this.#lag = metrics.histogram("runtime.loop_lag", "Event-loop lag in milliseconds");
+    const parts = STALL_PARTS.map(([field, suffix, help]) => ({
+      field,
+      samples: metrics.histogram(`runtime.stall${suffix}`, `${help}, in milliseconds`),
+      longest: metrics.gauge(
+        `runtime.longest_stall${suffix}`,
+        `${help}: the maximum of the last minute, in milliseconds`,
+      ),
+      recent: new SlidingMaximum(),
+    }));
+    this.#subscriptions.push(
+      subscribeToStalls((stall) => {
+        for (const { field, samples, recent } of parts) {
+          samples.observe(stall[field]);
+          recent.add(stall[field]);
+        }
+        if (stall.totalMs > EVENT_LOOP_STALL_THRESHOLD_MS)
+          for (const listener of this.#listeners) listener(stall);
+      }),
+      metrics.beforeReading?.(() => {
+        for (const { longest, recent } of parts) longest.set(recent.read());
+      }),
+    );
     this.#wait(performance.now());
   }
 
-  onStall(listener: (lagMs: number) => void): Disposable {
+  onStall(listener: (stall: EventLoopStall) => void): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
   [Symbol.dispose](): void {
     clearTimeout(this.#timer);
+    for (const subscription of this.#subscriptions) subscription?.[Symbol.dispose]();
     this.#listeners.clear();
   }
 
@@ -32,10 +91,27 @@ export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {
 
   #probe(): void {
     const now = performance.now();
-    const lagMs = Math.max(0, now - this.#dueAt);
+    this.#lag.observe(Math.max(0, now - this.#dueAt));
     this.#wait(now);
-    this.#histogram.observe(lagMs);
-    if (lagMs > EVENT_LOOP_STALL_THRESHOLD_MS)
-      for (const listener of this.#listeners) listener(lagMs);
+  }
+}
+
+/** The maximum of the values that were added in the last `LONGEST_STALL_WINDOW_MS`. */
+class SlidingMaximum {
+  /** Oldest first, with decreasing values. */
+  #candidates: { readonly at: number; readonly value: number }[] = [];
+
+  add(value: number): void {
+    const larger = this.#listUnexpired().filter((candidate) => candidate.value > value);
+    this.#candidates = [...larger, { at: performance.now(), value }];
+  }
+
+  read(): number {
+    return this.#listUnexpired()[0]?.value ?? 0;
+  }
+
+  #listUnexpired(): { readonly at: number; readonly value: number }[] {
+    const cutoff = performance.now() - LONGEST_STALL_WINDOW_MS;
+    return this.#candidates.filter(({ at }) => at > cutoff);
   }
 }

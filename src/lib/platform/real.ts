@@ -122,9 +122,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
   if (options.metrics?.rules !== undefined) metrics.filter(new MetricFilter(options.metrics.rules));
   scope.use(registerRuntimeMetrics(metrics));
   const network = new RealNetwork();
-  const loopLag = scope.use(
-    new EventLoopLagProbe(metrics.histogram("runtime.loop_lag", "Event-loop lag in milliseconds")),
-  );
+  const loopLag = scope.use(new EventLoopLagProbe(metrics));
   const { targets } = options.metrics ?? {};
   if (
     targets !== undefined &&

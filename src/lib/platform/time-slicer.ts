@@ -1,19 +1,92 @@
+import { type Activity, getCurrentActivity, markActivity } from "../util/activity.ts";
 import type { Clock } from "./interfaces.ts";
-import { STEPS_PER_DEADLINE_CHECK, TIME_SLICE_MS } from "./limits.ts";
+import { MAX_RESUMED_JOBS_PER_TICK, TIME_SLICE_MS } from "./limits.ts";
 
-/** Splits long-running work into time slices, yielding to the event loop between them. */
-export class TimeSlicer {
-  readonly #clock: Pick<Clock, "now" | "soon">;
-  #since: number;
-  #steps = 0;
+type SlicerClock = Pick<Clock, "now" | "soon">;
 
-  constructor(clock: Pick<Clock, "now" | "soon">) {
+/**
+ * The time that a group of jobs may use together in one event-loop tick. Deferred jobs resume in
+ * FIFO order, and at least one of them resumes in each tick.
+ */
+export class TickBudget {
+  readonly #clock: SlicerClock;
+  readonly #budgetMs: number;
+  readonly #waiting: (() => void)[] = [];
+  #startedAt: number | undefined;
+  #scheduledResumes = 0;
+
+  constructor(clock: SlicerClock, budgetMs: number) {
     this.#clock = clock;
-    this.#since = clock.now();
+    this.#budgetMs = budgetMs;
+  }
+
+  /** Returns whether this tick has time left. The first call in a tick starts the budget. */
+  hasTime(now: number = this.#clock.now()): boolean {
+    if (this.#startedAt !== undefined) return now - this.#startedAt < this.#budgetMs;
+    this.#startedAt = now;
+    this.#clock.soon(this.#startTick);
+    return true;
+  }
+
+  /** Runs the callback in a later tick, after the callbacks that were deferred before it. */
+  defer(run: () => void): void {
+    this.#waiting.push(run);
+    this.hasTime(); // ensures that the next tick is scheduled
+    this.#scheduleResumes();
+  }
+
+  readonly #startTick = (): void => {
+    this.#startedAt = undefined;
+    const run = this.#waiting.shift();
+    if (run === undefined) return;
+    this.hasTime();
+    run();
+  };
+
+  /**
+   * Gives each waiting job a callback of its own. A job that awaits a promise then runs before the
+   * next callback checks the time that is left.
+   */
+  #scheduleResumes(): void {
+    while (this.#scheduledResumes < Math.min(this.#waiting.length - 1, MAX_RESUMED_JOBS_PER_TICK)) {
+      this.#scheduledResumes += 1;
+      this.#clock.soon(this.#resumeIfTimeLeft);
+    }
+  }
+
+  readonly #resumeIfTimeLeft = (): void => {
+    this.#scheduledResumes -= 1;
+    if (this.#waiting.length === 0) return;
+    if (this.hasTime()) this.#waiting.shift()?.();
+    this.#scheduleResumes();
+  };
+}
+
+/** The budget of each clock. A process has one clock, and each simulated node has its own. */
+const sharedBudgets = new WeakMap<SlicerClock, TickBudget>();
+
+/**
+ * Splits long-running work into time slices, yielding to the event loop between them. All slicers
+ * of a clock share one slice per tick, so concurrent jobs do not add up to a stall.
+ */
+export class TimeSlicer {
+  readonly #clock: SlicerClock;
+  readonly #budget: TickBudget;
+  readonly #activity: Activity;
+  #resumedAt: number;
+
+  /** Stalls are attributed to `activity`, which defaults to the one that creates the slicer. */
+  constructor(clock: SlicerClock, activity: Activity = getCurrentActivity()) {
+    this.#clock = clock;
+    this.#activity = activity;
+    this.#budget = sharedBudgets.get(clock) ?? new TickBudget(clock, TIME_SLICE_MS);
+    sharedBudgets.set(clock, this.#budget);
+    this.#resumedAt = clock.now();
   }
 
   /** Runs a generator to completion, yielding to the event loop between steps as needed. */
   async drive<T>(work: Generator<void, T>): Promise<T> {
+    this.#mark();
     for (;;) {
       const step = work.next();
       if (step.done === true) return step.value;
@@ -22,19 +95,25 @@ export class TimeSlicer {
     }
   }
 
-  /** Returns a promise to await if the time slice is used up, or `undefined` to continue. */
+  /**
+   * Returns a promise to await if the time slice is used up, or `undefined` to continue. Each call
+   * reads the clock, so group steps that take less than a microsecond.
+   */
   next(): Promise<void> | undefined {
-    this.#steps += 1;
-    if (
-      this.#steps % STEPS_PER_DEADLINE_CHECK !== 0 ||
-      this.#clock.now() - this.#since < TIME_SLICE_MS
-    )
-      return undefined;
+    this.#mark();
+    const now = this.#clock.now();
+    // The job's own time also covers its first step, which ran before the budget started.
+    if (this.#budget.hasTime(now) && now - this.#resumedAt < TIME_SLICE_MS) return undefined;
     return new Promise((resolve) =>
-      this.#clock.soon(() => {
-        this.#since = this.#clock.now();
+      this.#budget.defer(() => {
+        this.#resumedAt = this.#clock.now();
+        this.#mark();
         resolve();
       }),
     );
+  }
+
+  #mark(): void {
+    markActivity(this.#activity.kind, this.#activity.name);
   }
 }

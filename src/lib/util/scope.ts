@@ -1,3 +1,4 @@
+import { markActivity } from "./activity.ts";
 import { crashOnBug } from "./assert.ts";
 import { runInBackground } from "./background.ts";
 import { getErrorMessage } from "./errors.ts";
@@ -49,6 +50,7 @@ export class Scope implements AsyncDisposable {
 
   /** Runs a background task, which must exit when `signal` aborts. Closing waits for it. */
   spawn(name: string, task: (signal: AbortSignal) => Promise<void>): void {
+    markActivity("job", name);
     const running = task(this.signal).catch((error: unknown) => {
       crashOnBug(error);
       if (!this.closed) this.#failed(name, error);

@@ -71,7 +71,10 @@ export class AutoscaleController {
       ),
       ...(await this.#listHpaSteps(scale)),
     ];
-    const slices = new TimeSlicer(context.platform.clock);
+    const slices = new TimeSlicer(context.platform.clock, {
+      kind: "controller",
+      name: "autoscaler",
+    });
     for (const step of steps) {
       if (signal.aborted) return;
       // Log the error and continue. Otherwise one object could stop all autoscaling.

@@ -1,3 +1,4 @@
+import { markActivity } from "../../lib/util/activity.ts";
 import { assert, assertNever } from "../../lib/util/assert.ts";
 import type { AutopilotConfig, TxnOp, TxnResponse } from "../../model/index.ts";
 import { getRequiredLogVersion } from "./cluster-version.ts";
@@ -165,6 +166,7 @@ export class StateStore implements TableReadContext {
     this.#lastIndex = index;
     const command = decodeCommand(data);
     if (command === undefined) return undefined;
+    markActivity("command", command.type);
     if (command.type === "version.raise") return this.#raiseVersion(command.body.version);
     if (command.type !== "kv.write" && command.type !== "kv.reap") this.#catalogIndex = index;
     return command.type === "restore" ? this.#restoreStep(command.body) : this.#run(index, command);
@@ -172,6 +174,7 @@ export class StateStore implements TableReadContext {
 
   /** Wakes each watcher of changed data once. */
   applied(_upTo: number): void {
+    markActivity("job", "continuations of applied commands");
     this.hub.flush();
   }
 

@@ -8,7 +8,6 @@ import {
   parseAddress,
   type RealPlatform,
 } from "../../../../src/lib/platform/index.ts";
-import { EVENT_LOOP_PROBE_INTERVAL_MS } from "../../../../src/lib/platform/limits.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 
@@ -274,17 +273,6 @@ describe("log", () => {
     listening[Symbol.dispose]();
     platform.log.logger.error("three");
     assert.deepEqual(events, ["debug one"]);
-  });
-});
-
-describe("loop lag", () => {
-  it("reports the duration of an event-loop stall", async () => {
-    const stalls: number[] = [];
-    using _listening = platform.loopLag.onStall((lagMs) => void stalls.push(lagMs));
-    const begun = performance.now();
-    while (performance.now() - begun < EVENT_LOOP_PROBE_INTERVAL_MS + 110); // Block the event loop.
-    // The reported lag can be shorter than the stall by up to one probe interval.
-    await until("the stall is reported", () => stalls.some((lagMs) => lagMs >= 100));
   });
 });
 

@@ -12,6 +12,7 @@ export const RESOURCE_TABLE: ObjectTable<ResourceRow> = {
     expectObject(stored["metadata"], `${path}.object.metadata`);
   },
   unique: ({ object: stored }) => (stored.kind === "Service" ? listAllocations(stored) : []),
+  groups: ({ object: stored }) => (stored.kind === "Service" ? listNodePortGroups(stored) : []),
   topics: (before, after) => [WATCH_TOPICS.resources((after ?? before)?.object.kind ?? "")],
 };
 
@@ -19,4 +20,14 @@ export const RESOURCE_TABLE: ObjectTable<ResourceRow> = {
 function listAllocations({ spec: { clusterIP = "None", ports = [] } }: Service): readonly string[] {
   const nodePorts = ports.flatMap(({ nodePort }) => nodePort?.toString() ?? []);
   return clusterIP === "None" ? nodePorts : [clusterIP, ...nodePorts];
+}
+
+/** Returns an index entry for each port that a service opens on the nodes. */
+function listNodePortGroups({
+  spec: { type, ports = [] },
+}: Service): (readonly [string, string])[] {
+  return ports
+    .flatMap(({ port, nodePort = [] }) => (type === "LoadBalancer" ? [port, nodePort] : nodePort))
+    .flat()
+    .map((port) => ["port", String(port)]);
 }

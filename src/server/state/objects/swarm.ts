@@ -33,7 +33,14 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
     schema: (value, path) => expectObject(expectObject(value, path)["spec"], `${path}.spec`),
     topics: nodeTopics,
   },
-  services: { ...byName, toJournalEvents: listServiceEvents },
+  services: {
+    ...byName,
+    groups: ({ spec, endpoint }) =>
+      [...(spec.EndpointSpec?.Ports ?? []), ...(endpoint?.ports ?? [])].flatMap(
+        ({ PublishedPort }) => (PublishedPort ? [["port", String(PublishedPort)] as const] : []),
+      ),
+    toJournalEvents: listServiceEvents,
+  },
   tasks: {
     schema: validateTask,
     groups: ({ serviceId, nodeId, networks, spec }) => [

@@ -49,9 +49,16 @@ export interface SwarmStateView {
   /** Returns a service's tasks, ordered by ID. */
   tasksOfService(serviceId: string): readonly TaskRow[];
   tasksOfNode(nodeId: string): readonly TaskRow[];
-  /** Returns the ID of the object with this name, ignoring case. */
+  /** Returns the Swarm services that request or hold a published port, with any protocol. */
+  servicesOfPort(port: number): readonly ServiceRow[];
+  /** Returns the Kubernetes services that open a port on the nodes. */
+  resourcesOfPort(port: number): readonly ResourceRow[];
+  /**
+   * Returns the ID of the object with this name, ignoring case. In `resources`, finds the
+   * Kubernetes service with this cluster IP.
+   */
   idOf(
-    table: Exclude<SwarmTable, "clusters" | "nodes" | "tasks" | "resources">,
+    table: Exclude<SwarmTable, "clusters" | "nodes" | "tasks">,
     name: string,
   ): string | undefined;
 }
@@ -86,11 +93,13 @@ export class SwarmReader {
     const tasks = rows.tasks.freeze();
     const byGroup = { rows: tasks, groups: groups.freeze() };
     const byName = names.freeze();
+    const services = rows.services.freeze();
+    const resources = rows.resources.freeze();
     return {
       index: lastIndex,
       cluster: getCluster(tables),
       nodes: rows.nodes.freeze(),
-      services: rows.services.freeze(),
+      services,
       tasks,
       networks: rows.networks.freeze(),
       secrets: rows.secrets.freeze(),
@@ -98,9 +107,13 @@ export class SwarmReader {
       volumes: rows.volumes.freeze(),
       endpoints: rows.endpoints.freeze(),
       routes: rows.routes.freeze(),
-      resources: rows.resources.freeze(),
+      resources,
       tasksOfService: (serviceId) => listRowsByIndexGroup(byGroup, "tasks", "service", serviceId),
       tasksOfNode: (nodeId) => listRowsByIndexGroup(byGroup, "tasks", "node", nodeId),
+      servicesOfPort: (port) =>
+        listRowsByIndexGroup({ ...byGroup, rows: services }, "services", "port", String(port)),
+      resourcesOfPort: (port) =>
+        listRowsByIndexGroup({ ...byGroup, rows: resources }, "resources", "port", String(port)),
       idOf: (table, name) => byName.get(buildNameIndexKey(table, name.toLowerCase())),
     };
   }

@@ -6,7 +6,7 @@ import {
   getSubnetSize,
   parseSubnet,
 } from "../../lib/util/subnet.ts";
-import { getResource, listResources } from "../../model/index.ts";
+import { buildResourceId, getResource } from "../../model/index.ts";
 import { SERVICE_SUBNET, type Service, type ServicePort } from "../../model/kubernetes/index.ts";
 import {
   createInvalidObjectError,
@@ -27,8 +27,8 @@ const RESERVED_ADDRESSES = 256;
 const IP_FIELDS = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"];
 
 interface Allocation {
-  /** The specs of all other services. */
-  readonly others: readonly ServiceSpec[];
+  /** The ID of the service's row. */
+  readonly id: string;
   readonly stored: ServiceSpec | undefined;
   readonly view: SwarmStateView;
   readonly random: RandomSource;
@@ -46,11 +46,9 @@ export function allocateClusterIpAndNodePorts(
 ): Service {
   const { namespace, name } = service.metadata;
   const row = getResource(view.resources, "Service", namespace, name);
-  const others = listResources(view.resources, "Service")
-    .filter((other) => other !== row)
-    .map(({ object }) => object.spec);
+  const id = buildResourceId("Service", namespace, name);
   const check = new FieldErrorCollector();
-  const allocation = { others, stored: row?.object.spec, view, random, check: check.at("spec") };
+  const allocation = { id, stored: row?.object.spec, view, random, check: check.at("spec") };
   const current = dropStaleFields(service.spec, allocation.stored);
   const spec = withNodePorts(withClusterIp(current, allocation), allocation);
   if (check.errors.length > 0)
@@ -80,22 +78,22 @@ function withoutNodePort({ nodePort: _dropped, ...port }: ServicePort): ServiceP
 
 function withClusterIp(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
   if (spec.type === "ExternalName") return spec;
-  const { others, stored, random, check } = allocation;
+  const { id, view, stored, random, check } = allocation;
   const subnet = parseSubnet(SERVICE_SUBNET);
   assert(subnet !== undefined, "the service subnet is valid");
-  const taken = new Set(others.map(({ clusterIP }) => clusterIP));
+  const isTaken = (address: string): boolean => (view.idOf("resources", address) ?? id) !== id;
   const requested = spec.clusterIP ?? spec.clusterIPs?.[0] ?? stored?.clusterIP;
   if (requested !== undefined && requested !== "None") {
     const reject = (cause: string): void =>
       check.at("clusterIPs").invalid([requested], `failed to allocate IP ${requested}: ${cause}`);
     if (requested.includes(":") || !containsAddress(subnet, requested))
       reject(`the provided IP is not in the valid range. The range is ${SERVICE_SUBNET}`);
-    else if (taken.has(requested)) reject("provided IP is already allocated");
+    else if (isTaken(requested)) reject("provided IP is already allocated");
   }
   const size = Number(getSubnetSize(subnet)) - RESERVED_ADDRESSES - 1;
   const getAddress = (at: number): string =>
     formatSubnetAddress(subnet, BigInt(RESERVED_ADDRESSES + at));
-  const clusterIP = requested ?? pickFree("cluster IP", { size, taken, random }, getAddress);
+  const clusterIP = requested ?? pickFree("cluster IP", { size, isTaken, random }, getAddress);
   const defaults = { ipFamilies: ["IPv4"], ipFamilyPolicy: "SingleStack" };
   return { ...defaults, ...spec, clusterIP, clusterIPs: [clusterIP] };
 }
@@ -103,7 +101,6 @@ function withClusterIp(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
 function withNodePorts(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
   if (!hasNodePorts(spec) || spec.ports === undefined) return spec;
   const { stored, random, check } = allocation;
-  const taken = listTakenPorts(allocation);
   const held = stored?.ports ?? [];
   for (const [at, { nodePort }] of spec.ports.entries()) {
     if (nodePort === undefined || held.some((port) => port.nodePort === nodePort)) continue;
@@ -111,34 +108,30 @@ function withNodePorts(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
     const range = `The range of valid ports is ${FIRST_NODE_PORT}-${LAST_NODE_PORT}`;
     if (nodePort < FIRST_NODE_PORT || nodePort > LAST_NODE_PORT)
       field.invalid(nodePort, `provided port is not in the valid range. ${range}`);
-    else if (taken.has(nodePort)) field.invalid(nodePort, "provided port is already allocated");
+    else if (isPortOpen(allocation, nodePort))
+      field.invalid(nodePort, "provided port is already allocated");
   }
   const requested = new Set(spec.ports.map(({ nodePort }) => nodePort));
-  for (const nodePort of [...requested, ...held.map((port) => port.nodePort)]) taken.add(nodePort);
+  const own = new Set([...requested, ...held.map((port) => port.nodePort)]);
+  const isTaken = (port: number): boolean => own.has(port) || isPortOpen(allocation, port);
   const size = LAST_NODE_PORT - FIRST_NODE_PORT + 1;
   const ports = spec.ports.map((port) => {
     if (port.nodePort !== undefined) return port;
     const previous = held.find(({ name }) => name === port.name)?.nodePort;
     if (previous !== undefined && !requested.has(previous)) return { ...port, nodePort: previous };
     if (spec.allocateLoadBalancerNodePorts === false) return port;
-    const nodePort = pickFree("node port", { size, taken, random }, (at) => FIRST_NODE_PORT + at);
-    taken.add(nodePort);
+    const nodePort = pickFree("node port", { size, isTaken, random }, (at) => FIRST_NODE_PORT + at);
+    own.add(nodePort);
     return { ...port, nodePort };
   });
   return { ...spec, ports };
 }
 
-/** Returns the ports that other services, including Swarm's, open on the nodes. */
-function listTakenPorts({ others, view }: Allocation): Set<number | undefined> {
-  const ofKubernetes = others.flatMap(({ type, ports = [] }) =>
-    ports.flatMap(({ port, nodePort }) => (type === "LoadBalancer" ? [port, nodePort] : nodePort)),
+/** Reports whether another service, of Kubernetes or Swarm, opens a port on the nodes. */
+function isPortOpen({ id, view }: Allocation, port: number): boolean {
+  return (
+    view.resourcesOfPort(port).some((row) => row.id !== id) || view.servicesOfPort(port).length > 0
   );
-  const ofSwarm = [...view.services.entries()].flatMap(([, { spec, endpoint }]) =>
-    [...(spec.EndpointSpec?.Ports ?? []), ...(endpoint?.ports ?? [])].map(
-      ({ PublishedPort }) => PublishedPort,
-    ),
-  );
-  return new Set([...ofKubernetes, ...ofSwarm]);
 }
 
 /** Returns the first free value of a range, starting at a random position. */
@@ -146,7 +139,7 @@ function pickFree<T>(
   what: string,
   range: {
     readonly size: number;
-    readonly taken: ReadonlySet<unknown>;
+    readonly isTaken: (value: T) => boolean;
     readonly random: RandomSource;
   },
   getValue: (at: number) => T,
@@ -154,7 +147,7 @@ function pickFree<T>(
   const start = range.random.int(range.size);
   for (let step = 0; step < range.size; step++) {
     const value = getValue((start + step) % range.size);
-    if (!range.taken.has(value)) return value;
+    if (!range.isTaken(value)) return value;
   }
   throw new StatusError(500, "InternalError", `failed to allocate a ${what}: range is full`);
 }

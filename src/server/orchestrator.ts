@@ -4,6 +4,7 @@ import { EarlyFailureDetector } from "./early-failure-detector.ts";
 import type { MemberSource } from "./interfaces.ts";
 import { SERVER_UNRESPONSIVE_THRESHOLD_MS } from "./limits.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
+import { writeWithDistinctVersions } from "./resource-versions.ts";
 import { type SwarmStateView, WatchSet } from "./state/index.ts";
 
 const WORKLOAD_TABLES = SWARM_TABLES.filter((table) => table !== "resources");
@@ -27,10 +28,12 @@ export function createOrchestratorContext(
       state.swarm.watch(watch, ...tables);
       return watch.wait(changed);
     },
-    write: async (changes, { whole }) =>
-      unwrapWriteOutcome(
-        await propose(context, "swarm.write", { changes, whole, at: platform.clock.wall() }),
-      ),
+    write: (batch, { whole }) => {
+      const at = platform.clock.wall();
+      const write = async (changes: readonly SwarmChange[]) =>
+        unwrapWriteOutcome(await propose(context, "swarm.write", { changes, whole, at }));
+      return whole ? write(batch) : writeWithDistinctVersions(batch, write);
+    },
     report: async (reports) => {
       const at = platform.clock.wall();
       if (logVersions.common > 0)

@@ -22,6 +22,14 @@ export interface Reply {
   at(path: string): unknown;
 }
 
+export interface WatchEvent {
+  readonly type: string;
+  readonly object: {
+    readonly metadata: { readonly name?: string; readonly resourceVersion?: string };
+    readonly code?: number;
+  };
+}
+
 export function buildPodSpec(container: object = {}, spec: object = {}): object {
   return { containers: [{ name: "app", image: "busybox:1", ...container }], ...spec };
 }
@@ -106,13 +114,19 @@ export class TestApi implements AsyncDisposable {
    * its type, followed by the object's name or the error's status code.
    */
   async watch(path: string, query: string): Promise<() => Promise<string>> {
+    const next = await this.watchEvents(path, query);
+    return async () => {
+      const { type, object } = await next();
+      return `${type} ${object.metadata.name ?? object.code ?? ""}`.trim();
+    };
+  }
+
+  /** Starts a watch, and returns a function that reads the next event. */
+  async watchEvents(path: string, query: string): Promise<() => Promise<WatchEvent>> {
     const response = await this.#open("GET", `${path}?watch=true&${query}`, undefined, {});
     const reader = createInterface({ input: response }).on("error", () => undefined);
     const lines = reader[Symbol.asyncIterator]();
-    return async () => {
-      const { type, object } = JSON.parse((await lines.next()).value);
-      return `${type} ${object.metadata.name ?? object.code ?? ""}`.trim();
-    };
+    return async () => JSON.parse((await lines.next()).value);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

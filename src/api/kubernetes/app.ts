@@ -23,8 +23,11 @@ import { toFailureStatus } from "./status.ts";
 import { WatchServer } from "./watch.ts";
 import { createObject, patchObject, replaceObject } from "./write.ts";
 
+/** Returns the response body, or `undefined` if it has streamed the response itself. */
+type Handler = (request: ApiRequest) => Promise<object | undefined>;
+
 /** The request handlers, keyed by path type and HTTP method. */
-const HANDLERS: ReadonlyMap<string, (request: ApiRequest) => Promise<object>> = new Map([
+const HANDLERS: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ["collection GET", listObjects],
   ["collection POST", createObject],
   ["collection DELETE", deleteCollection],
@@ -98,8 +101,7 @@ async function handle(
     return document;
   }
   const query = new URLSearchParams(http.querystring);
-  if (isMetricsPath(path))
-    return readMetrics({ method, path, query, client, now: options.clock.wall() });
+  if (isMetricsPath(path)) return readMetrics({ http, query, client, clock: options.clock });
   const route = parseRoute(path);
   if (POD_STREAM_SUBRESOURCES.some((name) => name === route.subresource)) {
     const stream = await authorizePodStream(client, route, { message: http.req, query });

@@ -1,4 +1,7 @@
+import { type Clock, streamPages } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { mapPages, type PageStream } from "../../lib/util/page-stream.ts";
+import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type {
   MethodRequest,
   MethodResponse,
@@ -17,9 +20,16 @@ import {
   type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
 import { MAX_WATCH_STALENESS_MS, WATCH_BOOKMARK_INTERVAL_MS } from "./limits.ts";
+import type { ObjectSelector } from "./selection.ts";
 
 /** An object as clients see it, with its `resourceVersion`. */
 export type VersionedObject = AnyKubeObject & UnstructuredObject;
+
+export interface ObjectList {
+  readonly pages: PageStream<readonly VersionedObject[]>;
+  /** The index from which to watch for changes to the objects. */
+  readonly index: number;
+}
 
 export interface WriteOutcome {
   readonly object: VersionedObject;
@@ -57,18 +67,25 @@ export class ResourceClient {
     return (await this.#backend.call("Kubernetes.Allowed", request)).value;
   }
 
-  async list(
-    target: ResourceTarget,
-  ): Promise<{ readonly objects: readonly VersionedObject[]; readonly index: number }> {
+  /** Lists the matching objects from one view of the store. The caller must dispose of `pages`. */
+  async list({ target, matches }: ObjectSelector, clock: Clock): Promise<ObjectList> {
     const { value } = await explainDenial(target, "read", async () =>
       this.#backend.call("Kubernetes.List", { target, options: this.#options }),
     );
-    const objects = value.rows.map((row) => withResourceVersion(row.object, row.modifyIndex));
-    return { objects, index: value.index };
+    const pages = mapPages(streamPages(clock, splitBySize(value.rows)), (rows) =>
+      rows
+        .filter(({ object }) => matches(object))
+        .map(({ object, modifyIndex }) => withResourceVersion(object, modifyIndex)),
+    );
+    return { pages, index: value.index };
   }
 
   async find(target: ResourceTarget): Promise<VersionedObject | undefined> {
-    return (await this.list(target)).objects[0];
+    const { value } = await explainDenial(target, "read", async () =>
+      this.#backend.call("Kubernetes.List", { target, options: this.#options }),
+    );
+    const [row] = value.rows;
+    return row && withResourceVersion(row.object, row.modifyIndex);
   }
 
   async get(target: ResourceTarget): Promise<VersionedObject> {
@@ -110,13 +127,14 @@ export class ResourceClient {
     target: ResourceTarget,
     index: number,
     signal: AbortSignal,
+    maxWaitMs = WATCH_BOOKMARK_INTERVAL_MS,
   ): Promise<MethodResponse<"Kubernetes.Changes">["value"]> {
     const options: ReadOptions = {
       ...this.#options,
       consistency: "stale",
       maxStaleMs: MAX_WATCH_STALENESS_MS,
       minIndex: index,
-      maxWaitMs: WATCH_BOOKMARK_INTERVAL_MS,
+      maxWaitMs,
     };
     let cancel: (() => void) | undefined;
     const onAbort = (): void => cancel?.();

@@ -1,3 +1,6 @@
+import { streamPages, TimeSlicer } from "../../lib/platform/index.ts";
+import { collectPages, mapPages } from "../../lib/util/page-stream.ts";
+import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type { ResourceDeleteOptions } from "../../model/index.ts";
 import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import {
@@ -13,7 +16,8 @@ import {
 } from "../../model/kubernetes/schema/index.ts";
 import { readObjectBody } from "./body.ts";
 import type { VersionedObject } from "./client.ts";
-import { formatListResponse } from "./read.ts";
+import { sendList } from "./list-response.ts";
+import { getListFormat } from "./read.ts";
 import { type ApiRequest, isDryRun, parseEnumParam, parseUintQueryParam } from "./request.ts";
 import { createMethodNotAllowedError } from "./route.ts";
 import { parseObjectSelector } from "./selection.ts";
@@ -37,24 +41,33 @@ export async function deleteObject(request: ApiRequest): Promise<object> {
   return buildSuccessStatus({ details });
 }
 
-export async function deleteCollection(request: ApiRequest): Promise<object> {
-  const { client, query } = request;
+export async function deleteCollection(request: ApiRequest): Promise<undefined> {
+  const { client, query, clock } = request;
   const { kind, namespace } = request.target;
   if (kind === "Namespace" || (RESOURCE_KINDS[kind].namespaced && namespace === ""))
     throw createMethodNotAllowedError();
   const options = await readDeletion(request);
   const selection = parseObjectSelector(request.target, query);
-  const { objects, index } = await client.list(selection.target);
+  const { pages, index } = await client.list(selection, clock);
+  const names = await collectPages(mapPages(pages, (page) => page.map(getName)));
   const deleted: VersionedObject[] = [];
-  for (const { metadata } of objects.filter(selection.matches)) {
-    const target = { kind, namespace, name: metadata.name };
+  const slices = new TimeSlicer(clock);
+  for (const name of names.flat()) {
+    // A dry run commits nothing, so its calls do not yield.
+    await slices.next();
+    const target = { kind, namespace, name };
     try {
       deleted.push((await client.delete({ target, ...options, evict: false })).object);
     } catch (error) {
       if (!(error instanceof StatusError) || error.failure.code !== 404) throw error;
     }
   }
-  return formatListResponse(request, deleted, String(index));
+  const format = getListFormat(request, String(index));
+  return sendList(request, streamPages(clock, splitBySize(deleted)), format);
+}
+
+function getName({ metadata }: VersionedObject): string {
+  return metadata.name;
 }
 
 export async function evictPod(request: ApiRequest): Promise<object> {

@@ -1,3 +1,4 @@
+import { collectPages } from "../../lib/util/page-stream.ts";
 import type { NodeUsage, ResourceUsage, SampleTiming, TaskUsage } from "../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -10,8 +11,8 @@ import {
   StatusError,
   toArrayOrEmpty,
 } from "../../model/kubernetes/schema/index.ts";
-import type { ResourceClient } from "./client.ts";
-import { parseBoolQueryParam } from "./request.ts";
+import { sendList } from "./list-response.ts";
+import { type ApiRequest, parseBoolQueryParam } from "./request.ts";
 import { createMethodNotAllowedError, createPathNotFoundError, parseRoute } from "./route.ts";
 import { parseObjectSelector } from "./selection.ts";
 
@@ -25,14 +26,7 @@ export const METRICS_RESOURCES: readonly object[] = [
   { name: "pods", kind: "PodMetrics", namespaced: true },
 ].map((resource) => ({ ...resource, singularName: "", verbs: ["get", "list"] }));
 
-export interface MetricsRequest {
-  readonly method: string;
-  readonly path: string;
-  readonly query: URLSearchParams;
-  readonly client: ResourceClient;
-  /** The current Unix time in milliseconds. */
-  readonly now: number;
-}
+type MetricsRequest = Pick<ApiRequest, "http" | "query" | "client" | "clock">;
 
 /**
  * Returns an object's metrics without their metadata, or `undefined` if it has no recent sample.
@@ -46,28 +40,35 @@ export function isMetricsPath(path: string): boolean {
 /**
  * Serves the Metrics API, which `kubectl top` reads. Objects without a recent sample are omitted.
  */
-export async function readMetrics(request: MetricsRequest): Promise<object> {
-  const { method, path, query, client, now } = request;
+export async function readMetrics(request: MetricsRequest): Promise<object | undefined> {
+  const { http, query, client, clock } = request;
   // Metrics have the same paths and selectors as the objects that they describe.
-  const { target, subresource } = parseRoute(`/api/v1/${path.slice(PREFIX.length)}`);
+  const { target, subresource } = parseRoute(`/api/v1/${http.path.slice(PREFIX.length)}`);
   if (subresource !== undefined || !["Node", "Pod"].includes(target.kind))
     throw createPathNotFoundError();
-  if (method !== "GET" || parseBoolQueryParam(query, "watch")) throw createMethodNotAllowedError();
+  if (http.method !== "GET" || parseBoolQueryParam(query, "watch"))
+    throw createMethodNotAllowedError();
   const selection = parseObjectSelector(target, query);
-  const { objects } = await client.list(selection.target);
+  using pages = (await client.list(selection, clock)).pages;
+  const now = clock.wall();
   const measure =
     target.kind === "Node"
       ? measureNodes(await client.listNodeUsage(), now)
       : measurePods(await client.listTaskUsage(selection.target.namespace), now);
-  const items = objects.filter(selection.matches).flatMap((object) => {
+  const toItem = (object: AnyKubeObject): object | undefined => {
     const { name, namespace, labels } = object.metadata;
     const metadata = { name, namespace, labels, creationTimestamp: formatTime(now) };
     const metrics = measure(object);
-    return metrics === undefined ? [] : { metadata, ...metrics };
-  });
+    return metrics && { metadata, ...metrics };
+  };
   const envelope = { kind: `${target.kind}Metrics`, apiVersion: METRICS_API_VERSION };
-  if (target.name === "") return { ...envelope, kind: `${envelope.kind}List`, metadata: {}, items };
-  if (items[0] !== undefined) return { ...envelope, ...items[0] };
+  if (target.name === "") {
+    const list = { ...envelope, kind: `${envelope.kind}List`, metadata: {} };
+    return await sendList(request, pages, { envelope: list, field: "items", toItem });
+  }
+  const [object] = (await collectPages(pages)).flat();
+  const item = object && toItem(object);
+  if (item !== undefined) return { ...envelope, ...item };
   const kind = envelope.kind.toLowerCase();
   const name = [target.namespace, target.name].filter(Boolean).join("/");
   const details = { name, group: GROUP, kind };

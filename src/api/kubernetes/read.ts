@@ -1,46 +1,64 @@
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { VersionedObject } from "./client.ts";
+import { type ListFormat, sendList } from "./list-response.ts";
 import { type ApiRequest, parseEnumParam, parseUintQueryParam } from "./request.ts";
 import { parseObjectSelector } from "./selection.ts";
-import { buildTable } from "./tables/table.ts";
+import {
+  buildTable,
+  buildTableRow,
+  listColumnDefinitions,
+  type TableOptions,
+} from "./tables/table.ts";
 
 export async function getObject(request: ApiRequest): Promise<object> {
   return formatObjectResponse(request, await request.client.get(request.target));
 }
 
-/** Lists objects. The response is never split into pages, whatever the `limit`. */
-export async function listObjects(request: ApiRequest): Promise<object> {
-  const { query, client } = request;
+/** Streams a list from one view of the store. The response is complete, whatever the `limit`. */
+export async function listObjects(request: ApiRequest): Promise<undefined> {
+  const { query, client, clock } = request;
   const selection = parseObjectSelector(request.target, query);
-  const { objects, index } = await client.list(selection.target);
+  const { pages, index } = await client.list(selection, clock);
+  using objects = pages;
   const version = parseUintQueryParam(query, "resourceVersion");
   if (query.get("resourceVersionMatch") === "Exact" && version !== index)
     throw createResourceExpiredError(version);
-  return formatListResponse(request, objects.filter(selection.matches), String(index));
+  return await sendList(request, objects, getListFormat(request, String(index)));
 }
 
 /** Returns an object in the representation that the client accepts. */
 export function formatObjectResponse(request: ApiRequest, object: VersionedObject): object {
   const format = getFormat(request);
-  if (format === "Table")
-    return formatListResponse(request, [object], object.metadata.resourceVersion);
-  return format === undefined ? request.view.present(object) : toPartialMetadata(object);
+  if (format === undefined) return request.view.present(object);
+  if (format !== "Table") return toPartialMetadata(object);
+  const metadata = { resourceVersion: object.metadata.resourceVersion };
+  const table = buildTable(request.target.kind, [object], getTableOptions(request));
+  return { kind: format, apiVersion: "meta.k8s.io/v1", metadata, ...table };
 }
 
-export function formatListResponse(
+/** Returns the representation of a list that the client accepts. */
+export function getListFormat(
   request: ApiRequest,
-  objects: readonly VersionedObject[],
   resourceVersion: string | undefined,
-): object {
-  const { view, target, query, clock } = request;
+): ListFormat {
+  const { view, target } = request;
   const metadata = { resourceVersion };
   const format = getFormat(request);
   if (format === undefined) {
-    const items = objects.map((object) => view.present(object));
-    return { kind: `${view.kind}List`, apiVersion: view.apiVersion, metadata, items };
+    const envelope = { kind: `${view.kind}List`, apiVersion: view.apiVersion, metadata };
+    return { envelope, field: "items", toItem: (object) => view.present(object) };
   }
   const envelope = { kind: format, apiVersion: "meta.k8s.io/v1", metadata };
-  if (format !== "Table") return { ...envelope, items: objects.map(toPartialMetadata) };
+  if (format !== "Table") return { envelope, field: "items", toItem: toPartialMetadata };
+  const options = getTableOptions(request);
+  return {
+    envelope: { ...envelope, columnDefinitions: listColumnDefinitions(target.kind) },
+    field: "rows",
+    toItem: (object) => buildTableRow(target.kind, object, options),
+  };
+}
+
+function getTableOptions({ view, query, clock }: ApiRequest): TableOptions<VersionedObject> {
   const include = parseEnumParam("includeObject", query.get("includeObject"), [
     "None",
     "Metadata",
@@ -50,7 +68,7 @@ export function formatListResponse(
     if (include === "None") return null;
     return include === "Object" ? view.present(object) : toPartialMetadata(object);
   };
-  return { ...envelope, ...buildTable(target.kind, objects, { now: clock.wall(), embed }) };
+  return { now: clock.wall(), embed };
 }
 
 export function createResourceExpiredError(version: number | undefined): StatusError {

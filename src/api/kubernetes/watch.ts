@@ -1,30 +1,30 @@
 import { once } from "node:events";
-import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { type Logger, runPageStep, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type { ResourceChange } from "../../model/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
-import { type VersionedObject, withResourceVersion } from "./client.ts";
+import { type ObjectList, type VersionedObject, withResourceVersion } from "./client.ts";
 import { MAX_WATCH_DURATION_MS, MAX_WATCHES, WATCH_RETRY_MS } from "./limits.ts";
 import { createResourceExpiredError, formatObjectResponse } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam, parseUintQueryParam } from "./request.ts";
 import { type ObjectSelector, parseObjectSelector } from "./selection.ts";
 import { isTransient, toFailureStatus } from "./status.ts";
 
-interface WatchEvent {
-  readonly type: "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK" | "ERROR";
-  readonly object: object;
-}
-
-interface ObjectEvent extends WatchEvent {
+interface ObjectEvent {
+  readonly type: "ADDED" | "MODIFIED" | "DELETED";
   readonly object: VersionedObject;
 }
 
-/**
- * The starting point of a watch: the existing objects to send first, and the index after which
- * changes are sent.
- */
+type WatchEvent = ObjectEvent | { readonly type: "BOOKMARK"; readonly object: object };
+
+/** The starting point of a watch. */
 interface WatchStart {
-  readonly objects: readonly VersionedObject[];
+  /** The existing objects, if the client wants them first. */
+  readonly objects: ObjectList["pages"] | undefined;
+  /** The index after which changes are sent. */
   readonly index: number;
+  /** The changes at `index`, if the client may have received only some of them. */
+  readonly repeated: readonly ResourceChange[];
 }
 
 /** Serves watches as streams of JSON lines. A slow client delays only its own watch. */
@@ -61,14 +61,14 @@ export class WatchServer {
       (parseUintQueryParam(query, "timeoutSeconds") ?? 0) * 1000 || MAX_WATCH_DURATION_MS;
     using _timer = clock.after(Math.min(timeoutMs, MAX_WATCH_DURATION_MS), () => end.abort());
     const selection = parseObjectSelector(request.target, query);
-    const start = await findStart(request, selection);
+    const start = await findStart(request, selection, signal);
+    using _objects = start.objects;
     http.respond = false;
     res.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
     try {
       for await (const events of generateEvents(request, selection, start, signal)) {
-        // All changes in one commit share a resource version, so the watch must not end in the
-        // middle of a commit.
-        for (const event of events) res.write(`${JSON.stringify(event)}\n`);
+        const text = await runPageStep(clock, () => encodeEvents(request, events));
+        if (text !== "") res.write(text);
         if (res.writableNeedDrain) await once(res, "drain", { signal });
       }
     } catch (error) {
@@ -83,22 +83,30 @@ export class WatchServer {
 }
 
 async function findStart(
-  { client, query }: ApiRequest,
+  { client, query, clock }: ApiRequest,
   selection: ObjectSelector,
+  signal: AbortSignal,
 ): Promise<WatchStart> {
   const version = parseUintQueryParam(query, "resourceVersion") ?? 0;
   const wantsObjects = query.has("sendInitialEvents")
     ? parseBoolQueryParam(query, "sendInitialEvents")
     : version === 0;
   // Always list first. This rejects an unauthorized watch before the response status has been sent.
-  const { objects, index } = await client.list(selection.target);
-  if (wantsObjects) return { objects: objects.filter(selection.matches), index };
+  const { pages, index } = await client.list(selection, clock);
+  if (wantsObjects) return { objects: pages, index, repeated: [] };
+  pages[Symbol.dispose]();
   // A resource version above the current index was issued by a previous cluster at this address, so
   // report it as expired.
   if (version > index) throw createResourceExpiredError(version);
-  return { objects: [], index: version || index };
+  if (version <= 1) return { objects: undefined, index: version || index, repeated: [] };
+  // A leader of an earlier version writes several objects of a kind in one log entry. Their events
+  // share a version, so send them all again.
+  const { changes = [] } = await client.waitForChanges(selection.target, version - 1, signal, 1);
+  const shared = changes.filter((change) => change.index === version);
+  return { objects: undefined, index: version, repeated: shared.length > 1 ? shared : [] };
 }
 
+/** Yields the events of a watch, in pages that are cheap to encode. */
 async function* generateEvents(
   request: ApiRequest,
   selection: ObjectSelector,
@@ -107,10 +115,11 @@ async function* generateEvents(
 ): AsyncGenerator<readonly WatchEvent[]> {
   const { client, query, clock } = request;
   let { index } = start;
-  for (const object of start.objects)
-    yield [{ type: "ADDED", object: formatObjectResponse(request, object) }];
+  for (let page = await start.objects?.next(); page; page = await start.objects?.next())
+    yield page.map((object) => ({ type: "ADDED", object }));
   if (parseBoolQueryParam(query, "sendInitialEvents"))
     yield [buildBookmark(request, index, { "k8s.io/initial-events-end": "true" })];
+  yield* splitBySize(selectEvents(start.repeated, selection));
   while (!signal.aborted) {
     try {
       const { changes, index: next } = await client.waitForChanges(selection.target, index, signal);
@@ -118,9 +127,7 @@ async function* generateEvents(
       if (changes.length === 0 && next > index && parseBoolQueryParam(query, "allowWatchBookmarks"))
         yield [buildBookmark(request, next)];
       index = next;
-      yield changes
-        .flatMap((change) => toWatchEvents(change, selection))
-        .map(({ type, object }) => ({ type, object: formatObjectResponse(request, object) }));
+      yield* splitBySize(selectEvents(changes, selection));
     } catch (error) {
       if (!isTransient(error)) throw error;
       await sleepUnlessAborted(clock, WATCH_RETRY_MS, signal);
@@ -128,9 +135,26 @@ async function* generateEvents(
   }
 }
 
+function* selectEvents(
+  changes: readonly ResourceChange[],
+  selection: ObjectSelector,
+): Generator<ObjectEvent> {
+  for (const change of changes) yield* toWatchEvents(change, selection);
+}
+
+function encodeEvents(request: ApiRequest, events: readonly WatchEvent[]): string {
+  const lines = events.map((event) => {
+    const object =
+      event.type === "BOOKMARK" ? event.object : formatObjectResponse(request, event.object);
+    return `${JSON.stringify({ type: event.type, object })}\n`;
+  });
+  return lines.join("");
+}
+
 /**
  * An object that starts or stops matching the selectors appears as added or deleted. An object that
  * replaces another of the same name, such as a StatefulSet's pod, produces DELETED and then ADDED.
+ * That deletion has the preceding version, so that a watch that resumes from it gets the addition.
  */
 export function toWatchEvents(
   { before, after, index }: ResourceChange,
@@ -139,11 +163,11 @@ export function toWatchEvents(
   const [previous, current] = [before, after].map((row) =>
     row !== undefined && matches(row.object) ? row.object : undefined,
   );
-  const toEvent = (type: WatchEvent["type"], object: typeof current): ObjectEvent[] =>
-    object === undefined ? [] : [{ type, object: withResourceVersion(object, index) }];
+  const toEvent = (type: ObjectEvent["type"], object: typeof current, version = index) =>
+    object === undefined ? [] : [{ type, object: withResourceVersion(object, version) }];
   return previous?.metadata.uid === current?.metadata.uid
     ? toEvent("MODIFIED", current)
-    : [...toEvent("DELETED", previous), ...toEvent("ADDED", current)];
+    : [...toEvent("DELETED", previous, current ? index - 1 : index), ...toEvent("ADDED", current)];
 }
 
 function buildBookmark({ view }: ApiRequest, index: number, annotations?: object): WatchEvent {

@@ -10,27 +10,41 @@ const DEFAULT_COLUMNS = [
   defineColumn("Created At", createFieldCell("metadata.creationTimestamp")),
 ];
 
-/**
- * Builds the table that `kubectl get` prints. `embed` returns the value for each row's `object`
- * field.
- */
+export interface TableOptions<T> {
+  /** Unix time in milliseconds. */
+  readonly now: number;
+  /** Returns the value for a row's `object` field. */
+  readonly embed: (object: T) => object | null;
+}
+
+/** Builds the table that `kubectl get` prints. */
 export function buildTable<T extends AnyKubeObject>(
   kind: Kind,
   objects: readonly T[],
-  { now, embed }: { readonly now: number; readonly embed: (object: T) => object | null },
+  options: TableOptions<T>,
 ): object {
-  const columns = (COLUMNS[kind] ?? DEFAULT_COLUMNS) as readonly TableColumn<AnyKubeObject>[];
-  return {
-    columnDefinitions: columns.map(({ name, isWide }) => ({
-      name,
-      type: "string",
-      format: name === "Name" ? "name" : "",
-      description: "",
-      priority: isWide ? 1 : 0,
-    })),
-    rows: objects.map((object) => ({
-      cells: columns.map(({ cell }) => cell(object, now)),
-      object: embed(object),
-    })),
-  };
+  const rows = objects.map((object) => buildTableRow(kind, object, options));
+  return { columnDefinitions: listColumnDefinitions(kind), rows };
+}
+
+export function listColumnDefinitions(kind: Kind): readonly object[] {
+  return getColumns(kind).map(({ name, isWide }) => ({
+    name,
+    type: "string",
+    format: name === "Name" ? "name" : "",
+    description: "",
+    priority: isWide ? 1 : 0,
+  }));
+}
+
+export function buildTableRow<T extends AnyKubeObject>(
+  kind: Kind,
+  object: T,
+  { now, embed }: TableOptions<T>,
+): object {
+  return { cells: getColumns(kind).map(({ cell }) => cell(object, now)), object: embed(object) };
+}
+
+function getColumns(kind: Kind): readonly TableColumn<AnyKubeObject>[] {
+  return (COLUMNS[kind] ?? DEFAULT_COLUMNS) as readonly TableColumn<AnyKubeObject>[];
 }

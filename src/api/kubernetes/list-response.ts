@@ -1,0 +1,33 @@
+import { encodeJsonList, sendJsonStream } from "../../lib/platform/index.ts";
+import { CancelledError } from "../../lib/util/errors.ts";
+import type { PageStream } from "../../lib/util/page-stream.ts";
+import type { VersionedObject } from "./client.ts";
+import type { ApiRequest } from "./request.ts";
+
+/** The representation of a list: its other fields, and the array that has an item per object. */
+export interface ListFormat {
+  readonly envelope: object;
+  readonly field: "items" | "rows";
+  /** Returns an object's item, or `undefined` to omit the object. */
+  toItem(object: VersionedObject): object | undefined;
+}
+
+/** Streams a list as the response. The next page is read when the client has the previous one. */
+export async function sendList(
+  { http, clock }: Pick<ApiRequest, "http" | "clock">,
+  pages: PageStream<readonly VersionedObject[]>,
+  { envelope, field, toItem }: ListFormat,
+): Promise<undefined> {
+  const json = encodeJsonList(clock, pages, {
+    open: `${JSON.stringify(envelope).slice(0, -1)},"${field}":[`,
+    close: "]}",
+    writeRow: (object) => JSON.stringify(toItem(object)) ?? "",
+  });
+  http.respond = false;
+  http.res.writeHead(200, { "Content-Type": "application/json; charset=utf-8" });
+  try {
+    await sendJsonStream(clock, json, http.res);
+  } catch (error) {
+    if (!(error instanceof CancelledError)) throw error;
+  }
+}

@@ -1,0 +1,19 @@
+import { estimateSize } from "./estimate-size.ts";
+
+/** Estimated size of a page. Encoding that much takes about a millisecond. */
+const PAGE_BYTES = 256 * 1024;
+
+/** Yields consecutive pages of plain data, each of which is cheap to encode. */
+export function* splitBySize<Row>(rows: Iterable<Row>): Generator<readonly Row[]> {
+  let page: Row[] = [];
+  let bytes = 0;
+  for (const row of rows) {
+    page.push(row);
+    bytes += estimateSize(row);
+    if (bytes < PAGE_BYTES) continue;
+    yield page;
+    page = [];
+    bytes = 0;
+  }
+  if (page.length > 0) yield page;
+}

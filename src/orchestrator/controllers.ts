@@ -13,6 +13,7 @@ import {
   NodePlanner,
   Planner,
 } from "./plan/index.ts";
+import { splitPlan } from "./plan-batches.ts";
 import { TaskIdGenerator } from "./task-ids.ts";
 
 /**
@@ -83,49 +84,79 @@ export class ControllerManager {
     const { clock } = this.#context.platform;
     const slices = new TimeSlicer(clock, { kind: "controller", name: "orchestrator" });
     while (!signal.aborted) {
-      const view = this.#context.view();
-      // A new leader reads every task here, which takes seconds in a large cluster.
-      await slices.drive(untilAborted(planner.applyView(view), signal));
-      if (signal.aborted) return;
-      this.#planner = planner;
-      const findAgent = (id: string): AgentGossipState | undefined =>
-        toAgentView(nodes.members.get(id));
-      const changes: SwarmChange[] = [
-        ...nodePlanner.plan(nodes.poll(view), { view, now: clock.now(), findAgent }),
-        ...planner.networks(),
-      ];
-      const now = clock.wall();
-      this.#ids.beginBatch();
-      // Write node and network changes first, so that services are planned against the updated
-      // state.
-      const first = changes.length > 0;
-      while (!first && changes.length < MAX_PLAN_CHANGES) {
-        const planned = planner.next(now);
-        if (planned === undefined) break;
-        changes.push(...planned);
-        await slices.next();
-      }
-      // Do not write after the term has ended: if this server was re-elected meanwhile, Raft would
-      // accept the outdated plan.
-      if (changes.length === 0 || signal.aborted) return;
+      const work = untilAborted(this.#plan(planner, nodePlanner, nodes), signal);
+      const changes = (await slices.drive(work)) ?? [];
+      if (changes.length === 0) return;
       try {
-        // Write the batch atomically if it binds volumes, so that a task is never assigned without
-        // its volume bindings.
-        const whole = changes.some(({ table }) => table === "volumes");
-        const { conflicts } = await this.#context.write(changes, { whole });
-        const rejected = conflicts.flatMap(({ at }) => changes[at] ?? []);
-        planner.requeue(whole && rejected.length > 0 ? changes : rejected);
+        await this.#write(planner, changes, signal);
       } catch (error) {
-        planner.requeue(changes);
         nodes.reset();
         throw error;
       }
     }
   }
+
+  /** Reads the store and returns the next changes to write. Yields after each unit of work. */
+  *#plan(
+    planner: Planner,
+    nodePlanner: NodePlanner,
+    nodes: NodeChangeTracker,
+  ): Generator<void, readonly SwarmChange[]> {
+    const { clock } = this.#context.platform;
+    const view = this.#context.view();
+    // A new leader reads every task here, which takes seconds in a large cluster.
+    yield* planner.applyView(view);
+    this.#planner = planner;
+    const findAgent = (id: string): AgentGossipState | undefined =>
+      toAgentView(nodes.members.get(id));
+    const changes: SwarmChange[] = [
+      ...nodePlanner.plan(nodes.poll(view), { view, now: clock.now(), findAgent }),
+      ...planner.networks(),
+    ];
+    // Write node and network changes first, so that services are planned against the updated state.
+    if (changes.length > 0) return changes;
+    const now = clock.wall();
+    this.#ids.beginBatch();
+    while (changes.length < MAX_PLAN_CHANGES) {
+      const planned = yield* planner.next(now);
+      if (planned === undefined) break;
+      for (const change of planned) changes.push(change);
+      yield;
+    }
+    return changes;
+  }
+
+  /** Writes a plan, and requeues the objects whose changes were not applied. */
+  async #write(planner: Planner, plan: readonly SwarmChange[], signal: AbortSignal): Promise<void> {
+    const batches = splitPlan(plan);
+    let written = 0;
+    try {
+      for (const { changes, isAtomic } of batches) {
+        // Do not write after the term has ended: if this server was re-elected meanwhile, Raft would
+        // accept the outdated plan.
+        if (signal.aborted) return;
+        const { conflicts } = await this.#context.write(changes, { whole: isAtomic });
+        if (isAtomic && conflicts.length > 0) return;
+        planner.requeue(conflicts.flatMap(({ at }) => changes[at] ?? []));
+        written += 1;
+      }
+    } finally {
+      for (const { changes } of batches.slice(written)) planner.requeue(changes);
+    }
+  }
 }
 
-function* untilAborted(work: Generator<void, void>, signal: AbortSignal): Generator<void, void> {
-  while (!signal.aborted && work.next().done !== true) yield;
+/** Runs a generator, or returns `undefined` as soon as the signal has aborted. */
+function* untilAborted<T>(
+  work: Generator<void, T>,
+  signal: AbortSignal,
+): Generator<void, T | undefined> {
+  while (!signal.aborted) {
+    const step = work.next();
+    if (step.done === true) return step.value;
+    yield;
+  }
+  return undefined;
 }
 
 function toAgentView(member: Member | undefined): AgentGossipState | undefined {

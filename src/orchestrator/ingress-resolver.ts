@@ -1,4 +1,4 @@
-import { diffTrees } from "../lib/util/cow-diff.ts";
+import { diffTrees, type TreeDiffEntry } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import {
@@ -18,10 +18,16 @@ interface RouteSource {
   readonly spec: RouteSpec;
 }
 
+interface NamedRow {
+  readonly spec: { readonly Name: string };
+}
+
 /** Resolves route rows and service labels to the configuration of the nodes' ingress proxies. */
 export class IngressResolver {
   /** Routes from labels, by service ID. */
   readonly #labeled = new Map<string, RouteSource>();
+  /** The services, endpoints and secrets that routes name, whether or not they exist. */
+  readonly #references = new Set<string>();
   #ingress: IngressProxyConfig = { routes: [], certificates: [] };
   #backendIds: ReadonlySet<string> = new Set();
 
@@ -35,37 +41,69 @@ export class IngressResolver {
     return this.#backendIds;
   }
 
-  applyView(before: SwarmStateView | undefined, view: SwarmStateView): void {
+  /** Applies the changes since the previous view, yielding after each one. */
+  *applyView(before: SwarmStateView | undefined, view: SwarmStateView): Generator<void, void> {
+    let isStale =
+      before === undefined || diffTrees(before.routes, view.routes).next().done !== true;
     const oldServices = before?.services ?? new CowTree<ServiceRow>().freeze();
-    const services = [...diffTrees(oldServices, view.services)];
-    for (const { key, after } of services) {
+    for (const change of diffTrees(oldServices, view.services)) {
+      const { key, after } = change;
       const spec = after && toRouteSpec(after.spec.Name, after.spec.Labels);
+      isStale ||= !deepEqual(spec, this.#labeled.get(key)?.spec);
+      isStale ||= this.#isReferenced("service", change) && !hasSameBackend(change);
       if (after === undefined || spec === undefined) this.#labeled.delete(key);
       else this.#labeled.set(key, { createIndex: after.createIndex, spec });
+      yield;
     }
-    const isUnchanged =
-      before !== undefined &&
-      services.length === 0 &&
-      [...diffTrees(before.routes, view.routes)].length === 0 &&
-      [...diffTrees(before.endpoints, view.endpoints)].length === 0 &&
-      [...diffTrees(before.secrets, view.secrets)].length === 0;
-    if (!isUnchanged) this.#resolve(view);
+    if (before !== undefined) {
+      for (const change of diffTrees(before.endpoints, view.endpoints))
+        isStale ||= this.#isReferenced("endpoint", change);
+      for (const change of diffTrees(before.secrets, view.secrets))
+        isStale ||= this.#isReferenced("secret", change);
+    }
+    if (isStale) yield* this.#resolve(view);
   }
 
-  #resolve(view: SwarmStateView): void {
+  #isReferenced(kind: string, { before, after }: TreeDiffEntry<NamedRow>): boolean {
+    return [before, after].some(
+      (row) => row !== undefined && this.#references.has(getReferenceKey(kind, row.spec.Name)),
+    );
+  }
+
+  *#resolve(view: SwarmStateView): Generator<void, void> {
     // Sort by age. The first of several identical rules wins, so a new route cannot take over an
     // existing route's traffic.
     const specs = [...[...view.routes.entries()].map(([, row]) => row), ...this.#labeled.values()]
       .sort((a, b) => a.createIndex - b.createIndex)
       .map(({ spec }) => spec);
-    const ingress = {
-      routes: specs.flatMap(({ Rules }) => Rules.map((rule) => resolveRule(view, rule))),
-      certificates: specs.flatMap((spec) => listCertificates(view, spec)),
-    };
+    const routes: IngressRoute[] = [];
+    const certificates: IngressCertificate[] = [];
+    this.#references.clear();
+    for (const spec of specs) {
+      for (const rule of spec.Rules) {
+        routes.push(resolveRule(view, rule));
+        this.#references.add(getReferenceKey(rule.Backend.Kind, rule.Backend.Name));
+      }
+      for (const { Secret } of spec.Tls ?? [])
+        this.#references.add(getReferenceKey("secret", Secret));
+      certificates.push(...listCertificates(view, spec));
+      yield;
+    }
+    const ingress = { routes, certificates };
     if (deepEqual(ingress, this.#ingress)) return;
     this.#ingress = ingress;
-    this.#backendIds = new Set(ingress.routes.flatMap(({ backend }) => backend?.id ?? []));
+    this.#backendIds = new Set(routes.flatMap(({ backend }) => backend?.id ?? []));
   }
+}
+
+function getReferenceKey(kind: string, name: string): string {
+  return `${kind} ${name.toLowerCase()}`;
+}
+
+/** Reports whether a change leaves the name and the named ports of a service as they were. */
+function hasSameBackend({ before, after }: TreeDiffEntry<ServiceRow>): boolean {
+  const getPorts = (row: ServiceRow | undefined) => row?.spec.TaskTemplate.ContainerSpec?.Ports;
+  return before?.spec.Name === after?.spec.Name && deepEqual(getPorts(before), getPorts(after));
 }
 
 function resolveRule(

@@ -1,7 +1,11 @@
-/**
- * Maximum changes per log entry: enough to amortize a write, but few enough to apply in one tick.
- */
+/** Number of changes after which the planner writes, instead of planning another service. */
 export const MAX_PLAN_CHANGES = 500;
+/**
+ * Maximum changes and estimated size of task specs in one log entry of a plan: enough to amortize a
+ * write, but few enough to apply in one tick.
+ */
+export const MAX_ENTRY_CHANGES = 512;
+export const MAX_ENTRY_SPEC_BYTES = 1024 * 1024;
 /**
  * Number of tasks per batch that get fully random IDs, which are easy to tell apart. The IDs of the
  * remaining tasks share a prefix of `TASK_ID_BATCH_PREFIX_LENGTH` characters and still have 113

@@ -20,8 +20,14 @@ import type { SwarmStateView } from "../server/state/index.ts";
 import { shouldTaskRun } from "./plan/index.ts";
 
 /** Reports whether a task's state allows it to be a backend of its service. */
-export function isRoutable(task: TaskRow | undefined): boolean {
-  return task !== undefined && isTaskReady(task) && shouldTaskRun(task);
+function isRoutable(task: TaskRow): boolean {
+  return isTaskReady(task) && shouldTaskRun(task);
+}
+
+/** Reports whether a task has started, and can be a backend when or even before it is ready. */
+export function isSelectable(task: TaskRow | undefined): task is TaskRow {
+  const state = task?.status.state;
+  return task !== undefined && (state === "starting" || state === "running") && shouldTaskRun(task);
 }
 
 /**
@@ -75,10 +81,9 @@ function isSelected(spec: ServiceEndpointSpec, task: TaskRow): boolean {
   if (Selector === undefined || task.spec.Namespace !== Namespace) return false;
   // `IncludeNotReady` also selects starting tasks, because peers may need to discover each other
   // during startup, for example from an init container.
-  const isStarted = task.status.state === "starting" || task.status.state === "running";
   return (
-    (IncludeNotReady ? isStarted && shouldTaskRun(task) : isRoutable(task)) &&
-    Object.entries(Selector).every(([key, value]) => getTaskLabels(task)[key] === value)
+    Object.entries(Selector).every(([key, value]) => getTaskLabels(task)[key] === value) &&
+    (IncludeNotReady ? isSelectable(task) : isRoutable(task))
   );
 }
 

@@ -1,4 +1,5 @@
-import { sleepUnlessAborted } from "../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
+import { runInBackground } from "../lib/util/background.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import {
   generateSwarmId,
@@ -54,6 +55,10 @@ export class RoutingTablePublisher {
   /** The time after which nodes that have not polled are assumed to route no traffic. */
   #knownAt = 0;
   #closed = false;
+  /** The table update in progress. The table must not be used until it has finished. */
+  #update: Promise<void> | undefined;
+  /** The store index that the table reflects. */
+  #appliedIndex = -1;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -132,6 +137,7 @@ export class RoutingTablePublisher {
         wake(this.#tasks);
       });
     }
+    while (this.#update !== undefined) await this.#update;
     const addresses = nodes();
     const { ingress, ...changes } = this.#table.since(known, { partial, extended });
     // Only current members of the cluster receive private keys.
@@ -155,7 +161,8 @@ export class RoutingTablePublisher {
     readonly taskId: string;
     readonly waitMs: number;
   }): Promise<boolean> {
-    this.#table.applyView(this.#context.view());
+    await this.#refresh();
+    while (this.#update !== undefined) await this.#update;
     const version = this.#table.retire(taskId);
     wake(this.#nodes);
     const all = (condition: (subscriber: Subscriber) => boolean): boolean =>
@@ -195,13 +202,15 @@ export class RoutingTablePublisher {
     const { clock } = this.#context.platform;
     const end = clock.now() + waitMs;
     for (const term = this.#term; ; ) {
+      if (!this.#closed) await this.#refresh();
       if (this.#closed || this.#term !== term)
         throw new KvorumError("unavailable", "The leader has changed; retry the request");
-      this.#table.applyView(this.#context.view());
       if (condition()) return true;
       const leftMs = end - clock.now();
       if (leftMs <= 0) return false;
       this.#arm();
+      // The store may have changed while the table was being updated.
+      if (this.#context.view().index > this.#appliedIndex) this.#refreshInBackground();
       await new Promise<void>((resolve) => {
         const done = (): void => {
           timer[Symbol.dispose]();
@@ -221,17 +230,41 @@ export class RoutingTablePublisher {
     return this.#announcedDigest !== before;
   }
 
+  /** Brings the table up to date with the store, and wakes the waiting nodes if it has changed. */
+  async #refresh(): Promise<void> {
+    const { index } = this.#context.view();
+    while (this.#update !== undefined) await this.#update;
+    // Callers that waited for the same update share the next one.
+    if (this.#appliedIndex >= index) return;
+    const view = this.#context.view();
+    const { version } = this.#table;
+    const slices = new TimeSlicer(this.#context.platform.clock);
+    this.#update = slices.drive(this.#table.applyViewInSteps(view)).finally(() => {
+      this.#update = undefined;
+      this.#appliedIndex = view.index;
+      if (this.#table.version === version && !this.#addressesChanged()) return;
+      wake(this.#nodes);
+      wake(this.#tasks);
+    });
+    await this.#update;
+  }
+
+  #refreshInBackground(): void {
+    runInBackground(this.#refresh(), (error) => {
+      // The update performs no I/O, so a failure is a bug.
+      throw error;
+    });
+  }
+
+  /** Updates the table after each change to the store, for as long as a caller is waiting. */
   #arm(): void {
     if (this.#armed) return;
     this.#armed = true;
     this.#context.onceChanged(() => {
       this.#armed = false;
-      const { version } = this.#table;
-      this.#table.applyView(this.#context.view());
-      if (this.#table.version !== version || this.#addressesChanged()) {
-        wake(this.#nodes);
-        wake(this.#tasks);
-      } else if (this.#nodes.size + this.#tasks.size > 0) this.#arm();
+      if (this.#nodes.size + this.#tasks.size === 0) return;
+      this.#arm();
+      this.#refreshInBackground();
     });
   }
 }

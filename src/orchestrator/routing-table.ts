@@ -4,8 +4,8 @@ import { deepEqual } from "../lib/util/deep-equal.ts";
 import {
   ENDPOINT_NETWORK,
   type EndpointRow,
+  getTaskLabels,
   type RoutingTableUpdate,
-  type ServiceEndpointSpec,
   type ServiceRoutingInfo,
   type ServiceRow,
   type TaskRoutingInfo,
@@ -14,8 +14,9 @@ import {
 import type { SwarmStateView } from "../server/state/index.ts";
 import { IngressResolver } from "./ingress-resolver.ts";
 import { isTaskTerminal } from "./plan/index.ts";
-import { isRoutable, toEndpointBackend, toServiceBackend } from "./routing-backends.ts";
+import { isSelectable, toEndpointBackend, toServiceBackend } from "./routing-backends.ts";
 import { RoutingChangeLog } from "./routing-change-log.ts";
+import { type NamespacedLabels, SelectorIndex } from "./selector-index.ts";
 
 /** Prefix of the service labels that control port publishing. */
 const PUBLISH_LABELS = "kvorum.publish.";
@@ -51,8 +52,9 @@ export interface RoutingResponseFormat {
  */
 export class VersionedRoutingTable {
   readonly #entries = new Map<string, Entry>();
-  /** Endpoint specs by namespace and ID. */
-  readonly #endpoints = new Map<string | undefined, Map<string, ServiceEndpointSpec>>();
+  /** The selectors of endpoints and the labels of tasks. */
+  readonly #selectors = new SelectorIndex();
+  #hasTaskIndex = false;
   readonly #routes = new IngressResolver();
   readonly #history = new RoutingChangeLog();
   /**
@@ -70,79 +72,106 @@ export class VersionedRoutingTable {
     return this.#history.version;
   }
 
-  /** Applies the changes since the previous view. */
+  /** Applies the changes since the previous view in one step. */
   applyView(view: SwarmStateView): void {
+    for (const _ of this.applyViewInSteps(view));
+  }
+
+  /**
+   * Applies the changes since the previous view, yielding after each one. The generator must finish
+   * before any other method is called.
+   */
+  *applyViewInSteps(view: SwarmStateView): Generator<void, void> {
     const before = this.#view;
     if (before?.index === view.index) return;
     this.#view = view;
-    this.#applyRouteChanges(before, view);
-    for (const { key } of diffTrees(
-      before?.services ?? new CowTree<ServiceRow>().freeze(),
-      view.services,
-    ))
-      this.#readService(view, key);
-    this.#applyEndpointChanges(before, view);
-    // Skip the task scan on the first call, because the tasks were just loaded together with their
-    // services. Scanning them again would block a new leader for seconds.
-    if (before !== undefined) this.#applyTaskChanges(before, view);
+    yield* this.#applyRouteChanges(before, view);
+    const oldServices = before?.services ?? new CowTree<ServiceRow>().freeze();
+    for (const { key } of diffTrees(oldServices, view.services))
+      yield* this.#readService(view, key);
+    yield* this.#indexTasks(before, view);
+    yield* this.#applyEndpointChanges(before, view);
+    // The first call has loaded the tasks together with their services and endpoints.
+    if (before !== undefined) yield* this.#applyTaskChanges(before, view);
     this.#commit();
   }
 
-  #applyRouteChanges(before: SwarmStateView | undefined, view: SwarmStateView): void {
-    const { ingress, backendIds } = this.#routes;
-    this.#routes.applyView(before, view);
+  *#applyRouteChanges(
+    before: SwarmStateView | undefined,
+    view: SwarmStateView,
+  ): Generator<void, void> {
+    const { ingress, backendIds: previous } = this.#routes;
+    yield* this.#routes.applyView(before, view);
     if (this.#routes.ingress === ingress) return;
     this.#history.add(INGRESS_ID, undefined);
-    for (const id of [...backendIds, ...this.#routes.backendIds])
-      if (view.services.get(id) !== undefined) this.#readService(view, id);
+    const current = this.#routes.backendIds;
+    for (const id of [...previous, ...current])
+      if (previous.has(id) !== current.has(id) && view.services.get(id) !== undefined)
+        yield* this.#readService(view, id);
   }
 
-  #applyEndpointChanges(before: SwarmStateView | undefined, view: SwarmStateView): void {
+  /** Indexes the labels of the tasks that endpoints can select, once an endpoint exists. */
+  *#indexTasks(before: SwarmStateView | undefined, view: SwarmStateView): Generator<void, void> {
+    if (!this.#hasTaskIndex && view.endpoints.size === 0) return;
+    const indexed = this.#hasTaskIndex ? before?.tasks : undefined;
+    this.#hasTaskIndex = true;
+    for (const { key, after } of diffTrees(
+      indexed ?? new CowTree<TaskRow>().freeze(),
+      view.tasks,
+    )) {
+      this.#selectors.setObject(key, isSelectable(after) ? getLabelsOf(after) : undefined);
+      yield;
+    }
+  }
+
+  *#applyEndpointChanges(
+    before: SwarmStateView | undefined,
+    view: SwarmStateView,
+  ): Generator<void, void> {
     const changed = new Map<string, EndpointRow>();
     const oldEndpoints = before?.endpoints ?? new CowTree<EndpointRow>().freeze();
     for (const { key, before: old, after } of diffTrees(oldEndpoints, view.endpoints)) {
-      if (old !== undefined) this.#removeEndpoint(old);
+      if (old !== undefined) this.#removeEndpoint(key);
       if (after !== undefined) changed.set(key, after);
+      yield;
     }
     const networkId = view.idOf("networks", ENDPOINT_NETWORK) ?? "";
     if (networkId !== this.#networkId)
       for (const [id, row] of view.endpoints.entries()) changed.set(id, row);
     this.#networkId = networkId;
-    if (changed.size === 0) return;
-    const namespaces = new Set([...changed.values()].map(({ spec }) => spec.Namespace));
-    const candidates = [...view.tasks.entries()]
-      .map(([, task]) => task)
-      .filter((task) => namespaces.has(task.spec.Namespace) && !this.#leaving.has(task.id));
-    for (const row of changed.values()) this.#addEndpoint(view, row, candidates);
+    for (const row of changed.values()) yield* this.#addEndpoint(view, row);
   }
 
-  #addEndpoint(view: SwarmStateView, row: EndpointRow, candidates: readonly TaskRow[]): void {
+  *#addEndpoint(view: SwarmStateView, row: EndpointRow): Generator<void, void> {
     const { id, spec } = row;
     const networkId = this.#networkId;
-    const siblings = this.#endpoints.get(spec.Namespace) ?? new Map<string, ServiceEndpointSpec>();
-    this.#endpoints.set(spec.Namespace, siblings.set(id, spec));
-    const tasks = candidates.flatMap(
-      (task) => toEndpointBackend(view, task, { spec, networkId }) ?? [],
-    );
+    const selector = spec.Selector && { namespace: spec.Namespace, labels: spec.Selector };
+    this.#selectors.setSelector(id, selector);
+    const tasks: TaskRoutingInfo[] = [];
+    for (const taskId of selector ? [...this.#selectors.listObjects(selector)].sort() : []) {
+      const task = this.#leaving.has(taskId) ? undefined : view.tasks.get(taskId);
+      const backend = task && toEndpointBackend(view, task, { spec, networkId });
+      if (backend !== undefined) tasks.push(backend);
+      yield;
+    }
     this.#entries.set(id, createEntry(toEndpointHead(row, networkId), tasks));
     this.#history.add(id, undefined);
+    yield;
   }
 
-  #removeEndpoint({ id, spec }: EndpointRow): void {
-    const siblings = this.#endpoints.get(spec.Namespace);
-    siblings?.delete(id);
-    if (siblings?.size === 0) this.#endpoints.delete(spec.Namespace);
+  #removeEndpoint(id: string): void {
+    this.#selectors.setSelector(id, undefined);
     this.#entries.delete(id);
     this.#history.add(id, undefined);
   }
 
-  #applyTaskChanges(before: SwarmStateView, view: SwarmStateView): void {
+  *#applyTaskChanges(before: SwarmStateView, view: SwarmStateView): Generator<void, void> {
     for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
       if (after === undefined || isTaskTerminal(after)) this.#leaving.delete(key);
       if (after === undefined && old !== undefined) this.#removeTask(old);
-      else if (after === undefined) continue;
-      else if (isRoutable(old) || isRoutable(after) || this.#endpoints.size > 0)
-        this.#readTask(view, after);
+      else if (after !== undefined && (isSelectable(old) || isSelectable(after)))
+        this.#readTask(view, after, old);
+      yield;
     }
     for (const { key, before: old, after } of diffTrees(before.nodes, view.nodes)) {
       const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
@@ -152,7 +181,10 @@ export class VersionedRoutingTable {
         old?.status.address === after?.status.address
       )
         continue;
-      for (const task of view.tasksOfNode(key)) this.#readTask(view, task);
+      for (const task of view.tasksOfNode(key)) {
+        this.#readTask(view, task);
+        yield;
+      }
     }
   }
 
@@ -166,7 +198,10 @@ export class VersionedRoutingTable {
     this.#commit();
     // Use the current version even if the task had already been removed from the table, since that
     // version also excludes the task.
-    const isListed = this.#entries.has(task.serviceId) || this.#endpoints.has(task.spec.Namespace);
+    // A task whose labels have just changed may still get traffic from its previous endpoints.
+    const mayBeSelected = this.#hasTaskIndex && task.spec.Namespace !== undefined;
+    const isListed =
+      this.#entries.has(task.serviceId) || mayBeSelected || this.#listEndpoints(task).length > 0;
     const version = isListed ? this.version : 0;
     this.#leaving.set(taskId, version);
     return version;
@@ -236,7 +271,8 @@ export class VersionedRoutingTable {
     return { ...changes, services, ...(changed && { changed: changed.filter(isService) }) };
   }
 
-  #readService(view: SwarmStateView, id: string): void {
+  *#readService(view: SwarmStateView, id: string): Generator<void, void> {
+    yield;
     const head = toServiceHead(view.services.get(id), this.#routes.backendIds.has(id));
     const entry = this.#entries.get(id);
     if (deepEqual(entry?.head, head)) return;
@@ -244,27 +280,36 @@ export class VersionedRoutingTable {
     if (head === undefined) this.#entries.delete(id);
     else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
     else {
-      const tasks = view
-        .tasksOfService(id)
-        .filter((task) => !this.#leaving.has(task.id))
-        .flatMap((task) => toServiceBackend(view, task) ?? []);
+      const tasks: TaskRoutingInfo[] = [];
+      for (const task of view.tasksOfService(id)) {
+        const backend = this.#leaving.has(task.id) ? undefined : toServiceBackend(view, task);
+        if (backend !== undefined) tasks.push(backend);
+        yield;
+      }
       this.#entries.set(id, createEntry(head, tasks));
     }
   }
 
-  /** Updates a task in its service and in the endpoints of its namespace. */
-  #readTask(view: SwarmStateView, task: TaskRow): void {
+  /** Updates a task in its service, and in the endpoints that select it now or did before. */
+  #readTask(view: SwarmStateView, task: TaskRow, previous = task): void {
     if (this.#leaving.has(task.id)) return;
     if (this.#entries.has(task.serviceId))
       this.#setTask(task.serviceId, task.id, toServiceBackend(view, task));
     const networkId = this.#networkId;
-    for (const [id, spec] of this.#endpoints.get(task.spec.Namespace) ?? [])
-      this.#setTask(id, task.id, toEndpointBackend(view, task, { spec, networkId }));
+    for (const id of new Set([...this.#listEndpoints(previous), ...this.#listEndpoints(task)])) {
+      const spec = view.endpoints.get(id)?.spec;
+      this.#setTask(id, task.id, spec && toEndpointBackend(view, task, { spec, networkId }));
+    }
   }
 
-  #removeTask({ id: taskId, serviceId, spec }: TaskRow): void {
-    for (const id of [serviceId, ...(this.#endpoints.get(spec.Namespace)?.keys() ?? [])])
-      this.#setTask(id, taskId, undefined);
+  #removeTask(task: TaskRow): void {
+    for (const id of [task.serviceId, ...this.#listEndpoints(task)])
+      this.#setTask(id, task.id, undefined);
+  }
+
+  /** Returns the IDs of the endpoints that may select a task. */
+  #listEndpoints(task: TaskRow): readonly string[] {
+    return this.#hasTaskIndex ? this.#selectors.listSelectors(getLabelsOf(task)) : [];
   }
 
   /**
@@ -283,6 +328,10 @@ export class VersionedRoutingTable {
   #commit(): void {
     if (this.#history.commit()) this.#responses.clear();
   }
+}
+
+function getLabelsOf(task: TaskRow): NamespacedLabels {
+  return { namespace: task.spec.Namespace, labels: getTaskLabels(task) };
 }
 
 function createEntry(head: Head, tasks: readonly TaskRoutingInfo[]): Entry {

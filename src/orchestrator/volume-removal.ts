@@ -1,11 +1,13 @@
-import { sleepUnlessAborted } from "../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
+import { diffTrees } from "../lib/util/cow-diff.ts";
+import { CowTree } from "../lib/util/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeReport, SwarmChange, VolumeRow } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmStateView } from "../server/state/index.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
-import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { MAX_ENTRY_CHANGES, PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 
 /** Deletes the rows of the volumes whose data a node has removed. */
 export async function deleteRemovedVolumes(
@@ -18,7 +20,10 @@ export async function deleteRemovedVolumes(
     .flatMap((id) => volumes.get(id) ?? [])
     .filter(({ removing, binding }) => removing === true && binding?.nodeId === nodeId);
   // Conflicts need no retry here. The node receives the changed row and reports the removal again.
-  if (removed.length > 0) await context.write(removed.map(toDeletion), { whole: false });
+  for (let at = 0; at < removed.length; at += MAX_ENTRY_CHANGES) {
+    const batch = removed.slice(at, at + MAX_ENTRY_CHANGES);
+    await context.write(batch.map(toDeletion), { whole: false });
+  }
 }
 
 /**
@@ -30,9 +35,12 @@ export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope)
   const wake = new InterruptibleSleeper(clock);
   term.spawn("volume removal", async (signal) => {
     signal.addEventListener("abort", wake.call);
+    const tracker = new OrphanedVolumeTracker();
     while (!signal.aborted) {
       using _store = context.onceChanged(wake.call, ["volumes", "nodes"]);
-      const changes = listOrphanedVolumes(context.view()).map(toDeletion);
+      await new TimeSlicer(clock).drive(tracker.applyView(context.view()));
+      if (signal.aborted) return;
+      const changes = tracker.list(MAX_ENTRY_CHANGES).map(toDeletion);
       try {
         if (changes.length === 0) await wake.sleep(Number.POSITIVE_INFINITY);
         else await context.write(changes, { whole: false });
@@ -47,13 +55,44 @@ export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope)
   });
 }
 
-function listOrphanedVolumes({ volumes, nodes }: SwarmStateView): readonly VolumeRow[] {
-  return [...volumes.entries()]
-    .map(([, volume]) => volume)
-    .filter(
-      ({ removing, binding }) =>
-        removing === true && nodes.get(binding?.nodeId ?? "") === undefined,
-    );
+/** Tracks the volumes that are marked for removal and whose node does not exist. */
+class OrphanedVolumeTracker {
+  readonly #removing = new Map<string, VolumeRow>();
+  readonly #orphans = new Map<string, VolumeRow>();
+  #view: SwarmStateView | undefined;
+
+  /** Applies the changes since the previous view, yielding after each one. */
+  *applyView(view: SwarmStateView): Generator<void, void> {
+    const before = this.#view;
+    this.#view = view;
+    const oldVolumes = before?.volumes ?? new CowTree<VolumeRow>().freeze();
+    for (const { key, after } of diffTrees(oldVolumes, view.volumes)) {
+      if (after?.removing === true) this.#track(after, view);
+      else {
+        this.#removing.delete(key);
+        this.#orphans.delete(key);
+      }
+      yield;
+    }
+    const nodes = [...diffTrees(before?.nodes ?? view.nodes, view.nodes)];
+    if (nodes.every((node) => node.before !== undefined && node.after !== undefined)) return;
+    for (const volume of this.#removing.values()) {
+      this.#track(volume, view);
+      yield;
+    }
+  }
+
+  list(limit: number): readonly VolumeRow[] {
+    const volumes: VolumeRow[] = [];
+    for (const volume of this.#orphans.values()) if (volumes.push(volume) === limit) break;
+    return volumes;
+  }
+
+  #track(volume: VolumeRow, { nodes }: SwarmStateView): void {
+    this.#removing.set(volume.id, volume);
+    if (nodes.get(volume.binding?.nodeId ?? "") === undefined) this.#orphans.set(volume.id, volume);
+    else this.#orphans.delete(volume.id);
+  }
 }
 
 function toDeletion({ id, modifyIndex }: VolumeRow): SwarmChange {

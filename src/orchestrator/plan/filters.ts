@@ -86,6 +86,20 @@ const FILTERS: readonly Filter[] = [
   },
 ];
 
+const NODE_PROPERTY_FILTERS: ReadonlySet<string> = new Set<SchedulerFilterName>([
+  "ready",
+  "capabilities",
+  "plugins",
+  "constraints",
+  "node-selector",
+  "platform",
+]);
+
+/** Reports whether a filter's result is independent of the tasks that run in the cluster. */
+export function isNodePropertyFilter(name: string): boolean {
+  return NODE_PROPERTY_FILTERS.has(name);
+}
+
 /** Reports whether the state and availability of a node allow a new task. */
 export function isNodeSchedulable(
   { status, spec }: NodeRow,

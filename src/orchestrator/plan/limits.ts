@@ -60,6 +60,11 @@ export const MAX_NEW_TASKS_PER_PLAN = 500;
  */
 export const MAX_AFFINITY_TASKS_PER_PLAN = 50;
 /**
+ * Number of volume bindings after which a plan places no further task. The bindings are written in
+ * one atomic log entry, which cannot be split.
+ */
+export const MAX_VOLUME_BINDINGS_PER_PLAN = 300;
+/**
  * Time after which the tasks of a down node are orphaned and their resources released. Matches
  * Swarm.
  */

@@ -11,7 +11,7 @@ import {
   type SchedulerFilterName,
 } from "./filters.ts";
 import { claimGenericResources } from "./generic-resources.ts";
-import { MAX_AFFINITY_TASKS_PER_PLAN } from "./limits.ts";
+import { MAX_AFFINITY_TASKS_PER_PLAN, MAX_VOLUME_BINDINGS_PER_PLAN } from "./limits.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getNodeRanking } from "./strategy.ts";
@@ -31,8 +31,11 @@ import {
   toVolumeNodeRef,
 } from "./volumes.ts";
 
-/** Assigns a node to each unscheduled task. Tasks with the same spec are scheduled as a group. */
-export function placeTasks(draft: ServiceDraft): void {
+/**
+ * Assigns a node to each unscheduled task, yielding after each one. Tasks with the same spec are
+ * scheduled as a group.
+ */
+export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
   const groups = new Map<number, TaskRow[]>();
   for (const [, tasks] of draft.openSlots()) {
     for (const task of tasks) {
@@ -47,8 +50,8 @@ export function placeTasks(draft: ServiceDraft): void {
     }
   }
   for (const group of groups.values()) {
-    if (group.some(affectsNextPlacement)) placeOneByOne(draft, group);
-    else placeGroup(draft, group);
+    if (group.some(affectsNextPlacement)) yield* placeOneByOne(draft, group);
+    else yield* placeGroup(draft, group);
   }
 }
 
@@ -60,16 +63,19 @@ function affectsNextPlacement({ spec }: TaskRow): boolean {
   return spec.Placement?.Affinities !== undefined || hasPersistentVolumes(spec);
 }
 
-function placeOneByOne(draft: ServiceDraft, group: readonly TaskRow[]): void {
+function* placeOneByOne(draft: ServiceDraft, group: readonly TaskRow[]): Generator<void, void> {
   let placed = 0;
   for (const [position, task] of group.entries()) {
-    if (placed === MAX_AFFINITY_TASKS_PER_PLAN) return draft.scheduleReplan(draft.context.now);
-    placeGroup(draft, [task]);
+    const isFull =
+      placed === MAX_AFFINITY_TASKS_PER_PLAN ||
+      draft.planState.volumes.changeCount >= MAX_VOLUME_BINDINGS_PER_PLAN;
+    if (isFull) return draft.scheduleReplan(draft.context.now);
+    yield* placeGroup(draft, [task]);
     if (!needsScheduling(draft.task(task) ?? task)) placed += 1;
     // This task could not be placed. The remaining tasks are not tied to specific nodes or volumes,
     // so they will fail for the same reason and can be handled as one group.
     else if (task.slot !== 0 && !hasPersistentVolumes(task.spec) && !isStateful(draft.service))
-      return placeGroup(draft, group.slice(position + 1));
+      return yield* placeGroup(draft, group.slice(position + 1));
   }
 }
 
@@ -114,7 +120,7 @@ export function needsScheduling(task: TaskRow): boolean {
   );
 }
 
-function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
+function* placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): Generator<void, void> {
   const tasks = group.flatMap((task) => ensureAddresses(draft, task) ?? []);
   const [first] = tasks;
   if (first === undefined) return;
@@ -125,6 +131,7 @@ function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
   // Global tasks already have a node, so only check that they fit.
   const free: TaskRow[] = [];
   for (const task of tasks) {
+    yield;
     const required = findRequiredNode(draft, task);
     if ("error" in required) {
       markPending(draft, task, {}, required.error);
@@ -158,6 +165,7 @@ function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
         assign(draft, task, { host, needs, candidates: candidates.count }),
       );
       if (!placed) failed.push(task);
+      yield;
     }
   }
   if (failed.length > 0) markUnschedulable(draft, failed, needs);

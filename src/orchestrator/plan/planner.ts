@@ -15,6 +15,7 @@ import { allocateNetwork } from "./allocate-network.ts";
 import { findUnmetDependency } from "./dependencies.ts";
 import { type PlanContext, ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
+import { isNodePropertyFilter } from "./filters.ts";
 import { countContainerRestarts } from "./job-failures.ts";
 import {
   DEFAULT_TASK_HISTORY_LIMIT,
@@ -32,7 +33,7 @@ import { getSlotKey, ServiceTaskIndex } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 import { isUpdating } from "./update-status.ts";
-import { mayHaveMounts, requiresLocalVolumeNode } from "./volumes.ts";
+import { hasPersistentVolumes, mayHaveMounts, requiresLocalVolumeNode } from "./volumes.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "nextRun" | "silentAgents">;
 
@@ -51,6 +52,10 @@ export class Planner {
    * schedulable.
    */
   readonly #awaitingNeighbor = new Set<string>();
+  /** The services in `#waiting` that may become schedulable when another task ends. */
+  readonly #awaitingCapacity = new Set<string>();
+  /** The services in `#waiting` whose tasks use volume objects. */
+  readonly #awaitingVolume = new Set<string>();
   /** Services with an unmet dependency. */
   readonly #dependents = new Set<string>();
   /** Global services and global jobs. */
@@ -93,12 +98,14 @@ export class Planner {
     this.#view = view;
     /** Services that have changed in a way that may unblock the services that depend on them. */
     const changed = new Set<string>();
+    /** The groups of services to replan. Each is queued once, however many changes affect it. */
+    const woken = new Set<ReadonlySet<string>>();
     for (const { key, after } of diffTrees(
       before?.volumes ?? new CowTree<VolumeRow>().freeze(),
       view.volumes,
     )) {
       this.#planState.volumes.put(key, after);
-      for (const id of this.#waiting) this.#queue.add(id);
+      woken.add(this.#awaitingVolume);
       yield;
     }
     for (const { key, after } of diffTrees(
@@ -107,7 +114,7 @@ export class Planner {
     )) {
       this.#planState.networks.put(key, after);
       this.#newNetworks = true;
-      for (const id of this.#waiting) this.#queue.add(id);
+      woken.add(this.#waiting);
       yield;
     }
     for (const { key, after } of diffTrees(
@@ -120,19 +127,17 @@ export class Planner {
         this.#tasks.get(task.serviceId)?.markDirty(task);
         this.#queue.add(task.serviceId);
       }
-      for (const id of this.#waiting) this.#queue.add(id);
-      for (const id of [...this.#global, ...this.#balanced, ...this.#dependents])
-        this.#queue.add(id);
+      woken.add(this.#waiting).add(this.#global).add(this.#balanced).add(this.#dependents);
       yield;
     }
-    for (const { key, after } of diffTrees(
+    for (const { key, before: old, after } of diffTrees(
       before?.services ?? new CowTree<ServiceRow>().freeze(),
       view.services,
     )) {
       this.#queue.add(key);
-      // Replan services that have dependencies. Dependencies refer to services by name, so
-      // creating, renaming or removing a service can affect them.
-      for (const id of this.#dependents) this.#queue.add(id);
+      // Dependencies refer to services by name, so renaming or removing a service affects them.
+      if (old !== undefined && old.spec.Name !== after?.spec.Name) woken.add(this.#dependents);
+      if (this.#dependents.size > 0) changed.add(key);
       this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
       if (after?.spec.Mode.Global !== undefined || after?.spec.Mode.GlobalJob !== undefined)
@@ -158,7 +163,7 @@ export class Planner {
         !isTaskTerminal(old) &&
         (after === undefined || isTaskTerminal(after))
       ) {
-        for (const id of this.#waiting) this.#queue.add(id);
+        if (old.nodeId !== "" || old.networks.length > 0) woken.add(this.#awaitingCapacity);
         // Replan the service, because a user may have force-deleted a task that could not be
         // stopped.
         if (after === undefined && isTaskScheduled(old)) this.#queue.add(old.serviceId);
@@ -170,10 +175,11 @@ export class Planner {
           isTaskScheduled(after) &&
           (old === undefined || !isTaskScheduled(old))
         )
-          for (const id of this.#awaitingNeighbor) this.#queue.add(id);
+          woken.add(this.#awaitingNeighbor);
       }
       yield;
     }
+    for (const group of woken) for (const id of group) this.#queue.add(id);
     if (changed.size > 0) this.#queueDependents(view, changed);
   }
 
@@ -251,9 +257,9 @@ export class Planner {
 
   /**
    * Plans the next due service and returns its changes, or `undefined` if none is due. `now` must
-   * not change until the changes are written.
+   * not change until the changes are written. Yields after each unit of work.
    */
-  next(now: number): readonly SwarmChange[] | undefined {
+  *next(now: number): Generator<void, readonly SwarmChange[] | undefined> {
     const pauseMs = this.#planState.isBusyRecovering
       ? MAX_LOST_TASK_SHUTDOWN_DELAY_MS
       : LOST_TASK_SHUTDOWN_DELAY_MS;
@@ -268,6 +274,8 @@ export class Planner {
       this.#queue.addAt(id, Number.POSITIVE_INFINITY);
       this.#waiting.delete(id);
       this.#awaitingNeighbor.delete(id);
+      this.#awaitingCapacity.delete(id);
+      this.#awaitingVolume.delete(id);
       this.#dependents.delete(id);
       this.#awaitingStart.delete(id);
       this.#awaitingFailover.delete(id);
@@ -287,7 +295,7 @@ export class Planner {
       service,
       tasks,
     );
-    planService(draft);
+    yield* planService(draft);
     this.#queue.addAt(id, draft.replanAt);
     this.#recordWaits(draft);
     return draft.changes();
@@ -300,11 +308,11 @@ export class Planner {
       .map((slot) => slot.filter(shouldTaskRun))
       .filter(({ length }) => length > 1);
     const isChanging = isUpdating(service) || isBalanced(service) || followsTasks(service);
-    setMembership(
-      this.#waiting,
-      service.id,
-      slots.some((slot) => slot.some(needsScheduling)),
-    );
+    const pending = slots.flatMap((slot) => slot.filter(needsScheduling));
+    setMembership(this.#waiting, service.id, pending.length > 0);
+    setMembership(this.#awaitingCapacity, service.id, pending.some(mayFitWhenTaskEnds));
+    const usesVolumes = pending.some(({ spec }) => hasPersistentVolumes(spec));
+    setMembership(this.#awaitingVolume, service.id, usesVolumes);
     const hasAffinities = service.spec.TaskTemplate.Placement?.Affinities !== undefined;
     setMembership(
       this.#awaitingNeighbor,
@@ -344,6 +352,12 @@ export class Planner {
       }
     }
   }
+}
+
+/** Reports whether the end of another task can make room for an unscheduled task. */
+function mayFitWhenTaskEnds({ status, reason }: TaskRow): boolean {
+  const filters = Object.keys(reason?.excluded ?? {});
+  return status.state !== "pending" || filters.length === 0 || !filters.every(isNodePropertyFilter);
 }
 
 function isBalanced({ spec, rebalanceAt }: ServiceRow): boolean {

@@ -17,8 +17,11 @@ import { planUpdate } from "./update.ts";
 import { hasUpdateBudget } from "./update-config.ts";
 import { recordVolumeBindings } from "./volumes.ts";
 
-/** Reconciles one service's tasks with its spec, as far as is currently possible. */
-export function planService(draft: ServiceDraft): void {
+/**
+ * Reconciles one service's tasks with its spec, as far as is currently possible. Yields between
+ * units of work.
+ */
+export function* planService(draft: ServiceDraft): Generator<void, void> {
   const { Mode, Suspended } = draft.service.spec;
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
   const hasNewBindings = recordVolumeBindings(draft);
@@ -28,7 +31,8 @@ export function planService(draft: ServiceDraft): void {
   else if (isJob || !stopTasksForRecreate(draft)) {
     if (isJob) planJobTasks(draft);
     else planServiceTasks(draft);
-    placeTasks(draft);
+    yield;
+    yield* placeTasks(draft);
     planTaskHandover(draft);
   }
   // Do not delete old tasks until new volume bindings are stored. If the write conflicts, the

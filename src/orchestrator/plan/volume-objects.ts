@@ -62,6 +62,11 @@ export class VolumeRegistry {
   readonly find = (name: string): VolumeRow | undefined =>
     this.#rows.get(this.#names.get(name.toLowerCase()) ?? "");
 
+  /** The number of changes that `takeChanges` would return. */
+  get changeCount(): number {
+    return this.#changes.length;
+  }
+
   /** Records the stored version of a volume. */
   put(id: string, row: VolumeRow | undefined): void {
     const oldName = this.#rows.get(id)?.spec.Name.toLowerCase() ?? "";

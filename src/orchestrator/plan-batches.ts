@@ -1,0 +1,49 @@
+import { estimateSize } from "../lib/util/estimate-size.ts";
+import type { SwarmChange } from "../model/index.ts";
+import { MAX_ENTRY_CHANGES, MAX_ENTRY_SPEC_BYTES } from "./limits.ts";
+
+/** The changes for one log entry. */
+export interface PlanBatch {
+  readonly changes: readonly SwarmChange[];
+  readonly isAtomic: boolean;
+}
+
+/**
+ * Splits a plan into log entries that a server can encode or apply without a stall. A batch that
+ * binds volumes is atomic, so that a task is never assigned without its volume bindings.
+ */
+export function splitPlan(changes: readonly SwarmChange[]): readonly PlanBatch[] {
+  const chunks = splitBySize(changes);
+  if (!changes.some(({ table }) => table === "volumes"))
+    return chunks.map((chunk) => ({ changes: chunk, isAtomic: false }));
+  if (chunks.length === 1) return [{ changes, isAtomic: true }];
+  const others = splitPlan(changes.filter((change) => !isPartOfBinding(change)));
+  return [{ changes: changes.filter(isPartOfBinding), isAtomic: true }, ...others];
+}
+
+function isPartOfBinding(change: SwarmChange): boolean {
+  if (change.table !== "tasks") return change.table === "volumes";
+  return (
+    "put" in change && change.put.volumes !== undefined && change.put.desiredState !== "remove"
+  );
+}
+
+function splitBySize(changes: readonly SwarmChange[]): readonly (readonly SwarmChange[])[] {
+  const chunks: SwarmChange[][] = [];
+  /** The tasks of a service share one spec in memory, but the log stores a copy with each. */
+  const specBytes = new Map<object, number>();
+  let bytes = 0;
+  for (const change of changes) {
+    const chunk = chunks.at(-1);
+    if (chunk === undefined || chunk.length >= MAX_ENTRY_CHANGES || bytes >= MAX_ENTRY_SPEC_BYTES) {
+      chunks.push([change]);
+      bytes = 0;
+    } else chunk.push(change);
+    if (change.table !== "tasks" || !("put" in change)) continue;
+    const { spec } = change.put;
+    const size = specBytes.get(spec) ?? estimateSize(spec);
+    specBytes.set(spec, size);
+    bytes += size;
+  }
+  return chunks;
+}

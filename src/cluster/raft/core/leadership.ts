@@ -45,10 +45,10 @@ export class LeaderState {
   readonly reads = new ReadQueue();
   transfer: LeadershipTransfer | undefined;
   /**
-   * Disables the leader lease while a TimeoutNow message may be in flight. Cleared when the
-   * transfer target acknowledges a later heartbeat.
+   * The time at which TimeoutNow was last sent to each transfer target. A target may win an
+   * election at any moment until it acknowledges a later heartbeat, so each one blocks the lease.
    */
-  leaseBlock: { readonly to: NodeId; readonly sent: number } | undefined;
+  readonly leaseBlocks = new Map<NodeId, number>();
   heartbeatElapsed = 0;
   /** Whether the group was idle at the last periodic heartbeat, so that the next one can wait. */
   isIdle = false;

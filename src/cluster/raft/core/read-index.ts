@@ -33,11 +33,12 @@ export function hasValidLeaderLease(state: RaftCoreState, sinceTick: number): bo
     state.commit < lead.termStart
   )
     return false;
-  if (lead.leaseBlock !== undefined) {
-    const { to, sent } = lead.leaseBlock;
-    const peer = lead.peers.get(to);
-    if (peer === undefined || peer.ackedSent <= sent) return false;
-    lead.leaseBlock = undefined;
+  if (lead.leaseBlocks.size > 0) {
+    for (const [to, sent] of lead.leaseBlocks) {
+      const peer = lead.peers.get(to);
+      if (peer === undefined || peer.ackedSent <= sent) return false;
+    }
+    lead.leaseBlocks.clear();
   }
   return state.time + sinceTick - lead.confirmedByQuorum(state) < state.timing.leaseTicks;
 }

@@ -70,7 +70,7 @@ export function advanceLeadershipTransfer(state: RaftCoreState, lead: LeaderStat
     return abortTransfer(state, lead, transfer.to, "it is no longer a voter");
   if (!transfer.timeoutNowSent && peer.match === state.log.lastIndex) {
     transfer.timeoutNowSent = true;
-    lead.leaseBlock = { to: peer.id, sent: state.time };
+    lead.leaseBlocks.set(peer.id, state.time);
     state.out.send(peer.id, { kind: "timeout-now", term: state.term, sent: state.time });
   }
   if (state.ticks - transfer.startedAt >= state.timing.electionTicks)

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { MembershipChange } from "../../../../../src/cluster/raft/core/types.ts";
-import { bootstrapped, Cluster, emptyDisk, id, voters } from "./cluster.ts";
+import { bootstrapped, Cluster, type Envelope, emptyDisk, id, voters } from "./cluster.ts";
 import { describeConfiguration, describeEffect, describeEntry } from "./describe-effect.ts";
 
 const TRANSCRIPT_DIR = fileURLToPath(
@@ -13,6 +13,8 @@ const TRANSCRIPT_DIR = fileURLToPath(
 /** Runs a transcript's commands (lines starting with `> `) and returns the servers' effects. */
 class TranscriptRunner {
   #cluster = new Cluster({});
+  /** Messages that `delay` holds back until `release`. */
+  readonly #delayed: Envelope[] = [];
   readonly #tails = { entries: 2, bytes: 1e6 };
 
   run(line: string): string[] {
@@ -50,6 +52,20 @@ class TranscriptRunner {
         return void cluster.propose(first, second, ...rest);
       case "isolate":
         return cluster.isolate(first);
+      case "cut":
+        return void cluster.cut.add(`${first}>${second}`);
+      case "delay":
+        cluster.watch = (envelope) => envelope.from !== first || !this.#delayed.push(envelope);
+        return undefined;
+      case "release":
+        cluster.watch = () => true;
+        return void cluster.inFlight.push(...this.#delayed.splice(0));
+      case "skip":
+        return this.#skip(Number(first), words.slice(1));
+      case "lease":
+        return this.#addLine(
+          `${first} ${cluster.at(first).core.holdsLease(0) ? "holds the lease" : "has no lease"}`,
+        );
       case "heal":
         return cluster.heal();
       case "crash":
@@ -78,6 +94,16 @@ class TranscriptRunner {
       default:
         throw new Error(`Unknown command "${command}"`);
     }
+  }
+
+  /** Handles `skip 5 a c`, which ticks the named servers (default: all) and prints nothing. */
+  #skip(ticks: number, names: readonly string[]): void {
+    const cluster = this.#cluster.settle();
+    for (let n = 0; n < ticks; n++) {
+      for (const name of names.length > 0 ? names : cluster.servers.keys()) cluster.tick(name);
+      cluster.settle();
+    }
+    this.#takeLines();
   }
 
   /** Handles `cluster a b c + d`, which creates three voters and one server with an empty disk. */

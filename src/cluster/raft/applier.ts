@@ -3,7 +3,7 @@ import { assert } from "../../lib/util/assert.ts";
 import { asLogIndex, type LogIndex } from "../../lib/util/ids.ts";
 import type { RaftLogEntry } from "./core/index.ts";
 import type { StateMachine } from "./interfaces.ts";
-import { APPLY_TIME_SLICE_MS, ENTRIES_PER_DEADLINE_CHECK } from "./limits.ts";
+import { APPLY_TIME_SLICE_MS } from "./limits.ts";
 import type { Proposal, ProposalTracker } from "./proposals.ts";
 
 export interface ApplierOptions {
@@ -94,7 +94,7 @@ export class Applier {
   #applySlice(start: number, done: Proposal[], results: unknown[]): number {
     const { clock, machine, proposals, entryAt } = this.#options;
     let bytes = 0;
-    for (let count = 1; this.#appliedIndex < this.#target; count++) {
+    while (this.#appliedIndex < this.#target) {
       const index = asLogIndex(this.#appliedIndex + 1);
       const entry = entryAt(index);
       assert(entry !== undefined, "a committed entry is in the log until it is applied");
@@ -109,8 +109,8 @@ export class Applier {
         done.push(proposal);
         results.push(result);
       }
-      if (count % ENTRIES_PER_DEADLINE_CHECK === 0 && clock.now() - start >= APPLY_TIME_SLICE_MS)
-        break;
+      // Check after every entry, because a small command can be expensive to apply.
+      if (this.#appliedIndex < this.#target && clock.now() - start >= APPLY_TIME_SLICE_MS) break;
     }
     return bytes;
   }

@@ -20,6 +20,8 @@ import {
   PROPOSAL_FLUSH_THRESHOLD,
   TRANSFER_TIMEOUT_TICKS,
 } from "./limits.ts";
+import { Listeners } from "./listeners.ts";
+import { getLogBudget } from "./log-budget.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
 import type { LeadershipStatus, RaftNode, RaftStatus } from "./node.ts";
 import type { RaftOptions } from "./options.ts";
@@ -33,20 +35,6 @@ import type { RaftEntryTrace } from "./tracer.ts";
 import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
 import { IndexWaiters } from "./waiters.ts";
 
-/** A set of listeners, each registered until disposed. */
-class Listeners<T> {
-  readonly #listeners = new Set<(value: T) => void>();
-
-  add(listener: (value: T) => void): Disposable {
-    this.#listeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
-  }
-
-  emit(value: T): void {
-    for (const listener of this.#listeners) listener(value);
-  }
-}
-
 /**
  * Implements `RaftNode`: batches proposals and reads, drives the ticker and notifies listeners.
  * `RaftEngine` performs the effects.
@@ -56,7 +44,7 @@ export class RaftDriver implements RaftNode {
   readonly #engine: RaftEngine;
   readonly #tickMs: number;
   readonly #metrics: RaftMetrics;
-  readonly #proposals = new ProposalTracker();
+  readonly #proposals: ProposalTracker;
   readonly #reads: ReadIndexBatcher;
   readonly #waiters: IndexWaiters;
   readonly #transferWaiter: LeadershipTransferWaiter;
@@ -76,6 +64,7 @@ export class RaftDriver implements RaftNode {
     const { clock, metrics, transport } = options;
     this.#options = options;
     this.#tickMs = getTickMs(options);
+    this.#proposals = new ProposalTracker(getLogBudget(options.heapLimitBytes).pendingBytes);
     this.#metrics = createRaftMetrics(metrics);
     this.#contacts = new LastContactTracker(clock);
     this.#waiters = new IndexWaiters(clock);
@@ -103,7 +92,7 @@ export class RaftDriver implements RaftNode {
             new KvorumError("timeout", `Cannot transfer leadership to "${to}": ${reason}`),
           ),
         applied: (upTo) => this.#waiters.applied(upTo),
-        persisted: () => {
+        writable: () => {
           if (this.#proposals.gathered > 0) this.#flushSoon();
         },
         diskFailed: (error) => this.#diskFailed(error),
@@ -123,7 +112,7 @@ export class RaftDriver implements RaftNode {
   }
 
   propose(data: Uint8Array): Promise<unknown> {
-    const rejection = this.#getRejection("propose");
+    const rejection = this.#getRejection("propose") ?? this.#engine.space.getRejection();
     if (rejection !== undefined) return Promise.reject(rejection);
     this.#metrics.apply.add(1);
     const result = this.#proposals.add(data, this.#options.clock.now());
@@ -195,6 +184,10 @@ export class RaftDriver implements RaftNode {
     return buildRaftStatus(this.#options, this.#engine, this.#contacts);
   }
 
+  getDiskShortage(addedBytes = 0): string | undefined {
+    return this.#engine.space.getShortage(addedBytes);
+  }
+
   onLeadership(listener: (view: LeadershipStatus) => void): Disposable {
     return this.#leadership.add(listener);
   }
@@ -227,6 +220,7 @@ export class RaftDriver implements RaftNode {
       });
       return;
     }
+    if (!this.#engine.space.admit(from, message)) return;
     this.#step({ kind: "receive", from, message });
     this.#contacts.recordContact(from, this.#engine.core.leader);
   }
@@ -262,6 +256,7 @@ export class RaftDriver implements RaftNode {
       this.#metrics.leaderLastContact.observe(Math.max(0, silentMs - postponedMs));
     }
     this.#engine.closeUnusedSnapshots();
+    this.#engine.space.tick(now);
     this.#flush();
   }
 
@@ -291,13 +286,20 @@ export class RaftDriver implements RaftNode {
     });
   }
 
+  /** Appends one batch of proposals. Further batches follow in later event-loop ticks. */
   #flush(): void {
-    while (this.#proposals.gathered > 0 && this.#ended === undefined) {
-      const batch = this.#proposals.take();
-      this.#step({ kind: "propose", commands: batch.map((proposal) => proposal.data) }, (outcome) =>
-        this.#proposed(batch, outcome),
-      );
-    }
+    const { core, space } = this.#engine;
+    if (this.#proposals.gathered === 0 || this.#ended !== undefined) return;
+    if (space.isLogFull && core.role === "leader") return;
+    // Deliver overdue ticks first. A tick flushes too, and would overtake this batch.
+    this.#ticker.catchUp();
+    const batch = this.#proposals.take();
+    if (batch.length === 0) return;
+    this.#engine.step({ kind: "propose", commands: batch.map(({ data }) => data) }, (outcome) =>
+      this.#proposed(batch, outcome),
+    );
+    this.#ticker.reschedule();
+    if (this.#proposals.gathered > 0) this.#flushSoon();
   }
 
   #proposed(batch: readonly Proposal[], outcome: RaftRequestOutcome): void {

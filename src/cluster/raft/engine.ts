@@ -11,13 +11,15 @@ import {
   type RaftMessage,
 } from "./core/index.ts";
 import { SnapshotInstaller } from "./installer.ts";
-import { SNAPSHOT_THRESHOLD_ENTRIES, TRAILING_LOG_BYTES, TRAILING_LOG_ENTRIES } from "./limits.ts";
+import { SNAPSHOT_THRESHOLD_ENTRIES, TRAILING_LOG_ENTRIES, TRIMMED_LOG_BYTES } from "./limits.ts";
+import { getLogBudget } from "./log-budget.ts";
 import { LogWriteQueue } from "./log-write-queue.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
 import type { ProposalTracker } from "./proposals.ts";
 import type { RestoredRaftState } from "./recover.ts";
 import { Snapshotter } from "./snapshotter.ts";
+import { SpaceManager } from "./space-manager.ts";
 import { getRaftTiming, getTickMs } from "./timing.ts";
 import { RaftEntryTracer } from "./tracer.ts";
 import { IndexWaiters } from "./waiters.ts";
@@ -31,7 +33,8 @@ export interface RaftEngineHooks {
   readonly readReady: (batch: number, index: LogIndex) => void;
   readonly transferFailed: (to: NodeId, reason: string) => void;
   readonly applied: (upTo: LogIndex) => void;
-  readonly persisted: () => void;
+  /** Called when queued proposals may be appended: after a write, or when a snapshot ends. */
+  readonly writable: () => void;
   readonly diskFailed: (error: unknown) => void;
 }
 
@@ -52,6 +55,7 @@ export class RaftEngine {
   readonly disk: LogWriteQueue;
   readonly applier: Applier;
   readonly snapshotter: Snapshotter;
+  readonly space: SpaceManager;
   readonly tracer: RaftEntryTracer;
   readonly #deps: RaftEngineDeps;
   readonly #commitCoalescer: CommitNoticeCoalescer;
@@ -93,6 +97,7 @@ export class RaftEngine {
       appliedIndex: () => this.applier.appliedIndex,
     });
     this.snapshotter = this.#createSnapshotter();
+    this.space = this.#createSpaceManager();
     this.#sender = new SnapshotChunkSender({
       snapshots: storage.snapshots,
       log,
@@ -148,6 +153,7 @@ export class RaftEngine {
     await Promise.all([
       this.disk.close(),
       this.snapshotter.stop(),
+      this.space.stop(),
       this.#sender.stop(),
       this.#installer.stop(),
     ]);
@@ -179,6 +185,7 @@ export class RaftEngine {
       case "transfer-failed":
         return hooks.transferFailed(effect.to, effect.reason);
       case "compact":
+        this.#deps.metrics.logBytes.set(this.core.logBytes);
         return this.disk.compact(effect.upTo);
       case "send-chunk":
         return this.#sender.send(effect);
@@ -197,7 +204,9 @@ export class RaftEngine {
     this.#deps.options.transport.send(
       to,
       findServer(this.core.configuration, to)?.address ?? "",
-      message,
+      this.space.isDiskLow && message.kind === "heartbeat-ok"
+        ? { ...message, lowDisk: true }
+        : message,
     );
   }
 
@@ -209,7 +218,8 @@ export class RaftEngine {
     }
     this.step({ kind: "persisted", sequence });
     this.#stable.applied(this.core.stableIndex);
-    hooks.persisted();
+    this.space.persisted();
+    hooks.writable();
   }
 
   #createApplier(): Applier {
@@ -239,7 +249,7 @@ export class RaftEngine {
   }
 
   #createSnapshotter(): Snapshotter {
-    const { options, metrics } = this.#deps;
+    const { options, metrics, hooks } = this.#deps;
     const { clock, machine, log, storage, snapshotEntries } = options;
     return new Snapshotter({
       clock,
@@ -248,12 +258,34 @@ export class RaftEngine {
       metrics,
       snapshots: storage.snapshots,
       everyEntries: snapshotEntries ?? SNAPSHOT_THRESHOLD_ENTRIES,
+      everyBytes: getLogBudget(options.heapLimitBytes).snapshotBytes,
+      isUrgent: () => this.space.isUrgent,
       appliedIndex: () => this.applier.appliedIndex,
       snapshotIndex: () => this.core.snapshotIndex,
       snapshotBytes: () => this.core.snapshotBytes,
       metaAt: (index) => this.core.snapshotMetaAt(index),
       stable: (index) => this.waitUntilStable(index),
       saved: (meta, sizeBytes) => this.step({ kind: "snapshot-saved", meta, sizeBytes }),
+      finished: () => {
+        this.space.snapshotFinished();
+        hooks.writable();
+      },
+    });
+  }
+
+  #createSpaceManager(): SpaceManager {
+    const { options, metrics } = this.#deps;
+    const { clock, log, storage } = options;
+    return new SpaceManager({
+      clock,
+      log,
+      metrics,
+      storage,
+      core: this.core,
+      snapshotter: this.snapshotter,
+      maxLogBytes: getLogBudget(options.heapLimitBytes).maxBytes,
+      trimLog: () => this.step({ kind: "trim", tailBytes: TRIMMED_LOG_BYTES }),
+      transferLeadership: (to) => this.step({ kind: "transfer", to }),
     });
   }
 
@@ -274,7 +306,10 @@ export class RaftEngine {
         this.applier.resumeAt(index);
         hooks.applied(this.applier.appliedIndex);
       },
-      installed: (meta, sizeBytes) => this.step({ kind: "installed", meta, sizeBytes }),
+      installed: (meta, sizeBytes) => {
+        this.snapshotter.installed();
+        this.step({ kind: "installed", meta, sizeBytes });
+      },
       failed: (index) => this.step({ kind: "install-failed", index }),
     });
   }
@@ -282,11 +317,13 @@ export class RaftEngine {
 
 function openCore(options: RaftOptions, { stored, snapshotBytes }: RestoredRaftState): RaftCore {
   const { hardState, snapshot, entries } = stored;
+  const { trailingBytes, maxBytes } = getLogBudget(options.heapLimitBytes);
   return new RaftCore({
     id: options.id,
     timing: getRaftTiming(getTickMs(options)),
     random: (below) => options.random.int(below),
-    tail: { entries: options.tailEntries ?? TRAILING_LOG_ENTRIES, bytes: TRAILING_LOG_BYTES },
+    tail: { entries: options.tailEntries ?? TRAILING_LOG_ENTRIES, bytes: trailingBytes },
+    maxLogBytes: maxBytes,
     stored: {
       hardState,
       entries,

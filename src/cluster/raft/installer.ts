@@ -55,7 +55,7 @@ export class SnapshotInstaller {
     if (this.#stopped) return;
     const { meta, offset, data } = chunk;
     try {
-      if (offset === 0) await this.#begin(meta);
+      if (offset === 0) await this.#begin(meta, chunk.sizeBytes);
       // Skip this chunk if an earlier chunk of the snapshot failed. That failure has already been
       // reported.
       if (this.#sink?.meta.index !== meta.index) return;
@@ -73,10 +73,10 @@ export class SnapshotInstaller {
     }
   }
 
-  async #begin(meta: SnapshotMeta): Promise<void> {
+  async #begin(meta: SnapshotMeta, sizeBytes: number): Promise<void> {
     await this.#abort();
     this.#options.log.info("Receiving a snapshot", { index: meta.index });
-    this.#sink = { meta, sink: await this.#options.snapshots.create(meta) };
+    this.#sink = { meta, sink: await this.#options.snapshots.create(meta, sizeBytes) };
   }
 
   async #finish(meta: SnapshotMeta): Promise<void> {

@@ -62,15 +62,30 @@ export interface SnapshotSource {
 }
 
 export interface SnapshotStore {
-  create(meta: SnapshotMeta): Promise<SnapshotSink>;
+  /**
+   * Starts a snapshot of about `expectedBytes`. This call and the sink's `write` reject with code
+   * `disk` rather than take the space that the log needs.
+   */
+  create(meta: SnapshotMeta, expectedBytes?: number): Promise<SnapshotSink>;
   /** Opens the latest complete snapshot, if any. */
   latest(): Promise<SnapshotSource | undefined>;
+}
+
+/** The free space on the disk that holds the log and the snapshots. */
+export interface RaftDiskSpace {
+  readonly freeBytes: number;
+  /** The free space plus what the storage frees by itself for the next snapshot. */
+  readonly availableBytes: number;
+  /** The space to keep free for the log. */
+  readonly reserveBytes: number;
 }
 
 /** The log and snapshot storage of a Raft node. Simulations substitute their own. */
 export interface RaftStorage extends AsyncDisposable {
   readonly log: RaftLog;
   readonly snapshots: SnapshotStore;
+  /** Measures the disk, or returns `undefined` if its size is unknown. Never rejects. */
+  measureSpace?(): Promise<RaftDiskSpace | undefined>;
 }
 
 /** Carries messages between servers. Delivery is best-effort, but ordered within a connection. */
@@ -97,6 +112,11 @@ export interface RaftTransport {
 
 /** The replicated state machine. The driver calls it sequentially, in log order. */
 export interface StateMachine {
+  /**
+   * Approximate size of the state in bytes, read in constant time. Raft uses its changes to notice
+   * deletions and to estimate the size of the next snapshot.
+   */
+  readonly sizeBytes?: number;
   /**
    * Applies a command synchronously. If this server proposed the command, the return value becomes
    * the proposal's result. Throws only on bugs.

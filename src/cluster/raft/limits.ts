@@ -41,12 +41,17 @@ export const MAX_PENDING_PROPOSAL_BYTES = 64 * 1024 * 1024;
 export const MAX_ENTRY_BYTES = 128 * 1024 * 1024;
 /** Maximum proposals appended per step, so that they fit in one append message. */
 export const MAX_PROPOSAL_BATCH_SIZE = 1024;
+/**
+ * Maximum bytes appended per step or merged into one disk write. Checksums, encryption and copies
+ * of this many bytes take a few milliseconds. A single larger entry is written alone.
+ */
+export const MAX_WRITE_BATCH_BYTES = 2 * 1024 * 1024;
 /** A batch of this size is flushed without waiting for the current write to finish. */
 export const PROPOSAL_FLUSH_THRESHOLD = 256;
 
 /** Time slice for applying entries before yielding to the event loop. */
 export const APPLY_TIME_SLICE_MS = 5;
-/** Number of entries applied between clock checks. */
+/** Number of entries applied between clock checks while recovering a cluster. */
 export const ENTRIES_PER_DEADLINE_CHECK = 32;
 
 /**
@@ -82,6 +87,20 @@ export const SNAPSHOT_THROTTLE_MS = 50;
 export const SNAPSHOT_THROTTLE_CUTOFF_BYTES = 16 * 1024 * 1024;
 /** Delay before retrying a failed snapshot, to avoid repeatedly writing to a full disk. */
 export const SNAPSHOT_RETRY_MS = 30_000;
+/** Interval between checks of the free disk space and of the space that deleted data occupies. */
+export const SPACE_CHECK_INTERVAL_MS = 5_000;
+/** Bytes appended to the log after which the free disk space is measured early. */
+export const LOG_BYTES_PER_SPACE_CHECK = 512 * 1024;
+/** The log counts as quiet if it grows by less than this during `SPACE_CHECK_INTERVAL_MS`. */
+export const QUIET_LOG_BYTES = 512 * 1024;
+/**
+ * A quiet server reclaims the space of deleted and overwritten data once it reaches this size and
+ * this fraction of the live data. The fraction keeps the cost in proportion to the gain.
+ */
+export const MIN_RECLAIMED_BYTES = 4 * 1024 * 1024;
+export const MIN_RECLAIMED_RATIO = 0.25;
+/** Size of the trailing log that remains when space is reclaimed. */
+export const TRIMMED_LOG_BYTES = 1024 * 1024;
 /** Read size when restoring a snapshot. */
 export const SNAPSHOT_RESTORE_CHUNK_BYTES = 256 * 1024;
 

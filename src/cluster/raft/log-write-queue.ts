@@ -4,6 +4,7 @@ import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { HardState, PersistEffect, RaftLogEntry, RaftMessage } from "./core/index.ts";
 import type { RaftLog } from "./interfaces.ts";
+import { MAX_WRITE_BATCH_BYTES } from "./limits.ts";
 
 interface Write {
   readonly kind: "write";
@@ -13,6 +14,8 @@ interface Write {
   entries: readonly RaftLogEntry[];
   /** Whether the queue owns `entries` and may mutate it. */
   own: boolean;
+  /** Bytes of the commands that were merged into this write. */
+  bytes: number;
 }
 type Job = Write | { readonly kind: "compact"; readonly upTo: LogIndex };
 
@@ -58,13 +61,18 @@ export class LogWriteQueue {
 
   /**
    * Queues a write. The write is merged with the previous queued write unless a compaction is
-   * queued between the two.
+   * queued between the two, or the previous write is already large.
    */
   persist(effect: PersistEffect): void {
     this.#requestedSequence = effect.sequence;
     const last = this.#jobs[this.#jobs.length - 1];
-    if (last?.kind === "write") merge(last, effect);
-    else this.#jobs.push({ ...V8_SPREAD_WORKAROUND, ...effect, kind: "write", own: false });
+    let bytes = 0;
+    for (const entry of effect.entries) if (entry.kind === "command") bytes += entry.data.length;
+    if (last?.kind === "write" && last.bytes < MAX_WRITE_BATCH_BYTES) {
+      merge(last, effect);
+      last.bytes += bytes;
+    } else
+      this.#jobs.push({ ...V8_SPREAD_WORKAROUND, ...effect, kind: "write", own: false, bytes });
     this.#kick();
   }
 

@@ -23,6 +23,9 @@ export interface RaftMetrics {
   readonly appliedIndex: Gauge;
   readonly lastIndex: Gauge;
   readonly logBytes: Gauge;
+  readonly diskAvailable: Gauge;
+  readonly diskNeeded: Gauge;
+  readonly diskLow: Gauge;
   readonly stalls: Counter;
 }
 
@@ -78,6 +81,15 @@ export function createRaftMetrics(metrics: Metrics): RaftMetrics {
     appliedIndex: metrics.gauge("raft.applied_index", "The last index applied to the state"),
     lastIndex: metrics.gauge("raft.last_index", "The last index of the log"),
     logBytes: metrics.gauge("raft.logBytes", "Bytes of the log in memory"),
+    diskAvailable: metrics.gauge(
+      "raft.disk.available_bytes",
+      "Disk space available for the log and the next snapshot",
+    ),
+    diskNeeded: metrics.gauge(
+      "raft.disk.needed_bytes",
+      "Disk space needed for the next snapshot and the log's reserve",
+    ),
+    diskLow: metrics.gauge("raft.disk.low", "1 if the disk has no room for the next snapshot"),
     stalls: metrics.counter("raft.stalls", "Disk and event loop stalls on this server"),
   };
 }

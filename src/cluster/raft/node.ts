@@ -85,6 +85,11 @@ export interface RaftNode extends AsyncDisposable {
   /** Takes a snapshot, compacts the log and resolves with the snapshot metadata. */
   snapshotNow(): Promise<SnapshotMeta>;
   status(): RaftStatus;
+  /**
+   * Returns why this leader must refuse writes that add data, with the figures and the remedy, or
+   * `undefined` if the disks have room. `addedBytes` is the size of an unusually large write.
+   */
+  getDiskShortage(addedBytes?: number): string | undefined;
   /** Traces the next entry that this server appends as leader, and calls the listener once. */
   traceNext(listener: (trace: RaftEntryTrace) => void): Disposable;
   /** Registers a listener that is called synchronously when the role, term or leader changes. */

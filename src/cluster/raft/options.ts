@@ -33,6 +33,8 @@ export interface RaftOptions {
    * to `TRAILING_LOG_ENTRIES`.
    */
   readonly tailEntries?: number;
+  /** The process's heap limit, to which the log's byte limits are scaled. Unlimited by default. */
+  readonly heapLimitBytes?: number | undefined;
   /** Forces this configuration at startup, after quorum loss. See `recoverRaft`. */
   readonly recover?: RaftConfiguration | undefined;
   /**

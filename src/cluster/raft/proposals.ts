@@ -3,9 +3,9 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { LogIndex, Term } from "../../lib/util/ids.ts";
 import {
   MAX_ENTRY_BYTES,
-  MAX_PENDING_PROPOSAL_BYTES,
   MAX_PENDING_PROPOSALS,
   MAX_PROPOSAL_BATCH_SIZE,
+  MAX_WRITE_BATCH_BYTES,
 } from "./limits.ts";
 
 export interface Proposal {
@@ -23,7 +23,12 @@ export interface Proposal {
 export class ProposalTracker {
   #queued: Proposal[] = [];
   readonly #appended = new Map<LogIndex, Proposal>();
+  readonly #maxBytes: number;
   #bytes = 0;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
 
   get gathered(): number {
     return this.#queued.length;
@@ -44,7 +49,7 @@ export class ProposalTracker {
     const waiting = this.#queued.length + this.#appended.size;
     if (
       waiting >= MAX_PENDING_PROPOSALS ||
-      (waiting > 0 && this.#bytes + data.length > MAX_PENDING_PROPOSAL_BYTES)
+      (waiting > 0 && this.#bytes + data.length > this.#maxBytes)
     ) {
       return Promise.reject(
         new KvorumError("unavailable", `Cannot propose: ${waiting} proposals are already waiting`),
@@ -58,12 +63,14 @@ export class ProposalTracker {
 
   /** Removes and returns the next batch to append. */
   take(): readonly Proposal[] {
-    if (this.#queued.length <= MAX_PROPOSAL_BATCH_SIZE) {
-      const all = this.#queued;
-      this.#queued = [];
-      return all;
-    }
-    return this.#queued.splice(0, MAX_PROPOSAL_BATCH_SIZE);
+    const queued = this.#queued;
+    const limit = Math.min(queued.length, MAX_PROPOSAL_BATCH_SIZE);
+    let count = 0;
+    for (let bytes = 0; count < limit && bytes < MAX_WRITE_BATCH_BYTES; count++)
+      bytes += (queued[count] as Proposal).data.length;
+    if (count < queued.length) return queued.splice(0, count);
+    this.#queued = [];
+    return queued;
   }
 
   /** Records that the batch was appended starting at index `first`. */

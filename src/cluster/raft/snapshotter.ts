@@ -1,9 +1,4 @@
-import {
-  type Clock,
-  type Logger,
-  type MonotonicMs,
-  sleepUnlessAborted,
-} from "../../lib/platform/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { LogIndex } from "../../lib/util/ids.ts";
@@ -14,7 +9,6 @@ import {
   ENTRY_OVERHEAD_BYTES,
   SNAPSHOT_LOG_GROWTH_RATIO,
   SNAPSHOT_RETRY_MS,
-  SNAPSHOT_THRESHOLD_BYTES,
   SNAPSHOT_THROTTLE_CUTOFF_BYTES,
   SNAPSHOT_THROTTLE_MS,
 } from "./limits.ts";
@@ -28,6 +22,9 @@ export interface SnapshotterOptions {
   readonly log: Logger;
   readonly metrics: RaftMetrics;
   readonly everyEntries: number;
+  readonly everyBytes: number;
+  /** Returns whether space is short, in which case a snapshot is written without pauses. */
+  readonly isUrgent: () => boolean;
   readonly appliedIndex: () => LogIndex;
   readonly snapshotIndex: () => LogIndex;
   /** Returns the size of the latest snapshot, or 0 if there is none. */
@@ -41,6 +38,8 @@ export interface SnapshotterOptions {
   readonly stable: (index: LogIndex) => Promise<void>;
   /** Called once the snapshot is stored, to compact the log. */
   readonly saved: (meta: SnapshotMeta, sizeBytes: number) => void;
+  /** Called when a snapshot has been stored or has failed. */
+  readonly finished: () => void;
 }
 
 /**
@@ -50,25 +49,67 @@ export interface SnapshotterOptions {
 export class Snapshotter {
   readonly #options: SnapshotterOptions;
   #running: Promise<SnapshotMeta> | undefined;
+  /** Bytes of the commands applied since the latest snapshot. */
   #bytes = 0;
-  #notBefore = 0 as MonotonicMs;
+  /** The state machine's size at the latest snapshot. */
+  #stateBytes: number;
+  /** The time before which a failed snapshot is not retried, and its estimated size. */
+  #failure: { readonly retryAt: number; readonly expectedBytes: number } | undefined;
   #stopped = false;
   /** Whether a caller is waiting for the current snapshot. */
   #awaited = false;
 
   constructor(options: SnapshotterOptions) {
     this.#options = options;
+    this.#stateBytes = options.machine.sizeBytes ?? 0;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== undefined;
+  }
+
+  /** Estimated size of a snapshot of the current state. */
+  get expectedBytes(): number {
+    const lastBytes = this.#options.snapshotBytes();
+    const { sizeBytes } = this.#options.machine;
+    if (sizeBytes === undefined) return lastBytes + this.#bytes;
+    return sizeBytes < this.#stateBytes
+      ? Math.ceil((lastBytes * sizeBytes) / this.#stateBytes)
+      : lastBytes + Math.min(this.#bytes, sizeBytes - this.#stateBytes);
+  }
+
+  /** Size of the latest snapshot plus the commands applied since. A new snapshot replaces both. */
+  get replacedBytes(): number {
+    return this.#options.snapshotBytes() + this.#bytes;
   }
 
   /** Records applied bytes and starts a snapshot when a threshold is reached. */
   applied(bytes: number): void {
-    const { clock, appliedIndex, snapshotIndex, snapshotBytes, everyEntries } = this.#options;
+    const { appliedIndex, snapshotIndex, snapshotBytes, everyEntries, everyBytes } = this.#options;
     this.#bytes += bytes;
     const entries = appliedIndex() - snapshotIndex();
-    if (this.#bytes + entries * ENTRY_OVERHEAD_BYTES < snapshotBytes() * SNAPSHOT_LOG_GROWTH_RATIO)
-      return;
-    const due = entries >= everyEntries || this.#bytes >= SNAPSHOT_THRESHOLD_BYTES;
-    if (!due || this.#running !== undefined || clock.now() < this.#notBefore) return;
+    if (entries < everyEntries && this.#bytes < everyBytes) return;
+    const costBytes = Math.min(snapshotBytes(), this.expectedBytes);
+    if (this.#bytes + entries * ENTRY_OVERHEAD_BYTES >= costBytes * SNAPSHOT_LOG_GROWTH_RATIO)
+      this.start();
+  }
+
+  /** Records that the state was replaced by a snapshot from the leader. */
+  installed(): void {
+    this.#bytes = 0;
+    this.#stateBytes = this.#options.machine.sizeBytes ?? 0;
+  }
+
+  /**
+   * Starts a background snapshot, unless one is running or has just failed. A failed snapshot is
+   * retried early if the state has shrunk by a quarter.
+   */
+  start(): void {
+    const { clock, appliedIndex, snapshotIndex } = this.#options;
+    if (this.#running !== undefined || appliedIndex() <= snapshotIndex()) return;
+    const failure = this.#failure;
+    const hasJustFailed = failure !== undefined && clock.now() < failure.retryAt;
+    if (hasJustFailed && this.expectedBytes >= failure.expectedBytes * 0.75) return;
     this.take().catch(() => {}); // `#run` logs the error, and a later call retries
     this.#awaited = false;
   }
@@ -82,6 +123,7 @@ export class Snapshotter {
     if (this.#running === undefined) {
       this.#running = this.#run().finally(() => {
         this.#running = undefined;
+        if (!this.#stopped) this.#options.finished();
       });
     }
     return this.#running;
@@ -101,9 +143,15 @@ export class Snapshotter {
     const start = clock.now();
     const view = machine.snapshot();
     metrics.fsmSnapshot.observe(clock.now() - start);
-    this.#bytes = 0;
+    const { expectedBytes } = this;
+    const [coveredBytes, stateBytes] = [this.#bytes, machine.sizeBytes ?? 0];
     try {
-      const sizeBytes = await this.#write(meta, view);
+      // The estimate is an upper bound if the state machine does not report its size.
+      const sizeBytes = await this.#write(meta, view, machine.sizeBytes ? expectedBytes : 0);
+      this.#bytes = Math.max(0, this.#bytes - coveredBytes);
+      this.#stateBytes = stateBytes;
+      this.#failure = undefined;
+      this.#options.saved(meta, sizeBytes);
       metrics.takeSnapshot.observe(clock.now() - start);
       log.info("Snapshot stored", {
         index: meta.index,
@@ -113,9 +161,9 @@ export class Snapshotter {
       return meta;
     } catch (error) {
       crashOnBug(error);
-      this.#notBefore = (clock.now() + SNAPSHOT_RETRY_MS) as MonotonicMs;
+      this.#failure = { retryAt: clock.now() + SNAPSHOT_RETRY_MS, expectedBytes };
       if (!this.#stopped)
-        log.error("Cannot store a snapshot; the log keeps growing", {
+        log.error("Cannot store a snapshot, so the log is not compacted", {
           index: meta.index,
           error: getErrorMessage(error),
         });
@@ -125,10 +173,10 @@ export class Snapshotter {
     }
   }
 
-  async #write(meta: SnapshotMeta, view: StateSnapshot): Promise<number> {
+  async #write(meta: SnapshotMeta, view: StateSnapshot, expectedBytes: number): Promise<number> {
     const { clock, snapshots, metrics } = this.#options;
     const createdAt = clock.now();
-    const sink = await snapshots.create(meta);
+    const sink = await snapshots.create(meta, expectedBytes);
     metrics.snapshotCreate.observe(clock.now() - createdAt);
     try {
       const sizeBytes = await this.#copy(view, sink, meta.index);
@@ -141,7 +189,6 @@ export class Snapshotter {
         );
       await sink.commit();
       metrics.snapshotPersist.observe(clock.now() - createdAt);
-      this.#options.saved(meta, sizeBytes);
       return sizeBytes;
     } catch (error) {
       await sink.abort().catch(() => {}); // report the original error
@@ -150,7 +197,9 @@ export class Snapshotter {
   }
 
   async #copy(view: StateSnapshot, sink: SnapshotSink, index: LogIndex): Promise<number> {
-    const { clock, appliedIndex } = this.#options;
+    const { clock, appliedIndex, isUrgent, everyBytes } = this.#options;
+    const cutoffBytes = Math.min(SNAPSHOT_THROTTLE_CUTOFF_BYTES, everyBytes / 4);
+    const bytesAtStart = this.#bytes;
     let sizeBytes = 0;
     let sliceStart = clock.now();
     for (const chunk of view.chunks()) {
@@ -158,8 +207,8 @@ export class Snapshotter {
       sizeBytes += chunk.length;
       await sink.write(chunk);
       if (clock.now() - sliceStart < APPLY_TIME_SLICE_MS) continue;
-      const grown = this.#bytes + (appliedIndex() - index) * ENTRY_OVERHEAD_BYTES;
-      await (this.#awaited || grown >= SNAPSHOT_THROTTLE_CUTOFF_BYTES
+      const grown = this.#bytes - bytesAtStart + (appliedIndex() - index) * ENTRY_OVERHEAD_BYTES;
+      await (this.#awaited || grown >= cutoffBytes || isUrgent()
         ? yieldToEventLoop(clock)
         : sleepUnlessAborted(clock, SNAPSHOT_THROTTLE_MS));
       sliceStart = clock.now();

@@ -44,8 +44,8 @@ export class FormatVersionUpgrader {
   wrapSnapshots(snapshots: SnapshotStore): SnapshotStore {
     return {
       latest: () => snapshots.latest(),
-      create: async (meta) => {
-        const sink = await snapshots.create(meta);
+      create: async (meta, expectedBytes) => {
+        const sink = await snapshots.create(meta, expectedBytes);
         let isFirst = true;
         return {
           write: async (chunk) => {

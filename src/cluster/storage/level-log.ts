@@ -14,6 +14,7 @@ import {
   RECLAIM_THRESHOLD_BYTES,
   REENCRYPT_BATCH_BYTES,
   SEGMENTS_PER_COMPACTION_BATCH,
+  WRITE_BUFFER_BYTES,
 } from "./limits.ts";
 import { loadLog } from "./load-log.ts";
 import type { LevelDbRaftLogOptions, LogDatabase } from "./log-options.ts";
@@ -45,11 +46,20 @@ export class LevelDbRaftLog implements RaftLog {
   #segments: LogSegment[] = [];
   #state: "opened" | "loaded" | "failed" | "closed" = "opened";
   #queue: Promise<unknown> = Promise.resolve();
+  /** Bytes of deleted segments that no LevelDB compaction has started to reclaim. */
   #reclaimable = 0;
+  /** Bytes of deleted segments that the running compaction reclaims. */
+  #reclaimingBytes = 0;
   #reclaiming: Promise<void> | undefined;
 
   constructor(options: LevelDbRaftLogOptions) {
     this.#options = options;
+  }
+
+  /** Bytes of deleted entries whose disk space is about to be freed. */
+  get pendingFreeBytes(): number {
+    const isDue = this.#reclaimable >= RECLAIM_THRESHOLD_BYTES;
+    return this.#reclaimingBytes + (isDue ? this.#reclaimable : 0);
   }
 
   async load(): Promise<PersistedRaftState> {
@@ -60,6 +70,13 @@ export class LevelDbRaftLog implements RaftLog {
     this.#segments = content.segments;
     this.#state = "loaded";
     const snapshot = await this.#reconcileWithSnapshot(content.entries);
+    // The previous process may have stopped before it reclaimed the space of deleted entries.
+    const liveBytes = this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const unusedBytes = this.#options.diskBytes - 2 * (liveBytes + WRITE_BUFFER_BYTES);
+    if (unusedBytes >= RECLAIM_THRESHOLD_BYTES) {
+      this.#reclaimable += unusedBytes;
+      this.#reclaim();
+    }
     return {
       hardState: this.#head.hardState,
       snapshot,
@@ -227,9 +244,8 @@ export class LevelDbRaftLog implements RaftLog {
   }
 
   async #rewriteTables(): Promise<void> {
-    await this.#reclaiming;
-    this.#reclaimable = Number.POSITIVE_INFINITY;
-    this.#reclaim(LOG_METADATA_KEY);
+    while (this.#reclaiming !== undefined) await this.#reclaiming;
+    this.#reclaim(true);
     await this.#reclaiming;
   }
 
@@ -283,12 +299,16 @@ export class LevelDbRaftLog implements RaftLog {
 
   /**
    * Compacts LevelDB's range of deleted entries in the background, if enough space can be
-   * reclaimed.
+   * reclaimed. With `isFull`, compacts the whole database.
    */
-  #reclaim(upTo = encodeLogEntryKey(this.#head.compactedTo)): void {
+  #reclaim(isFull = false): void {
     if (this.#reclaiming !== undefined || this.#state !== "loaded") return;
-    const shouldCompact = this.#reclaimable >= RECLAIM_THRESHOLD_BYTES;
-    if (shouldCompact) this.#reclaimable = 0;
+    const upTo = isFull ? LOG_METADATA_KEY : encodeLogEntryKey(this.#head.compactedTo);
+    const shouldCompact = isFull || this.#reclaimable >= RECLAIM_THRESHOLD_BYTES;
+    if (shouldCompact) {
+      this.#reclaimingBytes = this.#reclaimable;
+      this.#reclaimable = 0;
+    }
     this.#reclaiming = (
       shouldCompact
         ? compactRange(this.#options.database, encodeLogEntryKey(0), upTo)
@@ -304,6 +324,9 @@ export class LevelDbRaftLog implements RaftLog {
       })
       .finally(() => {
         this.#reclaiming = undefined;
+        this.#reclaimingBytes = 0;
+        // More segments may have been deleted meanwhile, and no further write may follow.
+        if (this.#reclaimable >= RECLAIM_THRESHOLD_BYTES) this.#reclaim();
       });
   }
 }

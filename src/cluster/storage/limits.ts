@@ -14,7 +14,7 @@ export const LOG_SEGMENT_TARGET_BYTES = 256 * 1024;
 export const SEGMENTS_PER_COMPACTION_BATCH = 2048;
 
 /** Amount of deleted data that triggers a LevelDB compaction to reclaim the space. */
-export const RECLAIM_THRESHOLD_BYTES = 8 * 1024 * 1024;
+export const RECLAIM_THRESHOLD_BYTES = 2 * 1024 * 1024;
 
 /**
  * Number of segments read per LevelDB call while loading the log. Each call crosses to a worker
@@ -40,5 +40,8 @@ export const SNAPSHOT_BLOCK_BYTES = 256 * 1024;
  */
 export const SNAPSHOT_BYTES_PER_FSYNC = 4 * 1024 * 1024;
 
-/** Number of snapshots retained: the newest, and the previous one as a fallback. */
+/**
+ * Maximum number of snapshots retained: the newest, and the previous one as a fallback for as long
+ * as the log reaches back to it.
+ */
 export const SNAPSHOTS_RETAINED = 2;

@@ -17,6 +17,8 @@ export type LogDatabase = Level<Buffer, Buffer>;
 export interface LevelDbRaftLogOptions {
   readonly database: LogDatabase;
   readonly directory: string;
+  /** Size of the database's files before it was opened. */
+  readonly diskBytes: number;
   readonly mark: SyncMarkerFile;
   /** Sequence number of the last synced batch, as read from `raft/synced` at startup. */
   readonly markedSequence: number | undefined;

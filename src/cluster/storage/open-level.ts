@@ -1,6 +1,6 @@
 import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import type { FileSystem, Platform } from "../../lib/platform/index.ts";
+import { type FileSystem, getDiskReserveBytes, type Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { RaftStorage } from "../raft/index.ts";
 import { applyAfterStartup } from "./data-directory.ts";
@@ -57,7 +57,8 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
     "Size in bytes of the Raft log's LevelDB files, as of the last start or log compaction",
   );
   const measure = async (): Promise<void> => used?.set(await getDirectorySize(files, logDir));
-  await measure();
+  const diskBytes = await getDirectorySize(files, logDir);
+  used?.set(diskBytes);
   const database = await openDatabase(logDir, condition);
   const { mark, sequence } = await SyncMarkerFile.open(markPath).catch(async (error: unknown) => {
     await database.close();
@@ -80,6 +81,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   const levelLog = new LevelDbRaftLog({
     database,
     directory: logDir,
+    diskBytes,
     mark,
     markedSequence: sequence,
     snapshots: snapshots.metas,
@@ -96,6 +98,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   const close = async (): Promise<void> => {
     attached?.[Symbol.dispose]();
     await levelLog[Symbol.asyncDispose]();
+    await snapshots.waitUntilIdle();
   };
   return {
     log: {
@@ -114,10 +117,26 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
         return stored;
       },
       write: guard.wrapWrite((batch) => levelLog.write(batch)),
-      compact: (upTo) => levelLog.compact(upTo),
+      compact: async (upTo) => {
+        await levelLog.compact(upTo);
+        snapshots.discardBefore(upTo);
+      },
       [Symbol.asyncDispose]: close,
     },
     snapshots: guard.wrapSnapshots(snapshots),
+    measureSpace: async () => {
+      const countDispensable = (): number => snapshots.dispensableBytes + levelLog.pendingFreeBytes;
+      const before = countDispensable();
+      const space = await files.space(raftDir);
+      return (
+        space && {
+          freeBytes: space.freeBytes,
+          // A deletion may finish during the measurement, and must be counted at least once.
+          availableBytes: space.freeBytes + Math.max(before, countDispensable()),
+          reserveBytes: getDiskReserveBytes(space),
+        }
+      );
+    },
     [Symbol.asyncDispose]: close,
   };
 }

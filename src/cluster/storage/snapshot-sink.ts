@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { FileSystem, FileWriter } from "../../lib/platform/index.ts";
+import type { DiskSpaceGuard, FileSystem, FileWriter } from "../../lib/platform/index.ts";
 import type { SnapshotMeta, SnapshotSink } from "../raft/index.ts";
 import { SNAPSHOT_BLOCK_BYTES, SNAPSHOT_BYTES_PER_FSYNC } from "./limits.ts";
 import { BlockChecksums, encodeStoredSnapshot, type StoredSnapshot } from "./snapshot-meta.ts";
@@ -10,6 +10,9 @@ export interface FileSnapshotSinkOptions {
   readonly meta: SnapshotMeta;
   /** A sequence number that orders snapshots with the same index. */
   readonly number: number;
+  readonly guard: DiskSpaceGuard;
+  /** Called with the change in the number of bytes that the unfinished snapshot occupies. */
+  readonly onResized: (bytes: number) => void;
   readonly onCommitted: (name: string, stored: StoredSnapshot) => Promise<void>;
 }
 
@@ -41,8 +44,10 @@ export class FileSnapshotSink implements SnapshotSink {
   }
 
   async write(chunk: Uint8Array): Promise<void> {
+    await this.#options.guard.claim(chunk.length);
     this.#checksums.add(chunk);
     await this.#state.write(chunk);
+    this.#options.onResized(chunk.length);
     this.#sizeBytes += chunk.length;
     this.#unsyncedBytes += chunk.length;
     if (this.#unsyncedBytes < SNAPSHOT_BYTES_PER_FSYNC) return;
@@ -64,12 +69,22 @@ export class FileSnapshotSink implements SnapshotSink {
     await files.replace(join(this.#temporary, "meta.json"), encodeStoredSnapshot(stored));
     const name = getSnapshotName(this.#options);
     await files.rename(this.#temporary, join(directory, name));
+    this.#release();
     await onCommitted(name, stored);
   }
 
   async abort(): Promise<void> {
-    await this.#state.close();
-    await this.#options.files.remove(this.#temporary);
+    try {
+      await this.#state.close();
+      await this.#options.files.remove(this.#temporary);
+    } finally {
+      this.#release();
+    }
+  }
+
+  #release(): void {
+    this.#options.onResized(-this.#sizeBytes);
+    this.#sizeBytes = 0;
   }
 }
 

@@ -1,6 +1,13 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import type { FileSystem, Logger } from "../../lib/platform/index.ts";
+import {
+  type DiskSpace,
+  DiskSpaceGuard,
+  type FileSystem,
+  getDiskReserveBytes,
+  type Logger,
+} from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
@@ -32,6 +39,12 @@ export class FileSnapshotStore implements SnapshotStore {
   readonly #readers = new Map<string, number>();
   #unusable: readonly string[];
   #nextNumber: number;
+  /** Snapshots that end before this index are deleted, except for the newest. */
+  #obsoleteBefore = 0;
+  /** Bytes of the snapshots that are being written or deleted. */
+  #transientBytes = 0;
+  /** Settles when the deletions that have been started are finished. */
+  #deleting: Promise<void> = Promise.resolve();
 
   private constructor(
     options: SnapshotStoreOptions,
@@ -104,12 +117,42 @@ export class FileSnapshotStore implements SnapshotStore {
     return this.#snapshots.map(({ meta }) => meta);
   }
 
-  create(meta: SnapshotMeta): Promise<SnapshotSink> {
+  /** Disk space that a new snapshot can take over: that of older and unfinished snapshots. */
+  get dispensableBytes(): number {
+    const older = this.#snapshots.slice(1).filter(({ name }) => !this.#readers.has(name));
+    return older.reduce((sum, { sizeBytes }) => sum + sizeBytes, this.#transientBytes);
+  }
+
+  /**
+   * Deletes, in the background, the older snapshots that end before `index`. Call this when the log
+   * is compacted up to `index`, because the server can then no longer start from them.
+   */
+  discardBefore(index: number): void {
+    this.#obsoleteBefore = Math.max(this.#obsoleteBefore, index);
+    void this.#prune();
+  }
+
+  /** Resolves when no snapshot is being deleted. */
+  waitUntilIdle(): Promise<void> {
+    return this.#deleting;
+  }
+
+  async create(meta: SnapshotMeta, expectedBytes = 0): Promise<SnapshotSink> {
     const number = this.#nextNumber++;
+    const guard = new DiskSpaceGuard({
+      ...this.#options,
+      getKeptBytes,
+      makeRoom: () => this.#prune(1),
+    });
+    if (expectedBytes > 0) await guard.expect(expectedBytes);
     return FileSnapshotSink.create({
       ...this.#options,
       meta,
       number,
+      guard,
+      onResized: (bytes) => {
+        this.#transientBytes += bytes;
+      },
       onCommitted: (name, stored) => this.#add({ ...stored, name, number }),
     });
   }
@@ -136,15 +179,41 @@ export class FileSnapshotStore implements SnapshotStore {
     await this.#prune();
   }
 
-  /** Removes old snapshots that have no open readers. */
-  async #prune(): Promise<void> {
-    const old = this.#snapshots
-      .slice(SNAPSHOTS_RETAINED)
-      .filter(({ name }) => !this.#readers.has(name));
-    this.#snapshots = this.#snapshots.filter((snapshots) => !old.includes(snapshots));
-    for (const { name } of old)
-      await this.#options.files.remove(join(this.#options.directory, name));
+  /** Deletes obsolete snapshots and those beyond the newest `retained`, unless they have readers. */
+  #prune(retained = SNAPSHOTS_RETAINED): Promise<void> {
+    const old = this.#snapshots.filter(
+      ({ name, meta }, at) =>
+        (at >= retained || (at > 0 && meta.index < this.#obsoleteBefore)) &&
+        !this.#readers.has(name),
+    );
+    this.#snapshots = this.#snapshots.filter((snapshot) => !old.includes(snapshot));
+    for (const snapshot of old) {
+      this.#transientBytes += snapshot.sizeBytes;
+      this.#deleting = this.#deleting.then(() => this.#delete(snapshot));
+    }
+    return this.#deleting;
   }
+
+  async #delete({ name, sizeBytes }: SnapshotEntry): Promise<void> {
+    const { files, directory, logger } = this.#options;
+    try {
+      await files.remove(join(directory, name));
+    } catch (error) {
+      crashOnBug(error);
+      logger.warn("Failed to delete an old snapshot", { error: getErrorMessage(error) });
+    } finally {
+      this.#transientBytes -= sizeBytes;
+    }
+  }
+}
+
+/**
+ * Returns the bytes that a snapshot must leave free. It may use half of the log's reserve, because
+ * it is what lets the log be compacted. For the same reason, a small snapshot remains possible
+ * after another program has used up most of the reserve.
+ */
+function getKeptBytes(space: DiskSpace): number {
+  return Math.min(getDiskReserveBytes(space), space.freeBytes) / 2;
 }
 
 /** Reads a snapshot in whole blocks and verifies each one. */

@@ -337,6 +337,7 @@ async function startRaftNode(
     raftMultiplier: config.raft.multiplier,
     snapshotEntries: config.raft.snapshotThreshold,
     tailEntries: config.raft.trailingLogs,
+    heapLimitBytes: platform.heapLimitBytes,
     onDiskFailure: (error) => {
       logger.error("The disk failed, stopping this server", { error: getErrorMessage(error) });
       stopping.begin("disk");

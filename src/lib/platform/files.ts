@@ -8,11 +8,12 @@ import {
   rename,
   rm,
   stat,
+  statfs,
 } from "node:fs/promises";
 import { dirname } from "node:path";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
-import type { FileSystem, FileWriter } from "./interfaces.ts";
+import type { DiskSpace, FileSystem, FileWriter } from "./interfaces.ts";
 
 /**
  * Only the owner may access the agent's files, because they hold keys, tokens and stored values.
@@ -39,6 +40,10 @@ export class LocalFileSystem implements FileSystem {
 
   async size(path: string): Promise<number | undefined> {
     return withDiskError("stat", path, async () => (await unlessMissing(stat(path)))?.size);
+  }
+
+  space(path: string): Promise<DiskSpace | undefined> {
+    return measureDiskSpace(path);
   }
 
   async create(path: string): Promise<FileWriter> {
@@ -94,6 +99,19 @@ export class LocalFileSystem implements FileSystem {
   async lock(path: string): Promise<AsyncDisposable> {
     return withDiskError("lock", path, () => lockDataDirectory(path));
   }
+}
+
+/**
+ * Measures the file system that holds `path`. Returns `undefined` if that is impossible, as on some
+ * network file systems. A write then reports any real problem.
+ */
+export async function measureDiskSpace(path: string): Promise<DiskSpace | undefined> {
+  const measured = await Promise.all([stat(path), statfs(path)]).catch(() => undefined);
+  if (measured === undefined) return undefined;
+  const [{ dev }, { bsize, blocks, bavail }] = measured;
+  return blocks === 0
+    ? undefined
+    : { device: dev, capacityBytes: blocks * bsize, freeBytes: bavail * bsize };
 }
 
 class RealFileWriter implements FileWriter {

@@ -20,6 +20,8 @@ export {
   withSecurityLevelZero,
 } from "./dial/index.ts";
 export { runAsDirectoryOwner } from "./directory-owner.ts";
+export { DiskSpaceGuard, getDiskReserveBytes } from "./disk-space.ts";
+export { measureDiskSpace } from "./files.ts";
 export { parseGoAddress } from "./go-address.ts";
 export {
   formatFixedWidthNanoTime,

@@ -163,6 +163,15 @@ export interface FileWriter {
   close(): Promise<void>;
 }
 
+/** The size and free space of a file system. */
+export interface DiskSpace {
+  /** Identifies the file system among those of this host. */
+  readonly device: number;
+  readonly capacityBytes: number;
+  /** Bytes that an unprivileged process can still write. */
+  readonly freeBytes: number;
+}
+
 export interface FileSystem {
   /**
    * Returns the file's content, or `undefined` if it does not exist. Rejects with code `disk` on
@@ -172,6 +181,8 @@ export interface FileSystem {
   /** Reads `length` bytes at `offset`, or fewer at the end of the file. */
   readAt(path: string, offset: number, length: number): Promise<Buffer>;
   size(path: string): Promise<number | undefined>;
+  /** Measures the file system that holds `path`. Returns `undefined` if it reports no size. */
+  space(path: string): Promise<DiskSpace | undefined>;
   /** Creates or truncates the file. */
   create(path: string): Promise<FileWriter>;
   /**
@@ -369,6 +380,8 @@ export interface Platform {
   readonly files: FileSystem;
   readonly log: LogBroadcaster;
   readonly metrics: Metrics;
+  /** The size to which the JavaScript heap may grow. Undefined in simulations. */
+  readonly heapLimitBytes?: number | undefined;
   /** Writes an audit record. Undefined if audit logging is disabled. */
   readonly audit?: ((record: AuditRecord) => void) | undefined;
 }

@@ -144,3 +144,15 @@ export const MAX_PAGE_STEPS_PER_TURN = 8;
 export const STREAM_WRITE_TIMEOUT_MS = 60_000;
 /** Maximum time-sliced jobs that resume in one tick. Each costs an immediate while it waits. */
 export const MAX_RESUMED_JOBS_PER_TICK = 64;
+
+/** Number of steps of time-sliced work between clock checks. */
+export const STEPS_PER_DEADLINE_CHECK = 16;
+
+/**
+ * Disk space that is kept free for the Raft log. It covers one LevelDB compaction and the entries
+ * that arrive between two measurements. A small file system reserves a fraction of its size.
+ */
+export const MAX_DISK_RESERVE_BYTES = 64 * 1024 * 1024;
+export const DISK_RESERVE_RATIO = 1 / 8;
+/** Bytes of a large file that are written between two measurements of the free space. */
+export const BYTES_PER_DISK_SPACE_CHECK = 1024 * 1024;

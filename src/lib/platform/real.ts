@@ -1,3 +1,4 @@
+import { getHeapStatistics } from "node:v8";
 import type { Scope } from "../util/scope.ts";
 import { PasswdUserDatabase } from "./accounts.ts";
 import { formatAuditRecord } from "./audit-format.ts";
@@ -154,6 +155,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     random: new SystemRandom(),
     network,
     files: new LocalFileSystem(),
+    heapLimitBytes: getHeapStatistics().heap_size_limit,
     log,
     metrics,
     metricsView: metrics,

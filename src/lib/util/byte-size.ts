@@ -17,3 +17,8 @@ export function parseByteSize(text: string): number {
   if (number === undefined) throw new Error(`invalid size: '${text}'`);
   return Math.trunc(Number(number) * (UNITS[unit.toLowerCase()] ?? 1));
 }
+
+/** Formats a size for a message, such as `12.5 MiB`. */
+export function formatMebibytes(bytes: number): string {
+  return `${(bytes / 1024 ** 2).toFixed(1)} MiB`;
+}

@@ -40,6 +40,10 @@ export class SimFiles implements FileSystem {
     return file === undefined ? undefined : Buffer.from(file.content);
   }
 
+  async space(): Promise<undefined> {
+    return undefined;
+  }
+
   async readAt(path: string, offset: number, length: number): Promise<Buffer> {
     const content = await this.read(path);
     if (content === undefined) throw new KvorumError("disk", `Cannot read "${path}": no such file`);

@@ -1,5 +1,4 @@
 import { asLogIndex, type LogIndex } from "../../../lib/util/ids.ts";
-import { MAX_RETAINED_LOG_BYTES } from "./limits.ts";
 import type { RaftCoreState } from "./state.ts";
 import type { SnapshotMeta } from "./types.ts";
 
@@ -28,9 +27,27 @@ export function handleSnapshotSaved(
   if (state.snapshot !== undefined && state.snapshot.meta.index >= meta.index) return;
   state.snapshot = { meta, sizeBytes };
   const upTo = state.log.getCompactionIndex(state.tail, compactionLimit(state, meta.index));
+  compact(state, upTo, meta.index);
+}
+
+/**
+ * Shortens the trailing log to `tailBytes` to free space. A leader retains the entries that a peer
+ * is still fetching, because that peer would otherwise need a whole snapshot.
+ */
+export function trimLog(state: RaftCoreState, tailBytes: number): void {
+  if (state.snapshot === undefined) return;
+  const { index } = state.snapshot.meta;
+  let limit = compactionLimit(state, index);
+  for (const peer of state.lead?.list ?? [])
+    if (peer.state === "replicate" && peer.match < limit) limit = peer.match;
+  const tail = { entries: state.tail.entries, bytes: tailBytes };
+  compact(state, state.log.getCompactionIndex(tail, limit), index);
+}
+
+function compact(state: RaftCoreState, upTo: LogIndex, snapshotIndex: LogIndex): void {
   if (upTo < state.log.firstIndex) return;
   state.log.compact(upTo);
-  state.configs.compact(meta.index);
+  state.configs.compact(snapshotIndex);
   state.out.push({ kind: "compact", upTo });
 }
 
@@ -40,7 +57,7 @@ export function handleSnapshotSaved(
  */
 function compactionLimit(state: RaftCoreState, index: LogIndex): LogIndex {
   let limit = index as number;
-  if (state.lead === undefined || state.log.bytes > MAX_RETAINED_LOG_BYTES) return index;
+  if (state.lead === undefined || state.log.bytes > state.retainedLogBytes) return index;
   for (const peer of state.lead.list) {
     if (peer.sending === undefined || state.ticks - peer.contactTick >= state.timing.electionTicks)
       continue;

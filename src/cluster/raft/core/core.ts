@@ -6,7 +6,7 @@ import {
   type NodeId,
   type Term,
 } from "../../../lib/util/ids.ts";
-import { getSnapshotMetaAtIndex, handleSnapshotSaved } from "./compaction.ts";
+import { getSnapshotMetaAtIndex, handleSnapshotSaved, trimLog } from "./compaction.ts";
 import type { RaftEffect } from "./effects.ts";
 import {
   campaign,
@@ -121,6 +121,10 @@ export class RaftCore {
   }
   get logBytes(): number {
     return this.#state.log.bytes;
+  }
+  /** Bytes of all entries appended since the start. */
+  get appendedBytes(): number {
+    return this.#state.log.appendedBytes;
   }
   get configuration(): RaftConfiguration {
     return this.#state.configs.current;
@@ -241,6 +245,9 @@ export class RaftCore {
         break;
       case "snapshot-saved":
         handleSnapshotSaved(state, event.meta, event.sizeBytes);
+        break;
+      case "trim":
+        trimLog(state, event.tailBytes);
         break;
       case "chunk-written":
         handleChunkWritten(state, event.index, event.offset);

@@ -37,6 +37,7 @@ export function decodeRaftMessage(raw: unknown): RaftMessage {
     case "heartbeat-ok":
       expectUint(message, "sent");
       expectUint(message, "read");
+      if (message["lowDisk"] !== undefined) expectBoolean(message, "lowDisk");
       break;
     case "commit":
       expectUint(message, "commit");

@@ -44,6 +44,8 @@ export type RaftEvent =
   | { readonly kind: "resign" }
   /** A snapshot of the applied state is stored. */
   | { readonly kind: "snapshot-saved"; readonly meta: SnapshotMeta; readonly sizeBytes: number }
+  /** Compacts the log as far as the snapshot and the peers allow, down to `tailBytes`. */
+  | { readonly kind: "trim"; readonly tailBytes: number }
   /** The incoming snapshot at `index` has been written to disk up to byte `offset`. */
   | { readonly kind: "chunk-written"; readonly index: LogIndex; readonly offset: number }
   /** The incoming snapshot has been stored and restored. */

@@ -18,6 +18,7 @@ export class InMemoryRaftLog {
   #baseIndex: number;
   #baseTerm: Term | undefined;
   #bytes = 0;
+  #appendedBytes = 0;
 
   constructor(
     entries: readonly RaftLogEntry[],
@@ -49,6 +50,11 @@ export class InMemoryRaftLog {
   /** Approximate size of the entries in memory and on disk. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Bytes of all entries appended since the log was loaded. */
+  get appendedBytes(): number {
+    return this.#appendedBytes;
   }
 
   /** Returns the term at `index`, or `undefined` if it is compacted or beyond the log. */
@@ -90,8 +96,10 @@ export class InMemoryRaftLog {
     );
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at] as RaftLogEntry;
+      const sizeBytes = getEntrySizeBytes(entry);
       this.#entries.push(entry);
-      this.#bytes += getEntrySizeBytes(entry);
+      this.#bytes += sizeBytes;
+      this.#appendedBytes += sizeBytes;
     }
   }
 

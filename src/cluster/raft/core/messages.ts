@@ -99,6 +99,8 @@ export interface HeartbeatResponse {
   readonly term: Term;
   readonly sent: number;
   readonly read: number;
+  /** Set by the driver while the sender's disk lacks room for a snapshot. The core ignores it. */
+  readonly lowDisk?: boolean;
 }
 
 /**

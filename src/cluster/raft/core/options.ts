@@ -38,6 +38,8 @@ export interface RaftCoreOptions {
   readonly random: (below: number) => number;
   /** The maximum number and total size of the log entries to retain after a snapshot. */
   readonly tail: { readonly entries: number; readonly bytes: number };
+  /** The log size above which no entries are retained for a snapshot transfer. */
+  readonly maxLogBytes?: number;
   readonly stored: {
     readonly hardState: HardState;
     readonly snapshot: { readonly meta: SnapshotMeta; readonly sizeBytes: number } | undefined;

@@ -1,6 +1,7 @@
 import { assert } from "../../../lib/util/assert.ts";
 import { asLogIndex, type LogIndex, type NodeId, type Term } from "../../../lib/util/ids.ts";
 import type { LeaderState } from "./leadership.ts";
+import { MAX_RETAINED_LOG_BYTES } from "./limits.ts";
 import { InMemoryRaftLog } from "./log.ts";
 import { ConfigurationHistory, countVoters, isVoter } from "./membership.ts";
 import type { RaftCoreOptions, RaftTiming } from "./options.ts";
@@ -37,6 +38,8 @@ export class RaftCoreState {
   readonly timing: RaftTiming;
   readonly random: (below: number) => number;
   readonly tail: { readonly entries: number; readonly bytes: number };
+  /** Maximum size of the log that a leader retains during a snapshot transfer. */
+  readonly retainedLogBytes: number;
   readonly log: InMemoryRaftLog;
   readonly configs: ConfigurationHistory;
   readonly out: RaftEffectBuffer;
@@ -82,6 +85,10 @@ export class RaftCoreState {
     this.timing = options.timing;
     this.random = options.random;
     this.tail = options.tail;
+    this.retainedLogBytes = Math.min(
+      MAX_RETAINED_LOG_BYTES,
+      options.maxLogBytes ?? Number.POSITIVE_INFINITY,
+    );
     this.term = stored.hardState.term;
     this.votedFor = stored.hardState.votedFor;
     const meta = stored.snapshot?.meta;

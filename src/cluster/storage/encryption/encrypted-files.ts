@@ -1,5 +1,11 @@
 import { isAbsolute, join, relative } from "node:path";
-import type { FileSystem, FileWriter, Logger } from "../../../lib/platform/index.ts";
+import {
+  type DiskSpace,
+  DiskSpaceGuard,
+  type FileSystem,
+  type FileWriter,
+  type Logger,
+} from "../../../lib/platform/index.ts";
 import { CorruptError } from "../errors.ts";
 import type { FormatVersionFile } from "../format.ts";
 import {
@@ -110,6 +116,10 @@ export class EncryptedFileSystem implements FileSystem {
         ? getPlaintextSize(storedBytes)
         : storedBytes;
     });
+  }
+
+  space(path: string): Promise<DiskSpace | undefined> {
+    return this.#files.space(path);
   }
 
   async create(path: string): Promise<FileWriter> {
@@ -258,10 +268,16 @@ export class EncryptedFileSystem implements FileSystem {
   async #rewrite(path: string): Promise<void> {
     const sizeBytes = (await this.size(path)) ?? 0;
     const temporary = `${path}.new`;
+    const guard = this.#toRelativeName(path).startsWith(SNAPSHOTS)
+      ? new DiskSpaceGuard({ files: this.#files, directory: this.#dataDir })
+      : undefined;
     const writer = await this.#newFile(temporary, path);
     try {
-      for (let at = 0; at < sizeBytes; at += 4 * PLAINTEXT_BLOCK_BYTES)
-        await writer.write(await this.readAt(path, at, 4 * PLAINTEXT_BLOCK_BYTES));
+      for (let at = 0; at < sizeBytes; at += 4 * PLAINTEXT_BLOCK_BYTES) {
+        const bytes = await this.readAt(path, at, 4 * PLAINTEXT_BLOCK_BYTES);
+        await guard?.claim(bytes.length);
+        await writer.write(bytes);
+      }
       await writer.sync();
     } finally {
       await writer.close();

@@ -125,7 +125,7 @@ describe("a damaged snapshot", () => {
 
       await assert.rejects(bench.loadStored(), {
         code: "corrupt",
-        message: /compacted up to index 15, but the newest intact snapshot ends at 10/,
+        message: /compacted up to index 15, but there is no snapshot/,
       });
       assert.deepEqual(await listSnapshotDirs(bench), ["1-10-1", "1-20-2"]);
     });

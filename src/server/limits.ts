@@ -77,6 +77,11 @@ export const CATALOG_TOMBSTONE_GC_INTERVAL_MS = 3_600_000;
  */
 export const TOKEN_GC_INTERVAL_MS = 5_000;
 /**
+ * Maximum number of tokens whose authorizer is cached. An entry takes a few hundred bytes, and a
+ * miss takes microseconds, because tokens share their compiled policies.
+ */
+export const MAX_RESOLVED_TOKENS = 50_000;
+/**
  * The delay before the next ACL replication round, and the retry delay after a failure. As in
  * Consul, replication runs at most once per second, which batches changes.
  */

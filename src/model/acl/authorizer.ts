@@ -1,12 +1,13 @@
-import { type ByteString, byteStringToUtf8, utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { PrefixTree } from "./prefix-tree.ts";
-import type {
-  AccessLevel,
-  GlobalResource,
-  NamedResource,
-  NamedRule,
-  PolicyRules,
-} from "./rules.ts";
+import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
+import {
+  type CompiledPolicy,
+  compilePolicies,
+  type GlobalRules,
+  mergeAccess,
+  mergeGlobalRules,
+  type RuleTableName,
+} from "./compiled-policy.ts";
+import type { AccessLevel, GlobalResource, NamedResource, PolicyRules } from "./rules.ts";
 
 /** Makes access decisions for one token, falling back to the default policy. */
 export interface Authorizer {
@@ -33,10 +34,6 @@ export interface Authorizer {
   readonly lastDenial: string;
 }
 
-/**
- * Precedence of conflicting rules when policies are merged: deny, write, list, read, as in Consul.
- */
-const PRECEDENCE: { readonly [A in AccessLevel]: number } = { deny: 3, write: 2, list: 1, read: 0 };
 const ACCESS_LEVELS: { readonly [A in AccessLevel]: number } = {
   deny: 0,
   read: 1,
@@ -55,133 +52,124 @@ export interface AuthorizerOptions {
   readonly needsHost?: boolean;
 }
 
-/**
- * Merges a token's policies into an authorizer. An exact match takes precedence, then the longest
- * matching prefix, then the default policy.
- */
+/** Compiles policies into an authorizer. `AuthorizerFactory` shares that work among tokens. */
 export function createAuthorizer(
   policies: readonly PolicyRules[],
   defaultAccess: "allow" | "deny",
-  { accessorId = "", needsHost = false }: AuthorizerOptions = {},
+  options: AuthorizerOptions = {},
 ): Authorizer {
-  const tables = new Map<NamedResource, RuleTable>();
-  const intentions = new RuleTable();
-  const whole: { [R in GlobalResource]?: AccessLevel } = {};
-  for (const policy of policies) {
-    for (const rule of policy.named) {
-      // Convert key names to UTF-8 byte strings, the form in which KV keys are looked up.
-      const name = rule.resource === "key" ? utf8ToByteString(rule.name) : rule.name;
-      getOrCreateTable(tables, rule.resource).add({ name, isPrefix: rule.isPrefix }, rule.access);
-      if (rule.resource === "service")
-        intentions.add(rule, rule.intentions ?? (rule.access === "deny" ? "deny" : "read"));
-    }
-    for (const [resource, access] of Object.entries(policy.global) as [
-      GlobalResource,
-      AccessLevel,
-    ][])
-      whole[resource] = mergeAccess(whole[resource], access);
-  }
-  const allowByDefault = defaultAccess === "allow";
-  if (!needsHost) whole.host ??= "write";
-  // As in Consul, the `operator` rule applies if there is no `mesh` rule.
-  if (whole.operator !== undefined) whole.mesh ??= whole.operator;
-  const decide = (rule: AccessLevel | undefined, wanted: "read" | "list" | "write"): boolean =>
-    rule === undefined ? allowByDefault : ACCESS_LEVELS[rule] >= ACCESS_LEVELS[wanted];
-  // Build the denial message only on demand. Filtering a list checks every row, but never reads the
-  // message.
-  let denial:
-    | { readonly what: string; readonly name: string | undefined; readonly access: string }
-    | undefined;
-  const recordDecision = (
-    allowed: boolean,
-    what: string,
-    name: string | undefined,
-    access: string,
-  ): boolean => {
-    if (!allowed) denial = { what, name, access };
-    return allowed;
-  };
-  return {
-    accessorId,
-    allows: (resource, name, access) =>
-      recordDecision(decide(tables.get(resource)?.find(name), access), resource, name, access),
-    allowsGlobal: (resource, access) =>
-      recordDecision(decide(whole[resource], access), resource, undefined, access),
-    allowsWriteUnder: (prefix) => {
-      const keys = tables.get("key");
-      const allowed =
-        keys === undefined
-          ? allowByDefault
-          : keys.allWritableUnder(prefix) && decide(keys.findPrefix(prefix), "write");
-      return recordDecision(allowed, "key_prefix", prefix, "write");
-    },
-    allowsIntentions: (service, access) =>
-      recordDecision(
-        decide(intentions.find(service), access),
-        "intentions of service",
-        service,
-        access,
-      ),
-    hasHostRule: policies.some((policy) => policy.global.host !== undefined),
-    get allowsSnapshots() {
-      return recordDecision(decide(whole.acl, "write"), "acl", undefined, "write");
-    },
-    get lastDenial() {
-      if (denial === undefined) return "";
-      const { what, name, access } = denial;
-      const shown =
-        name === undefined
-          ? ""
-          : ` ${JSON.stringify(what.startsWith("key") ? byteStringToUtf8(name as ByteString) : name)}`;
-      return `${what}${shown}: ${access}, token ${accessorId || "anonymous"}`;
-    },
-  };
+  const layers = policies.length === 0 ? [] : [compilePolicies(policies)];
+  return new LayeredAuthorizer(layers, defaultAccess, options);
 }
 
 /**
- * The rules for one resource type. The cost of a lookup depends on the length of the name, not on
- * the number of rules.
+ * Decides as if its layers were merged into one policy, without copying their rules. An exact match
+ * takes precedence, then the longest matching prefix, then the default policy.
  */
-class RuleTable {
-  readonly #exact = new Map<string, AccessLevel>();
-  readonly #prefixes = new Map<string, AccessLevel>();
-  readonly #tree = new PrefixTree<AccessLevel>();
+export class LayeredAuthorizer implements Authorizer {
+  readonly accessorId: string;
+  readonly hasHostRule: boolean;
+  readonly #layers: readonly CompiledPolicy[];
+  readonly #global: GlobalRules;
+  readonly #allowsByDefault: boolean;
+  /** The message is built on demand. Filtering a list checks every row, but never reads it. */
+  #denial:
+    | { readonly what: string; readonly name: string | undefined; readonly access: string }
+    | undefined;
 
-  add({ name, isPrefix }: Pick<NamedRule, "name" | "isPrefix">, access: AccessLevel): void {
-    const rules = isPrefix ? this.#prefixes : this.#exact;
-    const joined = mergeAccess(rules.get(name), access);
-    rules.set(name, joined);
-    if (isPrefix) this.#tree.set(name, joined);
+  constructor(
+    layers: readonly CompiledPolicy[],
+    defaultAccess: "allow" | "deny",
+    { accessorId = "", needsHost = false }: AuthorizerOptions,
+  ) {
+    const global = mergeGlobalRules(layers);
+    this.accessorId = accessorId;
+    this.hasHostRule = global.host !== undefined;
+    if (!needsHost) global.host ??= "write";
+    // As in Consul, the `operator` rule applies if there is no `mesh` rule.
+    if (global.operator !== undefined) global.mesh ??= global.operator;
+    this.#layers = layers;
+    this.#global = global;
+    this.#allowsByDefault = defaultAccess === "allow";
   }
 
-  find(name: string): AccessLevel | undefined {
-    // Skip the lookup in an empty map, which would still hash the name.
-    return (this.#exact.size === 0 ? undefined : this.#exact.get(name)) ?? this.findPrefix(name);
+  allows(resource: NamedResource, name: string, access: "read" | "list" | "write"): boolean {
+    return this.#decide(this.#find(resource, name), access) || this.#deny(resource, name, access);
   }
 
-  findPrefix(name: string): AccessLevel | undefined {
-    return this.#tree.findLongestPrefix(name);
+  allowsGlobal(resource: GlobalResource, access: "read" | "write"): boolean {
+    return this.#decide(this.#global[resource], access) || this.#deny(resource, undefined, access);
   }
 
-  allWritableUnder(prefix: string): boolean {
-    for (const rules of [this.#exact, this.#prefixes])
-      for (const [name, access] of rules)
-        if (access !== "write" && name.startsWith(prefix)) return false;
+  allowsWriteUnder(prefix: string): boolean {
+    const isAllowed =
+      this.#decide(this.#findPrefix("key", prefix), "write") &&
+      this.#areKeyRulesWritable("exact", prefix) &&
+      this.#areKeyRulesWritable("prefixes", prefix);
+    return isAllowed || this.#deny("key_prefix", prefix, "write");
+  }
+
+  allowsIntentions(service: string, access: "read" | "write"): boolean {
+    const isAllowed = this.#decide(this.#find("intentions", service), access);
+    return isAllowed || this.#deny("intentions of service", service, access);
+  }
+
+  get allowsSnapshots(): boolean {
+    return this.allowsGlobal("acl", "write");
+  }
+
+  get lastDenial(): string {
+    if (this.#denial === undefined) return "";
+    const { what, name, access } = this.#denial;
+    const shown =
+      name === undefined
+        ? ""
+        : ` ${JSON.stringify(what.startsWith("key") ? byteStringToUtf8(name as ByteString) : name)}`;
+    return `${what}${shown}: ${access}, token ${this.accessorId || "anonymous"}`;
+  }
+
+  #decide(rule: AccessLevel | undefined, wanted: "read" | "list" | "write"): boolean {
+    return rule === undefined
+      ? this.#allowsByDefault
+      : ACCESS_LEVELS[rule] >= ACCESS_LEVELS[wanted];
+  }
+
+  #deny(what: string, name: string | undefined, access: string): false {
+    this.#denial = { what, name, access };
+    return false;
+  }
+
+  #find(table: RuleTableName, name: string): AccessLevel | undefined {
+    let exact: AccessLevel | undefined;
+    for (const { tables } of this.#layers) {
+      const access = tables.get(table)?.findExact(name);
+      if (access !== undefined) exact = mergeAccess(exact, access);
+    }
+    return exact ?? this.#findPrefix(table, name);
+  }
+
+  #findPrefix(table: RuleTableName, name: string): AccessLevel | undefined {
+    let access: AccessLevel | undefined;
+    let longest = -1;
+    for (const { tables } of this.#layers) {
+      const rule = tables.get(table)?.findLongestPrefix(name);
+      if (rule === undefined || rule.length < longest) continue;
+      access = rule.length === longest ? mergeAccess(access, rule.access) : rule.access;
+      longest = rule.length;
+    }
+    return access;
+  }
+
+  /** Checks that every key rule of this kind under the prefix grants write access once merged. */
+  #areKeyRulesWritable(kind: "exact" | "prefixes", prefix: string): boolean {
+    const layers = this.#layers.flatMap(({ tables }) => tables.get("key")?.[kind] ?? []);
+    for (const rules of layers)
+      for (const [name, access] of rules) {
+        if (access === "write" || !name.startsWith(prefix)) continue;
+        if (access === "deny" || !layers.some((other) => other.get(name) === "write")) return false;
+      }
     return true;
   }
-}
-
-function mergeAccess(before: AccessLevel | undefined, access: AccessLevel): AccessLevel {
-  return before === undefined || PRECEDENCE[access] > PRECEDENCE[before] ? access : before;
-}
-
-function getOrCreateTable(
-  tables: Map<NamedResource, RuleTable>,
-  resource: NamedResource,
-): RuleTable {
-  const found = tables.get(resource) ?? new RuleTable();
-  tables.set(resource, found);
-  return found;
 }
 
 /**

@@ -1,5 +1,18 @@
-import { type Authorizer, type AuthorizerOptions, createAuthorizer } from "./authorizer.ts";
+import { LruCache } from "../../lib/util/lru-cache.ts";
+import {
+  type Authorizer,
+  type AuthorizerOptions,
+  createAuthorizer,
+  LayeredAuthorizer,
+} from "./authorizer.ts";
+import { type CompiledPolicy, compilePolicies, mergeCompiledPolicies } from "./compiled-policy.ts";
 import { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
+import {
+  COMPILED_POLICY_BASE_WEIGHT,
+  MAX_COMPILED_POLICY_WEIGHT,
+  MAX_POLICY_LAYERS,
+  MERGED_RULE_WEIGHT,
+} from "./limits.ts";
 import { parseAclRules } from "./rules.ts";
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
@@ -12,16 +25,92 @@ export interface AclGrants {
   readonly nodes: readonly string[];
 }
 
-export function createAuthorizerFromGrants(
-  { accessorId, isManagement, rules, services, nodes }: AclGrants,
-  defaultAccess: "allow" | "deny",
-  { needsHost = false }: Pick<AuthorizerOptions, "needsHost"> = {},
-): Authorizer {
-  if (isManagement) return createAuthorizer([], "allow", { accessorId });
-  const policies = [
-    ...rules.map(parseAclRules),
-    ...services.map(buildServiceIdentityRules),
-    ...nodes.map(buildNodeIdentityRules),
-  ];
-  return createAuthorizer(policies, defaultAccess, { accessorId, needsHost });
+export interface AuthorizerFactoryOptions extends Pick<AuthorizerOptions, "needsHost"> {
+  readonly defaultPolicy: "allow" | "deny";
+  /** Replaces `MAX_COMPILED_POLICY_WEIGHT`. */
+  readonly capacity?: number;
+}
+
+interface CachedPolicy {
+  /** Identifies the policy in the cache keys of merged policies. */
+  readonly id: number;
+  readonly policy: CompiledPolicy;
+}
+
+/**
+ * Creates authorizers that share their compiled policies. The cache is keyed by the text of the
+ * rules, so it never needs to be invalidated, and an edit compiles only the edited policy.
+ */
+export class AuthorizerFactory {
+  readonly #options: AuthorizerFactoryOptions;
+  /** Policies by their text. */
+  readonly #policies: LruCache<string, CachedPolicy>;
+  /** Identities and merged policies, by their names or the IDs of their parts. */
+  readonly #derived: LruCache<string, CachedPolicy>;
+  #compilations = 0;
+
+  constructor(options: AuthorizerFactoryOptions) {
+    const { capacity = MAX_COMPILED_POLICY_WEIGHT } = options;
+    this.#options = options;
+    this.#policies = new LruCache(capacity);
+    this.#derived = new LruCache(capacity / 2);
+  }
+
+  /** Number of policies, identities and merged policies that were compiled. */
+  get compilations(): number {
+    return this.#compilations;
+  }
+
+  /** Number of evicted policies. An authorizer that uses one keeps it in memory. */
+  get evictions(): number {
+    return this.#policies.evictions + this.#derived.evictions;
+  }
+
+  /** Returns a token's authorizer. Throws `KvorumError` if its rules cannot be parsed. */
+  create({ accessorId, isManagement, rules, services, nodes }: AclGrants): Authorizer {
+    if (isManagement) return createAuthorizer([], "allow", { accessorId });
+    const parts = new Set(rules.map((text) => this.#compileRules(text)));
+    if (services.length + nodes.length > 0) parts.add(this.#compileIdentities(services, nodes));
+    // The largest policies stay separate, so that a token with a small policy of its own does not
+    // hold a copy of a large shared one.
+    const layers = [...parts].sort(
+      (a, b) => b.policy.ruleCount - a.policy.ruleCount || a.id - b.id,
+    );
+    if (layers.length > MAX_POLICY_LAYERS)
+      layers.push(this.#merge(layers.splice(MAX_POLICY_LAYERS - 1)));
+    const { defaultPolicy, needsHost = false } = this.#options;
+    const policies = layers.map(({ policy }) => policy);
+    return new LayeredAuthorizer(policies, defaultPolicy, { accessorId, needsHost });
+  }
+
+  #compileRules(text: string): CachedPolicy {
+    const cached = this.#policies.get(text);
+    if (cached !== undefined) return cached;
+    const compiled = { id: ++this.#compilations, policy: compilePolicies([parseAclRules(text)]) };
+    this.#policies.set(text, compiled, COMPILED_POLICY_BASE_WEIGHT + text.length);
+    return compiled;
+  }
+
+  #compileIdentities(services: readonly string[], nodes: readonly string[]): CachedPolicy {
+    return this.#derive(JSON.stringify([services, nodes]), () =>
+      compilePolicies([
+        ...services.map(buildServiceIdentityRules),
+        ...nodes.map(buildNodeIdentityRules),
+      ]),
+    );
+  }
+
+  #merge(parts: readonly CachedPolicy[]): CachedPolicy {
+    const key = parts.map(({ id }) => id).join();
+    return this.#derive(key, () => mergeCompiledPolicies(parts.map(({ policy }) => policy)));
+  }
+
+  #derive(key: string, compile: () => CompiledPolicy): CachedPolicy {
+    const cached = this.#derived.get(key);
+    if (cached !== undefined) return cached;
+    const compiled = { id: ++this.#compilations, policy: compile() };
+    const weight = COMPILED_POLICY_BASE_WEIGHT + compiled.policy.ruleCount * MERGED_RULE_WEIGHT;
+    this.#derived.set(key, compiled, weight);
+    return compiled;
+  }
 }

@@ -1,6 +1,6 @@
 export { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL } from "./authorizer.ts";
 export { withDenialDetail } from "./denial.ts";
-export { type AclGrants, createAuthorizerFromGrants } from "./grants.ts";
+export { type AclGrants, AuthorizerFactory } from "./grants.ts";
 export { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
 export {
   type AccessLevel,

@@ -1,3 +1,4 @@
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import { convertLegacyRulesToPolicy, renderTemplatedPolicy } from "../../model/acl/index.ts";
 import {
   type AclPolicyRow,
@@ -18,6 +19,10 @@ export const EMPTY_TOKEN_PERMISSIONS: ResolvedTokenPermissions = {
   nodes: [],
   expiresAt: undefined,
 };
+
+const getLegacyPolicy = memoizeByObject((token: AclTokenRow) => [
+  convertLegacyRulesToPolicy(token.legacyRules),
+]);
 
 /**
  * Returns a token's permissions in a datacenter, from its own policies and identities and those of
@@ -40,7 +45,7 @@ export function resolveTokenPermissions(
     accessorId: token.id,
     isManagement: token.legacyType === "management",
     rules: [
-      ...(token.legacyRules === "" ? [] : [convertLegacyRulesToPolicy(token.legacyRules)]),
+      ...(token.legacyRules === "" ? [] : getLegacyPolicy(token)),
       ...policies.flatMap(getPolicyRules),
       ...templated.map(renderTemplatedPolicy),
     ],

@@ -1,5 +1,7 @@
-import { ALLOW_ALL, type Authorizer, createAuthorizerFromGrants } from "../../model/acl/index.ts";
+import { LruCache } from "../../lib/util/lru-cache.ts";
+import { ALLOW_ALL, type Authorizer, AuthorizerFactory } from "../../model/acl/index.ts";
 import { type AclTokenRow, ANONYMOUS_SECRET } from "../../model/index.ts";
+import { MAX_RESOLVED_TOKENS } from "../limits.ts";
 import type { StateStore } from "../state/index.ts";
 import { createUnknownTokenError } from "./authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "./grants.ts";
@@ -39,18 +41,21 @@ export const ACL_DISABLED_SETTINGS: ServerAclSettings = {
 interface ResolvedToken {
   readonly token: AclTokenRow | undefined;
   readonly authorizer: Authorizer;
+  /** The index of the token table at which `token` was last known to be current. */
+  checkedAt: number;
 }
 
 /**
- * Resolves token secrets to authorizers from local state. Results are cached until tokens, policies
- * or roles change.
+ * Resolves token secrets to authorizers from local state. A result is cached until its token, or
+ * any policy or role, changes. Resolving it again compiles only the policies that have changed.
  */
 export class TokenResolver {
   readonly #state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
   readonly #settings: ServerAclSettings;
   readonly #wall: () => number;
-  readonly #cache = new Map<string, ResolvedToken>();
-  #asOf = { generation: -1, lastIndex: -1, decisionIndex: -1 };
+  readonly #authorizers: AuthorizerFactory;
+  readonly #cache = new LruCache<string, ResolvedToken>(MAX_RESOLVED_TOKENS);
+  #asOf = { generation: -1, lastIndex: -1, policyIndex: -1, tokenIndex: -1 };
 
   constructor(options: {
     readonly state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
@@ -60,6 +65,12 @@ export class TokenResolver {
     this.#state = options.state;
     this.#settings = options.settings;
     this.#wall = options.wall;
+    this.#authorizers = new AuthorizerFactory(options.settings);
+  }
+
+  /** Number of policies that were compiled. */
+  get compilations(): number {
+    return this.#authorizers.compilations;
   }
 
   /**
@@ -81,7 +92,7 @@ export class TokenResolver {
   #resolve(secret: string): ResolvedToken {
     this.#invalidateStaleCache();
     const effectiveSecret = secret === "" ? ANONYMOUS_SECRET : secret;
-    const resolved = this.#cache.get(effectiveSecret) ?? this.#load(effectiveSecret);
+    const resolved = this.#findCurrent(effectiveSecret) ?? this.#load(effectiveSecret);
     const { token } = resolved;
     if (token?.expiresAt !== undefined && token.expiresAt <= this.#wall())
       throw createUnknownTokenError();
@@ -89,32 +100,43 @@ export class TokenResolver {
   }
 
   /**
-   * Clears the cache if ACL data has changed. This runs on every request, so it checks the ACL
-   * tables only after a write.
+   * Clears the cache if a policy or role has changed. This runs on every request, so it checks the
+   * ACL tables only after a write.
    */
   #invalidateStaleCache(): void {
-    const { generation, lastIndex } = this.#state;
+    const { generation, lastIndex, acl } = this.#state;
     const before = this.#asOf;
     if (generation === before.generation && lastIndex === before.lastIndex) return;
-    const { decisionIndex } = this.#state.acl;
-    if (generation !== before.generation || decisionIndex !== before.decisionIndex)
-      this.#cache.clear();
-    this.#asOf = { generation, lastIndex, decisionIndex };
+    const policyIndex = Math.max(acl.getTableIndex("aclPolicies"), acl.getTableIndex("aclRoles"));
+    if (generation !== before.generation || policyIndex !== before.policyIndex) this.#cache.clear();
+    this.#asOf = { generation, lastIndex, policyIndex, tokenIndex: acl.getTableIndex("aclTokens") };
+  }
+
+  #findCurrent(secret: string): ResolvedToken | undefined {
+    const cached = this.#cache.peek(secret);
+    const { tokenIndex } = this.#asOf;
+    if (cached === undefined || cached.checkedAt === tokenIndex) return cached;
+    if (this.#state.acl.getByName("aclTokens", secret).value !== cached.token) {
+      this.#cache.delete(secret);
+      return undefined;
+    }
+    cached.checkedAt = tokenIndex;
+    return cached;
   }
 
   #load(secret: string): ResolvedToken {
     const token = this.#state.acl.getByName("aclTokens", secret).value;
     if (token === undefined && secret !== ANONYMOUS_SECRET) throw createUnknownTokenError();
-    const { defaultPolicy, needsHost = false, datacenter } = this.#settings;
     const grants =
       token === undefined
         ? EMPTY_TOKEN_PERMISSIONS
-        : resolveTokenPermissions(this.#state, token, datacenter);
-    const resolved = {
-      token,
-      authorizer: createAuthorizerFromGrants(grants, defaultPolicy, { needsHost }),
-    };
-    this.#cache.set(secret, resolved);
+        : resolveTokenPermissions(this.#state, token, this.#settings.datacenter);
+    const { evictions } = this.#authorizers;
+    const authorizer = this.#authorizers.create(grants);
+    // Cached authorizers would keep evicted policies in memory.
+    if (this.#authorizers.evictions !== evictions) this.#cache.clear();
+    const resolved = { token, authorizer, checkedAt: this.#asOf.tokenIndex };
+    this.#cache.set(token?.secretId ?? secret, resolved);
     return resolved;
   }
 }

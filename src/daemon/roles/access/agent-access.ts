@@ -1,11 +1,12 @@
 import type { AgentAclService } from "../../../api/consul/index.ts";
 import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
+import { LruCache } from "../../../lib/util/lru-cache.ts";
 import {
   ALLOW_ALL,
   type Authorizer,
+  AuthorizerFactory,
   createAuthorizer,
-  createAuthorizerFromGrants,
   DENY_ALL,
   withDenialDetail,
 } from "../../../model/acl/index.ts";
@@ -43,7 +44,8 @@ export interface AgentAclResolverOptions {
  */
 export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
   readonly #options: AgentAclResolverOptions;
-  readonly #cache = new Map<string, CachedToken>();
+  readonly #cache = new LruCache<string, CachedToken>(MAX_CACHED_TOKENS);
+  readonly #authorizers: AuthorizerFactory;
   readonly #master: Authorizer;
   /**
    * The authorizer to use when the agent's own token cannot be resolved. It keeps local containers
@@ -53,6 +55,10 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
 
   constructor(options: AgentAclResolverOptions) {
     this.#options = options;
+    this.#authorizers = new AuthorizerFactory({
+      defaultPolicy: options.config.defaultPolicy,
+      needsHost: options.config.enableHostPolicy,
+    });
     // As in Consul, `acl.tokens.agent_master` grants write access to this agent and read access to
     // all nodes.
     this.#master = createAuthorizer(
@@ -171,7 +177,7 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
   }
 
   async #resolveToken(token: string): Promise<Authorizer> {
-    const { backend, datacenter, clock, config, isServer } = this.#options;
+    const { backend, datacenter, clock, isServer } = this.#options;
     const consistency = isServer ? "stale" : "default";
     const options = {
       datacenter: "",
@@ -183,10 +189,7 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
       filter: "",
     } as const;
     const { value } = await backend.call("Acl.Resolve", { datacenter, options });
-    if (this.#cache.size >= MAX_CACHED_TOKENS) this.#cache.clear();
-    const authz = createAuthorizerFromGrants(value, config.defaultPolicy, {
-      needsHost: config.enableHostPolicy,
-    });
+    const authz = this.#authorizers.create(value);
     this.#cache.set(token, { at: clock.now(), expiresAt: value.expiresAt, authorizer: authz });
     return authz;
   }

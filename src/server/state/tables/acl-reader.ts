@@ -66,11 +66,9 @@ export class AclReader {
     return ids.map(({ id }) => aclPolicies.get(id)).filter((policy) => policy !== undefined);
   }
 
-  /** Index of the last change to tokens, policies or roles. */
-  get decisionIndex(): number {
-    return Math.max(
-      ...(["aclTokens", "aclPolicies", "aclRoles"] as const).map((table) => this.#indexOf(table)),
-    );
+  /** Returns the index of the last change to a table. */
+  getTableIndex(table: AclTable): number {
+    return this.#indexOf(table);
   }
 
   /** Index of the last ACL bootstrap, or 0 if no management token was ever created. */

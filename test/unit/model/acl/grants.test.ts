@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import {
+  type AclGrants,
+  type Authorizer,
+  AuthorizerFactory,
+  buildServiceIdentityRules,
+  createAuthorizer,
+  parseAclRules,
+} from "../../../../src/model/acl/index.ts";
+import { SimRandom } from "../../../sim/engine/random.ts";
+
+const NO_GRANTS: AclGrants = {
+  accessorId: "",
+  isManagement: false,
+  rules: [],
+  services: [],
+  nodes: [],
+};
+const NAMES = ["", "a", "ab", "abc", "b"];
+const allowKey = (name: string): string => `key "${name}" { policy = "read" }`;
+
+function listDecisions(authorizer: Authorizer): unknown[] {
+  return [...NAMES, "abcd"].flatMap((name) => [
+    authorizer.allowsWriteUnder(name),
+    authorizer.hasHostRule,
+    ...(["read", "write"] as const).flatMap((access) => [
+      authorizer.allows("key", name, access),
+      authorizer.allows("service", name, access),
+      authorizer.allowsIntentions(name, access),
+      authorizer.allowsGlobal("mesh", access),
+      authorizer.allowsGlobal("host", access),
+    ]),
+  ]);
+}
+
+describe("AuthorizerFactory", () => {
+  it("decides like one merged policy, for any number of policies", () => {
+    const factory = new AuthorizerFactory({ defaultPolicy: "deny" });
+    for (let seed = 0; seed < 300; seed++) {
+      const random = new SimRandom(seed);
+      const pick = (items: readonly string[]): string => items[random.int(items.length)] ?? "";
+      const pickAccess = (): string => pick(["read", "write", "write", "deny"]);
+      const buildRule = (): string => {
+        const resource = pick(["key", "key_prefix", "service", "service_prefix"]);
+        return `${resource} "${pick(NAMES)}" { policy = "${pickAccess()}" }`;
+      };
+      const rules = Array.from({ length: random.int(8) }, () =>
+        [
+          `${pick(["operator", "mesh", "host", "acl"])} = "${pickAccess()}"`,
+          ...Array.from({ length: random.int(4) }, buildRule),
+        ].join("\n"),
+      );
+      const services = NAMES.slice(1, 1 + random.int(3));
+      const policies = [...rules.map(parseAclRules), ...services.map(buildServiceIdentityRules)];
+      assert.deepEqual(
+        listDecisions(factory.create({ ...NO_GRANTS, rules, services })),
+        listDecisions(createAuthorizer(policies, "deny")),
+        `seed ${seed}`,
+      );
+    }
+  });
+
+  it("merges the same policies once, in whatever order tokens list them", () => {
+    const factory = new AuthorizerFactory({ defaultPolicy: "deny" });
+    const rules = [..."abcdefgh"].map(allowKey);
+    factory.create({ ...NO_GRANTS, rules });
+    factory.create({ ...NO_GRANTS, rules: [...rules].reverse() });
+    assert.equal(factory.compilations, rules.length + 1);
+  });
+
+  it("keeps the accessor ID and the last denial separate for each token", () => {
+    const factory = new AuthorizerFactory({ defaultPolicy: "deny" });
+    const [first, second] = ["1", "2"].map((accessorId) =>
+      factory.create({ ...NO_GRANTS, accessorId, rules: [allowKey("a")] }),
+    );
+    first?.allows("key", "b", "read");
+    assert.deepEqual([first?.lastDenial, second?.lastDenial], ['key "b": read, token 1', ""]);
+  });
+
+  it("evicts unused policies when its cache is full, and keeps one that is in use", () => {
+    const factory = new AuthorizerFactory({ defaultPolicy: "deny", capacity: 4096 });
+    for (let at = 0; at < 100; at++)
+      factory.create({ ...NO_GRANTS, rules: [allowKey("shared"), allowKey(`${at}`)] });
+    assert.equal(factory.compilations, 101);
+    assert.ok(factory.evictions > 80);
+  });
+});

@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { TokenResolver } from "../../../../src/server/access/tokens.ts";
+import type { StateStore } from "../../../../src/server/state/index.ts";
+import { applyAclChanges, createAclStore, putPolicy, putToken } from "./acl-store.ts";
+
+const IDS = Array.from({ length: 200 }, (_, at) => `token ${at}`);
+const allowKeys = (prefix: string): string => `key_prefix "${prefix}" { policy = "read" }`;
+
+function setUp(): { state: StateStore; tokens: TokenResolver; countReaders(key: string): number } {
+  const state = createAclStore([
+    putPolicy("a", allowKeys("a/")),
+    putPolicy("b", allowKeys("b/")),
+    ...IDS.map((id) => putToken(id, { policies: [{ id: "a" }, { id: "b" }] })),
+  ]);
+  const tokens = new TokenResolver({
+    state,
+    settings: { enabled: true, defaultPolicy: "deny", needsKeyList: false, datacenter: "dc1" },
+    wall: () => 0,
+  });
+  const countReaders = (key: string): number =>
+    IDS.filter((id) => tokens.authorizer(`secret of ${id}`).allows("key", key, "read")).length;
+  return { state, tokens, countReaders };
+}
+
+describe("TokenResolver", () => {
+  it("compiles each policy once for all tokens, and only the edited one again", () => {
+    const { state, tokens, countReaders } = setUp();
+    assert.deepEqual([countReaders("a/x"), tokens.compilations], [IDS.length, 2]);
+    applyAclChanges(state, [putPolicy("a", allowKeys("c/"))]);
+    assert.deepEqual([countReaders("a/x"), countReaders("c/x")], [0, IDS.length]);
+    assert.equal(tokens.compilations, 3);
+  });
+
+  it("resolves only the edited token again", () => {
+    const { state, tokens } = setUp();
+    const resolveAll = (): unknown[] => IDS.map((id) => tokens.authorizer(`secret of ${id}`));
+    const before = resolveAll();
+    applyAclChanges(state, [putToken("token 7")]);
+    const after = resolveAll();
+    assert.deepEqual(
+      IDS.filter((_, at) => before[at] !== after[at]),
+      ["token 7"],
+    );
+    assert.equal(tokens.authorizer("secret of token 7").allows("key", "a/x", "read"), false);
+  });
+
+  it("rejects a cached token once it is deleted", () => {
+    const { state, tokens, countReaders } = setUp();
+    countReaders("a/x");
+    applyAclChanges(state, [{ table: "aclTokens", seen: undefined, delete: "token 7" }]);
+    assert.throws(() => tokens.authorizer("secret of token 7"), { code: "permission-denied" });
+  });
+});

@@ -104,6 +104,16 @@ export interface ServerStats {
   readonly logVersion?: number;
   /** The server's Raft role and progress. Older servers omit it. */
   readonly raft?: RaftProgress;
+  /** How much state the server can hold. Older servers omit it. */
+  readonly capacity?: StoreCapacity;
+}
+
+/** The limits that one server puts on the estimated size of the state. */
+export interface StoreCapacity {
+  /** The server's configured or default quota. */
+  readonly quotaBytes: number;
+  /** Maximum combined size of the current state and a state that is being restored. */
+  readonly restoreBytes: number;
 }
 
 export interface RaftProgress {

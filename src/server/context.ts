@@ -14,6 +14,7 @@ import type { FairLockNotifier } from "./lock-handover.ts";
 import type { LogVersionTracker } from "./log-versions.ts";
 import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
+import type { StoreQuota } from "./quota/quota.ts";
 import {
   type CommandBodies,
   type CommandResults,
@@ -21,6 +22,7 @@ import {
   encodeCommand,
   isVersionDependentCommand,
   type StateStore,
+  type WriteOrigin,
 } from "./state/index.ts";
 import type { UsageStore } from "./usage/store.ts";
 
@@ -44,26 +46,33 @@ export interface ServerContext {
   readonly logins: AuthMethodService;
   readonly journal: Journal;
   readonly logVersions: LogVersionTracker;
+  readonly quota: StoreQuota;
   /** Resource usage samples. Only the leader stores any. */
   readonly usage: UsageStore;
 }
 
 /**
  * Proposes a command and resolves with the state machine's result. Rejects with the errors of
- * `RaftNode.propose` and `encodeCommand`.
+ * `RaftNode.propose` and `encodeCommand`, or with code `quota` if the store has no room for it.
  */
 export async function propose<T extends CommandType>(
   context: ServerContext,
   type: T,
   body: CommandBodies[T],
+  origin: WriteOrigin = "client",
 ): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
   if (negotiation !== undefined && isVersionDependentCommand(type)) await negotiation;
-  // The cast is safe because `CommandResults` describes what the state machine returns for each
-  // command.
-  return (await context.raft.propose(
-    encodeCommand({ type, body }, context.logVersions.common),
-  )) as CommandResults[T];
+  const reservedBytes = context.quota.reserve(type, body, origin);
+  try {
+    // The cast is safe because `CommandResults` describes what the state machine returns for each
+    // command.
+    return (await context.raft.propose(
+      encodeCommand({ type, body }, context.logVersions.common),
+    )) as CommandResults[T];
+  } finally {
+    context.quota.release(reservedBytes);
+  }
 }
 
 type WriteOutcome<T> =

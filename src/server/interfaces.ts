@@ -110,6 +110,8 @@ export interface ServerSettings {
    * call servers.
    */
   readonly usesSwarmCertificates?: boolean;
+  /** `limits.store_quota_bytes` at startup. If 0 or omitted, it is derived from the memory. */
+  readonly storeQuotaBytes?: number;
   /** `journal.keep_values`. Defaults to true. */
   readonly journalValues?: boolean;
   /** `config_entries.bootstrap`: the entries that a new leader creates if they are missing. */

@@ -28,7 +28,7 @@ import type {
   TaskUsageSource,
 } from "../model/index.ts";
 import type { Member } from "./member.ts";
-import type { SwarmStateView } from "./state/index.ts";
+import type { SwarmStateView, WriteOrigin } from "./state/index.ts";
 
 /**
  * The orchestrator's interface to the server, which calls it only on the leader. Provided by the
@@ -143,11 +143,12 @@ export interface OrchestratorContext {
   onceChanged(changed: () => void, tables?: readonly SwarmTable[]): Disposable;
   /**
    * Writes a batch, atomically if `whole` is set. Rejects with code `not-leader`, `no-leader` or
-   * `unavailable`.
+   * `unavailable`. Rejects with code `quota` if the store has no room for some of the changes; the
+   * rest of a non-atomic batch is still written. `origin` defaults to `leader`.
    */
   write(
     changes: readonly SwarmChange[],
-    options: { readonly whole: boolean },
+    options: { readonly whole: boolean; readonly origin?: WriteOrigin },
   ): Promise<SwarmWriteResult>;
   /** Writes task statuses. Rejects with the same errors as `write`. */
   report(reports: readonly TaskReport[]): Promise<SwarmWriteResult>;

@@ -1,4 +1,10 @@
-import { SWARM_TABLES, type SwarmChange, type TaskReport } from "../model/index.ts";
+import { isQuotaError } from "../lib/util/errors.ts";
+import {
+  SWARM_TABLES,
+  type SwarmChange,
+  type SwarmWriteResult,
+  type TaskReport,
+} from "../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "./context.ts";
 import { EarlyFailureDetector } from "./early-failure-detector.ts";
 import type { MemberSource } from "./interfaces.ts";
@@ -28,22 +34,25 @@ export function createOrchestratorContext(
       state.swarm.watch(watch, ...tables);
       return watch.wait(changed);
     },
-    write: (batch, { whole }) => {
-      const at = platform.clock.wall();
-      const write = async (changes: readonly SwarmChange[]) =>
-        unwrapWriteOutcome(await propose(context, "swarm.write", { changes, whole, at }));
-      return whole ? write(batch) : writeWithDistinctVersions(batch, write);
+    write: (batch, options) => {
+      const write = (changes: readonly SwarmChange[]) => writeChanges(context, changes, options);
+      return options.whole ? write(batch) : writeWithDistinctVersions(batch, write);
     },
     report: async (reports) => {
       const at = platform.clock.wall();
       if (logVersions.common > 0)
         return unwrapWriteOutcome(await propose(context, "swarm.report", { reports, at }));
       return unwrapWriteOutcome(
-        await propose(context, "swarm.write", {
-          changes: reportsToChanges(state.swarm.view(), reports),
-          whole: false,
-          at,
-        }),
+        await propose(
+          context,
+          "swarm.write",
+          {
+            changes: reportsToChanges(state.swarm.view(), reports),
+            whole: false,
+            at,
+          },
+          "leader",
+        ),
       );
     },
     members: () => lost.markLost(members.members()),
@@ -63,6 +72,31 @@ export function createOrchestratorContext(
     },
     leader: () => leadership.view.leader?.id,
   };
+}
+
+/**
+ * Writes a batch. If the quota refuses a non-atomic batch, writes the changes that fit before it
+ * rejects, so that one growing workload cannot prevent the others from being maintained.
+ */
+async function writeChanges(
+  context: ServerContext,
+  changes: readonly SwarmChange[],
+  { whole, origin = "leader" }: Parameters<OrchestratorContext["write"]>[1],
+): Promise<SwarmWriteResult> {
+  const at = context.platform.clock.wall();
+  const write = async (batch: readonly SwarmChange[]): Promise<SwarmWriteResult> =>
+    unwrapWriteOutcome(
+      await propose(context, "swarm.write", { changes: batch, whole, at }, origin),
+    );
+  try {
+    return await write(changes);
+  } catch (error) {
+    if (whole || !isQuotaError(error)) throw error;
+    const fitting = context.quota.selectChanges(changes, origin);
+    if (fitting.length === changes.length) return write(changes);
+    if (fitting.length > 0) await write(fitting);
+    throw error;
+  }
 }
 
 /**

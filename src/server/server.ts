@@ -46,6 +46,7 @@ import { ClusterMemberList } from "./members.ts";
 import { createServerMetrics } from "./metrics.ts";
 import { normalizeUuids } from "./normalize-uuids.ts";
 import { PeerDialer } from "./peer-dialer.ts";
+import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
 import { ReadRouter } from "./reads.ts";
 import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
@@ -62,6 +63,8 @@ export interface Server extends AsyncDisposable {
   members(): readonly Member[];
   /** Transfers leadership if this server is the leader and there is another voter. */
   handOver(): Promise<void>;
+  /** Changes `limits.store_quota_bytes`. With 0, the quota is derived from the memory. */
+  setStoreQuota(bytes: number): void;
   /** Streams a snapshot archive without an ACL check. Rejects unless this server is the leader. */
   saveBackup(): Promise<AsyncIterable<Uint8Array>>;
 }
@@ -74,6 +77,7 @@ export function createServer(options: ServerOptions): Server {
   );
   scope.defer(() => context.leadership[Symbol.dispose]());
   scope.use(context.logVersions);
+  scope.use(context.quota);
   scope.use(registerUsageMetrics(context));
   const { settings, platform, rpc, raft } = options;
   const forwarder = new LeaderForwarder({
@@ -135,6 +139,7 @@ export function createServer(options: ServerOptions): Server {
     local: createLocalStateReader(context, () => reads.contact(), executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
+    setStoreQuota: (bytes) => context.quota.configure(bytes),
     saveBackup: async () => (await snapshots.saveUnchecked(false)).chunks,
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
@@ -183,6 +188,7 @@ function createContext({
     logins: logins ?? NOOP_AUTH_METHOD_SERVICE,
     journal: createServerJournal({ settings, platform }),
     logVersions: new LogVersionTracker(raft, hub.state),
+    quota: new StoreQuota({ settings, platform, raft, state: hub.state }),
     usage: new UsageStore({
       clock,
       view: () => hub.state.swarm.view(),

@@ -23,6 +23,7 @@ export const HTTP_STATUS_BY_ERROR_CODE = {
   "rate-limited": 429,
   "unknown-service": 500,
   internal: 500,
+  quota: 507,
 } as const satisfies Record<ErrorCode, number>;
 
 /** The endpoint does not support the request method. The message matches Consul's. */

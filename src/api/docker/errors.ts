@@ -11,6 +11,7 @@ const STATUS: Partial<Record<ErrorCode, number>> = {
   "too-many-requests": 429,
   "rate-limited": 429,
   unavailable: 503,
+  quota: 507,
 };
 
 const NO_LEADER =

@@ -19,6 +19,7 @@ const FAILURES: Partial<Record<ErrorCode, Omit<ApiFailure, "message">>> = {
   unavailable: UNAVAILABLE,
   "leadership-lost": TIMEOUT,
   timeout: TIMEOUT,
+  quota: { code: 507, reason: "InsufficientStorage" },
 };
 
 /**

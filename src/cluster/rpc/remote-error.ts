@@ -21,6 +21,7 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   "rate-limited": true,
   "unknown-service": true,
   internal: true,
+  quota: true,
 };
 
 /**

@@ -17,6 +17,8 @@ export interface ReloadableComponents {
   readonly security: AgentTlsManager;
   /** The request rate limiter, which exists only on servers. */
   readonly requestLimiter?: RequestLimiter | undefined;
+  /** Applies `limits.store_quota_bytes`. Only servers have a store. */
+  readonly setStoreQuota?: ((bytes: number) => void) | undefined;
   readonly interfaces: AgentComponents | undefined;
 }
 
@@ -41,7 +43,7 @@ export async function reloadAgentConfig(
 
 async function applyConfig(
   { config, readConfig, platform, onReload, encryption }: NodeOptions,
-  { live, security, requestLimiter, interfaces: components }: ReloadableComponents,
+  { live, security, requestLimiter, setStoreQuota, interfaces: components }: ReloadableComponents,
 ): Promise<void> {
   if (readConfig === undefined) return;
   using _reloading = onReload?.();
@@ -57,6 +59,7 @@ async function applyConfig(
   if (credentials !== undefined) components?.http?.changeCredentials(credentials);
   live.change(fresh);
   requestLimiter?.configure(fresh.requestLimits);
+  setStoreQuota?.(fresh.limits.storeQuotaBytes);
   applySecurity();
   await encrypt?.();
   components?.http?.limitClients(getHttpClientLimits(fresh));

@@ -55,6 +55,7 @@ export class ReloadableSettings {
       },
       limits: {
         ...now.limits,
+        storeQuotaBytes: limits.storeQuotaBytes,
         rpcRate: limits.rpcRate,
         rpcMaxBurst: limits.rpcMaxBurst,
         rpcMaxConnsPerClient: limits.rpcMaxConnsPerClient,

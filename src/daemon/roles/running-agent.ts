@@ -32,6 +32,7 @@ interface AgentHandleDeps {
   readonly live: ReloadableSettings;
   readonly security: AgentTlsManager;
   readonly requestLimiter?: RequestLimiter | undefined;
+  readonly setStoreQuota?: ((bytes: number) => void) | undefined;
   readonly stopping: ShutdownController;
   /** Leaves the cluster without stopping the agent. */
   readonly depart: () => Promise<void>;
@@ -49,7 +50,7 @@ export interface AgentHandle
  */
 export function createAgentHandle(
   options: NodeOptions,
-  { id, live, security, requestLimiter, stopping, depart }: AgentHandleDeps,
+  { id, live, security, requestLimiter, setStoreQuota, stopping, depart }: AgentHandleDeps,
 ): AgentHandle {
   let components: AgentComponents | undefined;
   return {
@@ -100,7 +101,13 @@ export function createAgentHandle(
       stopping.begin("left");
     },
     reload: coalesceConcurrentCalls(() =>
-      reloadAgentConfig(options, { live, security, requestLimiter, interfaces: components }),
+      reloadAgentConfig(options, {
+        live,
+        security,
+        requestLimiter,
+        setStoreQuota,
+        interfaces: components,
+      }),
     ),
     stopped: stopping.stopped,
     [Symbol.asyncDispose]: () => stopping.stop("asked"),

@@ -36,6 +36,7 @@ export function buildServerSettings(
     deadAfterMs: DEAD_SERVER_TIMEOUT_MS,
     introductions: config.autoConfig.authorization,
     bootstrapConfigEntries: config.bootstrapConfigEntries,
+    storeQuotaBytes: config.limits.storeQuotaBytes,
     journalValues: config.access.journalValues,
     access: { ...accessSettings(config, files), replicationToken },
   };

@@ -337,7 +337,7 @@ async function startRaftNode(
     raftMultiplier: config.raft.multiplier,
     snapshotEntries: config.raft.snapshotThreshold,
     tailEntries: config.raft.trailingLogs,
-    heapLimitBytes: platform.heapLimitBytes,
+    heapLimitBytes: platform.memory?.heapBytes,
     onDiskFailure: (error) => {
       logger.error("The disk failed, stopping this server", { error: getErrorMessage(error) });
       stopping.begin("disk");
@@ -438,6 +438,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
     live,
     security,
     requestLimiter,
+    setStoreQuota: (bytes) => server.setStoreQuota(bytes),
     stopping,
     depart,
   });

@@ -373,6 +373,14 @@ export interface AuditRecord {
 }
 
 /** A node's only access to time, randomness, network, disk, logging and metrics. */
+/** The memory that this process may use. */
+export interface MemoryLimits {
+  /** V8's heap size limit. */
+  readonly heapBytes: number;
+  /** The machine's memory, or the limit of the process's cgroup if that is lower. */
+  readonly totalBytes: number;
+}
+
 export interface Platform {
   readonly clock: Clock;
   readonly random: RandomSource;
@@ -380,8 +388,8 @@ export interface Platform {
   readonly files: FileSystem;
   readonly log: LogBroadcaster;
   readonly metrics: Metrics;
-  /** The size to which the JavaScript heap may grow. Undefined in simulations. */
-  readonly heapLimitBytes?: number | undefined;
+  /** Undefined in simulations, where memory is unlimited. */
+  readonly memory?: MemoryLimits | undefined;
   /** Writes an audit record. Undefined if audit logging is disabled. */
   readonly audit?: ((record: AuditRecord) => void) | undefined;
 }

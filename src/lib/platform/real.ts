@@ -1,4 +1,3 @@
-import { getHeapStatistics } from "node:v8";
 import type { Scope } from "../util/scope.ts";
 import { PasswdUserDatabase } from "./accounts.ts";
 import { formatAuditRecord } from "./audit-format.ts";
@@ -32,6 +31,7 @@ import { ProcessLogBroadcaster } from "./log.ts";
 import { LocalLogFileAccessor } from "./log-files.ts";
 import { formatLogJson, formatLogLine } from "./log-format.ts";
 import { EventLoopLagProbe } from "./loop-lag.ts";
+import { readMemoryLimits } from "./memory-limits.ts";
 import { MetricFilter, type MetricFilterRules } from "./metric-filter.ts";
 import { MetricsRegistry } from "./metrics.ts";
 import { RealNetwork } from "./network.ts";
@@ -155,9 +155,9 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     random: new SystemRandom(),
     network,
     files: new LocalFileSystem(),
-    heapLimitBytes: getHeapStatistics().heap_size_limit,
     log,
     metrics,
+    memory: readMemoryLimits(),
     metricsView: metrics,
     loopLag,
     signals: processSignals,

@@ -11,6 +11,8 @@ const MIN_ENTRIES = 16;
 const MERGED_MAX_ENTRIES = 48;
 
 export type WeightFunction<V> = (value: V) => number;
+/** Returns the memory that an entry uses, in bytes. Must always return the same for an entry. */
+export type MeasureFunction<V> = (key: string, value: V) => number;
 
 /**
  * A node of a `CowTree`. Only the tree version (`generation`) that created the node may modify it.
@@ -27,6 +29,8 @@ export interface TreeNode<V> {
   children: TreeNode<V>[];
   /** Maximum weight in this subtree, or 0 if it is empty or the tree has no weights. */
   max: number;
+  /** Total size of the entries in this subtree, or 0 if the tree does not measure them. */
+  bytes: number;
 }
 
 const NONE: never[] = [];
@@ -39,6 +43,7 @@ export function createTreeNode<V>(generation: number, leaf: boolean): TreeNode<V
     values: leaf ? [] : NONE,
     children: leaf ? NONE : [],
     max: 0,
+    bytes: 0,
   };
 }
 
@@ -52,6 +57,7 @@ export function ensureWritableNode<V>(node: TreeNode<V>, generation: number): Tr
     values: node.leaf ? node.values.slice() : NONE,
     children: node.leaf ? NONE : node.children.slice(),
     max: node.max,
+    bytes: node.bytes,
   };
 }
 
@@ -89,6 +95,7 @@ export function splitNode<V>(
   adding: number,
   generation: number,
   weigh: WeightFunction<V> | undefined,
+  measure: MeasureFunction<V> | undefined,
 ): TreeNode<V> {
   const at = adding === node.keys.length ? node.keys.length : node.keys.length >>> 1;
   const right: TreeNode<V> = {
@@ -98,7 +105,10 @@ export function splitNode<V>(
     values: node.leaf ? node.values.slice(at) : NONE,
     children: node.leaf ? NONE : node.children.slice(at),
     max: 0,
+    bytes: 0,
   };
+  right.bytes = measureRange(right, 0, right.keys.length, measure);
+  node.bytes -= right.bytes;
   if (at < node.keys.length) {
     node.keys = node.keys.slice(0, at);
     if (node.leaf) node.values = node.values.slice(0, at);
@@ -107,6 +117,22 @@ export function splitNode<V>(
     updateMaxWeight(right, weigh);
   }
   return right;
+}
+
+/** Returns the total size of a node's entries or children from `start` up to `end`. */
+export function measureRange<V>(
+  node: TreeNode<V>,
+  start: number,
+  end: number,
+  measure: MeasureFunction<V> | undefined,
+): number {
+  if (measure === undefined) return 0;
+  let bytes = 0;
+  for (let at = start; at < end; at++)
+    bytes += node.leaf
+      ? measure(node.keys[at] as string, node.values[at] as V)
+      : (node.children[at] as TreeNode<V>).bytes;
+  return bytes;
 }
 
 /** Recomputes `max` from the node's values or children. */
@@ -151,6 +177,7 @@ export function rebalanceChild<V>(node: TreeNode<V>, at: number, generation: num
     values: first.leaf ? first.values.concat(second.values) : NONE,
     children: first.leaf ? NONE : first.children.concat(second.children),
     max: Math.max(first.max, second.max),
+    bytes: first.bytes + second.bytes,
   };
   node.children.splice(left, 2, joined);
   node.keys.splice(left + 1, 1);

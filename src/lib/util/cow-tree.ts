@@ -6,6 +6,8 @@ import {
   findChildIndex,
   findLowerBound,
   MAX_NODE_ENTRIES,
+  type MeasureFunction,
+  measureRange,
   rebalanceChild,
   splitNode,
   type TreeNode,
@@ -52,21 +54,29 @@ export interface SavePoint<V> {
  *
  * `freeze` and `save` are O(1): they start a new version (`edition`), and later writes copy the
  * older nodes that they change. `get`, `set` and `delete` are O(log n). With `weigh`, each node
- * tracks the maximum weight of its subtree, so `maxUnder` is also O(log n).
+ * tracks the maximum weight of its subtree, so `maxUnder` is also O(log n). With `measure`, each
+ * node tracks the size of its subtree, so `bytes` is O(1) and stays exact across rollbacks.
  */
 export class CowTree<V> {
   #root: TreeNode<V> = createTreeNode<V>(0, true);
   #edition = 0;
   #size = 0;
   readonly #weigh: WeightFunction<V> | undefined;
+  readonly #measure: MeasureFunction<V> | undefined;
   /**
    * The value that the last `set` replaced. The recursive insert stores it here to avoid returning
    * two values.
    */
   #replaced: V | undefined;
 
-  constructor(weigh?: WeightFunction<V>) {
+  constructor(weigh?: WeightFunction<V>, measure?: MeasureFunction<V>) {
     this.#weigh = weigh;
+    this.#measure = measure;
+  }
+
+  /** Total size of the entries according to `measure`. */
+  get bytes(): number {
+    return this.#root.bytes;
   }
 
   get size(): number {
@@ -89,6 +99,7 @@ export class CowTree<V> {
       top.keys.push(root.keys[0] ?? "", right.keys[0] ?? "");
       top.children.push(root, right);
       top.max = Math.max(root.max, right.max);
+      top.bytes = root.bytes + right.bytes;
       this.#root = top;
     }
     if (this.#replaced === undefined) this.#size += 1;
@@ -100,7 +111,7 @@ export class CowTree<V> {
     const value = findTreeValue(this.#root, key);
     if (value === undefined) return undefined;
     const root = ensureWritableNode(this.#root, this.#edition);
-    this.#remove(root, key);
+    this.#remove(root, key, this.#measure?.(key, value) ?? 0);
     this.#root = collapse(root, this.#edition);
     this.#size -= 1;
     return value;
@@ -192,8 +203,10 @@ export class CowTree<V> {
     if (!node.leaf) return this.#insertBelow(node, key, value);
     const at = findLowerBound(node.keys, key);
     const weight = this.#weigh === undefined ? 0 : this.#weigh(value);
+    const bytes = this.#measure?.(key, value) ?? 0;
     if (node.keys[at] === key) {
       this.#replaced = node.values[at];
+      node.bytes += bytes - (this.#measure?.(key, this.#replaced as V) ?? 0);
       node.values[at] = value;
       if (weight >= node.max) node.max = weight;
       else updateMaxWeight(node, this.#weigh);
@@ -202,7 +215,7 @@ export class CowTree<V> {
     const right =
       node.keys.length < MAX_NODE_ENTRIES
         ? undefined
-        : splitNode(node, at, this.#edition, this.#weigh);
+        : splitNode(node, at, this.#edition, this.#weigh, this.#measure);
     const target =
       right !== undefined && (at > node.keys.length || node.keys.length === MAX_NODE_ENTRIES)
         ? right
@@ -210,6 +223,7 @@ export class CowTree<V> {
     const index = target === node ? at : at - node.keys.length;
     target.keys.splice(index, 0, key);
     target.values.splice(index, 0, value);
+    target.bytes += bytes;
     if (weight > target.max) target.max = weight;
     return right;
   }
@@ -217,7 +231,9 @@ export class CowTree<V> {
   #insertBelow(node: TreeNode<V>, key: string, value: V): TreeNode<V> | undefined {
     const at = findChildIndex(node.keys, key);
     const child = this.#writableChild(node, at);
+    const bytesBefore = child.bytes;
     const added = this.#insert(child, key, value);
+    node.bytes += child.bytes - bytesBefore;
     if (added === undefined) {
       if (this.#weigh !== undefined) {
         if (child.max >= node.max) node.max = child.max;
@@ -228,7 +244,7 @@ export class CowTree<V> {
     const right =
       node.keys.length < MAX_NODE_ENTRIES
         ? undefined
-        : splitNode(node, at + 1, this.#edition, this.#weigh);
+        : splitNode(node, at + 1, this.#edition, this.#weigh, this.#measure);
     const target =
       right !== undefined && at + 1 > node.keys.length
         ? right
@@ -238,19 +254,21 @@ export class CowTree<V> {
     const index = target === node ? at + 1 : at + 1 - node.keys.length;
     target.keys.splice(index, 0, added.keys[0] ?? "");
     target.children.splice(index, 0, added);
+    target.bytes += added.bytes;
     updateMaxWeight(node, this.#weigh);
     if (right !== undefined) updateMaxWeight(right, this.#weigh);
     return right;
   }
 
-  #remove(node: TreeNode<V>, key: string): void {
+  #remove(node: TreeNode<V>, key: string, bytes: number): void {
+    node.bytes -= bytes;
     if (node.leaf) {
       const at = findLowerBound(node.keys, key);
       node.keys.splice(at, 1);
       node.values.splice(at, 1);
     } else {
       const at = findChildIndex(node.keys, key);
-      this.#remove(this.#writableChild(node, at), key);
+      this.#remove(this.#writableChild(node, at), key, bytes);
       rebalanceChild(node, at, this.#edition);
     }
     updateMaxWeight(node, this.#weigh);
@@ -265,6 +283,7 @@ export class CowTree<V> {
     if (node.leaf) {
       const start = findLowerBound(node.keys, from);
       const end = to === undefined ? node.keys.length : findLowerBound(node.keys, to);
+      node.bytes -= measureRange(node, start, end, this.#measure);
       node.keys.splice(start, end - start);
       node.values.splice(start, end - start);
       updateMaxWeight(node, this.#weigh);
@@ -292,6 +311,7 @@ export class CowTree<V> {
         rebalanceChild(node, at, this.#edition);
       }
     }
+    node.bytes = measureRange(node, 0, node.keys.length, this.#measure);
     updateMaxWeight(node, this.#weigh);
     return removed;
   }

@@ -18,6 +18,7 @@
  * - `rate-limited`: this agent exceeded its RPC rate limit (`limits.rpc_rate`); nothing was done
  * - `unknown-service`: a check names a service that its node does not have in the catalog; nothing
  *   was done
+ * - `quota`: the write would exceed the store quota (`limits.store_quota_bytes`); nothing was done
  * - `internal`: an error that Consul reports as HTTP 500 with its own message
  */
 export type ErrorCode =
@@ -40,7 +41,8 @@ export type ErrorCode =
   | "config"
   | "rate-limited"
   | "unknown-service"
-  | "internal";
+  | "internal"
+  | "quota";
 
 /**
  * An operational error, caused by input or the environment rather than a bug. Its code is preserved
@@ -92,4 +94,9 @@ export class BadRequestError extends KvorumError {
 /** Returns the message of any thrown value. */
 export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+/** Reports whether the store quota refused a write. */
+export function isQuotaError(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === "quota";
 }

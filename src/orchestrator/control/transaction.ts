@@ -87,7 +87,10 @@ export class Transaction {
   /** Writes all changes atomically. Returns false if a concurrent write changed one of the rows. */
   async commit(): Promise<boolean> {
     if (this.isDryRun || this.#changes.size === 0) return true;
-    const { conflicts } = await this.context.write([...this.#changes.values()], { whole: true });
+    const { conflicts } = await this.context.write([...this.#changes.values()], {
+      whole: true,
+      origin: "client",
+    });
     if (conflicts.length > 0) return false;
     for (const hook of this.#commitHooks) await hook();
     return true;

@@ -13,9 +13,14 @@ import {
   type ArchiveHeader,
   checkStateFormat,
   readArchive,
+  type SnapshotArchive,
   writeArchive,
 } from "../snapshot-archive/index.ts";
-import { PRESERVE_MEMBERSHIP_LOG_VERSION, type StateSnapshot } from "../state/index.ts";
+import {
+  measureSnapshot,
+  PRESERVE_MEMBERSHIP_LOG_VERSION,
+  type StateSnapshot,
+} from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
 import { checkSnapshotRestorable } from "./restore-version.ts";
 
@@ -109,6 +114,7 @@ export class SnapshotEndpoint {
     });
     checkStateFormat(archive.header);
     await checkSnapshotRestorable(this.#context, archive);
+    using _room = await this.#reserveRoom(archive);
     const converter = await createConverter(archive.header);
     logger.warn("Restoring a snapshot", {
       id: archive.header.id,
@@ -121,6 +127,23 @@ export class SnapshotEndpoint {
     for (const warning of converter?.warnings ?? [])
       logger.warn(warning, { id: archive.header.id });
     return converter && { warnings: converter.warnings };
+  }
+
+  /**
+   * Measures the archive's state and reserves memory for it until the result is disposed of. Throws
+   * an error with code `quota` if it does not fit beside the current state on every server.
+   */
+  async #reserveRoom(archive: SnapshotArchive): Promise<Disposable> {
+    const { quota, platform } = this.#context;
+    const converter = await createConverter(archive.header);
+    const bytes = await measureSnapshot(
+      splitIntoEntries(converter?.convert(archive.chunks()) ?? archive.chunks()),
+      {
+        limitBytes: quota.restoreRoomBytes,
+        pause: () => new Promise((resolve) => platform.clock.soon(resolve)),
+      },
+    );
+    return quota.reserveRestore(bytes);
   }
 
   async #replicate(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {

@@ -39,6 +39,7 @@ export function getServerStats(context: ServerContext): ServerStats {
       commitIndex: status.commitIndex,
       appliedIndex: status.appliedIndex,
     },
+    capacity: context.quota.ownCapacity,
     empty: status.lastLogIndex === 0 && status.snapshotIndex === 0,
   };
 }

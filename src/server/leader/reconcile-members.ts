@@ -218,6 +218,7 @@ export class MemberReconciler {
         this.#context,
         "catalog.register",
         isDifferentNode ? this.#buildRegistration(member, undefined) : wanted,
+        "leader",
       ),
     );
   }

@@ -59,6 +59,7 @@ export function startLeaderTasks(
   const leaderTasks = scope.use(
     new LeaderTaskRunner(context, [
       { name: "cluster version", start: (term) => raiseClusterVersion(context, term) },
+      { name: "quota", start: (term) => context.quota.start(term) },
       { name: "restores", start: () => abortAbandonedRestore(context) },
       { name: "session timers", start: (term) => timers.start(term) },
       { name: "tombstones", start: (term) => tombstones.start(term) },

@@ -3,10 +3,12 @@ export { encodeCommand, getEntryLogVersion, isVersionDependentCommand } from "./
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
 export { createUpgradeRequiredError } from "./downgrade.ts";
 export type { StateEvent } from "./events.ts";
+export { type Growth, sumGrowth, type WriteOrigin } from "./growth/growth.ts";
 export type { IndexedResult } from "./indexed.ts";
 export { LOG_VERSION } from "./log-version.ts";
 export type { CommandOutcome } from "./outcome.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore-step.ts";
+export { measureKvEntry } from "./size.ts";
 export {
   getSnapshotClusterVersion,
   inspectSnapshot,
@@ -16,6 +18,7 @@ export {
 export { SnapshotBuilder } from "./snapshot-builder.ts";
 export { formatSnapshotRecord, getSnapshotRecordKey } from "./snapshot-display.ts";
 export { SnapshotRecordReader } from "./snapshot-format.ts";
+export { measureSnapshot } from "./snapshot-size.ts";
 export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 export { StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";

@@ -39,3 +39,17 @@ export const MAX_ASSIGNMENT_POLL_DELAY_MS = 5_000;
  */
 export const MAX_RESOURCE_HISTORY = 4_096;
 export const MAX_RESOURCE_HISTORY_BYTES = 32 * 1024 * 1024;
+/** Length up to which an existing check's output is stored even if the store has no room left. */
+export const FREE_CHECK_OUTPUT_LENGTH = 64;
+/**
+ * How much a client may add to an existing workload in one write above the quota. It is enough to
+ * change an image or restart a rollout.
+ */
+export const SMALL_EDIT_BYTES = 1024;
+/**
+ * Highest slot whose task counts as upkeep without evidence that it replaces another task. This
+ * keeps ordinary services complete while a service with very many replicas has filled the store.
+ */
+export const MAX_UPKEEP_SLOT = 128;
+/** Size up to which an object's `managedFields` do not make an edit count as adding data. */
+export const FREE_MANAGED_FIELDS_BYTES = 32 * 1024;

@@ -13,9 +13,13 @@ import {
   type TableCommandType,
 } from "./commands.ts";
 import type { StateEvent } from "./events.ts";
+import { estimateGrowth } from "./growth/commands.ts";
+import type { Growth, WriteOrigin } from "./growth/growth.ts";
+import { estimateChangesGrowth } from "./growth/objects.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
 import { RESTORE_ROWS_PER_TICK } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
+import type { ObjectChange } from "./objects/write.ts";
 import {
   COMMAND_RESULT_VOID,
   CommandRejectedError,
@@ -135,6 +139,30 @@ export class StateStore implements TableReadContext {
   /** Index of the last command that may have changed anything other than KV data. */
   get catalogIndex(): number {
     return this.#catalogIndex;
+  }
+
+  /** Estimated memory of the state, which counts toward the quota. */
+  get sizeBytes(): number {
+    return this.#tables.sizeBytes;
+  }
+
+  /** The part of `sizeBytes` that KV tombstones use. */
+  get tombstoneBytes(): number {
+    return this.#tables.tombstones.rows.bytes;
+  }
+
+  /** Estimates how much a command would add to `sizeBytes` if it were applied now. */
+  estimateGrowth<T extends CommandType>(
+    type: T,
+    body: CommandBodies[T],
+    origin: WriteOrigin,
+  ): Growth {
+    return estimateGrowth(this.#tables, type, body, origin);
+  }
+
+  /** Like `estimateGrowth`, for each change of a batch. */
+  estimateChangesGrowth(changes: readonly ObjectChange[], origin: WriteOrigin): readonly Growth[] {
+    return estimateChangesGrowth(this.#tables, changes, origin);
   }
 
   autopilot(watch?: WatchSet): IndexedResult<AutopilotConfig | undefined> {

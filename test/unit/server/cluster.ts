@@ -175,6 +175,7 @@ export function createServerConfig(
       rpcRate: -1,
       rpcMaxBurst: 1_000,
       kvMaxValueBytes: 524_288,
+      storeQuotaBytes: 0,
       txnMaxReqBytes: 524_288,
     },
     http: {

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-
 import type { ServerContext } from "../../../src/server/context.ts";
 import type { Member } from "../../../src/server/interfaces.ts";
 import { MemberReconciler } from "../../../src/server/leader/reconcile-members.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { UNLIMITED_QUOTA } from "../../support/unlimited-quota.ts";
 import { until } from "../../support/until.ts";
 import { node, StoreHarness } from "./state/harness.ts";
 
@@ -34,6 +34,7 @@ async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true)
   const term = new Scope();
   const warnings: unknown[] = [];
   const context = {
+    quota: UNLIMITED_QUOTA,
     settings: { datacenter: "dc1", nodeName: "s1" },
     platform: { clock: new ManualClock() },
     logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },

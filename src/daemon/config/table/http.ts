@@ -163,6 +163,11 @@ export const LIMIT_SETTINGS = {
     unit: "bytes",
     shown: "KVMaxValueSize",
   }),
+  storeQuotaBytes: uint64Setting(
+    "limits.store_quota_bytes",
+    "Size of the store above which writes that add data are refused. With 0, it is derived from the server's memory. The lowest quota among the servers applies.",
+    { unit: "bytes", own: true, reloads: true },
+  ),
   txnMaxReqBytes: uint64Setting(
     "limits.txn_max_req_len",
     "Maximum size of a transaction request.",

@@ -49,7 +49,7 @@ export async function createMissingBuiltInPolicies(context: ServerContext): Prom
   const changes = listMissingBuiltInPolicies(context);
   if (changes.length === 0) return;
   const at = context.platform.clock.wall();
-  unwrapWriteOutcome(await propose(context, "acl.write", { changes, whole: false, at }));
+  unwrapWriteOutcome(await propose(context, "acl.write", { changes, whole: false, at }, "leader"));
 }
 
 /** Returns a change that creates each built-in policy that does not exist. */

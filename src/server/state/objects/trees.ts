@@ -1,6 +1,7 @@
 import { CowTree } from "../../../lib/util/cow-tree.ts";
 import { dedupeEqualValues } from "../../../lib/util/dedupe-values.ts";
 import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
+import { measureIndexEntry, measureObjectRow } from "../size.ts";
 import type { SnapshotChunkWriter } from "../snapshot-writer.ts";
 import { createRowWriter, type SnapshotTable } from "../tables/table.ts";
 import { AssignmentHistory } from "./assignment-history.ts";
@@ -21,17 +22,17 @@ const joinKey = (...parts: readonly string[]): string => parts.join(SEPARATOR);
 export class ObjectTableStore implements SnapshotTable {
   readonly record = 14;
   readonly rows = Object.fromEntries(
-    OBJECT_TABLE_NAMES.map((table) => [table, new CowTree<Row>()]),
+    OBJECT_TABLE_NAMES.map((table) => [table, new CowTree<Row>(undefined, measureObjectRow)]),
   ) as unknown as {
     readonly [T in ObjectTableName]: CowTree<ObjectRows[T]>;
   };
   /** Maps a table and unique value to a row ID. */
-  readonly names = new CowTree<string>();
+  readonly names = new CowTree<string>(undefined, measureIndexEntry);
   /**
    * The secondary index, keyed by table, group, value and row ID. Its values are row IDs rather
    * than rows, so most row updates do not modify the index.
    */
-  readonly groups = new CowTree<string>();
+  readonly groups = new CowTree<string>(undefined, measureIndexEntry);
   readonly history = new AssignmentHistory(this.rows.nodes);
   readonly resourceHistory = new ResourceHistory();
   /**

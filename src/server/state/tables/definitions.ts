@@ -17,6 +17,7 @@ import {
   serviceSchema,
   sessionSchema,
 } from "../../../model/index.ts";
+import { measureKvEntry } from "../size.ts";
 import { buildCompoundKey, normalizeNameCase } from "./keys.ts";
 import { decodeKvRecord } from "./kv-record.ts";
 import { normalizeSessionId } from "./session-id.ts";
@@ -183,6 +184,7 @@ export const KV_TABLE: TableDefinition<KvEntry, "session"> = {
   /** Indexed by the session that holds the lock. */
   by: { session: ({ session, key }) => (session === "" ? NONE : [buildCompoundKey(session, key)]) },
   weigh: ({ modifyIndex }) => modifyIndex,
+  measure: (key, { value }) => measureKvEntry(key, value),
 };
 
 /** Records of catalog removals, keyed by node, kind and ID. */

@@ -7,6 +7,7 @@ import {
   stringSchema,
   unknownSchema,
 } from "../../../lib/util/schema.ts";
+import { measureIndexEntry, measureRow } from "../size.ts";
 import type { SnapshotChunkWriter } from "../snapshot-writer.ts";
 
 /** The interface through which snapshots and restores access a table. */
@@ -45,6 +46,8 @@ export interface TableDefinition<Row, By extends string = never> {
    * these numbers under a key prefix.
    */
   readonly weigh?: (row: Row) => number;
+  /** Estimates the memory of a row and its primary key. Defaults to `measureRow`. */
+  readonly measure?: (key: string, row: Row) => number;
 }
 
 interface SecondaryIndex<Row> {
@@ -63,10 +66,11 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
   constructor(definition: TableDefinition<Row, By>) {
     this.#definition = definition;
     this.record = definition.record;
-    this.rows = new CowTree<Row>(definition.weigh);
+    this.rows = new CowTree<Row>(definition.weigh, definition.measure ?? measureRow);
     const keys = Object.entries(definition.by ?? {}) as [By, SecondaryIndex<Row>["keys"]][];
     const derived = keys.map(
-      ([name, getKeys]) => [name, { tree: new CowTree<Row>(), keys: getKeys }] as const,
+      ([name, getKeys]) =>
+        [name, { tree: new CowTree<Row>(undefined, measureIndexEntry), keys: getKeys }] as const,
     );
     this.#secondaryIndexes = derived.map(([, one]) => one);
     this.by = Object.fromEntries(derived.map(([name, { tree }]) => [name, tree])) as {
@@ -88,6 +92,21 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
       for (const key of now) tree.set(key, row);
     }
     return before;
+  }
+
+  /** Returns the stored row that `put` would replace. */
+  findReplaced(row: Row): Row | undefined {
+    return this.rows.get(this.#definition.key(row));
+  }
+
+  /** Returns the memory that a row and its index entries use when stored, or 0 for no row. */
+  measure(row: Row | undefined): number {
+    if (row === undefined) return 0;
+    const { key, measure = measureRow } = this.#definition;
+    let bytes = measure(key(row), row);
+    for (const { keys } of this.#secondaryIndexes)
+      for (const at of keys(row)) bytes += measureIndexEntry(at);
+    return bytes;
   }
 
   /** Deletes a row and returns it. */
@@ -126,7 +145,7 @@ export class IndexTable implements SnapshotTable {
    */
   constructor(record: number, { weighed = false }: { readonly weighed?: boolean } = {}) {
     this.record = record;
-    this.rows = new CowTree<number>(weighed ? (index) => index : undefined);
+    this.rows = new CowTree<number>(weighed ? (index) => index : undefined, measureIndexEntry);
   }
 
   get trees(): readonly CowTree<unknown>[] {

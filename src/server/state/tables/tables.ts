@@ -49,6 +49,13 @@ export class StateTables {
     return Object.entries(this);
   }
 
+  /** Estimated memory of all rows, indexes and tombstones. */
+  get sizeBytes(): number {
+    let bytes = 0;
+    for (const tree of this.#trees) bytes += tree.bytes;
+    return bytes;
+  }
+
   save(): readonly SavePoint<unknown>[] {
     return this.#trees.map((tree) => tree.save());
   }

@@ -14,6 +14,7 @@ import { shouldForwardAclDelete } from "../../../../src/server/endpoints/acl/pri
 import { readAcl } from "../../../../src/server/endpoints/acl/read.ts";
 import { AclReplicator } from "../../../../src/server/leader/acl-replication.ts";
 import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
+import { UNLIMITED_QUOTA } from "../../../support/unlimited-quota.ts";
 import { until } from "../../../support/until.ts";
 import { WRITE } from "../cluster.ts";
 
@@ -66,6 +67,7 @@ describe("AclReplicator", () => {
     };
     const logger = { warn: () => undefined };
     const context = {
+      quota: UNLIMITED_QUOTA,
       access: { settings },
       logger,
       platform: { clock: realClock },

@@ -1,0 +1,36 @@
+import type { Platform } from "../../lib/platform/index.ts";
+import type { StoreCapacity } from "../../model/index.ts";
+import {
+  HEAP_BYTES_PER_STATE_BYTE,
+  HEAP_OVERHEAD_BYTES,
+  MEMORY_BYTES_PER_STATE_BYTE,
+  MEMORY_OVERHEAD_BYTES,
+  MIN_DEFAULT_QUOTA_BYTES,
+  MIN_RESERVE_BYTES,
+  RESERVE_RATIO,
+} from "./limits.ts";
+
+/** Returns the largest quota that a server with this much memory can safely have. */
+export function getDefaultQuotaBytes(memory: Platform["memory"]): number {
+  if (memory === undefined) return Number.MAX_SAFE_INTEGER;
+  const byHeap = (memory.heapBytes - HEAP_OVERHEAD_BYTES) / HEAP_BYTES_PER_STATE_BYTE;
+  const byTotal = (memory.totalBytes - MEMORY_OVERHEAD_BYTES) / MEMORY_BYTES_PER_STATE_BYTE;
+  return Math.max(MIN_DEFAULT_QUOTA_BYTES, Math.floor(Math.min(byHeap, byTotal)));
+}
+
+/** Returns the room above a quota for the writes that keep existing workloads running. */
+export function getReserveBytes(quotaBytes: number): number {
+  return Math.max(MIN_RESERVE_BYTES, Math.floor(quotaBytes * RESERVE_RATIO));
+}
+
+/** Returns a server's capacity. `configuredBytes` is its quota setting, or 0 for the default. */
+export function getStoreCapacity(
+  memory: Platform["memory"],
+  configuredBytes: number,
+): StoreCapacity {
+  const defaultBytes = getDefaultQuotaBytes(memory);
+  return {
+    quotaBytes: configuredBytes > 0 ? configuredBytes : defaultBytes,
+    restoreBytes: 2 * (defaultBytes + getReserveBytes(defaultBytes)),
+  };
+}

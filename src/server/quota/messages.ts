@@ -1,0 +1,39 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+
+/** The size of the store and the quota that applies to it. */
+export interface QuotaUsage {
+  readonly sizeBytes: number;
+  readonly quotaBytes: number;
+  /** Name of the server with the lowest quota. */
+  readonly server: string;
+}
+
+export function formatMebibytes(bytes: number): string {
+  return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}
+
+/** Describes the usage and how to reduce it. */
+export function describeQuotaUsage({ sizeBytes, quotaBytes, server }: QuotaUsage): string {
+  return (
+    `the store holds ${formatMebibytes(sizeBytes)}, and the quota of server "${server}" is ` +
+    `${formatMebibytes(quotaBytes)}. Delete data, or give the servers more memory or a higher ` +
+    "limits.store_quota_bytes"
+  );
+}
+
+export function createQuotaError(usage: QuotaUsage): KvorumError {
+  return new KvorumError("quota", `Store quota exceeded: ${describeQuotaUsage(usage)}`);
+}
+
+export function createRestoreTooLargeError(
+  neededBytes: number,
+  roomBytes: number,
+  server: string,
+): KvorumError {
+  return new KvorumError(
+    "quota",
+    `Cannot restore: the snapshot needs at least ${formatMebibytes(neededBytes)} of memory, and ` +
+      `server "${server}" has room for ${formatMebibytes(roomBytes)} beside the current data. ` +
+      "Nothing was changed. Delete data first, or give the servers more memory",
+  );
+}

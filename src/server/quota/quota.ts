@@ -1,0 +1,279 @@
+import type { RaftNode } from "../../cluster/raft/index.ts";
+import type { Counter, Logger, Platform } from "../../lib/platform/index.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { getErrorMessage, type KvorumError } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import type { KvWriteOp, ServerStats, StoreCapacity, SwarmChange } from "../../model/index.ts";
+import type { ServerSettings } from "../interfaces.ts";
+import {
+  type CommandBodies,
+  type CommandType,
+  encodeCommand,
+  type Growth,
+  measureKvEntry,
+  type StateStore,
+  sumGrowth,
+  type WriteOrigin,
+} from "../state/index.ts";
+import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
+import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
+import { EARLY_REAP_RATIO, NEARLY_FULL_RATIO } from "./limits.ts";
+import { createQuotaError, createRestoreTooLargeError, type QuotaUsage } from "./messages.ts";
+
+export interface StoreQuotaOptions {
+  readonly settings: Pick<ServerSettings, "id" | "nodeName" | "storeQuotaBytes">;
+  readonly platform: Pick<Platform, "log" | "metrics" | "memory">;
+  readonly raft: Pick<RaftNode, "status" | "propose">;
+  readonly state: StateStore;
+}
+
+/** A limit and the name of the server that sets it. */
+interface ServerLimit {
+  readonly bytes: number;
+  readonly server: string;
+}
+
+/**
+ * Limits the size of the state. The leader checks each command before it proposes it, so the log
+ * and the state machine know nothing of the quota.
+ */
+export class StoreQuota implements Disposable {
+  readonly #options: StoreQuotaOptions;
+  readonly #logger: Logger;
+  readonly #alarm: QuotaAlarm;
+  readonly #refusals: Counter;
+  readonly #gauges: Disposable | undefined;
+  /** The last capacity that each other server reported to this leader, by ID. */
+  readonly #reported = new Map<string, StoreCapacity & { readonly name: string }>();
+  #own: StoreCapacity;
+  #quota: ServerLimit = { bytes: 0, server: "" };
+  #restoreLimit: ServerLimit = { bytes: 0, server: "" };
+  /**
+   * Where the reserve starts. This is the quota, unless the store was already larger when this
+   * leader started or the quota changed. Such a store still needs room for upkeep.
+   */
+  #reserveStartBytes = 0;
+  /** Growth of the commands that were proposed and are not applied yet. */
+  #pendingBytes = 0;
+  /** Size of the states that are being restored. */
+  #restoringBytes = 0;
+  #isLeading = false;
+  #isReaping = false;
+  /** The state index at which the alarm was last updated. */
+  #checkedIndex = -1;
+
+  constructor(options: StoreQuotaOptions) {
+    const { platform, settings } = options;
+    this.#options = options;
+    this.#logger = platform.log.logger.named("server").named("quota");
+    this.#alarm = new QuotaAlarm(this.#logger);
+    this.#own = getStoreCapacity(platform.memory, 0);
+    const { metrics } = platform;
+    this.#refusals = metrics.counter("store.quota_refused", "Writes refused by the store quota");
+    const size = metrics.gauge("store.size_bytes", "Estimated memory of the store in bytes");
+    const quota = metrics.gauge("store.quota_bytes", "Store quota in bytes");
+    const alarm = metrics.gauge("store.quota_alarm", "1 while the store is full, else 0");
+    this.#gauges = metrics.beforeReading?.(() => {
+      const { sizeBytes, quotaBytes, level } = this.getStatus();
+      size.set(sizeBytes);
+      quota.set(quotaBytes);
+      alarm.set(level === "full" ? 1 : 0);
+    });
+    this.configure(settings.storeQuotaBytes ?? 0);
+  }
+
+  /** This server's capacity, which it reports to the leader. */
+  get ownCapacity(): StoreCapacity {
+    return this.#own;
+  }
+
+  /** Size of the largest state that every server can restore beside the current one. */
+  get restoreRoomBytes(): number {
+    const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes + this.#restoringBytes;
+    return Math.max(0, this.#restoreLimit.bytes - usedBytes);
+  }
+
+  /** Returns the current usage. A follower knows only its own quota. */
+  getStatus(): QuotaUsage & { readonly level: QuotaLevel } {
+    const usage = this.#getUsage();
+    this.#alarm.update(usage);
+    return { ...usage, level: this.#alarm.level };
+  }
+
+  /** Sets this server's quota. With 0, it is derived from the memory. */
+  configure(quotaBytes: number): void {
+    const { memory } = this.#options.platform;
+    const safeBytes = getDefaultQuotaBytes(memory);
+    if (quotaBytes > safeBytes)
+      this.#logger.warn(
+        "limits.store_quota_bytes is too high for this server's memory: a full store may be unable to restore its backup, or run out of memory",
+        { quota: quotaBytes, safe: safeBytes },
+      );
+    this.#own = getStoreCapacity(memory, quotaBytes);
+    this.#updateLimits();
+  }
+
+  /** Records the capacity in another server's status. It applies until that server is removed. */
+  recordCapacity({ id, name, capacity }: ServerStats): void {
+    if (!this.#isLeading) return;
+    if (capacity === undefined) this.#reported.delete(id);
+    else this.#reported.set(id, { ...capacity, name });
+    this.#updateLimits();
+  }
+
+  /** Starts a leadership term. The state must be up to date. */
+  start(term: Scope): void {
+    this.#isLeading = true;
+    this.#updateLimits();
+    this.#placeReserve();
+    this.#check();
+    term.defer(() => {
+      this.#isLeading = false;
+    });
+  }
+
+  /**
+   * Reserves room for a command and returns its size, which the caller passes to `release` when the
+   * proposal settles. Throws an error with code `quota` if the command does not fit.
+   */
+  reserve<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin): number {
+    const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes;
+    const roughBytes = type === "kv.write" ? measureKvWrite(body as KvWriteOp) : undefined;
+    // Far below the quota, treat every KV write as a new key, which saves a lookup.
+    if (roughBytes !== undefined && this.#isFarBelowQuota(usedBytes + roughBytes)) {
+      this.#pendingBytes += roughBytes;
+      return roughBytes;
+    }
+    const growth = this.#options.state.estimateGrowth(type, body, origin);
+    if (!this.#fits(usedBytes, growth)) throw this.#refuse();
+    this.#pendingBytes += growth.bytes;
+    return growth.bytes;
+  }
+
+  release(reservedBytes: number): void {
+    this.#pendingBytes -= reservedBytes;
+    if (this.#options.state.lastIndex !== this.#checkedIndex) this.#check();
+  }
+
+  /** Returns the changes of a non-atomic batch that fit, in their order. */
+  selectChanges(changes: readonly SwarmChange[], origin: WriteOrigin): readonly SwarmChange[] {
+    const { state } = this.#options;
+    const usedBytes = state.sizeBytes + this.#pendingBytes;
+    const growths = state.estimateChangesGrowth(changes, origin);
+    let selected = sumGrowth([]);
+    return changes.filter((_, at) => {
+      const total = sumGrowth([selected, ...growths.slice(at, at + 1)]);
+      if (!this.#fits(usedBytes, total)) return false;
+      selected = total;
+      return true;
+    });
+  }
+
+  /**
+   * Reserves memory for a restored state until the result is disposed of. Throws an error with code
+   * `quota` if it does not fit on every server.
+   */
+  reserveRestore(bytes: number): Disposable {
+    const roomBytes = this.restoreRoomBytes;
+    if (bytes > roomBytes) {
+      this.#refusals.add(1);
+      throw createRestoreTooLargeError(bytes, roomBytes, this.#restoreLimit.server);
+    }
+    this.#restoringBytes += bytes;
+    return {
+      [Symbol.dispose]: () => {
+        this.#restoringBytes -= bytes;
+      },
+    };
+  }
+
+  [Symbol.dispose](): void {
+    this.#gauges?.[Symbol.dispose]();
+  }
+
+  /** Counts a refused write and returns the error for its caller. */
+  #refuse(): KvorumError {
+    const usage = this.#getUsage();
+    this.#refusals.add(1);
+    this.#alarm.update(usage, true);
+    this.#reapTombstonesEarly();
+    return createQuotaError(usage);
+  }
+
+  #getUsage(): QuotaUsage {
+    const { bytes: quotaBytes, server } = this.#quota;
+    return { sizeBytes: this.#options.state.sizeBytes, quotaBytes, server };
+  }
+
+  #isFarBelowQuota(bytes: number): boolean {
+    return this.#restoringBytes === 0 && bytes < this.#quota.bytes * NEARLY_FULL_RATIO;
+  }
+
+  #fits(usedBytes: number, { bytes, priority }: Growth): boolean {
+    if (bytes === 0) return true;
+    const totalBytes = usedBytes + bytes;
+    const reserveBytes = getReserveBytes(this.#quota.bytes);
+    if (priority === "upkeep") return totalBytes <= this.#reserveStartBytes + reserveBytes;
+    if (this.#restoringBytes > 0 && totalBytes + this.#restoringBytes > this.#restoreLimit.bytes)
+      return false;
+    if (priority === "generated") return totalBytes <= this.#reserveStartBytes + reserveBytes / 2;
+    return totalBytes <= this.#quota.bytes;
+  }
+
+  /** Takes the lowest limits among this server and the others in the Raft configuration. */
+  #updateLimits(): void {
+    const { raft, settings } = this.#options;
+    const { servers } = raft.status().configuration;
+    for (const id of this.#reported.keys())
+      if (!servers.some((server) => server.id === id)) this.#reported.delete(id);
+    const capacities = [{ ...this.#own, name: settings.nodeName }, ...this.#reported.values()];
+    const findLowest = (field: keyof StoreCapacity): ServerLimit => {
+      const lowest = capacities.reduce((a, b) => (b[field] < a[field] ? b : a));
+      return { bytes: lowest[field], server: lowest.name };
+    };
+    const previousBytes = this.#quota.bytes;
+    this.#quota = findLowest("quotaBytes");
+    this.#restoreLimit = findLowest("restoreBytes");
+    if (this.#quota.bytes === previousBytes) return;
+    this.#placeReserve();
+    this.#check();
+  }
+
+  #placeReserve(): void {
+    const { sizeBytes, quotaBytes } = this.#getUsage();
+    const isAlreadyLarger = sizeBytes > quotaBytes + getReserveBytes(quotaBytes);
+    this.#reserveStartBytes = isAlreadyLarger ? sizeBytes : quotaBytes;
+  }
+
+  /** Updates the alarm and the reserve after the size or the quota has changed. */
+  #check(): void {
+    this.#checkedIndex = this.#options.state.lastIndex;
+    const { sizeBytes, quotaBytes } = this.getStatus();
+    this.#reserveStartBytes = Math.max(quotaBytes, Math.min(this.#reserveStartBytes, sizeBytes));
+    if (this.#alarm.level !== "ok") this.#reapTombstonesEarly();
+  }
+
+  /** Frees the memory of deleted keys now, if it matters, instead of after the tombstones' TTL. */
+  #reapTombstonesEarly(): void {
+    const { raft, state } = this.#options;
+    if (!this.#isLeading || this.#isReaping) return;
+    if (state.tombstoneBytes <= this.#quota.bytes * EARLY_REAP_RATIO) return;
+    this.#isReaping = true;
+    const reap = async (): Promise<void> => {
+      try {
+        await raft.propose(encodeCommand({ type: "kv.reap", body: { upTo: state.lastIndex } }));
+      } finally {
+        this.#isReaping = false;
+      }
+      this.#check();
+    };
+    runInBackground(reap(), (error) =>
+      this.#logger.warn("Failed to delete tombstones", { error: getErrorMessage(error) }),
+    );
+  }
+}
+
+/** Returns the most that a KV write can add. */
+function measureKvWrite(write: KvWriteOp): number {
+  return "value" in write ? measureKvEntry(write.key, write.value) : 0;
+}

@@ -1,0 +1,80 @@
+import type { CatalogRegistration } from "../../../model/index.ts";
+import { FREE_CHECK_OUTPUT_LENGTH } from "../limits.ts";
+import { type CatalogCheckInput, findCheck } from "../tables/checks.ts";
+import { type CatalogNodeInput, findNode } from "../tables/nodes.ts";
+import { type CatalogServiceInput, findService } from "../tables/services.ts";
+import type { Table } from "../tables/table.ts";
+import type { StateTables } from "../tables/tables.ts";
+import { createGrowth, type Growth, NO_GROWTH, sumGrowth } from "./growth.ts";
+
+interface RowIndexes {
+  readonly createIndex: number;
+  readonly modifyIndex: number;
+}
+
+/** Returns how many bytes a row adds to its table. The result is negative for a smaller row. */
+export function estimateRowGrowth<Row extends RowIndexes, By extends string>(
+  table: Table<Row, By>,
+  input: Omit<Row, keyof RowIndexes>,
+): number {
+  const old = table.findReplaced(input as Row);
+  const { createIndex = 0, modifyIndex = 0 } = old ?? {};
+  return table.measure({ ...input, createIndex, modifyIndex } as Row) - table.measure(old);
+}
+
+export function estimateRegistrationGrowth(
+  tables: StateTables,
+  { node, skipNodeUpdate, service, checks }: CatalogRegistration,
+): Growth {
+  const keepsNode = skipNodeUpdate && findNode(tables, node.node) !== undefined;
+  const instance = service && { ...service, node: node.node };
+  return sumGrowth([
+    keepsNode ? NO_GROWTH : estimateNodeGrowth(tables, node),
+    instance === undefined ? NO_GROWTH : estimateServiceGrowth(tables, instance),
+    ...checks.map((check) => estimateCheckGrowth(tables, check, instance)),
+  ]);
+}
+
+/** Treats an update as upkeep, because an agent adds its metadata after it has joined. */
+export function estimateNodeGrowth(tables: StateTables, node: CatalogNodeInput): Growth {
+  const isNew = findNode(tables, node.node) === undefined;
+  return createGrowth(estimateRowGrowth(tables.nodes, node), isNew ? "data" : "upkeep");
+}
+
+export function estimateServiceGrowth(tables: StateTables, service: CatalogServiceInput): Growth {
+  const bytes = estimateRowGrowth(tables.services, service);
+  return createGrowth(bytes, isTaskId(tables, service.id) ? "upkeep" : "data");
+}
+
+/**
+ * Estimates the growth of a check. A new status with a short output adds nothing. `registered` is
+ * the service that the same command writes, if any.
+ */
+export function estimateCheckGrowth(
+  tables: StateTables,
+  input: CatalogCheckInput,
+  registered?: CatalogServiceInput,
+): Growth {
+  const service =
+    registered?.id === input.serviceId
+      ? registered
+      : findService(tables, input.node, input.serviceId);
+  // The store copies the service's name and tags into each of its checks.
+  const check =
+    service === undefined
+      ? input
+      : { ...input, serviceName: service.service, serviceTags: service.tags ?? [] };
+  const old = findCheck(tables, input.node, input.checkId);
+  if (old === undefined) {
+    const priority = isTaskId(tables, input.serviceId) ? "upkeep" : "data";
+    return createGrowth(estimateRowGrowth(tables.checks, check), priority);
+  }
+  const status = check.status.length <= "critical".length ? old.status : check.status;
+  const output = check.output.length <= FREE_CHECK_OUTPUT_LENGTH ? old.output : check.output;
+  return createGrowth(estimateRowGrowth(tables.checks, { ...check, status, output }), "upkeep");
+}
+
+/** Reports whether a service instance is a task's, which its agent registers under the task's ID. */
+function isTaskId({ objects }: StateTables, serviceId: string): boolean {
+  return objects.rows.tasks.get(serviceId) !== undefined;
+}

@@ -1,0 +1,192 @@
+import {
+  MANAGEMENT_POLICY_ID,
+  type ObjectRow,
+  type RowInput,
+  type TaskRow,
+} from "../../../model/index.ts";
+import { type AnyKubeObject, TASK_ID_ANNOTATION } from "../../../model/kubernetes/index.ts";
+import { FREE_MANAGED_FIELDS_BYTES, MAX_UPKEEP_SLOT, SMALL_EDIT_BYTES } from "../limits.ts";
+import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
+import type { ObjectChange } from "../objects/write.ts";
+import { measureObjectRow, measureValue } from "../size.ts";
+import type { StateTables } from "../tables/tables.ts";
+import {
+  createGrowth,
+  type Growth,
+  type GrowthPriority,
+  NO_GROWTH,
+  type WriteOrigin,
+} from "./growth.ts";
+
+interface BatchContext {
+  readonly tables: StateTables;
+  readonly origin: WriteOrigin;
+  /** The slots in which the batch changes or deletes an existing task. */
+  readonly changedSlots: ReadonlySet<string>;
+}
+
+/** Classifies the writes to one table. `undefined` means that the write is always admitted. */
+interface TableRule<Row> {
+  readonly create: (row: RowInput<Row>, batch: BatchContext) => GrowthPriority;
+  readonly update: (
+    row: RowInput<Row>,
+    old: Row,
+    batch: BatchContext,
+  ) => GrowthPriority | undefined;
+}
+
+/** A time with as many bytes as any real one. */
+const TIME = Number.MAX_SAFE_INTEGER;
+/** Kinds whose objects only hold data, so that even a small edit adds data. */
+const DATA_KINDS: ReadonlySet<string> = new Set(["ConfigMap", "Secret"]);
+
+const DATA: TableRule<unknown> = {
+  create: (_, { origin }) => (origin === "client" ? "data" : "generated"),
+  update: (_row, _old, { origin }) => (origin === "client" ? "data" : "upkeep"),
+};
+/** Certificates, keys and node status are bounded, and the cluster cannot work without them. */
+const MEMBERSHIP: TableRule<unknown> = {
+  create: () => "upkeep",
+  update: (_row, _old, { origin }) => (origin === "client" ? "upkeep" : undefined),
+};
+
+const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> } = {
+  clusters: MEMBERSHIP,
+  nodes: MEMBERSHIP,
+  services: {
+    create: DATA.create,
+    update: ({ spec }, { spec: old }, { origin }) =>
+      classifyWorkloadEdit(origin, {
+        addedBytes: measureValue(spec) - measureValue(old),
+        addedReplicas: (spec.Mode.Replicated?.Replicas ?? 0) - (old.Mode.Replicated?.Replicas ?? 0),
+      }),
+  },
+  tasks: {
+    create: (task, { changedSlots }) =>
+      isUpkeepTask(task) || changedSlots.has(getSlotKey(task)) ? "upkeep" : "generated",
+    update: () => undefined,
+  },
+  networks: DATA,
+  secrets: DATA,
+  configs: DATA,
+  volumes: DATA,
+  endpoints: DATA,
+  routes: DATA,
+  resources: { create: classifyNewResource, update: classifyResourceEdit },
+  aclTokens: {
+    // A node needs its token to join, and an operator may need a management token to delete data.
+    create: ({ swarmNode, policies }) =>
+      swarmNode !== undefined || policies.some(({ id }) => id === MANAGEMENT_POLICY_ID)
+        ? "upkeep"
+        : "data",
+    update: DATA.update,
+  },
+  aclPolicies: DATA,
+  aclRoles: DATA,
+  aclAuthMethods: DATA,
+  aclBindingRules: DATA,
+  configEntries: DATA,
+};
+
+/** Estimates the growth of each change in a batch. Secondary index entries are not included. */
+export function estimateChangesGrowth(
+  tables: StateTables,
+  changes: readonly ObjectChange[],
+  origin: WriteOrigin,
+): readonly Growth[] {
+  const changedSlots = new Set<string>();
+  for (const change of changes) {
+    if (change.table !== "tasks") continue;
+    const task = tables.objects.rows.tasks.get("put" in change ? change.put.id : change.delete);
+    if (task !== undefined) changedSlots.add(getSlotKey(task));
+  }
+  const batch = { tables, origin, changedSlots };
+  return changes.map((change) =>
+    "put" in change ? estimatePutGrowth(change.table, change.put, batch) : NO_GROWTH,
+  );
+}
+
+function estimatePutGrowth(
+  table: ObjectTableName,
+  put: RowInput<ObjectRow>,
+  batch: BatchContext,
+): Growth {
+  const rule = TABLE_RULES[table] as TableRule<ObjectRow>;
+  const old: ObjectRow | undefined = batch.tables.objects.rows[table].get(put.id);
+  const priority = old === undefined ? rule.create(put, batch) : rule.update(put, old, batch);
+  if (priority === undefined) return NO_GROWTH;
+  const { createIndex = 0, modifyIndex = 0, createdAt = TIME, updatedAt = TIME } = old ?? {};
+  const row = { ...put, createIndex, modifyIndex, createdAt, updatedAt };
+  const oldBytes = old === undefined ? 0 : measureObjectRow(old.id, old);
+  const bytes = measureObjectRow(put.id, row) - oldBytes;
+  // More replicas add data although the row itself keeps its size.
+  const scalesUp = old !== undefined && priority === "data" && isScaledUp(put, old);
+  return createGrowth(scalesUp ? Math.max(bytes, oldBytes) : bytes, priority);
+}
+
+function isScaledUp(row: object, old: object): boolean {
+  return countReplicas(row) > countReplicas(old);
+}
+
+/** Returns the number of replicas that a service or Kubernetes object asks for, or 0. */
+function countReplicas(row: {
+  readonly spec?: { readonly Mode?: { readonly Replicated?: { readonly Replicas?: number } } };
+  readonly object?: { readonly kind: string; readonly spec?: unknown };
+}): number {
+  const { replicas } = (row.object?.spec ?? {}) as { readonly replicas?: unknown };
+  return typeof replicas === "number" ? replicas : (row.spec?.Mode?.Replicated?.Replicas ?? 0);
+}
+
+/** Always admits scaling down, although the row grows by its history, because it frees memory. */
+function classifyWorkloadEdit(
+  origin: WriteOrigin,
+  { addedBytes, addedReplicas }: { readonly addedBytes: number; readonly addedReplicas: number },
+): GrowthPriority | undefined {
+  if (addedReplicas < 0 && addedBytes <= 0) return undefined;
+  if (origin === "leader") return "upkeep";
+  return addedReplicas > 0 || addedBytes > SMALL_EDIT_BYTES ? "data" : "upkeep";
+}
+
+function isUpkeepTask({ slot, restarts }: RowInput<TaskRow>): boolean {
+  return slot <= MAX_UPKEEP_SLOT || restarts !== undefined;
+}
+
+function getSlotKey({ serviceId, slot }: RowInput<TaskRow>): string {
+  return `${serviceId} ${slot}`;
+}
+
+function classifyNewResource(
+  { object }: { readonly object: AnyKubeObject },
+  { tables, origin }: BatchContext,
+): GrowthPriority {
+  if (origin === "client") return "data";
+  if (object.kind === "Node" || object.kind === "EndpointSlice") return "upkeep";
+  if (object.kind !== "Pod") return "generated";
+  const task = tables.objects.rows.tasks.get(
+    object.metadata.annotations?.[TASK_ID_ANNOTATION] ?? "",
+  );
+  return task !== undefined && isUpkeepTask(task) ? "upkeep" : "generated";
+}
+
+function classifyResourceEdit(
+  row: { readonly object: AnyKubeObject },
+  old: { readonly object: AnyKubeObject },
+  { origin }: BatchContext,
+): GrowthPriority | undefined {
+  const { kind, metadata } = row.object;
+  const wasDeleted = old.object.metadata.deletionTimestamp !== undefined;
+  // A deletion first marks the object, and controllers then update it until it is gone.
+  if (metadata.deletionTimestamp !== undefined && (!wasDeleted || origin === "leader"))
+    return undefined;
+  const addedBytes = measureContent(row.object) - measureContent(old.object);
+  if (origin === "client" && DATA_KINDS.has(kind) && addedBytes > 0) return "data";
+  const addedReplicas = countReplicas(row) - countReplicas(old);
+  return classifyWorkloadEdit(origin, { addedBytes, addedReplicas });
+}
+
+/** Returns the size of an object without the ordinary field ownership that any write may extend. */
+function measureContent(object: AnyKubeObject): number {
+  const metadata = { ...object.metadata, managedFields: undefined, generation: undefined };
+  const excessBytes = measureValue(object.metadata.managedFields) - FREE_MANAGED_FIELDS_BYTES;
+  return measureValue({ ...object, metadata }) + Math.max(0, excessBytes);
+}

@@ -1,5 +1,6 @@
 export type { ServerAclSettings } from "./access/tokens.ts";
 export type { AuthMethodService, LoginIdentity } from "./auth-method-service.ts";
+export { CommandTimers } from "./command-timers.ts";
 export type {
   DatacenterRouter,
   GossipPoolService,

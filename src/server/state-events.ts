@@ -1,6 +1,6 @@
 import type { Platform } from "../lib/platform/index.ts";
 import { LockDelayTracker } from "./lock-delays.ts";
-import { type StateEvent, StateStore } from "./state/index.ts";
+import { type CommandObserver, type StateEvent, StateStore } from "./state/index.ts";
 
 /**
  * Owns the state store and publishes its events. Must be created before Raft, which replays its log
@@ -11,9 +11,10 @@ export class StateEventPublisher {
   readonly lockDelays: LockDelayTracker;
   readonly #listeners = new Set<(events: readonly StateEvent[]) => void>();
 
-  constructor(platform: Pick<Platform, "clock">) {
+  constructor(platform: Pick<Platform, "clock">, observer?: CommandObserver) {
     this.lockDelays = new LockDelayTracker(platform.clock);
     this.state = new StateStore({
+      observer,
       onEvents: (events) => this.#emit(events),
       pause: () => new Promise((resolve) => platform.clock.soon(resolve)),
     });

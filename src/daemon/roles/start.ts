@@ -7,6 +7,7 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import {
+  CommandTimers,
   createServer,
   type Server,
   type ServerSettings,
@@ -108,7 +109,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       }),
     );
     stopping.checkpoint();
-    const hub = new StateEventPublisher(platform);
+    const hub = new StateEventPublisher(platform, new CommandTimers(platform));
     security.attach(rpc);
     scope.use(registerRpcCertificateMetrics(security, platform));
     const usesSwarmCertificates = (): boolean =>

@@ -20,7 +20,7 @@ export { formatSnapshotRecord, getSnapshotRecordKey } from "./snapshot-display.t
 export { SnapshotRecordReader } from "./snapshot-format.ts";
 export { measureSnapshot } from "./snapshot-size.ts";
 export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
-export { StateStore, type StateStoreOptions } from "./store.ts";
+export { type CommandObserver, StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";

@@ -55,7 +55,14 @@ import { WriteTx } from "./tx.ts";
 import { isReadOnlyOp, runTxn } from "./txn.ts";
 import { WatchHub, type WatchSet } from "./watch.ts";
 
+/** Is called before and after each command is applied. It must not change the state or throw. */
+export interface CommandObserver {
+  begin(command: Command, state: StateStore): void;
+  end(): void;
+}
+
 export interface StateStoreOptions {
+  readonly observer?: CommandObserver | undefined;
   /** Called by `apply` after a command commits, if it emitted events. Must not throw. */
   readonly onEvents?: (events: readonly StateEvent[]) => void;
   /** Yields to the event loop. `restore` awaits it after every millisecond or two of work. */
@@ -195,6 +202,13 @@ export class StateStore implements TableReadContext {
     const command = decodeCommand(data);
     if (command === undefined) return undefined;
     markActivity("command", command.type);
+    this.#options.observer?.begin(command, this);
+    const result = this.#applyCommand(index, command);
+    this.#options.observer?.end();
+    return result;
+  }
+
+  #applyCommand(index: number, command: Command): unknown {
     if (command.type === "version.raise") return this.#raiseVersion(command.body.version);
     if (command.type !== "kv.write" && command.type !== "kv.reap") this.#catalogIndex = index;
     return command.type === "restore" ? this.#restoreStep(command.body) : this.#run(index, command);

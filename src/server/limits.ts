@@ -82,6 +82,16 @@ export const TOKEN_GC_INTERVAL_MS = 5_000;
  */
 export const MAX_RESOLVED_TOKENS = 50_000;
 /**
+ * Maximum size of one log entry of a bulk ACL change, such as deleting expired tokens. Applying an
+ * entry cannot be interrupted, and takes a few milliseconds at this size.
+ */
+export const MAX_ACL_BATCH_CHANGES = 128;
+export const MAX_ACL_BATCH_RULE_LENGTH = 512 * 1024;
+/** A deletion fails after this many of its batches have conflicted with concurrent edits. */
+export const MAX_ACL_DELETE_CONFLICTS = 16;
+/** Maximum expired sessions that are being destroyed at once. The others wait in a queue. */
+export const MAX_SESSION_DESTROYS_IN_FLIGHT = 128;
+/**
  * The delay before the next ACL replication round, and the retry delay after a failure. As in
  * Consul, replication runs at most once per second, which batches changes.
  */

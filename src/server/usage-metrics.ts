@@ -10,7 +10,7 @@ export function registerUsageMetrics(context: ServerContext): Disposable {
     members.members().filter((each) => each.status === "alive" && each.server === server).length;
   const sources: readonly (readonly [name: string, help: string, read: () => number])[] = [
     ["state.nodes", "Nodes in the catalog", () => state.tables.nodes.rows.size],
-    ["state.services", "Service names in the catalog", () => countServices(context)],
+    ["state.services", "Service names in the catalog", createServiceCounter(context)],
     ["state.service_instances", "Instances in the catalog", () => state.tables.services.rows.size],
     ["state.kv_entries", "Keys in the KV store", () => state.tables.kv.rows.size],
     ["state.config_entries", "Config entries", () => state.tables.objects.rows.configEntries.size],
@@ -28,6 +28,19 @@ export function registerUsageMetrics(context: ServerContext): Disposable {
   return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };
 }
 
-function countServices({ state }: ServerContext): number {
-  return Object.keys(state.catalog.services({}).value).length;
+/** Returns a function that counts service names, and recounts only after services have changed. */
+function createServiceCounter({ state }: ServerContext): () => number {
+  let counted = { generation: -1, index: -1, count: 0 };
+  return () => {
+    const { generation, tables } = state;
+    const index = tables.indexOf("services");
+    if (generation === counted.generation && index === counted.index) return counted.count;
+    const names = new Set<string>();
+    tables.services.rows.scan("", (_, { service }) => {
+      names.add(service);
+      return true;
+    });
+    counted = { generation, index, count: names.size };
+    return counted.count;
+  };
 }

@@ -1,5 +1,6 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { Heap, type HeapItem } from "../../lib/util/heap.ts";
+import { MAX_DEADLINES_PER_TICK } from "./limits.ts";
 
 /** A scheduled callback, created by `Deadlines.add`. */
 export interface Deadline extends HeapItem {
@@ -62,11 +63,9 @@ export class DeadlineScheduler implements Disposable {
     this.#timer = undefined;
     this.#timerAt = Number.POSITIVE_INFINITY;
     const now = this.#clock.now();
-    for (
-      let next = this.#heap.peek();
-      next !== undefined && next.at <= now;
-      next = this.#heap.peek()
-    ) {
+    for (let count = 0; count < MAX_DEADLINES_PER_TICK; count++) {
+      const next = this.#heap.peek();
+      if (next === undefined || next.at > now) break;
       this.#heap.remove(next);
       next.run();
     }

@@ -74,3 +74,6 @@ export const MAX_RPC_CONNECTIONS = 8_192;
  */
 export const PROTOCOL_ERROR_LOG_INTERVAL_MS = 60_000;
 export const PROTOCOL_ERROR_LOG_MAX_HOSTS = 256;
+
+/** Maximum deadlines that fire in one event-loop tick, so that a mass expiry is not a stall. */
+export const MAX_DEADLINES_PER_TICK = 256;

@@ -47,18 +47,6 @@ export async function renewNodeToken(
   );
 }
 
-/** Returns the changes that delete the tokens of removed nodes. */
-export function findOrphanedNodeTokens({ acl, swarm }: StateStore): readonly AclChange[] {
-  const tokens = acl.list("aclTokens").value.filter(({ swarmNode }) => swarmNode !== undefined);
-  if (tokens.length === 0) return [];
-  const { nodes } = swarm.view();
-  return tokens.flatMap(({ id, modifyIndex, swarmNode = "" }) =>
-    nodes.get(swarmNode) === undefined
-      ? [{ table: "aclTokens" as const, seen: modifyIndex, delete: id }]
-      : [],
-  );
-}
-
 export function readJoinTokenVersion(
   state: StateStore,
   nodeId: string,

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -7,9 +7,9 @@ import type { ServerContext } from "../context.ts";
 import { buildManagementToken } from "../endpoints/acl/bootstrap.ts";
 import { listMissingBuiltInPolicies } from "../endpoints/acl/built-in-policies.ts";
 import { allocateTokenIds } from "../endpoints/acl/tokens.ts";
-import { writeAcl } from "../endpoints/acl/write.ts";
-import { findOrphanedNodeTokens } from "../endpoints/node-tokens.ts";
+import { writeAcl, writeAclInBatches } from "../endpoints/acl/write.ts";
 import { TOKEN_GC_INTERVAL_MS } from "../limits.ts";
+import { StaleTokenFinder } from "./stale-tokens.ts";
 
 /**
  * Creates the built-in policies and tokens, then periodically deletes expired tokens and tokens of
@@ -23,10 +23,16 @@ export async function startAclMaintenance(
   if (!context.access.settings.enabled) return;
   await createBuiltins(context, isAfterRestore);
   const { clock } = context.platform;
+  const finder = new StaleTokenFinder(context.state);
+  const deleteStaleTokens = async (): Promise<void> => {
+    const slices = new TimeSlicer(clock, { kind: "job", name: "token cleanup" });
+    await writeAclInBatches(context, await slices.drive(finder.find(clock.wall())), term.signal);
+  };
   term.spawn("token cleanup", async () => {
     while (!term.closed) {
       await sleepUnlessAborted(clock, TOKEN_GC_INTERVAL_MS, term.signal);
-      await deleteStaleTokens(context).catch((error: unknown) => {
+      if (term.closed) return;
+      await deleteStaleTokens().catch((error: unknown) => {
         crashOnBug(error);
         context.logger.warn("Failed to delete expired or orphaned tokens", {
           error: getErrorMessage(error),
@@ -68,21 +74,5 @@ async function createBuiltins(context: ServerContext, isAfterRestore: boolean): 
     } as const;
     changes.push({ table: "aclTokens", seen: 0, put });
   }
-  if (changes.length > 0) await writeAcl(context, changes);
-}
-
-async function deleteStaleTokens(context: ServerContext): Promise<void> {
-  const now = context.platform.clock.wall();
-  const expired = context.state.acl
-    .list("aclTokens")
-    .value.filter(({ expiresAt }) => expiresAt !== undefined && expiresAt <= now);
-  const changes = [
-    ...expired.map(({ id, modifyIndex }) => ({
-      table: "aclTokens" as const,
-      seen: modifyIndex,
-      delete: id,
-    })),
-    ...findOrphanedNodeTokens(context.state),
-  ];
   if (changes.length > 0) await writeAcl(context, changes);
 }

@@ -1,11 +1,12 @@
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
+import type { FrozenTree } from "../../lib/util/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplicationStatus, AclRows, RpcBackend } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import { writeAcl } from "../endpoints/acl/write.ts";
+import { writeAclInBatches } from "../endpoints/acl/write.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
 import { ACL_REPLICATION_DELAY_MS, ACL_REPLICATION_RETRY_MS } from "../limits.ts";
 
@@ -70,7 +71,8 @@ export class AclReplicator {
       try {
         const { rows, index } = await this.#read(table, { minIndex, signal });
         if (signal.aborted) return;
-        await this.#reconcile(table, rows);
+        await this.#reconcile(table, rows, signal);
+        if (signal.aborted) return;
         minIndex = index;
         this.#indexes.set(table, index);
         this.#lastSuccess = platform.clock.wall();
@@ -108,11 +110,14 @@ export class AclReplicator {
       maxWaitMs: 0,
       filter: "",
     } as const;
+    let cancelRead: (() => void) | undefined;
+    const onAbort = (): void => cancelRead?.();
+    signal.addEventListener("abort", onAbort);
     const { value, meta } = await asPromise(() =>
-      primary.call("Acl.Read", { table, by: "all", of: "", options }, (cancel) =>
-        signal.addEventListener("abort", cancel, { once: true }),
-      ),
-    );
+      primary.call("Acl.Read", { table, by: "all", of: "", options }, (cancel) => {
+        cancelRead = cancel;
+      }),
+    ).finally(() => signal.removeEventListener("abort", onAbort));
     const rows = (value.rows[table] ?? []) as readonly Row[];
     if (rows.some((row) => "secretId" in row && row.secretId === "<hidden>"))
       throw new KvorumError(
@@ -123,27 +128,41 @@ export class AclReplicator {
   }
 
   /** Replaces the local copy of the global rows with the primary's. Local tokens are unaffected. */
-  async #reconcile(table: Replicated, wanted: readonly Row[]): Promise<void> {
-    const localRows = new Map(
-      (this.#context.state.acl.list(table).value as readonly Row[])
-        .filter(isGlobal)
-        .map((row) => [row.id, row]),
-    );
-    const ids = new Set(wanted.map(({ id }) => id));
-    const deletions = [...localRows.values()]
-      .filter(({ id }) => !ids.has(id))
-      .map(({ id, modifyIndex }) => ({ table, seen: modifyIndex, delete: id }));
-    const changed = wanted.flatMap((row) => {
-      const before = localRows.get(row.id);
-      return before !== undefined && deepEqual(omitMetadata(before), omitMetadata(row))
-        ? []
-        : [{ table, seen: before?.modifyIndex ?? 0, put: omitMetadata(row) }];
-    });
-    // Delete first, to free names and secrets for reuse. The cast is safe because every row belongs
-    // to `table`.
-    if (deletions.length + changed.length > 0)
-      await writeAcl(this.#context, [...deletions, ...changed] as readonly AclChange[]);
+  async #reconcile(table: Replicated, wanted: readonly Row[], signal: AbortSignal): Promise<void> {
+    const { state, platform } = this.#context;
+    const local = state.tables.objects.rows[table].freeze() as FrozenTree<Row>;
+    const slices = new TimeSlicer(platform.clock, { kind: "job", name: "ACL replication" });
+    const changes = await slices.drive(listDifferences(table, local, wanted));
+    await writeAclInBatches(this.#context, changes, signal);
   }
+}
+
+/** Returns the changes that make the local global rows equal `wanted`. Yields after each row. */
+function* listDifferences(
+  table: Replicated,
+  local: FrozenTree<Row>,
+  wanted: readonly Row[],
+): Generator<void, readonly AclChange[]> {
+  const wantedIds = new Set<string>();
+  const puts: AclChange[] = [];
+  for (const row of wanted) {
+    wantedIds.add(row.id);
+    const found = local.get(row.id);
+    const before = found !== undefined && isGlobal(found) ? found : undefined;
+    const put = omitMetadata(row);
+    // The cast is safe because every row belongs to `table`.
+    if (before === undefined || !deepEqual(omitMetadata(before), put))
+      puts.push({ table, seen: before?.modifyIndex ?? 0, put } as AclChange);
+    yield;
+  }
+  const deletions: AclChange[] = [];
+  for (const [id, row] of local.entries()) {
+    if (isGlobal(row) && !wantedIds.has(id))
+      deletions.push({ table, seen: row.modifyIndex, delete: id });
+    yield;
+  }
+  // Delete first, to free names and secrets for reuse.
+  return [...deletions, ...puts];
 }
 
 function isGlobal(row: Row): boolean {

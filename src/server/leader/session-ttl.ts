@@ -1,15 +1,18 @@
 import type { Deadline, DeadlineScheduler } from "../../cluster/rpc/index.ts";
-import { ProcessPauseTracker } from "../../lib/platform/index.ts";
+import { ProcessPauseTracker, TimeSlicer } from "../../lib/platform/index.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Session } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import {
+  MAX_SESSION_DESTROYS_IN_FLIGHT,
   MAX_SESSION_INVALIDATE_ATTEMPTS,
   SESSION_INVALIDATE_RETRY_MS,
   SESSION_TTL_MULTIPLIER,
 } from "../limits.ts";
+
+const ACTIVITY = { kind: "job", name: "session timers" } as const;
 
 /**
  * Destroys sessions whose TTL has expired. As in Consul, a session expires after one to two TTLs.
@@ -20,6 +23,8 @@ export class SessionTimers {
   readonly #context: ServerContext;
   readonly #deadlines: DeadlineScheduler;
   readonly #timers = new Map<string, Deadline>();
+  /** Expired sessions that wait to be destroyed, with the number of failed attempts. */
+  readonly #expired = new Map<string, number>();
   /** Sessions whose destroy command is in flight. */
   readonly #ending = new Map<string, Promise<void>>();
   #running = false;
@@ -38,11 +43,27 @@ export class SessionTimers {
   start(term: Scope): void {
     this.#running = true;
     this.#lost = term.use(new ProcessPauseTracker(this.#context.platform.clock));
-    for (const session of this.#context.state.sessions.list().value) this.reset(session);
+    const slices = new TimeSlicer(this.#context.platform.clock, ACTIVITY);
     term.defer(() => {
       this.#running = false;
-      for (const id of [...this.#timers.keys()]) this.cancel(id);
+      this.#expired.clear();
+      return slices.drive(this.#cancelAll());
     });
+    term.spawn(ACTIVITY.name, (signal) => slices.drive(this.#startAll(signal)));
+  }
+
+  *#startAll(signal: AbortSignal): Generator<void> {
+    const { rows } = this.#context.state.tables.sessions;
+    for (const [key, session] of rows.freeze().entries()) {
+      if (signal.aborted) return;
+      // The session may have been renewed or destroyed since the term began.
+      if (!this.#timers.has(session.id) && rows.get(key) !== undefined) this.reset(session);
+      yield;
+    }
+  }
+
+  *#cancelAll(): Generator<void> {
+    for (const id of this.#timers.keys()) yield this.cancel(id);
   }
 
   /** Restarts the session's TTL. Does nothing on a follower. */
@@ -65,6 +86,7 @@ export class SessionTimers {
   }
 
   cancel(id: string): void {
+    this.#expired.delete(id);
     const timer = this.#timers.get(id);
     if (timer === undefined) return;
     this.#deadlines.cancel(timer);
@@ -75,6 +97,7 @@ export class SessionTimers {
   #schedule(id: string, afterMs: number, attempt: number): void {
     const before = this.#lost?.totalMs ?? 0;
     const due = (): void => {
+      if (!this.#running) return;
       const lostMs = Math.min((this.#lost?.totalMs ?? 0) - before, afterMs);
       if (lostMs > 0 && attempt === 0) this.#schedule(id, lostMs, attempt);
       else this.#expire(id, attempt);
@@ -85,6 +108,21 @@ export class SessionTimers {
 
   #expire(id: string, attempt: number): void {
     this.#timers.delete(id);
+    this.#context.metrics.sessionActive.set(this.#timers.size);
+    this.#expired.set(id, attempt);
+    this.#destroyExpired();
+  }
+
+  /** Bounds the proposals, so that a mass expiry leaves room in the log's queue for clients. */
+  #destroyExpired(): void {
+    for (const [id, attempt] of this.#expired) {
+      if (this.#ending.size >= MAX_SESSION_DESTROYS_IN_FLIGHT) return;
+      this.#expired.delete(id);
+      this.#destroy(id, attempt);
+    }
+  }
+
+  #destroy(id: string, attempt: number): void {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const ending = propose(this.#context, "session.destroy", { id }).then(
@@ -104,7 +142,10 @@ export class SessionTimers {
     );
     this.#ending.set(
       id,
-      ending.finally(() => this.#ending.delete(id)),
+      ending.finally(() => {
+        this.#ending.delete(id);
+        this.#destroyExpired();
+      }),
     );
   }
 }

@@ -96,6 +96,7 @@ export function startLeaderTasks(
   scope.use(
     hub.onReplaced(() => {
       if (leaderTasks.term !== undefined) restoredInTerm = context.raft.status().term;
+      tombstones.reset();
       leaderTasks.restart();
     }),
   );

@@ -1,75 +1,78 @@
-import type { Deadline } from "../../cluster/rpc/index.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { RecurringTask } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { TOMBSTONE_GRANULARITY_MS, TOMBSTONE_TTL_MS } from "../limits.ts";
 
+/** The tombstones that expire at about the same time, which one command reaps. */
 interface Bin {
+  /** Monotonic time in milliseconds. */
+  readonly dueAt: number;
   upTo: number;
-  readonly deadline: Deadline;
 }
 
 /**
  * Reaps KV tombstones after their TTL. Uses a Raft command so that all servers delete the same
- * ones.
+ * ones. Followers also track the age of tombstones, so an election does not restart their TTL.
  */
 export class TombstoneGc {
   readonly #context: ServerContext;
-  /**
-   * Pending tombstones, bucketed by expiry time so that each bucket needs only one reap command.
-   */
-  readonly #bins = new Map<number, Bin>();
-  #running = false;
+  /** Oldest first. Holds one TTL of bins, and the newest bin that is due. */
+  #bins: Bin[] = [];
 
   constructor(context: ServerContext) {
     this.#context = context;
+    this.reset();
   }
 
-  /**
-   * Starts collection. A new leader does not know the age of existing tombstones, so it gives them
-   * a full TTL.
-   */
-  start(term: Scope): void {
-    this.#running = true;
+  /** Gives all tombstones a full TTL, because their age is unknown after loading a snapshot. */
+  reset(): void {
+    this.#bins = [];
     this.hint(this.#context.state.lastIndex);
-    term.defer(() => {
-      this.#running = false;
-      for (const bin of this.#bins.values()) this.#context.rpc.deadlines.cancel(bin.deadline);
-      this.#bins.clear();
+  }
+
+  /** Reaps tombstones until the leadership term ends. */
+  start(term: Scope): void {
+    const { platform, logger } = this.#context;
+    const loop = new RecurringTask({
+      clock: platform.clock,
+      run: () => this.#reap(),
+      pauseMs: () => {
+        if (this.#bins[0] === undefined) return TOMBSTONE_TTL_MS;
+        const waitMs = this.#bins[0].dueAt - platform.clock.now();
+        return waitMs > 0 ? Math.ceil(waitMs) : TOMBSTONE_GRANULARITY_MS;
+      },
+      failed: (error) =>
+        logger.warn("Failed to delete tombstones", { error: getErrorMessage(error) }),
     });
+    term.use(loop).next(0);
   }
 
   /** Records that tombstones were created at this index. */
   hint(index: number): void {
-    if (!this.#running) return;
     const now = this.#context.platform.clock.now();
     const step = Math.ceil((now + TOMBSTONE_TTL_MS) / TOMBSTONE_GRANULARITY_MS);
-    const bin = this.#bins.get(step);
-    if (bin !== undefined) {
-      bin.upTo = Math.max(bin.upTo, index);
-      return;
-    }
-    const deadline = this.#context.rpc.deadlines.add(step * TOMBSTONE_GRANULARITY_MS - now, () =>
-      this.#reap(step),
-    );
-    this.#bins.set(step, { upTo: index, deadline });
+    const dueAt = step * TOMBSTONE_GRANULARITY_MS;
+    const newest = this.#bins.at(-1);
+    if (newest?.dueAt === dueAt) newest.upTo = index;
+    else this.#bins.push({ dueAt, upTo: index });
+    this.#mergeDueBins(now);
   }
 
-  #reap(step: number): void {
-    const bin = this.#bins.get(step);
-    this.#bins.delete(step);
-    if (bin === undefined || !this.#running) return;
-    const { clock } = this.#context.platform;
-    const startedAt = clock.now();
-    const reaped = propose(this.#context, "kv.reap", { upTo: bin.upTo }).then(() =>
-      this.#context.metrics.reap.observe(clock.now() - startedAt),
-    );
-    runInBackground(reaped, (error) =>
-      this.#context.logger.warn("Failed to delete tombstones", {
-        upTo: bin.upTo,
-        error: getErrorMessage(error),
-      }),
-    );
+  #mergeDueBins(now: number): void {
+    while (this.#bins[1] !== undefined && this.#bins[1].dueAt <= now) this.#bins.shift();
+  }
+
+  async #reap(): Promise<void> {
+    const { platform, state, metrics } = this.#context;
+    const startedAt = platform.clock.now();
+    this.#mergeDueBins(startedAt);
+    const [bin] = this.#bins;
+    if (bin === undefined || bin.dueAt > startedAt) return;
+    if (state.tables.tombstones.rows.size > 0) {
+      await propose(this.#context, "kv.reap", { upTo: bin.upTo });
+      metrics.reap.observe(platform.clock.now() - startedAt);
+    }
+    if (this.#bins[0] === bin) this.#bins.shift();
   }
 }

@@ -62,13 +62,13 @@ export async function writeAuthMethod(
 export async function deleteAuthMethod(context: ServerContext, name: string): Promise<void> {
   const { acl } = context.state;
   if (acl.get("aclAuthMethods", name).value === undefined) return;
-  const rules = acl
-    .linkedTo("aclBindingRules", "method", name)
-    .map(({ id }) => ({ table: "aclBindingRules", seen: undefined, delete: id }) as const);
-  const tokens = acl
-    .linkedTo("aclTokens", "method", name)
-    .map(({ id }) => ({ table: "aclTokens", seen: undefined, delete: id }) as const);
-  await deleteAclRow(context, "aclAuthMethods", name, [...rules, ...tokens]);
+  await deleteAclRow(context, "aclAuthMethods", name, (limit) =>
+    (["aclBindingRules", "aclTokens"] as const).flatMap((table) =>
+      acl
+        .linkedTo(table, "method", name, limit)
+        .map(({ id }) => ({ table, seen: undefined, delete: id })),
+    ),
+  );
 }
 
 /**

@@ -1,5 +1,11 @@
 import { parseAclRules } from "../../../model/acl/index.ts";
-import type { AclPolicyRow, AclQueryResult, AclRoleInput, RowInput } from "../../../model/index.ts";
+import type {
+  AclChange,
+  AclPolicyRow,
+  AclQueryResult,
+  AclRoleInput,
+  RowInput,
+} from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { generateUuid } from "../../uuid.ts";
 import { BUILT_IN_POLICIES } from "./built-in-policies.ts";
@@ -75,13 +81,22 @@ async function deleteLinked(
   table: "aclPolicies" | "aclRoles",
   id: string,
 ): Promise<void> {
-  const { acl } = context.state;
-  if (acl.get(table, id).value === undefined) return;
+  if (context.state.acl.get(table, id).value === undefined) return;
   const group = table === "aclPolicies" ? "policy" : "role";
+  await deleteAclRow(context, table, id, (limit) => listUnlinkChanges(context, group, id, limit));
+}
+
+/** Returns changes that remove the links to a policy or role, from up to `limit` rows per table. */
+function listUnlinkChanges(
+  { state: { acl } }: ServerContext,
+  group: "policy" | "role",
+  id: string,
+  limit: number,
+): readonly AclChange[] {
   const withoutLink = <T extends { readonly id: string }>(links: readonly T[]): readonly T[] =>
     links.filter((link) => link.id !== id);
   const tokens = acl
-    .linkedTo("aclTokens", group, id)
+    .linkedTo("aclTokens", group, id, limit)
     .map(({ createIndex, modifyIndex, createdAt, updatedAt, ...token }) => {
       const links =
         group === "policy"
@@ -92,7 +107,7 @@ async function deleteLinked(
   const roles =
     group === "role"
       ? []
-      : acl.linkedTo("aclRoles", "policy", id).map(
+      : acl.linkedTo("aclRoles", "policy", id, limit).map(
           ({ createIndex, modifyIndex, createdAt, updatedAt, ...role }) =>
             ({
               table: "aclRoles",
@@ -100,7 +115,7 @@ async function deleteLinked(
               put: { ...role, policies: withoutLink(role.policies) },
             }) as const,
         );
-  await deleteAclRow(context, table, id, [...tokens, ...roles]);
+  return [...tokens, ...roles];
 }
 
 /**

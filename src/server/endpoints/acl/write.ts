@@ -1,6 +1,11 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { AclChange, AclQueryResult, AclTable } from "../../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
+import {
+  MAX_ACL_BATCH_CHANGES,
+  MAX_ACL_BATCH_RULE_LENGTH,
+  MAX_ACL_DELETE_CONFLICTS,
+} from "../../limits.ts";
 import { readAclRow } from "./read.ts";
 
 /**
@@ -11,15 +16,44 @@ export async function writeAcl(
   context: ServerContext,
   changes: readonly AclChange[],
 ): Promise<void> {
-  const { conflicts } = unwrapWriteOutcome(
-    await propose(context, "acl.write", {
-      changes,
-      whole: true,
-      at: context.platform.clock.wall(),
-    }),
-  );
-  if (conflicts.length > 0)
-    throw new KvorumError("conflict", "The ACL data was modified concurrently; try again");
+  if (!(await tryWriteAcl(context, changes))) throw createConflictError();
+}
+
+async function tryWriteAcl(
+  context: ServerContext,
+  changes: readonly AclChange[],
+): Promise<boolean> {
+  const at = context.platform.clock.wall();
+  const outcome = await propose(context, "acl.write", { changes, whole: true, at });
+  return unwrapWriteOutcome(outcome).conflicts.length === 0;
+}
+
+function createConflictError(): KvorumError {
+  return new KvorumError("conflict", "The ACL data was modified concurrently; try again");
+}
+
+/**
+ * Applies any number of changes in order, in small atomic batches of which one is in flight. Stops
+ * when `signal` aborts. Throws like `writeAcl`, and earlier batches then remain applied.
+ */
+export async function writeAclInBatches(
+  context: ServerContext,
+  changes: readonly AclChange[],
+  signal: AbortSignal,
+): Promise<void> {
+  let batch: AclChange[] = [];
+  let ruleLength = 0;
+  for (const [at, change] of changes.entries()) {
+    batch.push(change);
+    if ("put" in change && "rules" in change.put) ruleLength += change.put.rules.length;
+    const isFull =
+      batch.length === MAX_ACL_BATCH_CHANGES || ruleLength >= MAX_ACL_BATCH_RULE_LENGTH;
+    if (!isFull && at < changes.length - 1) continue;
+    if (signal.aborted) return;
+    await writeAcl(context, batch);
+    batch = [];
+    ruleLength = 0;
+  }
 }
 
 /** Writes one row and returns it as stored. */
@@ -31,14 +65,27 @@ export async function writeAclRow(
   return readAclRow(context.state, change.table, change.put.id);
 }
 
-/** Deletes a row and applies related changes in the same write. A missing row is not an error. */
+/**
+ * Deletes a row, after the changes to the rows that depend on it. A missing row is not an error.
+ *
+ * `listDependentChanges` returns the changes that remain, up to `limit` for each table. They are
+ * written in batches, and the last batch deletes the row. After a failure the row therefore still
+ * exists, and repeating the request completes the deletion.
+ */
 export async function deleteAclRow(
   context: ServerContext,
   table: AclTable,
   id: string,
-  relatedChanges: readonly AclChange[] = [],
+  listDependentChanges: (limit: number) => readonly AclChange[] = () => [],
 ): Promise<void> {
-  await writeAcl(context, [{ table, seen: undefined, delete: id }, ...relatedChanges]);
+  for (let conflicts = 0; conflicts < MAX_ACL_DELETE_CONFLICTS; ) {
+    const changes = listDependentChanges(MAX_ACL_BATCH_CHANGES);
+    const isLast = changes.length < MAX_ACL_BATCH_CHANGES;
+    const batch = isLast ? [{ table, seen: undefined, delete: id }, ...changes] : changes;
+    if (!(await tryWriteAcl(context, batch))) conflicts += 1;
+    else if (isLast) return;
+  }
+  throw createConflictError();
 }
 
 const internal = (text: string): KvorumError => new KvorumError("internal", text);

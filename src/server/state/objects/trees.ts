@@ -141,12 +141,12 @@ interface Grouped<T extends ObjectTableName> {
 /** Returns the rows in a group, ordered by ID. */
 export function listRowsByIndexGroup<T extends ObjectTableName>(
   { rows, groups }: Grouped<T>,
-  ...[table, group, of]: readonly [table: T, group: string, of: string]
+  ...[table, group, of, limit]: readonly [table: T, group: string, of: string, limit?: number]
 ): readonly ObjectRows[T][] {
   const prefix = joinKey(table, group, of, "");
   const found: ObjectRows[T][] = [];
   for (const [key, id] of groups.entries(prefix)) {
-    if (!key.startsWith(prefix)) break;
+    if (!key.startsWith(prefix) || found.length === limit) break;
     const row = rows.get(id);
     if (row !== undefined) found.push(row);
   }

@@ -56,9 +56,10 @@ export class AclReader {
     table: T,
     group: "policy" | "role" | "method",
     id: string,
+    limit = Number.POSITIVE_INFINITY,
   ): readonly AclRows[T][] {
     const { rows, groups } = this.#source.tables.objects;
-    return listRowsByIndexGroup<T>({ rows: rows[table], groups }, table, group, id);
+    return listRowsByIndexGroup<T>({ rows: rows[table], groups }, table, group, id, limit);
   }
 
   policies(ids: readonly { readonly id: string }[]): readonly AclPolicyRow[] {

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { realClock } from "../../../../src/lib/platform/clock.ts";
+import { TimeSlicer } from "../../../../src/lib/platform/index.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import {
   type AclRows,
@@ -9,7 +11,7 @@ import {
 } from "../../../../src/model/index.ts";
 import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import type { ServerAclSettings } from "../../../../src/server/access/tokens.ts";
-import { findOrphanedNodeTokens } from "../../../../src/server/endpoints/node-tokens.ts";
+import { StaleTokenFinder } from "../../../../src/server/leader/stale-tokens.ts";
 import {
   type CommandBodies,
   type CommandType,
@@ -377,13 +379,16 @@ describe("server ACL enforcement", () => {
     await assert.rejects(register("t1", "db"), denied);
     await assert.rejects(register("web", "web"), denied);
 
-    assert.deepEqual(findOrphanedNodeTokens(fixture.state), []);
+    const finder = new StaleTokenFinder(fixture.state);
+    const findStale = (): Promise<readonly unknown[]> =>
+      new TimeSlicer(realClock).drive(finder.find(0));
+    assert.deepEqual(await findStale(), []);
     fixture.apply("swarm.write", {
       changes: [{ table: "nodes", seen: undefined, delete: "id1" }],
       whole: true,
       at: 0,
     });
-    assert.equal(findOrphanedNodeTokens(fixture.state).length, 1);
+    assert.equal((await findStale()).length, 1);
   });
 
   it("reports errors for a transaction's unauthorized writes but not for its unauthorized reads", async () => {

@@ -100,7 +100,8 @@ class CertificateWorld {
   #handshakeFault(): string | undefined {
     if (this.#identity === undefined) return undefined;
     const shown = new X509Certificate(this.#identity.certificate);
-    return this.worker.wall() < Date.parse(shown.validTo) + getCertificateGracePeriodMs(shown)
+    return this.worker.wall() <
+      Date.parse(shown.validTo) + getCertificateGracePeriodMs(shown, this.worker.wall())
       ? undefined
       : "certificate has expired";
   }

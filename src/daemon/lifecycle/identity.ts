@@ -78,7 +78,7 @@ export interface NodeCertificateRenewalOptions {
   readonly logger: Logger;
 }
 
-/** Renews the certificate whenever half of its lifetime has passed. */
+/** Renews the certificate whenever half of its lifetime has passed, or it is not valid yet. */
 export async function runNodeCertificateRenewal(
   { identity, renew, clock, logger }: NodeCertificateRenewalOptions,
   signal: AbortSignal,
@@ -87,9 +87,10 @@ export async function runNodeCertificateRenewal(
     const current = identity();
     return current !== undefined && isRenewalDue(current.certificate, clock.wall());
   };
-  const renewAndLog = async (): Promise<void> => {
+  const renewAndLog = async (): Promise<boolean> => {
     await renew();
     logger.info("Renewed the certificate of this node");
+    return true;
   };
   const onError = (error: string): void =>
     logger.warn("Failed to renew the certificate of this node; will retry", { error });

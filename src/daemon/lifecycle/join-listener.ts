@@ -6,6 +6,7 @@ import { type Logger, type Platform, parseAddress } from "../../lib/platform/ind
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import { type ClusterRow, getAgentCa, type NodeAdmissionRequest } from "../../model/index.ts";
 import { watchSwarmTables } from "../../orchestrator/index.ts";
 import {
@@ -158,7 +159,7 @@ function createCertificateRefresher(
   let issued:
     | {
         readonly authority: string;
-        readonly renewAt: number;
+        readonly issuedAt: number;
         readonly credentials: Promise<Credentials>;
       }
     | undefined;
@@ -166,10 +167,14 @@ function createCertificateRefresher(
   return async () => {
     const cluster = agent.state.swarm.view().cluster ?? first;
     const now = platform.clock.wall();
-    if (issued?.authority !== cluster.authority.certificate || now >= issued.renewAt)
+    const maxAgeMs = (JOIN_CERTIFICATE_LIFETIME_DAYS / 2) * DAY_MS;
+    if (
+      issued?.authority !== cluster.authority.certificate ||
+      !isWithinWindow(issued.issuedAt, maxAgeMs, now)
+    )
       issued = {
         authority: cluster.authority.certificate,
-        renewAt: now + (JOIN_CERTIFICATE_LIFETIME_DAYS / 2) * DAY_MS,
+        issuedAt: now,
         credentials: issueListenerCredentials(options, cluster),
       };
     try {

@@ -79,7 +79,7 @@ export const KUBERNETES_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
  * Interval at which the Kubernetes listener checks whether its certificate needs renewal, and
  * retries binding its port if the port was in use.
  */
-export const KUBERNETES_LISTENER_RESYNC_MS = 60_000;
+export const KUBERNETES_LISTENER_RESYNC_MS = 15_000;
 /**
  * Maximum number of state checks that can be queued for the Kubernetes API listener. Each check
  * takes milliseconds.

@@ -36,6 +36,8 @@ interface ResolvedTls extends Omit<RpcTlsConfig, "context"> {
   readonly ciphers: string;
   readonly preferOurCiphers: boolean;
   readonly hasGrace: boolean;
+  /** The subset of `authorities` that belongs to the cluster. */
+  readonly clusterCas: readonly string[];
 }
 
 /**
@@ -192,6 +194,7 @@ async function resolveTls({
       authorities: identity.authorities,
       own: issued,
       hasGrace: true,
+      clusterCas: identity.authorities,
     };
   }
   const configured = (await loadCaCertificates(tls, files)).map(String);
@@ -212,7 +215,14 @@ async function resolveTls({
     verifyServerHostname,
     givesCertificates,
   };
-  return { ...common, ...rules, authorities: [...new Set(authorities)], own, hasGrace: false };
+  return {
+    ...common,
+    ...rules,
+    authorities: [...new Set(authorities)],
+    own,
+    hasGrace: false,
+    clusterCas: givesCertificates ? clusterCaCertificates : [],
+  };
 }
 
 /** Throws a `config` error if the TLS settings are inconsistent. */
@@ -242,6 +252,7 @@ function buildRpcSecurity({
   ciphers,
   preferOurCiphers,
   hasGrace,
+  clusterCas,
   ...rules
 }: ResolvedTls): RpcTlsConfig {
   if (authorities.length === 0 && own === undefined) return { ...rules, context: undefined };
@@ -257,6 +268,7 @@ function buildRpcSecurity({
       ciphers,
       preferOurCiphers,
       graceMs: hasGrace ? getCertificateGracePeriodMs : undefined,
+      clusterAuthorities: clusterCas.map((pem) => Buffer.from(pem)),
     }),
   };
 }

@@ -35,11 +35,9 @@ export interface AutoConfigOptions extends Pick<NodeOptions, "config" | "platfor
 export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoConfigResult> {
   const { config, platform } = options;
   const stored = await readStoredResult(platform.files, config.dataDir);
-  if (
-    stored !== undefined &&
-    !isCertificateExpired(stored.identity.certificate, platform.clock.wall())
-  )
-    return stored;
+  const isUsable = ({ identity }: AutoConfigResult): boolean =>
+    !isCertificateExpired(identity.certificate, platform.clock.wall());
+  if (stored !== undefined && isUsable(stored)) return stored;
   await using scope = new Scope();
   const ended = abortOnSignal(platform, scope);
   const id = await loadAgentId(options, scope);
@@ -65,6 +63,8 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
     ;
     pauseMs = Math.min(2 * pauseMs, AUTO_CONFIG_RETRY_MAX_MS)
   ) {
+    // The certificate may have looked expired only until the clock was corrected.
+    if (stored !== undefined && isUsable(stored)) return stored;
     const introduction = { node: config.nodeName, token: await readIntroToken(options) };
     for (const address of await resolveServerAddresses(options)) {
       try {

@@ -1,5 +1,6 @@
 import type { X509Certificate } from "node:crypto";
-import { getCertificateLifetimeMs } from "../../lib/pki/index.ts";
+import { getCertificateIssueTime, getCertificateLifetimeMs } from "../../lib/pki/index.ts";
+import { isImplausiblyOld } from "../../lib/util/wall-time.ts";
 import {
   AGENT_CERTIFICATE_LIFETIME_MS,
   CERTIFICATE_GRACE_PERIOD_MS,
@@ -22,12 +23,14 @@ export function parseCertificateLifetimeMs(expiryNs: unknown): number {
  * Returns how long a node's certificate is still accepted after it expires. For a worker, this
  * grace period equals the certificate's lifetime, up to `CERTIFICATE_GRACE_PERIOD_MS`.
  *
- * A manager always gets the maximum. Otherwise, managers could reject each other's certificates
- * after a long outage and never elect a leader. This adds no risk, because a manager already holds
- * the CA key.
+ * A manager's grace period is unlimited. Otherwise, managers could reject each other's certificates
+ * after a long outage or a wrong clock, and never elect a leader. This adds no risk, because a
+ * manager already holds the CA key. A certificate from a clock that was far behind is also
+ * accepted, because its age is unknown. Its node replaces it as soon as it connects.
  */
-export function getCertificateGracePeriodMs(certificate: X509Certificate): number {
-  return /^OU=swarm-manager$/m.test(certificate.subject)
-    ? CERTIFICATE_GRACE_PERIOD_MS
+export function getCertificateGracePeriodMs(certificate: X509Certificate, now: number): number {
+  const isManager = /^OU=swarm-manager$/m.test(certificate.subject);
+  return isManager || isImplausiblyOld(getCertificateIssueTime(certificate), now)
+    ? Number.POSITIVE_INFINITY
     : Math.min(getCertificateLifetimeMs(certificate), CERTIFICATE_GRACE_PERIOD_MS);
 }

@@ -121,14 +121,20 @@ export function createCertificateSigner(options: CertificateSignerOptions): Cert
     const fields = isSwarmNode
       ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN }
       : { agentId, role: "worker" as const, domain };
+    const now = clock.wall();
+    const { clusterId, lifetimeMs } = getCertificateIssuanceSettings(cluster);
+    // If the caller's certificate was issued in the future, either that clock was wrong or this one
+    // is. The new certificate covers both times, so that it is valid whichever is corrected.
+    const previousFrom = isSwarmNode ? (caller?.validFrom ?? now) : now;
     const certificate = await signCsr(
       getAgentCa(cluster),
       request,
       buildCertificateIssueRequest({
         ...fields,
-        ...getCertificateIssuanceSettings(cluster),
+        clusterId,
+        lifetimeMs: lifetimeMs + Math.max(0, previousFrom - now),
         datacenter,
-        now: clock.wall(),
+        now,
       }),
     );
     return toSignedCertificate(cluster, certificate, authorities());

@@ -50,17 +50,18 @@ export async function runCertificateRenewal(
   // expires sooner.
   const isNeeded = (): boolean =>
     client.identity === undefined || isRenewalDue(client.identity.certificate, clock.wall());
-  const renew = async (): Promise<void> => {
-    if (client.knownServers() === 0) return;
+  const renew = async (): Promise<boolean> => {
+    if (client.knownServers() === 0) return false;
     const identity = await client.requestIdentity();
     await client.identify(identity);
     await store(identity);
     logger.info("Received a certificate from the servers", { agent: client.id });
+    return true;
   };
   const onError = (error: string): void =>
     logger.warn("Failed to get a certificate from the servers", { error });
   await runRenewalLoop(
-    { clock, isNeeded, renew, retryMs: CERTIFICATE_RENEWAL_RETRY_MS, onError },
+    { clock, isNeeded, renew, maxRetryMs: CERTIFICATE_RENEWAL_RETRY_MS, onError },
     signal,
   );
 }

@@ -40,15 +40,16 @@ export const AGENT_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
 /** The shortest `--cert-expiry`, as in Swarm. */
 export const MIN_AGENT_CERTIFICATE_LIFETIME_MS = 3_600_000;
 /**
- * Maximum time for which an expired agent certificate is still accepted, so that a node or cluster
- * that was offline can renew it.
+ * Maximum time for which a worker's expired certificate is still accepted, so that a worker that
+ * was offline can renew it.
  */
 export const CERTIFICATE_GRACE_PERIOD_MS = AGENT_CERTIFICATE_LIFETIME_MS;
 /**
- * Interval at which an agent checks whether its certificate is due for renewal, and the retry delay
- * after a failed renewal.
+ * Interval at which an agent checks whether its certificate is due for renewal. It also checks
+ * after a jump of its clock.
  */
 export const RENEWAL_CHECK_INTERVAL_MS = 60_000;
+/** Delay before the first retry of a failed renewal. It doubles up to the check interval. */
 export const CERTIFICATE_RENEWAL_RETRY_MS = 1_000;
 /**
  * How long the member list is cached. Membership events invalidate the cache immediately, but a

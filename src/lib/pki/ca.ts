@@ -19,9 +19,8 @@ export async function createCa(name: string, now: number): Promise<CertificateAu
 export async function crossSign(
   ca: CertificateAuthority,
   other: CertificateAuthority,
-  now: number,
 ): Promise<string> {
-  return (await loadX509()).crossSign(ca, other, now);
+  return (await loadX509()).crossSign(ca, other);
 }
 
 /** Issues a certificate and key for both TLS server and client authentication. */

@@ -20,7 +20,12 @@ export {
   parseJoinToken,
 } from "./join-token.ts";
 export { CERTIFICATE_BACKDATE_MS } from "./limits.ts";
-export { getCertificateLifetimeMs, isCertificateExpired, isRenewalDue } from "./renewal.ts";
+export {
+  getCertificateIssueTime,
+  getCertificateLifetimeMs,
+  isCertificateExpired,
+  isRenewalDue,
+} from "./renewal.ts";
 export type {
   CaInfo,
   CertificateAuthority,

@@ -1,6 +1,7 @@
 import { randomBytes, webcrypto } from "node:crypto";
 import { KvorumError } from "../util/errors.ts";
-import { CA_LIFETIME_YEARS, CERTIFICATE_BACKDATE_MS } from "./limits.ts";
+import { EARLIEST_PLAUSIBLE_TIME_MS } from "../util/wall-time.ts";
+import { CA_LIFETIME_YEARS, CA_VALID_FROM_MS, CERTIFICATE_BACKDATE_MS } from "./limits.ts";
 import type {
   CaInfo,
   CertificateAuthority,
@@ -50,8 +51,8 @@ export async function createCa(name: string, now: number): Promise<CertificateAu
   const certificate = await signCertificate({
     subject,
     issuer: subject,
-    notBefore: new Date(now - CERTIFICATE_BACKDATE_MS),
-    notAfter: new Date(now + CA_LIFETIME_YEARS * YEAR_MS),
+    notBefore: new Date(CA_VALID_FROM_MS),
+    notAfter: new Date(Math.max(now, EARLIEST_PLAUSIBLE_TIME_MS) + CA_LIFETIME_YEARS * YEAR_MS),
     publicKey: keys.publicKey,
     signingKey: keys.privateKey,
     extensions: [
@@ -65,7 +66,6 @@ export async function createCa(name: string, now: number): Promise<CertificateAu
 export async function crossSign(
   { certificate, key }: CertificateAuthority,
   other: CertificateAuthority,
-  now: number,
 ): Promise<string> {
   const [signer, subject] = [
     new X509Certificate(certificate),
@@ -74,7 +74,7 @@ export async function crossSign(
   return signCertificate({
     subject: subject.subjectName,
     issuer: signer.subjectName,
-    notBefore: new Date(now - CERTIFICATE_BACKDATE_MS),
+    notBefore: new Date(CA_VALID_FROM_MS),
     notAfter: signer.notAfter,
     publicKey: await subject.publicKey.export(),
     signingKey: await importSigningKey(key),

@@ -1,5 +1,6 @@
 export { CURRENT_VERSION_LINK } from "./atomic-directory.ts";
 export { realClock } from "./clock.ts";
+export { onClockJump, WallClockMonitor } from "./clock-jumps.ts";
 export { ConnectError } from "./connect-error.ts";
 export {
   type ConnectionOwner,

@@ -156,3 +156,12 @@ export const MAX_DISK_RESERVE_BYTES = 64 * 1024 * 1024;
 export const DISK_RESERVE_RATIO = 1 / 8;
 /** Bytes of a large file that are written between two measurements of the free space. */
 export const BYTES_PER_DISK_SPACE_CHECK = 1024 * 1024;
+
+/**
+ * A change of the wall clock against the monotonic clock counts as a jump if it exceeds this size
+ * plus this fraction of the time since the last comparison.
+ */
+export const MIN_CLOCK_JUMP_MS = 5_000;
+export const MAX_CLOCK_SLEW_RATIO = 0.1;
+/** Interval at which `onClockJump` compares the two clocks. */
+export const CLOCK_JUMP_CHECK_INTERVAL_MS = 5_000;

@@ -24,7 +24,13 @@ export interface TlsContextOptions {
    * Returns how long a certificate from a trusted CA is still accepted after it expires. Defaults
    * to 0.
    */
-  readonly graceMs?: ((certificate: X509Certificate) => number) | undefined;
+  readonly graceMs?: ((certificate: X509Certificate, now: number) => number) | undefined;
+  /**
+   * The trusted CAs that belong to the cluster. Their own dates and the start of the validity of
+   * their certificates are ignored, because these only reflect the clock of the issuing server.
+   * Defaults to all trusted CAs if `graceMs` is set, and to none otherwise.
+   */
+  readonly clusterAuthorities?: readonly Uint8Array[];
 }
 
 /** The peer's identity, taken from its certificate. */
@@ -67,6 +73,7 @@ export class TlsContext {
     ciphers,
     preferOurCiphers,
     graceMs,
+    clusterAuthorities = graceMs === undefined ? [] : authorities,
   }: TlsContextOptions) {
     const options = {
       // If this list is empty, no CA is trusted. Node does not fall back to the system CAs.
@@ -88,7 +95,7 @@ export class TlsContext {
     }
     this.#grace = {
       ms: graceMs,
-      authorities: graceMs === undefined ? [] : authorities.map((ca) => new X509Certificate(ca)),
+      authorities: clusterAuthorities.map((ca) => new X509Certificate(ca)),
     };
     this.canAccept = own !== undefined;
     // This server never listens. It is handed connections that have started a TLS handshake.
@@ -178,16 +185,18 @@ interface ExpiryGracePolicy {
 }
 
 /**
- * Reports whether a certificate from a trusted CA has expired but is still within its grace period.
+ * Reports whether a certificate that failed verification is accepted anyway: the failure concerns
+ * dates, a CA of the cluster signed it, and its grace period is not over.
  */
-function isWithinGracePeriod(
+function isExcusedFromDates(
+  socket: TLSSocket,
   leaf: X509Certificate,
   { ms, authorities }: ExpiryGracePolicy,
 ): boolean {
-  const expiredMs = Date.now() - Date.parse(leaf.validTo);
+  const now = Date.now();
   return (
-    expiredMs > 0 &&
-    expiredMs < (ms?.(leaf) ?? 0) &&
+    /CERT_(NOT_YET_VALID|HAS_EXPIRED)/.test(String(socket.authorizationError)) &&
+    now < Date.parse(leaf.validTo) + (ms?.(leaf, now) ?? 0) &&
     authorities.some((ca) => leaf.checkIssued(ca) && leaf.verify(ca.publicKey))
   );
 }
@@ -198,7 +207,9 @@ function identifyPeer(socket: TLSSocket, grace: ExpiryGracePolicy): TlsPeer {
     return { name: "", verifyError: "it shows no certificate", isFor: () => false };
   return {
     name: /^CN=(.*)$/m.exec(leaf.subject)?.[1] ?? leaf.subjectAltName ?? leaf.serialNumber,
-    verifyError: isWithinGracePeriod(leaf, grace) ? undefined : checkCertificateTrust(socket, leaf),
+    verifyError: isExcusedFromDates(socket, leaf, grace)
+      ? undefined
+      : checkCertificateTrust(socket, leaf),
     validFrom: Date.parse(leaf.validFrom),
     isFor: (name) => leaf.checkHost(name) !== undefined,
   };

@@ -75,6 +75,6 @@ async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
   return {
     ...fields,
     authority: ca,
-    rotation: { former: before.certificate, crossSigned: await crossSign(before, ca, now) },
+    rotation: { former: before.certificate, crossSigned: await crossSign(before, ca) },
   };
 }

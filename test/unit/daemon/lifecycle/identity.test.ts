@@ -52,7 +52,7 @@ describe("swarm certificates", () => {
   it("allows connections in both directions during a CA rotation, even with agents that have not seen the rotation", async () => {
     const next = await createCa("swarm-ca 2", now);
     const issued = await issueNodeCertificate(next, about);
-    const certificate = issued.certificate + (await crossSign(authority, next, now));
+    const certificate = issued.certificate + (await crossSign(authority, next));
     const [before, renewed] = [
       await start(await issueNodeCertificate(authority, about)),
       await start({
@@ -75,7 +75,7 @@ describe("swarm certificates", () => {
 
   for (const [role, lifeDays, daysAfterEnd, isAccepted] of [
     ["manager", 90, 80, true],
-    ["manager", 90, 100, false],
+    ["manager", 90, 100, true],
     ["manager", 2, 80, true],
     ["worker", 90, 80, true],
     ["worker", 2, 1, true],

@@ -33,7 +33,7 @@ it("links every issued certificate to its issuer by key identifiers", async () =
     now,
     lifetimeMs: 60_000,
   };
-  const crossSigned = await crossSign(ca, next, now);
+  const crossSigned = await crossSign(ca, next);
 
   for (const pem of [
     (await issueCertificate(ca, request)).certificate,

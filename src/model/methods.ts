@@ -487,6 +487,11 @@ export const RPC_METHODS = {
   /** Returns the CA certificates that agents trust, with the signing CA first. */
   "Swarm.Authorities": defineReadMethod({}, declareResponseType<readonly string[]>()),
   /**
+   * Returns whether the cluster uses the orchestrator, so that agents must register as nodes. Older
+   * servers reject this method with `not-found`.
+   */
+  "Swarm.Active": defineReadMethod({}, declareResponseType<boolean>()),
+  /**
    * Returns whether cluster administration is restricted. Older servers reject this method with
    * `not-found`.
    */

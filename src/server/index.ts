@@ -22,3 +22,4 @@ export type {
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";
 export { generateUuid } from "./uuid.ts";
+export { ACTIVATION_TABLES, areWorkloadsActive } from "./workload-activation.ts";

@@ -214,3 +214,10 @@ export const MAX_OVERVIEW_NODES = 1_000;
  */
 export const MAX_OVERVIEW_TASK_GROUPS = 3_000;
 export const MAX_OVERVIEW_MESSAGE_LENGTH = 500;
+/**
+ * How long the first request for node usage waits for samples. A node takes its first sample one
+ * second after it starts.
+ */
+export const FIRST_SAMPLE_TIMEOUT_MS = 5_000;
+/** Interval at which that request checks for samples. */
+export const FIRST_SAMPLE_POLL_INTERVAL_MS = 100;

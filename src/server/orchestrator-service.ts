@@ -40,6 +40,11 @@ export interface OrchestratorService {
    * stops when the scope closes.
    */
   start(term: Scope): void | Promise<void>;
+  /**
+   * Activates workloads if they are inactive, and waits for the agents to become nodes. Absent if
+   * workloads are always active.
+   */
+  activate?(): Promise<void>;
   /** `checkHost` is called before a write that grants host privileges, and throws to deny it. */
   request(request: EngineRequest, checkHost?: () => void): Promise<EngineResponse>;
   control<M extends ControlMethod>(

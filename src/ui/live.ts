@@ -62,6 +62,7 @@ export function useLiveQuery<T>(
   const [live, setLive] = useState<LiveQueryState<T>>(INITIAL_STATE);
   const key = paths.join("\n");
   useEffect(() => {
+    if (paths.length === 0) return undefined;
     const stop = new AbortController();
     void follow(
       { paths, intervalMs },

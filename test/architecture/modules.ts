@@ -140,6 +140,9 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "api/kubernetes",
     "agent/discovery",
     "api/dns",
+    "api/consul",
+    "agent/usage",
+    "server/state",
     "daemon/roles",
   ],
   "daemon/roles": [
@@ -160,7 +163,6 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "orchestrator",
     "lib/docker-client",
     "agent/tasks",
-    "agent/usage",
     "api/docker",
     "agent/discovery",
     "api/consul",

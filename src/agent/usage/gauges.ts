@@ -1,4 +1,4 @@
-import type { GaugeReading } from "../../lib/platform/index.ts";
+import type { GaugeReading, HostCounters } from "../../lib/platform/index.ts";
 import type { NodeMetric, NodeSample } from "../../model/index.ts";
 import type { TaskUsageTargets } from "./interfaces.ts";
 
@@ -50,6 +50,15 @@ export function toUsageGauges(
     ...toGauges(NODE_GAUGES, sample.metrics, { node }),
     ...toGauges(CAPACITY_GAUGES, { ...sample.capacity }, { node }),
     ...taskGauges,
+  ];
+}
+
+/** Converts one reading of the host to the gauges that need no sampling, which excludes rates. */
+export function toHostGauges(node: string, host: HostCounters): readonly GaugeReading[] {
+  const { cores: cpuCores, totalMemoryBytes: memoryBytes, disk } = host;
+  return [
+    ...toGauges(NODE_GAUGES, { diskBytes: disk?.usedBytes }, { node }),
+    ...toGauges(CAPACITY_GAUGES, { cpuCores, memoryBytes, diskBytes: disk?.totalBytes }, { node }),
   ];
 }
 

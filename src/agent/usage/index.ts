@@ -1,2 +1,3 @@
+export { toHostGauges } from "./gauges.ts";
 export type { LocalTaskLister, TaskUsageTargets, UsageTarget } from "./interfaces.ts";
 export { UsageMonitor } from "./monitor.ts";

@@ -90,3 +90,10 @@ export const MAX_QUEUED_LISTENER_RESYNCS = 256;
  * DNS clients retry.
  */
 export const EXTERNAL_NAME_LOOKUP_TIMEOUT_MS = 2_000;
+/**
+ * How long the request that activates workloads waits for all agents to become nodes. They normally
+ * need less than a second.
+ */
+export const ACTIVATION_TIMEOUT_MS = 10_000;
+/** Interval at which that request checks the nodes. Each check reads all members and nodes. */
+export const ACTIVATION_POLL_INTERVAL_MS = 50;

@@ -6,15 +6,7 @@ import {
 } from "../../api/docker/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
-
-/** The routes that a node handles itself. */
-const LOCAL_ROUTES = new Set([
-  "POST /swarm/init",
-  "POST /swarm/join",
-  "POST /swarm/leave",
-  "POST /swarm/unlock",
-  "GET /swarm/unlockkey",
-]);
+import { isLocalSwarmRoute } from "./local-routes.ts";
 
 /**
  * Reports whether a locked manager handles this request without a token. A locked manager cannot
@@ -42,7 +34,7 @@ export function handleLocalSwarmRequest(
       status: 200,
       body: { Swarm },
     }));
-  return LOCAL_ROUTES.has(route) || ["inactive", "locked"].includes(swarmApi.state().state)
+  return isLocalSwarmRoute(request) || ["inactive", "locked"].includes(swarmApi.state().state)
     ? handleClusterRequest(swarmApi, request)
     : undefined;
 }

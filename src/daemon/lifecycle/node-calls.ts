@@ -87,6 +87,18 @@ export function fetchTrustedCas(
   );
 }
 
+/** Blocks until workloads are active or the query times out, and returns whether they are. */
+export async function fetchWorkloadsActive(
+  backend: RpcBackend,
+  signal: AbortSignal,
+): Promise<boolean> {
+  // The index is 1 for as long as workloads are inactive.
+  const { value } = await runBlockingQuery({ minIndex: 1, signal }, (options, onCancel) =>
+    backend.call("Swarm.Active", { options: { ...options, ...STALE_READ } }, onCancel),
+  );
+  return value;
+}
+
 type Query<T> = (options: ReadOptions, onCancel: (run: () => void) => void) => MaybeAsync<T>;
 
 /** Runs a blocking query that is cancelled when the signal aborts. */

@@ -1,7 +1,5 @@
-import { createEngineAdapter } from "../../api/docker/swarm/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { createOrchestrator } from "../../orchestrator/index.ts";
 import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import {
   type AutoConfigResult,
@@ -13,6 +11,7 @@ import {
   startAgent,
 } from "../roles/index.ts";
 import type { MembershipState } from "./membership.ts";
+import { createOnDemandOrchestrator } from "./on-demand-orchestrator.ts";
 import { buildConfigOverride, isConfiguredToJoin } from "./override.ts";
 
 export interface RestartableAgentOptions
@@ -24,6 +23,8 @@ export interface RestartableAgentOptions
   readonly readConfig: (override: ConfigOverride | undefined) => Promise<RuntimeConfig>;
   /** The environment, from which `auto_config` can read its intro token. */
   readonly environment?: { readonly env: Readonly<Record<string, string | undefined>> };
+  /** Makes the agent a node, if it is not one yet. */
+  readonly startNode: () => Promise<unknown>;
 }
 
 /** A change of the agent's role or cluster membership. */
@@ -200,7 +201,8 @@ async function startWithMembership(
     const config = await options.readConfig(override);
     return state === "locked" ? { ...config, dataDir: "" } : config;
   };
-  const { identity = autoConfig?.identity, founding } = typeof state === "object" ? state : {};
+  const { identity = autoConfig?.identity, founding: cluster = {} } =
+    typeof state === "object" ? state : {};
   const swarmState = typeof state === "object" ? "member" : state === "locked" ? state : undefined;
   return startAgent({
     ...options,
@@ -208,7 +210,13 @@ async function startWithMembership(
     swarmState,
     config: await readConfig(),
     readConfig,
-    orchestrator: (context) => createOrchestrator(context, founding, createEngineAdapter),
+    orchestrator: (context) =>
+      createOnDemandOrchestrator(context, {
+        cluster,
+        load: async () =>
+          (await import("./orchestrator.ts")).createDockerOrchestrator(context, cluster),
+        startNode: options.startNode,
+      }),
   });
 }
 

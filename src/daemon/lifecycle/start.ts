@@ -1,29 +1,19 @@
 import { join } from "node:path";
-import {
-  addLocalNetworkState,
-  isLogsRequest,
-  readLogs,
-  startEngineApiServer,
-} from "../../api/docker/index.ts";
+import { toHostGauges } from "../../agent/usage/index.ts";
 import { DataEncryption } from "../../cluster/storage/index.ts";
 import type { RealPlatform } from "../../lib/platform/index.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { NetInterface } from "../config/index.ts";
 import type { RunningAgent, StopReason } from "../roles/index.ts";
-import { findLocalEngine } from "./local-engine.ts";
-import { openLocalOverlay } from "./local-overlay.ts";
-import {
-  getInitialAccessToken,
-  handleLocalSwarmRequest,
-  isAllowedWhileLocked,
-} from "./local-requests.ts";
+import { startsAsNode, waitForActivation } from "./activation.ts";
 import { MembershipFile } from "./membership.ts";
+import type { NodeRuntime } from "./node-runtime.ts";
+import { createOnDemandMember } from "./on-demand-member.ts";
 import { RestartableAgent, type RestartableAgentOptions } from "./restartable-agent.ts";
-import { SwarmNode } from "./swarm-node.ts";
-import { createSwarmService, isUnlockKeyRequest } from "./swarm-service.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
 
-export interface AgentProcessOptions extends RestartableAgentOptions {
+export interface AgentProcessOptions extends Omit<RestartableAgentOptions, "startNode"> {
   readonly platform: Omit<RealPlatform, "signals"> & Partial<Pick<RealPlatform, "signals">>;
   readonly environment: AgentEnvironment;
   readonly dataDir: string;
@@ -42,7 +32,8 @@ export interface AgentProcess extends AsyncDisposable {
 
 /**
  * Starts an agent with its persisted swarm membership, or with only its configuration if no
- * membership is stored. Rejects with the same errors as `startAgent`.
+ * membership is stored. The agent serves only the store until it is needed as a node. Rejects with
+ * the same errors as `startAgent`.
  */
 export async function startAgentProcess(options: AgentProcessOptions): Promise<AgentProcess> {
   const { dataDir, dataKeyFile: keyFile, interfaces, engine, environment } = options;
@@ -51,106 +42,112 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
       ? undefined
       : await DataEncryption.open({ platform: options.platform, directory: dataDir, keyFile });
   const platform = { ...options.platform, files: encryption?.files ?? options.platform.files };
-  const host = await findLocalEngine(engine.host, environment.env["DOCKER_HOST"]);
   const file = new MembershipFile(platform.files, dataDir);
-  let member: SwarmNode | undefined;
-  const swarm: NonNullable<RestartableAgentOptions["swarm"]> = {
-    get nodeId(): string {
-      return member?.state().nodeId ?? "";
-    },
-    get kubernetes() {
-      return member?.kubernetes;
-    },
-    response: (request, token) =>
-      member === undefined
-        ? undefined
-        : handleLocalSwarmRequest(
-            createSwarmService(member, getInitialAccessToken(request) || token),
-            request,
-          ),
-    refine: async (request, response) => {
-      if (isUnlockKeyRequest(request)) await member?.syncUnlockKey();
-      return member === undefined
-        ? response
-        : addLocalNetworkState(createSwarmService(member), request, response);
-    },
-    needsNoToken: (request) =>
-      member !== undefined && isAllowedWhileLocked(createSwarmService(member), request),
-    logs: (request, { token, signal }) =>
-      member !== undefined && isLogsRequest(request.method, request.path)
-        ? readLogs(createSwarmService(member, token), request, {
-            signal,
-            clock: options.platform.clock,
-          })
-        : undefined,
-  };
-  const beforeStop = async (cause: "signal" | "leave"): Promise<void> =>
-    member?.announceStop(cause);
-  const scope = new Scope();
-  // Docker Engine queries its network plugins at startup, even if there is no cluster yet.
-  const { overlay, overlayError } = await openLocalOverlay(scope, {
-    platform,
-    environment,
-    dataDir,
-    engine: host,
-  });
   const locked = encryption?.locked === true;
   const state = locked ? "locked" : ((await file.read()) ?? "configured");
   const id = locked
     ? ((await platform.files.read(join(dataDir, "node-id")))?.toString("utf8").trim() ?? "")
     : "";
-  const inner = await RestartableAgent.start(
-    { ...options, platform, encryption, swarm, beforeStop },
-    state,
-    id,
-  ).catch(async (error: unknown) => {
-    await scope[Symbol.asyncDispose]();
-    throw error;
-  });
-  scope.use(inner);
-  try {
-    const node = scope.use(
-      new SwarmNode({
-        inner,
+  const scope = new Scope((name, error) =>
+    platform.log.logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+  );
+  // The overlay networks close after the agent, whenever they were opened.
+  const overlayScope = scope.use(new Scope());
+  let preparing: Promise<(agent: RestartableAgent) => NodeRuntime> | undefined;
+  const prepare = (): NonNullable<typeof preparing> =>
+    (preparing ??= import("./node-runtime.ts").then(({ prepareNodeRuntime }) =>
+      prepareNodeRuntime(overlayScope, {
         file,
         platform,
         interfaces,
         environment,
-        engine: host,
-        overlay,
-        overlayError,
         encryption,
-        createApi: createSwarmService,
+        dataDir,
+        engine,
       }),
+    ));
+  let inner: RestartableAgent | undefined;
+  let runtime: NodeRuntime | undefined;
+  let isStopping = false;
+  const asNode = new AbortController();
+  let markStarted = (_agent: RestartableAgent | undefined): void => undefined;
+  const started = new Promise<RestartableAgent | undefined>((resolve) => (markStarted = resolve));
+  const startNode = async (): Promise<NodeRuntime> => {
+    if (runtime !== undefined) return runtime;
+    const agent = await started;
+    const attach = isStopping ? undefined : await prepare();
+    if (agent === undefined || attach === undefined || isStopping)
+      throw new KvorumError("unavailable", "The agent is stopping");
+    if (runtime === undefined) {
+      runtime = attach(agent);
+      scope.use(runtime.node);
+      asNode.abort();
+    }
+    return runtime;
+  };
+  const close = async (): Promise<void> => {
+    isStopping = true;
+    markStarted(undefined);
+    await Promise.allSettled([preparing]);
+    await scope[Symbol.asyncDispose]();
+  };
+  try {
+    const isNode =
+      state !== "configured" ||
+      (await startsAsNode(await options.readConfig(undefined), {
+        files: options.platform.files,
+        userId: environment.userId,
+      }));
+    // Docker Engine queries its network plugins at startup, even if there is no cluster yet.
+    if (isNode) await prepare();
+    const swarm = createOnDemandMember({ inner: () => inner, runtime: () => runtime, startNode });
+    const beforeStop = async (cause: "signal" | "leave"): Promise<void> =>
+      runtime?.node.announceStop(cause);
+    const agentOptions = { ...options, platform, encryption, swarm, beforeStop, startNode };
+    const running = scope.use(await RestartableAgent.start(agentOptions, state, id));
+    inner = running;
+    markStarted(running);
+    const engineApi = isNode ? await (await startNode()).serveEngineApi() : undefined;
+    // Only nodes sample usage, but the alerts about full disks apply to every agent.
+    const hostGauges = platform.metrics.collect?.(async () =>
+      runtime === undefined
+        ? toHostGauges(running.agent.name, await platform.usageMeter.readHost(dataDir || "/"))
+        : [],
     );
-    member = node;
-    const engineApi =
-      engine.api === ""
-        ? undefined
-        : await startEngineApiServer({
-            api: engine.api,
-            engine: host ?? "",
-            port: createSwarmService(node),
-            platform,
-          });
+    if (hostGauges !== undefined) scope.use(hostGauges);
+    if (!isNode)
+      scope.spawn("activation", async (signal) => {
+        // The agent is replaced if it joins a swarm, so stop waiting once it is a node.
+        await waitForActivation(
+          running.agent,
+          platform.clock,
+          AbortSignal.any([signal, asNode.signal]),
+        );
+        if (!isStopping) await startNode();
+      });
     return {
       get agent() {
-        return inner.agent;
+        return running.agent;
       },
-      stopped: inner.stopped.then(async (reason) => {
-        await Promise.all([node[Symbol.asyncDispose](), engineApi?.[Symbol.asyncDispose]()]);
+      stopped: running.stopped.then(async (reason) => {
+        isStopping = true;
+        await Promise.all([
+          runtime?.node[Symbol.asyncDispose](),
+          engineApi?.[Symbol.asyncDispose](),
+        ]);
         return reason;
       }),
       async [Symbol.asyncDispose]() {
+        isStopping = true;
         await engineApi?.[Symbol.asyncDispose]();
         // Stop the tasks if there is no data directory, because the agent could not adopt them
         // after a restart.
-        if (dataDir === "") await node.endTasks();
-        await scope[Symbol.asyncDispose]();
+        if (dataDir === "") await runtime?.node.endTasks();
+        await close();
       },
     };
   } catch (error) {
-    await scope[Symbol.asyncDispose]();
+    await close();
     throw error;
   }
 }

@@ -50,6 +50,7 @@ import type { MembershipChange, RestartableAgent } from "./restartable-agent.ts"
 import { NodeSession } from "./session.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
 import { createRoutingTableClient, getPublishedPortOptions } from "./traffic.ts";
+import { startUsageMonitor } from "./usage.ts";
 
 export interface SwarmNodeDeps {
   readonly inner: RestartableAgent;
@@ -382,6 +383,7 @@ export class SwarmNode implements AsyncDisposable {
     const autolock = this.#startAutolock(agent, scope);
     this.#kubernetes =
       "raft" in agent ? scope.use(new KubernetesListener(agent, platform)) : undefined;
+    const usage = startUsageMonitor(agent, platform, scope);
     const tasks = scope.use(
       new NodeTaskManager({
         agent,
@@ -392,6 +394,7 @@ export class SwarmNode implements AsyncDisposable {
         overlay,
         overlayError,
         traffic: this.#traffic,
+        usage,
         swarm: this.#deps.createApi(this),
       }),
     );

@@ -1,8 +1,8 @@
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
 import type { PortForwardingMode, TrafficRouter } from "../../agent/network/proxy/index.ts";
 import { startTaskRunner } from "../../agent/tasks/index.ts";
+import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
 import { type Logger, type RealPlatform, sleepUnlessAborted } from "../../lib/platform/index.ts";
@@ -10,8 +10,8 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeDescription, TaskRow } from "../../model/index.ts";
-import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
+import { getTaskDirectory } from "./activation.ts";
 import type { AssignmentWatcher } from "./assignment-watcher.ts";
 import { NODE_DRAIN_POLL_INTERVAL_MS, NODE_DRAIN_TIMEOUT_MS } from "./limits.ts";
 import { LogSender } from "./log-sender.ts";
@@ -34,6 +34,7 @@ export interface RunTasksOptions {
   /** The reason why overlay networks are unavailable, if they are. */
   readonly overlayError: string | undefined;
   readonly traffic: TrafficRouter;
+  readonly usage: UsageMonitor;
   /** Serves the cluster requests of tasks that mount the Docker socket. */
   readonly swarm: SwarmNodeApi;
   /**
@@ -139,7 +140,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
         else traffic.setLocalTasks(response.value.tasks);
         if (ending) return rejectOnAbort(signal);
         const value = await socket.redirect(response.value);
-        if ((value.delta ?? value).tasks.length > 0) agent.usage?.notifyTasksAssigned();
+        if ((value.delta ?? value).tasks.length > 0) options.usage.notifyTasksAssigned();
         return ending ? rejectOnAbort(signal) : { ...response, value };
       },
       // Report the agent's name as the host name. It differs from the machine's if several agents
@@ -176,7 +177,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     spareSandboxes: config.engine.spareSandboxes,
     processes: config.engine.processes ? environment : undefined,
   });
-  if (agent.usage !== undefined) scope.use(agent.usage.track(runner.measured));
+  scope.use(options.usage.track(runner.measured));
   const logSender = new LogSender({
     nodeId,
     backend,
@@ -238,17 +239,6 @@ function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
       status.state === "running" && (desiredState === "running" || desiredState === "complete"),
   );
   return new Set(running.map(({ id }) => id));
-}
-
-/**
- * Returns the directory for task state. If the agent has no data directory, the path is derived
- * from the agent's address. After a crash, the next agent with the same address can then find the
- * directory and clean up.
- */
-function getTaskDirectory({ dataDir, bindAddr, ports }: RuntimeConfig, userId: number): string {
-  return dataDir === ""
-    ? join(tmpdir(), `kvorum-${userId}-${bindAddr}-${ports.serfLan}`)
-    : join(dataDir, "tasks");
 }
 
 /** Returns a promise that never resolves, and rejects when the signal aborts. */

@@ -4,7 +4,6 @@ import {
   ReadCache,
   RemoteExec,
 } from "../../agent/discovery/index.ts";
-import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { WatchManager } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttpServer } from "../../api/consul/index.ts";
 import type { DnsLocalStateReader, DnsServer } from "../../api/dns/index.ts";
@@ -23,7 +22,6 @@ import { loadHttpsOptions } from "./https.ts";
 import { startLocalAgent } from "./local-agent.ts";
 import type { HostAccessAuthorizer, NodeOptions, RunningClient, RunningServer } from "./options.ts";
 import { CatalogRemovalNotifier } from "./removal-notifier.ts";
-import { startUsageMonitor } from "./usage.ts";
 import { startWatches } from "./watches.ts";
 
 /**
@@ -31,7 +29,6 @@ import { startWatches } from "./watches.ts";
  */
 export interface AgentComponents {
   readonly local: LocalAgent;
-  readonly usage: UsageMonitor | undefined;
   readonly http: HttpServer | undefined;
   readonly access: HostAccessAuthorizer | undefined;
   /** The running watches, or `undefined` if the HTTP API that they query is disabled. */
@@ -76,7 +73,6 @@ export async function startAgentComponents(
       );
   }
   startOptionalTasks(agent, options, scope);
-  const usage = startUsageMonitor(agent, options, scope);
   const { clock, random, log } = platform;
   const acl = config.access.enabled
     ? { defaultToken: () => tokens.forRequests, tokenTtlMs: config.access.tokenTtlMs }
@@ -106,7 +102,7 @@ export async function startAgentComponents(
       .named("agent")
       .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
   if (config.http.listen.length === 0 && secure === undefined)
-    return { local, usage, access: backends.access, http: undefined, dns, watches: undefined };
+    return { local, access: backends.access, http: undefined, dns, watches: undefined };
   const cache = config.http.useCache ? readCache : undefined;
   const httpBackend = new ApiMetricsBackend(
     new CatalogRemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger),
@@ -127,7 +123,6 @@ export async function startAgentComponents(
   );
   return {
     local,
-    usage,
     access: backends.access,
     http,
     dns,

@@ -9,6 +9,7 @@ export {
   toSignedCertificate,
 } from "./certificate-signer.ts";
 export { startClient } from "./client.ts";
+export { subscribeToServerAvailable } from "./local-agent.ts";
 export { buildMetricsOptions } from "./metric-options.ts";
 export type {
   NodeOptions,

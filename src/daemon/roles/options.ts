@@ -1,5 +1,4 @@
 import type { LocalAgent } from "../../agent/discovery/index.ts";
-import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { CallerAuthorizationPolicy } from "../../api/callers/index.ts";
 import type { HttpServer, SwarmMember } from "../../api/consul/index.ts";
 import type { GossipService } from "../../cluster/gossip/index.ts";
@@ -17,7 +16,6 @@ import type {
   Platform,
   ProcessRunner,
   Profiler,
-  ResourceUsageReader,
 } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RpcBackend } from "../../model/index.ts";
@@ -40,7 +38,6 @@ export interface NodePlatform extends Platform {
   readonly grpc?: GrpcClient;
   readonly processes?: ProcessRunner;
   readonly machine?: HostInfoProvider;
-  readonly usageMeter?: ResourceUsageReader;
   readonly profiler?: Profiler;
   readonly setLogLevel?: (level: LogLevel) => void;
   readonly setMetricRules?: (rules: MetricFilterRules) => void;
@@ -178,11 +175,6 @@ export interface RunningAgent extends AsyncDisposable {
   readonly pools: GossipPools | undefined;
   /** The local services and checks; `undefined` until they have started. */
   readonly local: LocalAgent | undefined;
-  /**
-   * The resource usage monitor. It is `undefined` until the agent has started, and on platforms
-   * that cannot measure usage.
-   */
-  readonly usage: UsageMonitor | undefined;
   /** The bound HTTP addresses; empty if HTTP is disabled. */
   readonly httpAddresses: readonly string[];
   readonly http: HttpServer | undefined;

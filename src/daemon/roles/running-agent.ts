@@ -86,9 +86,6 @@ export function createAgentHandle(
     get local() {
       return components?.local;
     },
-    get usage() {
-      return components?.usage;
-    },
     get access() {
       return components?.access;
     },

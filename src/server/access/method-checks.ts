@@ -233,6 +233,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
   },
   "Swarm.Authorities": OPEN, // the CA certificates are already public through the TLS handshake
+  "Swarm.Active": OPEN,
   "Swarm.Restricted": OPEN,
   "Swarm.RenewToken": { enter: checkTokenRenewal },
   "Swarm.Assignments": {

@@ -16,6 +16,7 @@ import {
 import type { AuthorizationContext } from "../access/authorization.ts";
 import { sortByNetworkDistance } from "../near.ts";
 import type { AclFilteredKeyRange, IndexedResult, StateStore, WatchSet } from "../state/index.ts";
+import { readWorkloadsActive } from "../workload-activation.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";
 import { readTokenPermissions } from "./acl/resolve.ts";
 import { readNamespace } from "./namespace.ts";
@@ -100,6 +101,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Kubernetes.Allowed": () => ({ index: 1, value: true }),
   "Kubernetes.List": (state, { target }) => readResources(state, target),
   "Kubernetes.Changes": readResourceChanges,
+  "Swarm.Active": (state, _request, watch) => readWorkloadsActive(state, watch),
   "Swarm.Restricted": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
     // If the cluster row does not exist yet, report administration as restricted, which is the

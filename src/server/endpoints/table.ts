@@ -20,6 +20,7 @@ import { readClusterOverview } from "../overview.ts";
 import { createUpgradeRequiredError } from "../state/index.ts";
 import { readNodeUsageHistory, readServiceUsageHistory } from "../usage/history.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
+import { activateSampling } from "../workload-activation.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
@@ -177,12 +178,21 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Stream.Close": (deps, { key }) => requireOrchestrator(deps).streams.close(key),
   "Usage.Report": ({ context }, request) => context.usage.record(request),
   "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),
-  "Usage.Nodes": ({ context }) => listNodeUsage(context.usage),
+  "Usage.Nodes": async ({ context, orchestrator }, { options }) => {
+    await activateSampling(context, orchestrator, options.token);
+    return listNodeUsage(context.usage);
+  },
   "Usage.Services": ({ context }, { namespace }) => listServiceUsage(context.usage, namespace),
   "Usage.Tasks": ({ context }, request) => listTaskUsage(context.usage, request),
-  "Usage.NodeHistory": ({ context }, request) => readNodeUsageHistory(context.usage, request),
+  "Usage.NodeHistory": async ({ context, orchestrator }, request) => {
+    await activateSampling(context, orchestrator, request.options.token);
+    return readNodeUsageHistory(context.usage, request);
+  },
   "Usage.ServiceHistory": ({ context }, request) => readServiceUsageHistory(context.usage, request),
-  "Kubernetes.Enable": ({ context }, request) => enableKubernetes(context, request),
+  "Kubernetes.Enable": async ({ context, orchestrator }, request) => {
+    await orchestrator?.activate?.();
+    return enableKubernetes(context, request);
+  },
   "Kubernetes.Write": ({ context }, request) => writeResource(context, request),
   "Kubernetes.Delete": ({ context }, request) => removeResource(context, request),
   "Operator.RaftConfiguration": ({ context }) => getRaftConfiguration(context),

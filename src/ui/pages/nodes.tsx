@@ -15,6 +15,7 @@ import { UsageCharts } from "../usage/charts.tsx";
 import { VirtualListPage } from "../virtual-list.tsx";
 import { HealthCheckList } from "./checks.tsx";
 import { describeSession, type Session } from "./lock-holder.tsx";
+import { useOverview } from "./overview/data.ts";
 
 interface NodeRow {
   readonly Name: string;
@@ -80,11 +81,14 @@ function getStatusOf({ Checks }: CatalogNode, serviceId: string): HealthStatus {
 export function NodePage({ name }: { readonly name: string }) {
   const path = encodeURIComponent(name);
   const filters = encodeURIComponent(JSON.stringify({ name: [name] }));
+  // Requests for swarm nodes or usage would activate workloads in a cluster that serves only the
+  // store.
+  const isOrchestrated = useOverview().value?.Orchestrated === true;
   const live = useLiveQuery(
     [
       `v1/internal/ui/node/${path}`,
       `v1/session/node/${path}`,
-      `v1/engine/nodes?filters=${filters}`,
+      ...(isOrchestrated ? [`v1/engine/nodes?filters=${filters}`] : []),
     ],
     ([node, sessions, engineNodes]) => ({
       node: node as CatalogNode,
@@ -109,7 +113,7 @@ export function NodePage({ name }: { readonly name: string }) {
                 ...Object.entries(node.Meta ?? {}).filter(([, value]) => value !== ""),
               ]}
             />
-            <UsageCharts kind="node" name={name} />
+            {isOrchestrated ? <UsageCharts kind="node" name={name} /> : null}
             {engineNode === undefined ? null : <Tasks node={engineNode} />}
             <h2>{t("services")}</h2>
             {(node.Services ?? []).length === 0 ? <p class="empty">{t("noneYet")}</p> : null}

@@ -35,7 +35,8 @@ export function getResourceAmount(
   return metric === "cpuCores" ? NanoCPUs / 1e9 : MemoryBytes;
 }
 
-/** Polls an endpoint as often as agents take samples. */
-export function useUsagePolling<T>(path: string): LiveQueryState<T> {
-  return useLiveQuery([path], ([response]) => response as T, SAMPLE_INTERVAL_MS);
+/** Polls an endpoint as often as agents take samples. Does nothing without a path. */
+export function useUsagePolling<T>(path: string | undefined): LiveQueryState<T> {
+  const paths = path === undefined ? [] : [path];
+  return useLiveQuery(paths, ([response]) => response as T, SAMPLE_INTERVAL_MS);
 }

@@ -123,6 +123,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Acl.Introduce": managers,
 
   "Swarm.Authorities": open,
+  "Swarm.Active": open,
   "Swarm.Restricted": open,
   "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : createAdminOnlyRule()),
   ...buildControlMethodTable(() => createAdminOnlyRule),

@@ -18,7 +18,9 @@ import { ClusterTopologyView } from "./topology.tsx";
 /** The landing page, which shows current problems, rollouts in progress and node utilization. */
 export function OverviewPage() {
   const live = useOverview();
-  const samples = useUsagePolling<readonly NodeUsage[]>("v1/usage/nodes").value ?? [];
+  // A request for usage would activate workloads in a cluster that serves only the store.
+  const usagePath = live.value?.Orchestrated === true ? "v1/usage/nodes" : undefined;
+  const samples = useUsagePolling<readonly NodeUsage[]>(usagePath).value ?? [];
   return (
     <>
       <PageTitle>{t("overview")}</PageTitle>

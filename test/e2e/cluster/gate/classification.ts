@@ -88,7 +88,7 @@ const METHODS = {
     Query.Create; Query.Update; Query.Delete; Query.Get; Query.List; Query.Resolve;
     Query.Instances; Query.Execute; Journal.Read; Event.Fire; Acl.Self; Acl.Resolve;
     Acl.Replication; Acl.Login; Acl.Logout; Swarm.Authorities; Swarm.Restricted; Status.Leader;
-    ConfigEntry.Read; ConfigEntry.Apply; ConfigEntry.Delete; Status.LogVersion;
+    ConfigEntry.Read; ConfigEntry.Apply; ConfigEntry.Delete; Status.LogVersion; Swarm.Active;
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
     Operator.AutopilotGetConfig; Operator.AutopilotHealth; Operator.Usage;
     Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close; Usage.Nodes; Usage.NodeHistory;

@@ -11,6 +11,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Acl.Resolve",
   "Acl.Replication",
   "Swarm.Authorities",
+  "Swarm.Active",
   "Swarm.Restricted",
   "Kubernetes.Allowed",
   "Stream.Close",

@@ -230,6 +230,7 @@ const DEFAULTS: Required<Script> = {
   "Kubernetes.Changes": () => ({ value: { changes: [], index: 1 }, meta: META }),
   "Kubernetes.Write": () => ({ kind: "failed", failure: { code: 404, reason: "", message: "" } }),
   "Kubernetes.Delete": () => ({ kind: "failed", failure: { code: 404, reason: "", message: "" } }),
+  "Swarm.Active": () => ({ value: true, meta: { index: 2, lastContactMs: 0, knownLeader: true } }),
   "Swarm.Restricted": () => ({
     value: false,
     meta: { index: 1, lastContactMs: 0, knownLeader: true },

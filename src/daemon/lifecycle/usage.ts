@@ -1,16 +1,20 @@
 import { UsageMonitor } from "../../agent/usage/index.ts";
+import type { RealPlatform } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { subscribeToServerAvailable } from "./local-agent.ts";
-import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
+import {
+  type RunningClient,
+  type RunningServer,
+  subscribeToServerAvailable,
+} from "../roles/index.ts";
 
-/** Starts sampling resource usage. Returns `undefined` if the platform cannot measure usage. */
+/** Samples the node's resource usage until the scope closes. */
 export function startUsageMonitor(
   agent: RunningServer | RunningClient,
-  { config, platform }: NodeOptions,
+  platform: Omit<RealPlatform, "signals">,
   scope: Scope,
-): UsageMonitor | undefined {
+): UsageMonitor {
+  const { config } = agent;
   const { usageMeter: meter, clock, random, metrics, log } = platform;
-  if (meter === undefined) return undefined;
   const monitor = scope.use(
     new UsageMonitor({
       agentId: agent.id,

@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { after, afterEach, before, describe, it } from "node:test";
+import { promisify } from "node:util";
+import { inNamespace, shell } from "../../support/in-namespace.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import { PROGRAM } from "../../support/programs.ts";
+import { ServerProcess } from "../../support/server-process.ts";
+import { until } from "../../support/until.ts";
+
+const run = promisify(execFile);
+/** Requests of the web UI and of monitoring, none of which needs a node. */
+const PASSIVE_PATHS = [
+  "internal/ui/overview",
+  "engine/services",
+  "engine/secrets",
+  "engine/networks",
+  "usage/services",
+  "agent/metrics",
+  "agent/self",
+];
+const WORKLOAD_WORDS =
+  /swarm|orchestrat|overlay|engine|docker|kubernetes|usage|traffic|runner|new nodes|:53\b/i;
+
+inNamespace(
+  "agents serve only the store until workloads are needed",
+  { file: import.meta.url, tools: ["ss", "ps", "iptables-save"] },
+  () => describe("an agent without workloads", { timeout: 240_000 }, defineTests),
+);
+
+function defineTests(): void {
+  const directory = createTempDirectory("store-only");
+  let agents: ServerProcess[] = [];
+  let count = 0;
+  let engineConnections = 0;
+  const engine = createServer((socket) => {
+    engineConnections += 1;
+    socket.destroy();
+  });
+
+  function start(flags: readonly string[], config: object = {}): ServerProcess {
+    count += 1;
+    const name = `a${count}`;
+    const agent = new ServerProcess({
+      program: PROGRAM,
+      name,
+      address: `127.0.0.${count}`,
+      directory: join(directory, name),
+      config: { performance: { raft_multiplier: 1 }, ...config },
+      flags,
+      env: { DOCKER_HOST: "", TMPDIR: join(directory, name) },
+    });
+    agents.push(agent);
+    agent.start();
+    return agent;
+  }
+
+  async function waitForCatalog(agent: ServerProcess, nodes: number): Promise<ServerProcess> {
+    await until(`${agent.name} lists ${nodes} nodes`, async () => {
+      const listed = (await agent.api.json("GET", "/v1/catalog/nodes")) as readonly unknown[];
+      return listed.length === nodes;
+    });
+    return agent;
+  }
+
+  const startDev = (): Promise<ServerProcess> =>
+    waitForCatalog(start(["-dev", "-engine=none"], { data_dir: undefined }), 1);
+
+  before(() => new Promise<void>((resolve) => engine.listen("/run/docker.sock", resolve)));
+  afterEach(async () => {
+    await Promise.all(agents.map((agent) => agent.stop()));
+    agents = [];
+  });
+  after(() => {
+    engine.close();
+    removeDirectory(directory);
+  });
+
+  it("uses nothing but the store's ports and files, until `node ls` activates every agent", async () => {
+    const server = start(["-bootstrap"], { telemetry: { prometheus_retention_time: "1m" } });
+    await server.waitForHttp();
+    const client = start([`-join=${server.address}`], { server: false, leave_on_terminate: false });
+    const dev = start(["-dev"], { data_dir: undefined });
+    await Promise.all([waitForCatalog(client, 2), waitForCatalog(dev, 1)]);
+    for (const agent of agents) {
+      await agent.api.put("key", "value");
+      for (const path of PASSIVE_PATHS) await agent.api.json("GET", `/v1/${path}`);
+    }
+
+    assert.deepEqual(listPorts(server), [8300, 8301, 8302, 8500, 8600]);
+    assert.deepEqual(listPorts(client), [8301, 8500, 8600]);
+    assert.deepEqual(listPorts(dev), [8300, 8301, 8302, 8500, 8600]);
+    assert.deepEqual(readdirSync("/run"), ["docker.sock"]);
+    assert.equal(engineConnections, 0);
+    assert.doesNotMatch(shell("iptables-save"), /^-A/m);
+    const parents = shell("ps -eo ppid=").split(/\s+/).map(Number);
+    for (const agent of agents) {
+      const { pid } = agent.process;
+      assert(!parents.includes(pid), `${agent.name} has a child process`);
+      assert.equal(readFileSync(`/proc/${pid}/cgroup`, "utf8"), shell("cat /proc/self/cgroup"));
+      const files = readdirSync(agent.directory, { recursive: true, encoding: "utf8" });
+      assert.deepEqual(
+        files.filter((file) => /tasks|traffic|overlay|kvorum-/.test(file)),
+        [],
+      );
+      for (const [line] of agent.process.log().matchAll(/\[[A-Z]+\] .*/g))
+        assert.doesNotMatch(line, WORKLOAD_WORDS);
+    }
+
+    const metrics = await server.api.request("GET", "/v1/agent/metrics?format=prometheus");
+    assert.match(metrics.body.toString(), /^consul_node_disk_used_bytes/m);
+
+    const nodes = await kvorum(server, "node", "ls", "--format={{.Hostname}} {{.Status}}");
+    assert.deepEqual(nodes.trim().split("\n"), [`${server.name} Ready`, `${client.name} Ready`]);
+    assert(listPorts(server).includes(2377));
+    assert(existsSync(join(client.dataDirectory, "tasks")));
+    assert(engineConnections > 0);
+
+    await server.stop();
+    server.start();
+    await until("the join port is open again", () => listPorts(server).includes(2377));
+  });
+
+  it("admits a node with the token of a first `swarm join-token`", async () => {
+    const [server, worker] = [startDev(), start(["-engine=none"], { server: false })];
+    const token = await kvorum(await server, "swarm", "join-token", "-q", "worker");
+    await worker.waitForHttp().catch(() => undefined);
+    await kvorum(worker, "swarm", "join", `--token=${token.trim()}`, (await server).address);
+    assert.match(await kvorum(await server, "node", "ls"), new RegExp(worker.name));
+  });
+
+  it("runs a first service, and runs it after a restore into another cluster", async () => {
+    const [first, second] = await Promise.all([startDev(), startDev()]);
+    const snapshot = join(directory, "backup.snap");
+    await kvorum(first, "service", "create", "--name=web", "process", "sleep", "600");
+    await kvorum(first, "snapshot", "save", snapshot);
+    await kvorum(second, "snapshot", "restore", snapshot);
+    await until(
+      "the restored service runs",
+      () => shell("ps -eo args=").match(/^sleep 600$/gm)?.length === 2,
+    );
+  });
+
+  it("shows usage in a first `top`", async () => {
+    const [node] = JSON.parse(await kvorum(await startDev(), "top", "nodes", "--format=json"));
+    assert(node.usage.memoryBytes > 0);
+  });
+
+  it("deploys a first Compose project", async () => {
+    const file = join(directory, "compose.yaml");
+    writeFileSync(file, "services:\n  web:\n    image: process\n    command: [sleep, '601']\n");
+    await kvorum(await startDev(), "compose", "-f", file, "up", "-d", "--wait");
+    assert.match(shell("ps -eo args="), /^sleep 601$/m);
+  });
+
+  it("opens the Kubernetes API for a first request for credentials", async () => {
+    const agent = await startDev();
+    await agent.api.json("PUT", "/v1/kubernetes/credentials");
+    assert(listPorts(agent).includes(6443));
+  });
+
+  it("stays inactive for callers that may not list nodes", async () => {
+    const acl = {
+      enabled: true,
+      default_policy: "deny",
+      tokens: { master: "root", agent: "root" },
+    };
+    const server = start(["-bootstrap"], { acl });
+    server.api.token = "root";
+    await waitForCatalog(server, 1);
+    server.api.token = "";
+    for (const path of ["usage/nodes", "engine/info", "engine/nodes", "engine/services/a/logs"])
+      await server.api.request("GET", `/v1/${path}`);
+    assert(!existsSync(join(server.dataDirectory, "tasks")));
+  });
+}
+
+async function kvorum({ address }: ServerProcess, ...args: readonly string[]): Promise<string> {
+  const env = { ...process.env, CONSUL_HTTP_ADDR: `${address}:8500` };
+  return (await run(PROGRAM, args, { env })).stdout;
+}
+
+/** Lists the TCP and UDP ports on which an agent listens. */
+function listPorts(agent: ServerProcess): readonly number[] {
+  const lines = shell("ss -Hlnp --tcp --udp").split("\n");
+  const own = lines.filter((line) => line.includes(`pid=${agent.process.pid},`));
+  const ports = own.map((line) => Number(line.split(/\s+/)[4]?.split(":").at(-1)));
+  return [...new Set(ports)].sort((a, b) => a - b);
+}

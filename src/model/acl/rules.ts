@@ -59,24 +59,26 @@ const GO_FIELDS: {
 };
 
 /**
- * Parses policy rules in HCL or JSON. Ignores unknown resource types, as Consul 1.8 does. Throws
- * `KvorumError` with code `internal` and Consul's message.
+ * Parses policy rules in HCL or JSON. As Consul 1.8 does, ignores unknown resource types, and the
+ * case of keywords and access levels. Throws `KvorumError` with code `internal` and Consul's
+ * message.
  */
 export function parseAclRules(text: string): PolicyRules {
   const tree = parseRuleTree(text);
   const whole: { [R in GlobalResource]?: AccessLevel } = {};
   for (const resource of GLOBAL_RESOURCES) {
-    const raw = tree[resource];
+    const raw = getIgnoringCase(tree, resource);
     if (raw === undefined || raw === "") continue;
-    if (raw === "read" || raw === "write" || raw === "deny") whole[resource] = raw;
-    // Treat an invalid `mesh` rule as `deny`. Earlier versions did not validate `mesh` rules, and
-    // the policies that those versions stored must still load.
-    else if (resource === "mesh") whole.mesh = "deny";
+    const access = parseAccess(stringOrEmpty(raw), false);
+    if (access !== undefined) whole[resource] = access;
+    // Earlier versions did not validate `mesh` rules or keywords with capitals. The policies that
+    // they stored must still load, so such a rule denies access.
+    else if (resource === "mesh" || !(resource in tree)) whole[resource] = "deny";
     else throw invalidPolicyError(resource, JSON.stringify(raw));
   }
   const named = NAMED_RESOURCES.flatMap((resource) => [
-    ...parseNamedRules(tree[resource], resource, false),
-    ...parseNamedRules(tree[`${resource}_prefix`], resource, true),
+    ...parseNamedRules(tree, resource, false),
+    ...parseNamedRules(tree, resource, true),
   ]);
   return { named, global: whole };
 }
@@ -99,24 +101,32 @@ function parseRuleTree(text: string): JsonObject {
  * maps a block name to a list of block bodies. The same name may appear more than once.
  */
 function parseNamedRules(
-  raw: JsonValue | undefined,
+  tree: JsonObject,
   resource: NamedResource,
   isPrefix: boolean,
 ): readonly NamedRule[] {
-  return toBlocks(raw).flatMap((block) =>
-    Object.entries(block).flatMap(([name, bodies]) =>
-      toBlocks(bodies).map((body) => parseNamedRule({ resource, name, isPrefix }, body)),
+  const keyword = isPrefix ? `${resource}_prefix` : resource;
+  const spellings = Object.keys(tree).filter((each) => each.toLowerCase() === keyword);
+  return spellings.flatMap((spelling) =>
+    toBlocks(tree[spelling]).flatMap((block) =>
+      Object.entries(block).flatMap(([name, bodies]) =>
+        toBlocks(bodies).map((body) =>
+          parseNamedRule({ resource, name, isPrefix }, body, spelling === keyword),
+        ),
+      ),
     ),
   );
 }
 
+/** Parses one block. An invalid access level throws if `isStrict` is set, and denies otherwise. */
 function parseNamedRule(
   target: Pick<NamedRule, "resource" | "name" | "isPrefix">,
   body: JsonObject,
+  isStrict: boolean,
 ): NamedRule {
   const { resource, name, isPrefix } = target;
-  const policy = stringOrEmpty(body["policy"]);
-  const intentions = stringOrEmpty(body["intentions"]);
+  const policy = stringOrEmpty(getIgnoringCase(body, "policy"));
+  const intentions = stringOrEmpty(getIgnoringCase(body, "intentions"));
   const kind = isPrefix ? `${resource}_prefix` : resource;
   const goText = (): string => {
     const [type, field, more] = GO_FIELDS[resource];
@@ -124,14 +134,25 @@ function parseNamedRule(
       resource === "service" ? `, Intentions:${JSON.stringify(intentions)}` : "";
     return `&acl.${type}{${field}:${JSON.stringify(name)}, Policy:${JSON.stringify(policy)}${intentionsField}${more}}`;
   };
-  if (!isAccess(policy, resource === "key")) throw invalidPolicyError(kind, goText());
-  if (resource !== "service" || intentions === "") return { ...target, access: policy };
-  if (!isAccess(intentions, false)) throw invalidPolicyError(`${kind} intentions`, goText());
-  return { ...target, access: policy, intentions };
+  const access = parseAccess(policy, resource === "key");
+  if (access === undefined && isStrict) throw invalidPolicyError(kind, goText());
+  const rule = { ...target, access: access ?? "deny" };
+  if (resource !== "service" || intentions === "") return rule;
+  const intentionsAccess = parseAccess(intentions, false);
+  if (intentionsAccess === undefined && isStrict && "intentions" in body)
+    throw invalidPolicyError(`${kind} intentions`, goText());
+  return { ...rule, intentions: intentionsAccess ?? "deny" };
 }
 
-function isAccess(word: string, withList: boolean): word is AccessLevel {
-  return word === "deny" || word === "read" || word === "write" || (withList && word === "list");
+function parseAccess(text: string, withList: boolean): AccessLevel | undefined {
+  const word = text.toLowerCase();
+  if (word === "deny" || word === "read" || word === "write") return word;
+  return withList && word === "list" ? word : undefined;
+}
+
+/** Returns the member with a lowercase name, or else one whose name differs only in case. */
+function getIgnoringCase(object: JsonObject, name: string): JsonValue | undefined {
+  return object[name] ?? Object.entries(object).find(([key]) => key.toLowerCase() === name)?.[1];
 }
 
 function toBlocks(value: JsonValue | undefined): readonly JsonObject[] {

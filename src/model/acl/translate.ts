@@ -50,7 +50,7 @@ function startsSetting(
 }
 
 function toPrefixKeyword(token: HclToken): string {
-  const name = token.text;
+  const name = token.text.toLowerCase();
   return NAMED_RESOURCES.some((resource) => resource === name) ? `${name}_prefix` : token.raw;
 }
 

@@ -14,6 +14,24 @@ import { SimRandom } from "../../../sim/engine/random.ts";
 const of = (...texts: readonly string[]): ReturnType<typeof createAuthorizer> =>
   createAuthorizer(texts.map(parseAclRules), "deny");
 
+describe("policy rules", () => {
+  it("ignores the case of keywords and access levels, but not of names", () => {
+    const rules = `key_prefix "A/" { policy = "list" } key "A/b" { policy = "deny" }
+      service "Web" { policy = "read" intentions = "write" } operator = "read"`;
+    const capitalized = `KEY_PREFIX "A/" { Policy = "List" } Key "A/b" { policy = "DENY" }
+      service "Web" { POLICY = "Read" Intentions = "WRITE" } Operator = "Read"`;
+    assert.deepEqual(parseAclRules(capitalized), parseAclRules(rules));
+  });
+
+  it("denies access for an invalid rule that earlier versions stored and ignored", () => {
+    assert.deepEqual(
+      parseAclRules('Key "a" { policy = "all" } Operator = "all"'),
+      parseAclRules('key "a" { policy = "deny" } operator = "deny"'),
+    );
+    assert.throws(() => parseAclRules('key "a" { policy = "all" }'), /Invalid key policy/);
+  });
+});
+
 describe("Authorizer", () => {
   it("prefers an exact rule, then the longest prefix, then the default policy", () => {
     const authorizer = of(
@@ -172,7 +190,7 @@ describe("parseAclRules", () => {
       'agent "a" { policy = "list" }',
       'Invalid agent policy: &acl.AgentRule{Node:"a", Policy:"list"}',
     ],
-    ['host = "Deny"', 'Invalid host policy: "Deny"'],
+    ['host = "none"', 'Invalid host policy: "none"'],
     ['operator = "list"', 'Invalid operator policy: "list"'],
     ['key "a" {', /^Failed to parse ACL rules: At /],
   ];

@@ -139,9 +139,13 @@ export const certCreateCommand: Command = {
       flags.string("ca", `${domain}-agent-ca.pem`),
       flags.string("key", `${domain}-agent-ca-key.pem`),
     ];
-    if (kind === "server") terminal.error(WARNING);
+    let step = "reading CA";
     try {
-      const ca = { certificate: await readTextFile(caFile), key: await readTextFile(caKeyFile) };
+      const caCertificate = await readTextFile(caFile);
+      step = "reading CA key";
+      const ca = { certificate: caCertificate, key: await readTextFile(caKeyFile) };
+      step = "creating the certificate";
+      if (kind === "server") terminal.print(WARNING);
       terminal.print(`==> Using ${caFile} and ${caKeyFile}`);
       const { certificate, key } = await issueAgentCertificate(ca, {
         commonName: `${kind}.${datacenterDomain}`,
@@ -160,7 +164,7 @@ export const certCreateCommand: Command = {
       await save(terminal, `${name}-key.pem`, key, 0o600);
       return 0;
     } catch (error) {
-      return fail(terminal, `Error creating the certificate: ${getErrorMessage(error)}`);
+      return fail(terminal, `Error ${step}: ${getErrorMessage(error)}`);
     }
   },
 };

@@ -24,11 +24,12 @@ describe("tls", () => {
     assert.deepEqual([again.status, again.stderr], [1, "consul-agent-ca.pem already exists.\n"]);
 
     const server = run("cert", "create", "-server", "-node=n1", "-dc=dc2");
+    assert.match(server.stdout, /^==> WARNING: Server Certificates/);
     assert.equal(
-      server.stdout,
+      server.stdout.slice(server.stdout.indexOf("==> Using")),
       "==> Using consul-agent-ca.pem and consul-agent-ca-key.pem\n==> Saved dc2-server-consul-0.pem\n==> Saved dc2-server-consul-0-key.pem\n",
     );
-    assert.match(server.stderr, /^==> WARNING: Server Certificates/);
+    assert.equal(server.stderr, "");
     run("cert", "create", "-client", "-additional-ipaddress=10.0.0.1", "-additional-dnsname=a.b");
 
     const ca = certificate("consul-agent-ca.pem");
@@ -47,6 +48,14 @@ describe("tls", () => {
       assert.equal(issued.subjectAltName, names);
     }
     assert.equal(statSync(join(directory, "dc2-server-consul-0-key.pem")).mode & 0o777, 0o600);
+  });
+
+  it("names a missing CA file as Consul does, and prints nothing else", () => {
+    const { status, stdout, stderr } = run("cert", "create", "-server", "-ca=none.pem");
+    assert.deepEqual(
+      [status, stdout, stderr],
+      [1, "", "Error reading CA: open none.pem: no such file or directory\n"],
+    );
   });
 
   it("signs with a CA created by openssl, and rejects a mismatched key", () => {

@@ -1,3 +1,4 @@
+import { formatDuration } from "../../lib/util/duration.ts";
 import { JsonDecodeError } from "../../lib/util/go-json.ts";
 import {
   isJsonArray,
@@ -5,7 +6,9 @@ import {
   type JsonObject,
   type JsonValue,
   quoteJson,
+  writeJson,
 } from "../../lib/util/json.ts";
+import { parseJson } from "../../lib/util/json-parse.ts";
 import type { ConfigEntryRow } from "../config-entries.ts";
 import { decodeJson, goString, goStruct } from "./go-struct.ts";
 
@@ -13,6 +16,9 @@ import { decodeJson, goString, goStruct } from "./go-struct.ts";
 const OPAQUE_FIELDS = new Set(["Meta", "Config", "Arguments", "Add", "Set"]);
 /** Fields that map user-defined keys to structs. The keys of these maps are not renamed. */
 const KEYED_FIELDS = new Set(["Subsets", "Failover"]);
+/** Kinds whose timeouts Consul's client can decode only from text, such as `"15s"`. */
+const KINDS_WITH_TIMEOUTS = new Set(["service-resolver", "service-router"]);
+const TIMEOUT_FIELDS = new Set(["ConnectTimeout", "RequestTimeout", "IdleTimeout"]);
 const ACRONYMS = new Set([
   "ca",
   "http",
@@ -72,10 +78,24 @@ export function writeConfigEntry({
   const members = [
     `"Kind":${quoteJson(kind)}`,
     kind === "mesh" ? "" : `"Name":${quoteJson(name)}`,
-    fields.slice(1, -1),
+    (KINDS_WITH_TIMEOUTS.has(kind) ? formatTimeouts(fields) : fields).slice(1, -1),
     `"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}`,
   ];
   return `{${members.filter((member) => member !== "").join(",")}}`;
+}
+
+/** Formats the timeouts that are stored in nanoseconds, as those of a Consul snapshot are. */
+function formatTimeouts(fields: string): string {
+  const visit = (value: JsonValue, name = ""): JsonValue => {
+    const isInteger = typeof value === "bigint" || (typeof value === "number" && value % 1 === 0);
+    if (isInteger && TIMEOUT_FIELDS.has(name)) return formatDuration(BigInt(value));
+    if (isJsonArray(value)) return value.map((item) => visit(item));
+    if (!isJsonObject(value) || OPAQUE_FIELDS.has(name)) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([field, member = null]) => [field, visit(member, field)]),
+    );
+  };
+  return writeJson(visit(parseJson(fields)));
 }
 
 function renameFields(object: JsonObject): JsonObject {

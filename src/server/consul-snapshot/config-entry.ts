@@ -28,6 +28,8 @@ export const convertConfigEntry: RecordConverter = (record, target) => {
 function omitZeroValues(fields: JsonObject): JsonObject {
   const visit = (value: JsonValue): JsonValue => {
     if (isJsonArray(value)) return value.map(visit);
+    // Fractions, such as the weights of a splitter, are 32-bit floats with 7 significant digits.
+    if (typeof value === "number" && !Number.isInteger(value)) return Number(value.toPrecision(7));
     return isJsonObject(value) ? omitZeroValues(value) : value;
   };
   return Object.fromEntries(

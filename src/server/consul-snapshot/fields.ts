@@ -133,13 +133,19 @@ export function convertMsgpackToJson(value: MsgpackValue): JsonValue {
 
 /**
  * Unwraps a config entry record. The record is a byte string that contains the encoded kind,
- * followed by the encoded request.
+ * followed by the encoded request. A `proxy-defaults` entry is itself such a byte string.
  */
 export function unwrapConfigEntry(value: MsgpackValue): GoStructReader {
   if (typeof value !== "string") return throwTypeError("the entry", "a string");
   const reader = new MsgpackReader(byteStringToBytes(value));
   const kind = reader.readValue();
-  return new GoStructReader(reader.readValue()).struct("Entry").with("Kind", kind);
+  const request = reader.readValue();
+  const entry = request instanceof Map ? request.get("Entry" as ByteString) : undefined;
+  const fields =
+    typeof entry === "string"
+      ? new GoStructReader(new MsgpackReader(byteStringToBytes(entry as ByteString)).readValue())
+      : new GoStructReader(request).struct("Entry");
+  return fields.with("Kind", kind);
 }
 
 /** Decodes Go's binary time format: a version, seconds, nanoseconds and a zone offset. */

@@ -4,6 +4,8 @@ import { describe, it } from "node:test";
 import { Packr } from "msgpackr";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { parseAclRules } from "../../../../src/model/acl/index.ts";
+import { writeConfigEntry } from "../../../../src/model/index.ts";
 import { ConsulStateConverter } from "../../../../src/server/consul-snapshot/index.ts";
 import { streamArchiveState } from "../../../../src/server/snapshot-archive/index.ts";
 import { StateStore } from "../../../../src/server/state/index.ts";
@@ -55,6 +57,26 @@ describe("converting a Consul snapshot", () => {
     assert.equal(tables.kv.rows.get(utf8ToByteString("имя/ключ"))?.modifyIndex, 16);
     assert.ok(tables.sessions.rows.get(tables.kv.rows.get("locked")?.session ?? ""));
     assert.equal(tables.tombstones.rows.get("gone"), 19);
+  });
+
+  it("returns config entries in the form that Consul's client reads", async () => {
+    const { rows } = (await restore(await readFixtureState("config-entries"))).state.tables.objects;
+    const read = (id: string) =>
+      JSON.parse(writeConfigEntry(rows.configEntries.get(id) ?? assert.fail(id)));
+    assert.deepEqual(read("proxy-defaults/global").Config, {
+      protocol: "http",
+      n: 5,
+      nested: { a: [1, "b"], Timeout: 7 },
+    });
+    assert.equal(read("service-resolver/web").ConnectTimeout, "15s");
+    assert.equal(read("service-router/web").Routes[0].Destination.RequestTimeout, "1m30.5s");
+    assert.equal(read("service-splitter/web").Splits[0].Weight, 33.33);
+  });
+
+  it("accepts policies whose keywords and access levels have capitals", async () => {
+    const { acl } = (await restore(await readFixtureState("config-entries"))).state;
+    const policy = acl.getByName("aclPolicies", "up").value ?? assert.fail();
+    assert.equal(parseAclRules(policy.rules).global.operator, "read");
   });
 
   it("produces the same state regardless of the input's chunk size", async () => {

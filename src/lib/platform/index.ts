@@ -7,7 +7,7 @@ export {
   getConnectionOwner,
   SUPPORTS_SOCKET_OWNER_LOOKUP,
 } from "./connection-owner.ts";
-export { getNextCronTime } from "./cron.ts";
+export { getNextCronTime, requiresBothCronDays } from "./cron.ts";
 export { Deadline } from "./deadline.ts";
 export {
   connectToHost,

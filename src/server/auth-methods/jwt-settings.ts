@@ -44,6 +44,8 @@ const SCHEMA = {
   ClockSkewLeeway: decodeDuration,
 };
 
+export const JWT_SETTING_NAMES = Object.keys(SCHEMA);
+
 export type JwtSettings = DecodedAuthSettings<typeof SCHEMA>;
 
 /**

@@ -9,7 +9,7 @@ import {
   stringListFilterType,
 } from "../../model/filter/index.ts";
 import { type MappedClaims, mapClaims, validateClaims } from "./jwt-claims.ts";
-import { decodeJwtSettings, SUPPORTED_ALGORITHMS } from "./jwt-settings.ts";
+import { decodeJwtSettings, JWT_SETTING_NAMES, SUPPORTED_ALGORITHMS } from "./jwt-settings.ts";
 import { JwtKeySetCache, type KeySet } from "./key-sets.ts";
 import { type AuthMethod, createLoginDeniedError } from "./method.ts";
 import { createInvalidAuthConfigError } from "./settings.ts";
@@ -21,6 +21,13 @@ export function createJwtMethod(
 ): AuthMethod<MappedClaims> {
   const keySets = new JwtKeySetCache(clock, web);
   return {
+    settingNames: JWT_SETTING_NAMES,
+    findWarning(config) {
+      const { BoundAudiences, OIDCDiscoveryURL } = decodeJwtSettings(config);
+      return BoundAudiences.length === 0 && OIDCDiscoveryURL === ""
+        ? "tokens that have an audience (aud) are rejected until BoundAudiences is set"
+        : undefined;
+    },
     kind: createStructFilterType({
       value: filterField(({ value }: MappedClaims) => value, createMapFilterType(stringFilterType)),
       list: filterField(

@@ -24,6 +24,7 @@ export function createKubernetesMethod(
   web: OutboundHttpClient | undefined,
 ): AuthMethod<ServiceAccount> {
   return {
+    settingNames: Object.keys(SCHEMA),
     kind: createStructFilterType({
       serviceaccount: createStructFilterType({
         namespace: part("namespace"),

@@ -36,6 +36,26 @@ export function decodeSettings<Schema extends Readonly<Record<string, Decoder<un
   return Object.fromEntries(entries) as DecodedAuthSettings<Schema>;
 }
 
+/** Matches the name of a setting that may have been meant to restrict logins. */
+const RESTRICTION_NAME =
+  /alg|allow(?!edredirect)|assert|aud|bound|deny|iss|only|requir|restrict|sub/i;
+
+/**
+ * Returns the settings of a stored method without the unknown ones, which earlier versions accepted.
+ * An unknown setting that resembles a restriction is kept, so that decoding rejects it.
+ */
+export function omitUnknownSettings(
+  names: readonly string[],
+  config: RawAuthMethodConfig,
+): RawAuthMethodConfig {
+  const known = new Set(names.map((name) => name.toLowerCase()));
+  return Object.fromEntries(
+    Object.entries(config).filter(
+      ([key]) => known.has(key.toLowerCase()) || RESTRICTION_NAME.test(key),
+    ),
+  );
+}
+
 export function createInvalidAuthConfigError(reason: string, cause?: unknown): KvorumError {
   return new KvorumError("internal", `error validating auth method: ${reason}`, { cause });
 }

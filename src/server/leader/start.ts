@@ -18,6 +18,7 @@ import { startRemovalTombstoneGc } from "./removal-gc.ts";
 import { SessionTimers } from "./session-ttl.ts";
 import { LeaderTaskRunner } from "./tasks.ts";
 import { TombstoneGc } from "./tombstone-gc.ts";
+import { logUpgradeWarnings } from "./upgrade-warnings.ts";
 
 /**
  * Creates the leader's background tasks and subscribes them to state events. They run while this
@@ -82,6 +83,10 @@ export function startLeaderTasks(
               start: () => bootstrapConfigEntries(context),
             }),
           ]),
+      {
+        name: "upgrade warnings",
+        start: (term) => term.spawn("upgrade warnings", () => logUpgradeWarnings(context)),
+      },
       { name: "replication of access control", start: (term) => replicator.start(term) },
       ...(orchestrator === undefined
         ? []

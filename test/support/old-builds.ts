@@ -9,15 +9,15 @@ import { promisify } from "node:util";
 import { cannotRun } from "./missing.ts";
 
 /**
- * The commits of earlier releases, oldest first. The release at index N writes Raft log format
- * version N.
+ * The commits of earlier releases that run in one cluster with this build, oldest first. They write
+ * the log versions 0, 1 and 3.
  */
-export const OLD_BUILDS = ["2c957f3", "d1cff22"] as const;
+export const OLD_BUILDS = ["2c957f3", "d1cff22", "0bacf2ec"] as const;
 /**
- * The commits of earlier releases that include an orchestrator. The second of these writes Raft log
- * format version 2.
+ * The commits of earlier releases that include an orchestrator. They write the log versions 1, 2
+ * and 3.
  */
-export const ORCHESTRATOR_BUILDS = ["d1cff22", "2cb7a45"] as const;
+export const ORCHESTRATOR_BUILDS = ["d1cff22", "2cb7a45", "0bacf2ec"] as const;
 export type OldBuild = (typeof OLD_BUILDS | typeof ORCHESTRATOR_BUILDS)[number];
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));

@@ -27,6 +27,8 @@ const CONFIG = {
   performance: { raft_multiplier: 3 },
   autopilot: { server_stabilization_time: "100ms", cleanup_dead_servers: false },
 };
+/** The build whose data format is still the current one. It can always rejoin. */
+const CURRENT_FORMAT_BUILD = "0bacf2ec";
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 
 /** Three servers of an earlier release under write load, with an old and a new client agent. */
@@ -172,7 +174,8 @@ async function upgradeOneServer(scenario: Scenario): Promise<void> {
   await scenario.restartBySnapshot(second, old);
   await scenario.checkCli(old, upgraded);
   assert.equal(cluster.running.length, 3);
-  assert.deepEqual(cluster.servers.map(readFormat), [1, 1, 1]);
+  const format = scenario.build === CURRENT_FORMAT_BUILD ? 4 : 1;
+  assert.deepEqual(cluster.servers.map(readFormat), [format, format, format]);
 
   // The old build must still open the data directory of a server that was leader while running the
   // new build.
@@ -196,9 +199,11 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   await cli(PROGRAM, leader, "network", "create", "--driver=overlay", "upgraded");
 
   scenario.start(stopped, old);
-  await until("the old build exits", () => !stopped.running);
-  assert.match(stopped.logTail(5), /format 4 is newer than/);
-  scenario.start(stopped, PROGRAM);
+  if (scenario.build !== CURRENT_FORMAT_BUILD) {
+    await until("the old build exits", () => !stopped.running);
+    assert.match(stopped.logTail(5), /format 4 is newer than/);
+    scenario.start(stopped, PROGRAM);
+  }
   await waitUntilHealthy(cluster);
 }
 
@@ -234,7 +239,7 @@ describe("a rolling upgrade", { concurrency: true }, () => {
       await withLogs([...cluster.servers, ...scenario.clients], async () => {
         await upgradeOneServer(scenario);
         await upgradeAllServers(scenario);
-        await checkOldServerIsRejected(scenario);
+        if (build !== CURRENT_FORMAT_BUILD) await checkOldServerIsRejected(scenario);
         await scenario.writers.stop();
         await scenario.writers.check();
       });

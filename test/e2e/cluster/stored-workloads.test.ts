@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { before, it } from "node:test";
+import { ROOT } from "../../architecture/files.ts";
+import { inNamespace, shell } from "../../support/in-namespace.ts";
+import { APPS, buildDeployment, buildPodSpec, TestApi } from "../../support/kubernetes-api.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import { PROGRAM } from "../../support/programs.ts";
+import { ServerProcess } from "../../support/server-process.ts";
+import { until } from "../../support/until.ts";
+import { cli, withLogs } from "./upgrade-support.ts";
+
+const ARCHIVE = join(ROOT, "test", "fixtures", "stored", "format-4.tar.gz");
+/** The address in the stored certificates and Raft configuration. */
+const ADDRESS = "10.77.0.1";
+const SHOP = "/apis/apps/v1/namespaces/shop";
+const MARKER = buildDeployment("marker", buildPodSpec(), { replicas: 0 });
+/** Fields that change because the server has no engine and runs no containers. */
+const VOLATILE = new Set([
+  ...["status", "resourceVersion", "managedFields"],
+  ...["Version", "UpdatedAt", "modifyIndex", "updatedAt", "tasks"],
+]);
+
+interface Expected {
+  readonly managementToken: string;
+  readonly responses: Readonly<Record<string, unknown>>;
+  /** Maps the path of each Kubernetes list to its items. */
+  readonly kubernetes: Readonly<Record<string, unknown>>;
+}
+
+const omitVolatile = (value: unknown): unknown =>
+  JSON.parse(JSON.stringify(value, (name, member) => (VOLATILE.has(name) ? undefined : member)));
+
+async function withArchive(
+  member: string,
+  body: (server: ServerProcess, expected: Expected) => Promise<void>,
+): Promise<void> {
+  const directory = createTempDirectory("stored");
+  execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory, "expected.json", member]);
+  const expected = JSON.parse(readFileSync(join(directory, "expected.json"), "utf8")) as Expected;
+  const config = { server: undefined, engine: "none" };
+  const options = { program: PROGRAM, name: "keeper", address: ADDRESS, directory, config };
+  const server = new ServerProcess(options);
+  try {
+    server.start();
+    await server.waitForHttp();
+    await withLogs([server], () => body(server, expected));
+  } finally {
+    await server.kill();
+    removeDirectory(directory);
+  }
+}
+
+async function checkWorkloads(server: ServerProcess, expected: Expected): Promise<void> {
+  server.api.token = expected.managementToken;
+  const { Server, CertificateAuthority, Token } = (await until("the Kubernetes API", () =>
+    server.api.json("PUT", "/v1/kubernetes/credentials"),
+  )) as { Server: string; CertificateAuthority: string; Token: string };
+  await using kubernetes = TestApi.connect(Server, CertificateAuthority, Token);
+  // Wait for the controllers, so that the comparison also shows that they rewrite nothing.
+  await until("the API accepts a write", () => kubernetes.create(`${APPS}/deployments`, MARKER));
+  await until("the controllers have run", async () =>
+    Boolean((await kubernetes.send("GET", `${APPS}/deployments/marker`)).at("status.conditions")),
+  );
+  await kubernetes.send("DELETE", `${APPS}/deployments/marker`);
+  for (const [path, items] of Object.entries(expected.kubernetes)) {
+    const list = await kubernetes.send("GET", path);
+    assert.deepEqual(omitVolatile(list.at("items")), omitVolatile(items), path);
+  }
+  await until("the marker's service is gone", async () => {
+    const { body } = await server.api.request("GET", "/v1/engine/services");
+    return !body.includes("marker");
+  });
+  for (const [path, response] of Object.entries(expected.responses)) {
+    const actual = await server.api.json("GET", `/v1/${path}`);
+    assert.deepEqual(omitVolatile(actual), omitVolatile(response), path);
+  }
+  const job = await kubernetes.send("GET", "/apis/batch/v1/namespaces/shop/jobs/migrate");
+  assert.deepEqual([job.at("status.succeeded"), job.at("status.active") ?? 0], [1, 0]);
+
+  await kubernetes.patch(`${SHOP}/statefulsets/db`, { spec: { replicas: 2 } });
+  await until("the controller applies a new edit", async () => {
+    const set = await kubernetes.send("GET", `${SHOP}/statefulsets/db`);
+    return set.at("status.observedGeneration") === 2;
+  });
+}
+
+inNamespace("opens the workloads stored by 0bacf2ec", { file: import.meta.url, tools: [] }, () => {
+  before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
+
+  it("loads the data directory, and changes no object", () => withArchive("data", checkWorkloads));
+
+  it("restores the backup into a new cluster", () =>
+    withArchive("backup.snap", async (server, expected) => {
+      const output = await cli(PROGRAM, server, "init");
+      server.api.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output);
+      await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
+      await checkWorkloads(server, expected);
+    }));
+});

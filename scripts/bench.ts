@@ -10,7 +10,7 @@
 // the generated parts of docs/benchmarks.md and README.md.
 //
 // Sections (see docs/benchmarks.md): rates, costs, keys, waiting, locks, failover, start,
-// gossip, million, migration,
+// gossip, million, pressure, migration,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
 // kubernetes, usage, usage-queries.
@@ -39,6 +39,7 @@ import { benchMillion } from "./bench/million.ts";
 import { PAGE_SECTIONS, ResultsPage } from "./bench/page.ts";
 import { benchPlanning } from "./bench/planning.ts";
 import { benchPolicies } from "./bench/policies.ts";
+import { benchPressure } from "./bench/pressure/index.ts";
 import { benchRates } from "./bench/rates.ts";
 import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./bench/results.ts";
 import { benchScheduling } from "./bench/scheduling.ts";
@@ -57,6 +58,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   start: benchStart,
   gossip: benchGossip,
   million: benchMillion,
+  pressure: benchPressure,
   migration: benchMigration,
   ...GROWTH_SECTIONS,
   discovery: benchDiscovery,

@@ -5,10 +5,10 @@ import {
   type ScalableObject,
 } from "../../model/kubernetes/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
+import { ChangeBatch } from "../kubernetes/change-batch.ts";
 import { recordEvent, recordWarning } from "../kubernetes/events.ts";
+import { ObjectEditor } from "../kubernetes/object-editor.ts";
 import { isTerminating } from "../kubernetes/objects.ts";
-import { OwnedRowIndex } from "../kubernetes/owned-rows.ts";
-import { ReconcileContext } from "../kubernetes/reconcile-context.ts";
 import type { ScalingDecision } from "./decide.ts";
 import { describeScalingReason } from "./describe.ts";
 import { toScalingPolicy } from "./hpa-policy.ts";
@@ -58,26 +58,20 @@ export class HpaReconciler {
     });
   }
 
-  #createPass(namespace: string): ReconcileContext {
+  #createPass(namespace: string): ObjectEditor {
     const { clock, random } = this.#context.platform;
     const view = this.#context.view();
-    return new ReconcileContext({
-      view,
-      namespace,
-      now: clock.wall(),
-      random,
-      owned: new OwnedRowIndex(),
-    });
+    return new ObjectEditor(new ChangeBatch({ view, now: clock.wall(), random }), namespace);
   }
 
   async #reportFailure(
-    pass: ReconcileContext,
+    pass: ObjectEditor,
     hpa: HorizontalPodAutoscaler,
     message: string,
   ): Promise<void> {
     pass.put({ ...hpa, status: buildFailedHpaStatus(hpa, message, pass.now) });
     recordWarning(pass, hpa, "FailedGetScale", message);
-    const changes = pass.listChanges();
+    const changes = pass.batch.listChanges();
     if (changes.length > 0) await this.#context.write(changes, { whole: true });
   }
 }
@@ -87,7 +81,7 @@ function getTargetKey({ metadata, spec }: HorizontalPodAutoscaler): string {
 }
 
 function buildTarget(
-  pass: ReconcileContext,
+  pass: ObjectEditor,
   hpa: HorizontalPodAutoscaler,
   object: ScalableObject,
   service: ServiceRow,
@@ -104,13 +98,13 @@ function buildTarget(
         recordEvent(pass, hpa, { type: "Normal", reason: "SuccessfulRescale", message });
       }
       stageStatus(pass, hpa, decision, policy);
-      return pass.listChanges();
+      return pass.batch.listChanges();
     },
   };
 }
 
 function stageStatus(
-  pass: ReconcileContext,
+  pass: ObjectEditor,
   hpa: HorizontalPodAutoscaler,
   decision: ScalingDecision,
   policy: ScalingPolicy,

@@ -1,5 +1,10 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { generateSwarmId, matchesNodeSelectors, type VolumeRow } from "../../model/index.ts";
+import {
+  buildResourceId,
+  generateSwarmId,
+  matchesNodeSelectors,
+  type VolumeRow,
+} from "../../model/index.ts";
 import {
   DEFAULT_CLASS_ANNOTATION,
   getOwnEntry,
@@ -18,6 +23,8 @@ import {
 } from "./objects.ts";
 import { isPodFinished } from "./pod-status.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
+import { INDEXES } from "./topics.ts";
 import { translateNodeSelector } from "./translate/placement.ts";
 
 const PROTECTION_FINALIZER = "kubernetes.io/pvc-protection";
@@ -28,36 +35,36 @@ const PROTECTION_FINALIZER = "kubernetes.io/pvc-protection";
 const RETAIN_LABEL = "io.kvorum.retain";
 
 export function findDefaultStorageClassName(pass: ReconcileContext): string | undefined {
-  return pass
-    .list("StorageClass")
-    .find(({ metadata }) => getOwnEntry(metadata.annotations, DEFAULT_CLASS_ANNOTATION) === "true")
-    ?.metadata.name;
+  return [...pass.list(INDEXES.kind("StorageClass", ""))].find(
+    ({ metadata }) => getOwnEntry(metadata.annotations, DEFAULT_CLASS_ANNOTATION) === "true",
+  )?.metadata.name;
 }
 
-/** Binds PersistentVolumeClaims to volumes, and deletes the volumes of deleted claims. */
-export function reconcileClaims(pass: ReconcileContext): void {
-  const rows = new Map(pass.listOwned("volumes").map((row) => [row.spec.Name, row]));
-  for (const claim of pass.list("PersistentVolumeClaim")) {
-    const row = rows.get(qualifyName(pass.namespace, claim.metadata.name));
-    if (isTerminating(claim)) releaseClaim(pass, claim);
-    else if (row === undefined || row.spec.Owner?.Uid === claim.metadata.uid || isRetained(row))
-      bindClaim(pass, claim, row);
-  }
-  for (const row of rows.values()) {
-    const { Name = "", Uid } = row.spec.Owner ?? {};
-    if (
-      row.removing === true ||
-      isRetained(row) ||
-      pass.get("PersistentVolumeClaim", Name)?.metadata.uid === Uid
-    )
-      continue;
-    pass.write({
-      table: "volumes",
-      seen: row.modifyIndex,
-      put: { ...omitStoreMetadata(row), removing: true },
-    });
-  }
-  for (const volume of pass.list("PersistentVolume")) updateUnclaimedVolume(pass, volume);
+/** Binds a PersistentVolumeClaim to a volume, and deletes the volume of a deleted claim. */
+export function* reconcileClaim(pass: ReconcileContext): Steps {
+  deleteIfScaledDown(pass);
+  const [row] = pass.listOwned("volumes");
+  const claim = pass.get("PersistentVolumeClaim", pass.name);
+  const isOwner = claim !== undefined && row?.spec.Owner?.Uid === claim.metadata.uid;
+  if (claim !== undefined && isTerminating(claim)) yield* releaseClaim(pass, claim);
+  else if (claim !== undefined && (row === undefined || isOwner || isRetained(row)))
+    yield* bindClaim(pass, claim, row);
+  if (row === undefined || row.removing === true || isRetained(row) || isOwner) return;
+  pass.write({
+    table: "volumes",
+    seen: row.modifyIndex,
+    put: { ...omitStoreMetadata(row), removing: true },
+  });
+}
+
+/** Applies the retention policy of a StatefulSet that no longer has the claim's ordinal. */
+function deleteIfScaledDown(pass: ReconcileContext): void {
+  const claim = pass.get("PersistentVolumeClaim", pass.name);
+  const prefix = pass.name.slice(0, pass.name.lastIndexOf("-") + 1);
+  const ordinal = pass.name.slice(prefix.length);
+  if (claim === undefined || !/^\d+$/.test(ordinal)) return;
+  const sets = [...pass.listSpecs(INDEXES.setsByClaimPrefix(pass.namespace, prefix))];
+  if (sets.some(({ spec }) => Number(ordinal) >= spec.replicas)) pass.delete(claim);
 }
 
 function isRetained({ spec }: VolumeRow): boolean {
@@ -65,30 +72,23 @@ function isRetained({ spec }: VolumeRow): boolean {
 }
 
 /** Removes the protection finalizer from a deleted claim once no pod uses the claim. */
-function releaseClaim(pass: ReconcileContext, claim: PersistentVolumeClaim): void {
-  const isUsed = pass
-    .list("Pod")
-    .some(
-      (pod) =>
-        !isPodFinished(pod) &&
-        pod.spec.nodeName !== undefined &&
-        pod.spec.volumes?.some(
-          (volume) => volume.persistentVolumeClaim?.claimName === claim.metadata.name,
-        ),
-    );
-  if (isUsed) return;
+function* releaseClaim(pass: ReconcileContext, claim: PersistentVolumeClaim): Steps {
+  for (const pod of pass.list(INDEXES.podsByClaim(pass.namespace, claim.metadata.name))) {
+    if (!isPodFinished(pod) && pod.spec.nodeName !== undefined) return;
+    yield;
+  }
   const released = withoutFinalizer(claim, PROTECTION_FINALIZER);
   pass.put(released);
   pass.delete(released);
 }
 
-function bindClaim(
+function* bindClaim(
   pass: ReconcileContext,
   claim: PersistentVolumeClaim,
   row: VolumeRow | undefined,
-): void {
+): Steps {
   const { name, uid, finalizers = [] } = claim.metadata;
-  const volume = findVolume(pass, claim) ?? provisionVolume(pass, claim);
+  const volume = (yield* findVolume(pass, claim)) ?? provisionVolume(pass, claim);
   if (volume === undefined) {
     const message = `No volume matches, and the storage class "${claim.spec.storageClassName ?? ""}" does not exist`;
     recordWarning(pass, claim, "ProvisioningFailed", message);
@@ -102,18 +102,22 @@ function bindClaim(
     spec: { ...claim.spec, volumeName: volume.metadata.name },
     status: { phase: "Bound", accessModes, capacity },
   });
-  const desired = buildVolumeRow(pass, claim, volume);
+  const desired = buildVolumeSpec(pass, claim, volume);
   if (row === undefined)
     pass.write({
       table: "volumes",
       seen: 0,
-      put: { id: generateSwarmId(pass.random), ...desired },
+      put: {
+        id: generateSwarmId(pass.random),
+        spec: desired,
+        ...(yield* chooseNode(pass, volume)),
+      },
     });
-  else if (!deepEqual(row.spec, desired.spec))
+  else if (!deepEqual(row.spec, desired))
     pass.write({
       table: "volumes",
       seen: row.modifyIndex,
-      put: { ...omitStoreMetadata(row), spec: desired.spec },
+      put: { ...omitStoreMetadata(row), spec: desired },
     });
 }
 
@@ -121,11 +125,12 @@ function bindClaim(
  * Returns the PersistentVolume that a PersistentVolumeClaim is bound to. If the claim is unbound,
  * returns an available volume that satisfies it.
  */
-function findVolume(
+function* findVolume(
   pass: ReconcileContext,
   { metadata, spec }: PersistentVolumeClaim,
-): PersistentVolume | undefined {
-  const volumes = pass.list("PersistentVolume");
+): Steps<PersistentVolume | undefined> {
+  const [bound] = pass.list(INDEXES.volumesByClaim(metadata.uid));
+  if (bound !== undefined) return bound;
   const getSize = (amounts: PersistentVolume["spec"]["capacity"]): number =>
     parseQuantity(amounts?.["storage"] ?? "0") ?? 0;
   const isAvailable = ({ spec: { claimRef } }: PersistentVolume): boolean =>
@@ -133,17 +138,22 @@ function findVolume(
     (claimRef.uid === undefined &&
       claimRef.namespace === pass.namespace &&
       claimRef.name === metadata.name);
-  return (
-    volumes.find((volume) => volume.spec.claimRef?.uid === metadata.uid) ??
-    volumes.find(
-      (volume) =>
-        isAvailable(volume) &&
-        getHostPath(volume) !== undefined &&
-        (spec.volumeName ?? volume.metadata.name) === volume.metadata.name &&
-        (volume.spec.storageClassName ?? "") === (spec.storageClassName ?? "") &&
-        getSize(volume.spec.capacity) >= getSize(spec.resources?.requests),
+  const candidates =
+    spec.volumeName === undefined
+      ? pass.listSpecs(INDEXES.unboundVolumes(spec.storageClassName ?? ""))
+      : [pass.getSpec("PersistentVolume", spec.volumeName)];
+  for (const volume of candidates) {
+    if (
+      volume !== undefined &&
+      isAvailable(volume) &&
+      getHostPath(volume) !== undefined &&
+      (volume.spec.storageClassName ?? "") === (spec.storageClassName ?? "") &&
+      getSize(volume.spec.capacity) >= getSize(spec.resources?.requests)
     )
-  );
+      return volume;
+    yield;
+  }
+  return undefined;
 }
 
 function provisionVolume(
@@ -172,16 +182,16 @@ function getHostPath({ spec }: PersistentVolume): string | undefined {
   return spec.hostPath?.path ?? spec.local?.path;
 }
 
-function buildVolumeRow(
+function buildVolumeSpec(
   pass: ReconcileContext,
   claim: PersistentVolumeClaim,
   volume: PersistentVolume,
-): Pick<VolumeRow, "spec" | "binding"> {
+): VolumeRow["spec"] {
   const device = getHostPath(volume);
   // A host path volume needs no retain label, because removing the volume does not delete the host
   // directory.
   const retains = device === undefined && volume.spec.persistentVolumeReclaimPolicy === "Retain";
-  const spec = {
+  return {
     Name: qualifyName(pass.namespace, claim.metadata.name),
     Labels: retains ? { [RETAIN_LABEL]: "true" } : {},
     Namespace: pass.namespace,
@@ -190,27 +200,44 @@ function buildVolumeRow(
       Driver: { Name: "local", Options: { type: "none", o: "bind", device } },
     }),
   };
-  const required = volume.spec.nodeAffinity?.required;
-  if (required === undefined) return { spec };
-  const placement = { NodeSelectors: translateNodeSelector(required) };
-  const [, node] =
-    [...pass.view.nodes.entries()].find(([, each]) => matchesNodeSelectors(placement, each)) ?? [];
-  if (node === undefined) return { spec };
-  const hostname = node.description?.Hostname ?? node.agentName;
-  return {
-    spec,
-    binding: { nodeId: node.id, agentId: node.agentId, hostname, index: pass.view.index },
-  };
 }
 
-function updateUnclaimedVolume(pass: ReconcileContext, volume: PersistentVolume): void {
+/** Returns the binding of a volume to the first node that satisfies its node affinity. */
+function* chooseNode(
+  { view }: ReconcileContext,
+  volume: PersistentVolume,
+): Steps<Pick<VolumeRow, "binding">> {
+  const required = volume.spec.nodeAffinity?.required;
+  if (required === undefined) return {};
+  const placement = { NodeSelectors: translateNodeSelector(required) };
+  for (const [nodeId, node] of view.nodes.entries()) {
+    const hostname = node.description?.Hostname ?? node.agentName;
+    if (matchesNodeSelectors(placement, node))
+      return { binding: { nodeId, agentId: node.agentId, hostname, index: view.index } };
+    yield;
+  }
+  return {};
+}
+
+/** Marks a PersistentVolume without a claim as available, or applies its reclaim policy. */
+export function reconcilePersistentVolume(pass: ReconcileContext): void {
+  const volume = pass.get("PersistentVolume", pass.name);
+  if (volume === undefined) return;
   const { claimRef, persistentVolumeReclaimPolicy: policy } = volume.spec;
-  if (claimRef?.uid === undefined) pass.put({ ...volume, status: { phase: "Available" } });
-  else if (
-    claimRef.namespace !== pass.namespace ||
-    pass.get("PersistentVolumeClaim", claimRef.name ?? "")?.metadata.uid === claimRef.uid
-  )
+  if (claimRef?.uid === undefined) {
+    pass.put({ ...volume, status: { phase: "Available" } });
     return;
-  else if (policy === "Delete") pass.delete(volume);
+  }
+  if (claimRef.namespace === undefined) return;
+  const claimId = buildResourceId("PersistentVolumeClaim", claimRef.namespace, claimRef.name ?? "");
+  pass.subscribe(claimId);
+  if (pass.batch.get(claimId)?.metadata.uid === claimRef.uid) return;
+  // A volume that was restored before its claim's namespace must not be reclaimed yet.
+  if (pass.getSpec("Namespace", claimRef.namespace) === undefined && !wasBound(volume)) return;
+  if (policy === "Delete") pass.delete(volume);
   else pass.put({ ...volume, status: { phase: "Released" } });
+}
+
+function wasBound({ status }: PersistentVolume): boolean {
+  return status?.phase === "Bound";
 }

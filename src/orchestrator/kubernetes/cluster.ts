@@ -2,8 +2,11 @@ import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
 import { ENDPOINT_NETWORK, generateSwarmId, type NetworkSpec } from "../../model/index.ts";
 import { DEFAULT_CLASS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { createNetworkRow } from "../control/networks/create.ts";
-import { reconcileNodes } from "./nodes.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import { INDEXES } from "./topics.ts";
+
+/** The ID under which the objects that every cluster has are queued. */
+export const CLUSTER_ID = "cluster";
 
 const BUILT_IN_NAMESPACES = ["default", "kube-public", "kube-system"];
 /**
@@ -12,7 +15,7 @@ const BUILT_IN_NAMESPACES = ["default", "kube-public", "kube-system"];
  */
 const POD_SUBNETS = ["10.244.0.0/16", "10.245.0.0/16", "100.96.0.0/16", "172.30.0.0/16"];
 
-/** Creates the objects that every cluster has, and keeps the Node objects up to date. */
+/** Creates the objects that every cluster has. */
 export function reconcileCluster(pass: ReconcileContext): void {
   for (const name of BUILT_IN_NAMESPACES) {
     const labels = { "kubernetes.io/metadata.name": name };
@@ -22,7 +25,7 @@ export function reconcileCluster(pass: ReconcileContext): void {
       ...pass.getOrCreate("Namespace", name, { labels }),
     });
   }
-  if (pass.list("StorageClass").length === 0) {
+  if ([...pass.list(INDEXES.kind("StorageClass", ""))].length === 0) {
     const annotations = { [DEFAULT_CLASS_ANNOTATION]: "true" };
     pass.put({
       ...pass.getOrCreate("StorageClass", "local", { annotations }),
@@ -31,12 +34,11 @@ export function reconcileCluster(pass: ReconcileContext): void {
       volumeBindingMode: "Immediate",
     });
   }
-  if (pass.list("IngressClass").length === 0)
+  if ([...pass.list(INDEXES.kind("IngressClass", ""))].length === 0)
     pass.put({
       ...pass.getOrCreate("IngressClass", "kvorum"),
       spec: { controller: "kvorum.io/ingress" },
     });
-  reconcileNodes(pass);
 }
 
 /** Returns the ID of the pod network. If it is missing, creates it and returns `undefined`. */

@@ -1,41 +1,65 @@
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
+import type { Activity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { listResources, type ResourceRow, SWARM_TABLES } from "../../model/index.ts";
+import { SWARM_TABLES } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { SwarmStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
-import { reconcileCluster } from "./cluster.ts";
+import { ChangeBatch } from "./change-batch.ts";
+import { CLUSTER_ID } from "./cluster.ts";
+import { type CommitResult, commitChanges } from "./commit.ts";
 import {
   COOLDOWN_FACTOR,
+  MAX_BATCH_DURATION_MS,
   MAX_CHANGES_PER_WRITE,
   MAX_COOLDOWN_MS,
-  RECONCILE_RETRY_DELAY_MS,
+  MAX_PASSES_PER_BATCH,
+  MAX_RETRY_DELAY_MS,
+  MAX_SLEEP_MS,
+  MIN_COOLDOWN_PASS_MS,
+  MIN_RETRY_DELAY_MS,
 } from "./limits.ts";
-import { reconcileNamespace } from "./namespaces.ts";
-import { diffRows, OwnedRowIndex } from "./owned-rows.ts";
+import { findController } from "./objects.ts";
+import { reconcileObject } from "./reconcile.ts";
 import { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
+import { StoreIndex } from "./store-index.ts";
+import { Subscriptions } from "./subscriptions.ts";
+import { WorkQueue } from "./work-queue.ts";
 
-/** The queue key for reconciling cluster-scoped objects, which have no namespace. */
-const CLUSTER_SCOPE = "";
+/** A finished pass whose changes have not been committed yet. */
+interface PassResult {
+  readonly id: string;
+  readonly due: number;
+  readonly hasChanges: boolean;
+}
 
-/** Reconciles the namespaces whose objects or rows have changed, one at a time. */
+/** Reconciles the objects that changes to the store affect, and commits the results in batches. */
 export class KubernetesController {
   readonly #context: OrchestratorContext;
-  readonly #owned = new OwnedRowIndex();
-  /**
-   * Maps each queued namespace to the time of its next reconciliation, as Unix time in
-   * milliseconds.
-   */
-  readonly #queue = new Map<string, number>([[CLUSTER_SCOPE, 0]]);
-  /**
-   * Rate-limits reconciliation. Maps each recently reconciled namespace to the monotonic time
-   * before which it is not reconciled again.
-   */
-  readonly #cooldowns = new Map<string, number>();
-  #view: SwarmStateView | undefined;
+  readonly #index: StoreIndex;
+  readonly #queue: WorkQueue;
+  readonly #subscriptions = new Subscriptions();
+  /** The topics that fired during the current update of the index. */
+  readonly #fired = new Set<string>();
+  /** The number of consecutive failures of each object. */
+  readonly #failures = new Map<string, number>();
+  readonly #activity: Activity = { kind: "controller", name: "kubernetes" };
+  #view: SwarmStateView;
+  /** The monotonic time before which no further failure is logged. */
+  #quietUntil = 0;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
+    this.#view = context.view();
+    this.#queue = new WorkQueue(context.platform.clock, (id) => getFlow(this.#view, id));
+    this.#index = new StoreIndex({
+      enqueue: (id) => this.#queue.add(id),
+      fire: (topic) => {
+        if (this.#subscriptions.hasSubscribers(topic)) this.#fired.add(topic);
+      },
+    });
+    this.#queue.add(CLUSTER_ID);
   }
 
   /** Runs until the signal aborts, which must happen when the leadership term ends. */
@@ -45,103 +69,128 @@ export class KubernetesController {
     signal.addEventListener("abort", wake.call);
     while (!signal.aborted) {
       using _store = this.#context.onceChanged(wake.call, SWARM_TABLES);
-      const view = this.#refresh();
-      const delays = this.#listDelays();
-      const [namespace] = [...delays].find(([, delayMs]) => delayMs <= 0) ?? [];
-      if (namespace === undefined) await wake.sleep(Math.min(...delays.values()));
-      else await this.#reconcile(view, namespace, signal);
+      await this.#drive(this.#refresh(), signal);
+      const { delayMs } = this.#queue;
+      if (delayMs <= 0) await this.#runBatch(signal);
+      else await wake.sleep(Number.isFinite(delayMs) ? Math.min(delayMs, MAX_SLEEP_MS) : delayMs);
     }
   }
 
-  /** Returns the time until each queued namespace may be reconciled, in milliseconds. */
-  #listDelays(): ReadonlyMap<string, number> {
-    const { clock } = this.#context.platform;
-    const [now, wall] = [clock.now(), clock.wall()];
-    for (const [namespace, end] of this.#cooldowns)
-      if (end <= now) this.#cooldowns.delete(namespace);
-    return new Map(
-      [...this.#queue].map(([namespace, due]) => [
-        namespace,
-        Math.max(due - wall, (this.#cooldowns.get(namespace) ?? now) - now),
-      ]),
-    );
+  /** Reads the store and queues the objects that its changes affect. */
+  *#refresh(): Steps {
+    this.#view = this.#context.view();
+    yield* this.#index.update(this.#view);
+    for (const topic of this.#fired) {
+      for (const id of this.#subscriptions.listSubscribers(topic)) {
+        this.#queue.add(id);
+        yield;
+      }
+    }
+    this.#fired.clear();
+    yield* this.#queue.addExpired();
   }
 
-  async #reconcile(view: SwarmStateView, namespace: string, signal: AbortSignal): Promise<void> {
-    const { platform, logger } = this.#context;
-    const { clock, random } = platform;
+  async #runBatch(signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#context.platform;
     const startedAt = clock.now();
-    const pass = new ReconcileContext({
-      view,
-      namespace,
-      now: clock.wall(),
-      random,
-      owned: this.#owned,
-    });
-    // Delete the entry so that the namespace is requeued at the end. This prevents one namespace
-    // from starving other namespaces.
-    this.#queue.delete(namespace);
+    const batch = new ChangeBatch({ view: this.#view, now: clock.wall(), random });
+    const results: PassResult[] = [];
+    await this.#drive(this.#fillBatch(batch, results), signal);
+    const elapsedMs = clock.now() - startedAt;
+    const commit = await commitChanges(this.#context, batch.listChanges(), signal);
+    if (signal.aborted) return;
+    for (const result of results) this.#finishPass(result, commit);
+    // Leave at least half of the CPU time to the rest of the server.
+    if (elapsedMs >= 1)
+      await sleepUnlessAborted(clock, Math.min(elapsedMs, MAX_BATCH_DURATION_MS), signal);
+  }
+
+  *#fillBatch(batch: ChangeBatch, results: PassResult[]): Steps {
+    const { clock } = this.#context.platform;
+    const deadline = clock.now() + MAX_BATCH_DURATION_MS;
+    for (let count = 0; count < MAX_PASSES_PER_BATCH; count++) {
+      if (batch.size >= MAX_CHANGES_PER_WRITE || clock.now() >= deadline) return;
+      const id = this.#queue.dequeue();
+      if (id === undefined) return;
+      const result = yield* this.#runPass(batch, id);
+      if (result !== undefined) results.push(result);
+      yield;
+    }
+  }
+
+  *#runPass(batch: ChangeBatch, id: string): Steps<PassResult | undefined> {
+    const { clock } = this.#context.platform;
+    const startedAt = clock.now();
+    const pass = new ReconcileContext(batch, this.#index, id);
+    batch.beginPass();
     try {
-      if (namespace === CLUSTER_SCOPE) reconcileCluster(pass);
-      else reconcileNamespace(pass);
-      const changes = pass.listChanges();
-      const elapsedMs = clock.now() - startedAt;
-      for (let at = 0; at < changes.length && !signal.aborted; at += MAX_CHANGES_PER_WRITE) {
-        const batch = changes.slice(at, at + MAX_CHANGES_PER_WRITE);
-        const { conflicts } = await this.#context.write(batch, { whole: false });
-        if (conflicts.length > 0) pass.scheduleAt(0);
-      }
-      if (pass.due !== Number.POSITIVE_INFINITY) this.#queue.set(namespace, pass.due);
-      // During a rollout, every task update changes the namespace. Delay the next reconciliation,
-      // so that it handles several updates together.
-      const cooldownMs = Math.min(elapsedMs * COOLDOWN_FACTOR, MAX_COOLDOWN_MS);
-      if (elapsedMs >= 1) this.#cooldowns.set(namespace, clock.now() + cooldownMs);
-      // Leave at least half of the CPU time to the rest of the server.
-      if (elapsedMs >= 1) await sleepUnlessAborted(clock, elapsedMs, signal);
+      yield* reconcileObject(pass);
     } catch (error) {
-      if (signal.aborted) return;
       // Log the error and retry. Otherwise one object that a controller cannot handle would crash
       // each server that becomes leader.
-      logger.warn("Failed to reconcile Kubernetes objects; retrying", {
-        namespace,
-        error: getErrorMessage(error),
-      });
-      this.#queue.set(namespace, clock.wall() + RECONCILE_RETRY_DELAY_MS);
+      batch.discardPass();
+      this.#logFailure(id, error);
+      this.#retry(id);
+      return undefined;
     }
+    yield* this.#subscriptions.replace(id, pass.topics);
+    // During a rollout, every task update queues the workload. If its pass is expensive, delay the
+    // next one, so that it handles several updates together.
+    const elapsedMs = clock.now() - startedAt;
+    if (elapsedMs >= MIN_COOLDOWN_PASS_MS)
+      this.#queue.coolDown(id, Math.min(elapsedMs * COOLDOWN_FACTOR, MAX_COOLDOWN_MS));
+    return { id, due: pass.due, hasChanges: batch.hasPassChanges };
   }
 
-  /** Reads the store and queues the namespaces that its changes affect. */
-  #refresh(): SwarmStateView {
-    const previous = this.#view;
-    const view = this.#context.view();
-    this.#view = view;
-    const changed = new Set(this.#owned.update(previous, view));
-    for (const { before, after } of diffRows(previous?.tasks, view.tasks)) {
-      const { Instance, Namespace } = (after ?? before)?.spec ?? {};
-      if (Instance !== undefined && Namespace !== undefined) changed.add(Namespace);
+  #finishPass({ id, due, hasChanges }: PassResult, { conflicts, error }: CommitResult): void {
+    // A name can stay taken, whereas other conflicts end with a newer view. An object whose changes
+    // were applied does not wait for the retry, because those changes queue it.
+    if (hasChanges && (error !== undefined || conflicts.has("name"))) {
+      if (error !== undefined) this.#logFailure(id, error);
+      this.#retry(id);
+      return;
     }
-    let affectsAll = diffRows(previous?.nodes, view.nodes).next().done !== true;
-    for (const { before, after } of diffRows(previous?.resources, view.resources)) {
-      const { kind, metadata } = (after ?? before)?.object ?? {};
-      changed.add((kind === "Namespace" ? metadata?.name : metadata?.namespace) ?? CLUSTER_SCOPE);
-      affectsAll ||= isSharedResource(before) || isSharedResource(after);
+    this.#failures.delete(id);
+    // The pass may have read a staged object that was then skipped.
+    if (error !== undefined || conflicts.size > 0) this.#queue.add(id);
+    else this.#queue.addAt(id, due);
+  }
+
+  /** Queues an object again after a delay that doubles with each consecutive failure. */
+  #retry(id: string): void {
+    const failures = this.#failures.get(id) ?? 0;
+    this.#failures.set(id, failures + 1);
+    this.#queue.addAfter(id, Math.min(MIN_RETRY_DELAY_MS * 2 ** failures, MAX_RETRY_DELAY_MS));
+  }
+
+  #logFailure(id: string, error: unknown): void {
+    const now = this.#context.platform.clock.now();
+    if (now < this.#quietUntil) return;
+    this.#quietUntil = now + MAX_RETRY_DELAY_MS;
+    this.#context.logger.warn("Failed to reconcile Kubernetes objects; retrying", {
+      object: id,
+      error: getErrorMessage(error),
+    });
+  }
+
+  /** Runs work in time slices until it ends or the signal aborts. */
+  async #drive(work: Steps, signal: AbortSignal): Promise<void> {
+    const slicer = new TimeSlicer(this.#context.platform.clock, this.#activity);
+    for (let tick = slicer.next(); ; tick = slicer.next()) {
+      if (tick !== undefined) await tick;
+      if (signal.aborted || work.next().done === true) return;
     }
-    if (affectsAll) {
-      changed.add(CLUSTER_SCOPE);
-      for (const { object } of listResources(view.resources, "Namespace"))
-        changed.add(object.metadata.name);
-    }
-    for (const namespace of changed) this.#queue.set(namespace, 0);
-    return view;
   }
 }
 
 /**
- * Reports whether a change to this object can affect other namespaces. This is true of storage
- * objects and of objects that use ports on the nodes.
+ * Returns the flow in which an object is queued. Objects share a flow if they have the same kind,
+ * namespace and controller. A StatefulSet's claims have no controller, but have the same labels.
  */
-function isSharedResource(row: ResourceRow | undefined): boolean {
-  const object = row?.object;
-  if (object?.kind === "Service") return object.spec.type === "LoadBalancer";
-  return ["Ingress", "PersistentVolume", "StorageClass"].includes(object?.kind ?? "");
+function getFlow({ resources }: SwarmStateView, id: string): string {
+  const prefix = id.slice(0, id.lastIndexOf("/"));
+  const object = resources.get(id)?.object;
+  if (object?.kind === "PersistentVolumeClaim")
+    return `${prefix}/${Object.values(object.metadata.labels ?? {}).join()}`;
+  return object?.kind === "Pod" ? `${prefix}/${findController(object)?.uid}` : prefix;
 }

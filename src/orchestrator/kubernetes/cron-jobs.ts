@@ -5,22 +5,20 @@ import { getNextRunTime } from "../next-run.ts";
 import { recordEvent } from "./events.ts";
 import { findJobOutcome } from "./jobs.ts";
 import { MAX_CRON_LOOKBACK_MS } from "./limits.ts";
-import { findController, toControllerReference } from "./objects.ts";
+import { toControllerReference } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
 
 const MINUTE_MS = 60_000;
 
 /**
  * Creates a Job for a CronJob's most recent scheduled time, and prunes the CronJob's finished Jobs.
  */
-export function reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): void {
+export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Steps {
   const { metadata, spec } = cronJob;
-  const jobs = pass
-    .list("Job")
-    .filter((job) => findController(job)?.uid === metadata.uid)
-    .sort(
-      (a, b) => parseTime(b.metadata.creationTimestamp) - parseTime(a.metadata.creationTimestamp),
-    );
+  const jobs = (yield* pass.listControlled("Job", cronJob)).sort(
+    (a, b) => parseTime(b.metadata.creationTimestamp) - parseTime(a.metadata.creationTimestamp),
+  );
   const listByOutcome = (type: string | undefined): Job[] =>
     jobs.filter((job) => findJobOutcome(job)?.type === type);
   const succeeded = listByOutcome("Complete");
@@ -33,11 +31,15 @@ export function reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): void
     dueAt !== undefined && (spec.concurrencyPolicy !== "Forbid" || active.length === 0);
   // The name is derived from the due time, so a new leader cannot start the same run again.
   const name = `${metadata.name}-${Math.floor((dueAt ?? 0) / MINUTE_MS)}`;
-  if (starts && pass.get("Job", name) === undefined) {
+  const hasStarted =
+    dueAt !== undefined &&
+    (jobs.some((job) => job.metadata.name === name) || pass.get("Job", name) !== undefined);
+  if (starts && !hasStarted) {
     if (spec.concurrencyPolicy === "Replace") for (const job of active.splice(0)) pass.delete(job);
-    active.push(createJob(pass, cronJob, name));
+    createJob(pass, cronJob, name);
   }
-  const lastScheduleTime = starts ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;
+  // Record the run only once its Job is stored, or a run that the quota refuses would be lost.
+  const lastScheduleTime = hasStarted ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;
   const lastSuccessfulTime =
     succeeded[0]?.status?.completionTime ?? cronJob.status?.lastSuccessfulTime;
   const references = active.map(({ apiVersion, kind, metadata: { name, uid } }) => ({
@@ -85,7 +87,7 @@ function findDueTime(
   return getNext(low);
 }
 
-function createJob(pass: ReconcileContext, cronJob: CronJob, name: string): Job {
+function createJob(pass: ReconcileContext, cronJob: CronJob, name: string): void {
   const { metadata, spec } = cronJob.spec.jobTemplate;
   const header = pass.getOrCreate("Job", name, {
     ...(metadata?.labels && { labels: metadata.labels }),
@@ -104,5 +106,4 @@ function createJob(pass: ReconcileContext, cronJob: CronJob, name: string): Job 
     reason: "SuccessfulCreate",
     message: `Created job ${name}`,
   });
-  return job;
 }

@@ -4,25 +4,21 @@ import { omitZeroCounters } from "./objects.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { REVISION_LABEL, recordRevision } from "./revisions.ts";
+import type { Steps } from "./steps.ts";
+import { TOPICS } from "./topics.ts";
 import { translatePlacement } from "./translate/placement.ts";
 import { withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig, resolveSurgeAndUnavailable } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
 /** Runs a DaemonSet as a global service, which includes cordoned nodes. */
-export function reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): void {
+export function* reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): Steps {
   const { metadata, spec } = set;
   const revision = getTemplateRevision(spec.template);
   const template = withTemplateLabels(spec.template, { [REVISION_LABEL]: revision });
-  const placement = translatePlacement(template.spec);
-  const desired = [...pass.view.nodes.entries()].filter(
-    ([, node]) =>
-      node.status.state === "ready" &&
-      node.spec.Availability !== "drain" &&
-      matchesNodeSelectors(placement, node),
-  ).length;
+  const desired = yield* countEligibleNodes(pass, set);
   const { type, rollingUpdate } = spec.updateStrategy;
-  const tasks = syncService(pass, {
+  const tasks = yield* syncService(pass, {
     object: set,
     pod: { template, revision, instance: { Prefix: metadata.name, Suffix: "id" } },
     service: {
@@ -36,8 +32,8 @@ export function reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): void
     },
     adjust: (task) => ({ ...task, Placement: { ...task.Placement, AllowPaused: true } }),
   });
-  const live = syncPods(pass, tasks, () => ({ controller: set, template }));
-  recordRevision(pass, set, live);
+  const live = yield* syncPods(pass, tasks, () => ({ controller: set, template }));
+  yield* recordRevision(pass, set, live);
   // During a surge update, a node has both an old and a new pod. Count only the new pod, so that
   // the old pod does not make the rollout look complete.
   const updated = filterByRevision(live, revision);
@@ -57,4 +53,17 @@ export function reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): void
     }),
   };
   pass.put({ ...set, status });
+}
+
+function* countEligibleNodes(pass: ReconcileContext, { spec }: DaemonSet): Steps<number> {
+  const placement = translatePlacement(spec.template.spec);
+  pass.subscribe(TOPICS.nodeStates);
+  if ((placement.NodeSelectors ?? []).length > 0) pass.subscribe(TOPICS.nodeLabels);
+  let count = 0;
+  for (const [, node] of pass.view.nodes.entries()) {
+    const isUsable = node.status.state === "ready" && node.spec.Availability !== "drain";
+    if (isUsable && matchesNodeSelectors(placement, node)) count += 1;
+    yield;
+  }
+  return count;
 }

@@ -9,38 +9,36 @@ import type { ReconcileContext } from "./reconcile-context.ts";
  */
 const HELM_RELEASE_TYPE = "helm.sh/release.v1";
 
-/** Copies ConfigMaps and Secrets to the configs and secrets that nodes deliver to tasks. */
-export function reconcileConfigMapsAndSecrets(pass: ReconcileContext): void {
-  const toSpec = (object: ConfigMap | Secret, entries: StringMap): SecretSpec => ({
-    Name: qualifyName(pass.namespace, object.metadata.name),
-    Labels: {},
-    Namespace: pass.namespace,
-    Owner: toObjectOwner(object),
-    Entries: entries,
-  });
-  const secrets = pass.list("Secret").filter(({ type }) => type !== HELM_RELEASE_TYPE);
-  pass.syncRows(
-    "secrets",
-    secrets.map((secret) => toSpec(secret, secret.data ?? {})),
-  );
-  pass.syncRows(
-    "configs",
-    pass.list("ConfigMap").map((map) => toSpec(map, encodeEntries(map))),
-  );
+/** Copies a ConfigMap to the config that nodes deliver to tasks. */
+export function reconcileConfigMap(pass: ReconcileContext): void {
+  const map = pass.get("ConfigMap", pass.name);
+  pass.syncRow("configs", map && buildSpec(pass, map, encodeEntries(map)));
 }
 
-const entryCache = new WeakMap<ConfigMap, StringMap>();
+/** Copies a Secret to the secret that nodes deliver to tasks. */
+export function reconcileSecret(pass: ReconcileContext): void {
+  const secret = pass.get("Secret", pass.name);
+  const isCopied = secret !== undefined && secret.type !== HELM_RELEASE_TYPE;
+  pass.syncRow("secrets", isCopied ? buildSpec(pass, secret, secret.data ?? {}) : undefined);
+}
 
-function encodeEntries(map: ConfigMap): StringMap {
-  const entries =
-    entryCache.get(map) ??
-    Object.fromEntries([
-      ...Object.entries(map.data ?? {}).map(([key, text]) => [
-        key,
-        Buffer.from(text).toString("base64"),
-      ]),
-      ...Object.entries(map.binaryData ?? {}),
-    ]);
-  entryCache.set(map, entries);
-  return entries;
+function buildSpec(
+  { namespace }: ReconcileContext,
+  object: ConfigMap | Secret,
+  entries: StringMap,
+): SecretSpec {
+  return {
+    Name: qualifyName(namespace, object.metadata.name),
+    Labels: {},
+    Namespace: namespace,
+    Owner: toObjectOwner(object),
+    Entries: entries,
+  };
+}
+
+function encodeEntries({ data = {}, binaryData = {} }: ConfigMap): StringMap {
+  return Object.fromEntries([
+    ...Object.entries(data).map(([key, text]) => [key, Buffer.from(text).toString("base64")]),
+    ...Object.entries(binaryData),
+  ]);
 }

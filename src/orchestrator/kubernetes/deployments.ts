@@ -5,14 +5,12 @@ import {
   formatTime,
   getOwnEntry,
   type KubeObject,
-  matchesSelector,
   parseTime,
   type ReplicaSet,
 } from "../../model/kubernetes/index.ts";
 import { recordEvent } from "./events.ts";
 import {
   findCondition,
-  findController,
   isTerminating,
   omitZeroCounters,
   setConditionTransitionTimes,
@@ -24,6 +22,7 @@ import {
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { buildReplicaStatus, POD_TEMPLATE_HASH_LABEL } from "./replica-sets.ts";
+import type { Steps } from "./steps.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig, resolveSurgeAndUnavailable } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
@@ -37,19 +36,18 @@ type DeploymentStatus = NonNullable<Deployment["status"]>;
  * Runs a Deployment as one service, whose planner performs the rollout. The ReplicaSets only record
  * the revisions and count their pods, for `kubectl rollout` and Helm.
  */
-export function reconcileDeployment(pass: ReconcileContext, deployment: Deployment): void {
+export function* reconcileDeployment(pass: ReconcileContext, deployment: Deployment): Steps {
   const { spec, metadata } = deployment;
-  adoptReplicaSets(pass, deployment);
-  const history = pass
-    .list("ReplicaSet")
-    .filter((set) => findController(set)?.uid === metadata.uid)
-    .sort((a, b) => getRevisionNumber(b) - getRevisionNumber(a));
+  yield* adoptReplicaSets(pass, deployment);
+  const history = (yield* pass.listControlled("ReplicaSet", deployment)).sort(
+    (a, b) => getRevisionNumber(b) - getRevisionNumber(a),
+  );
   const current =
     (spec.paused === true ? history[0] : undefined) ??
     buildCurrentSet(pass, deployment, history[0]);
   const older = history.filter((set) => getHash(set) !== getHash(current));
   const budget = resolveSurgeAndUnavailable(spec.strategy.rollingUpdate, spec.replicas, "down");
-  const tasks = syncService(pass, {
+  const tasks = yield* syncService(pass, {
     object: deployment,
     pod: {
       template: current.spec.template,
@@ -64,8 +62,9 @@ export function reconcileDeployment(pass: ReconcileContext, deployment: Deployme
       ),
     },
   });
-  const live = syncPods(pass, tasks, (task) => {
-    const set = older.find((each) => getHash(each) === getTaskRevision(task.spec)) ?? current;
+  const olderByHash = new Map(older.toReversed().map((set) => [getHash(set), set]));
+  const live = yield* syncPods(pass, tasks, (task) => {
+    const set = olderByHash.get(getTaskRevision(task.spec) ?? "") ?? current;
     return { controller: set, template: set.spec.template };
   });
   updateSet(pass, current, live, spec.replicas);
@@ -73,6 +72,7 @@ export function reconcileDeployment(pass: ReconcileContext, deployment: Deployme
     const remaining = filterByRevision(live, getHash(set)).length;
     if (age >= spec.revisionHistoryLimit && remaining === 0) pass.delete(set);
     else updateSet(pass, set, live, remaining);
+    yield;
   }
 
   const number = String(getRevisionNumber(current));
@@ -105,12 +105,11 @@ export function reconcileDeployment(pass: ReconcileContext, deployment: Deployme
   });
 }
 
-function adoptReplicaSets(pass: ReconcileContext, deployment: Deployment): void {
+function* adoptReplicaSets(pass: ReconcileContext, deployment: Deployment): Steps {
   const ownerReferences = [toControllerReference(deployment)];
-  for (const set of pass.list("ReplicaSet")) {
-    const isOrphan = findController(set) === undefined && !isTerminating(set);
-    if (isOrphan && matchesSelector(deployment.spec.selector, set.metadata.labels))
-      pass.put(withMetadata(set, { ownerReferences }));
+  for (const set of yield* pass.select("ReplicaSet", deployment.spec.selector)) {
+    if (!isTerminating(set)) pass.put(withMetadata(set, { ownerReferences }));
+    yield;
   }
 }
 

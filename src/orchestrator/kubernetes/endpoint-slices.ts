@@ -1,7 +1,6 @@
 import {
   type EndpointPort,
   listContainers,
-  matchesSelector,
   type ObjectReference,
   type Pod,
   type Service,
@@ -10,6 +9,7 @@ import { MAX_ENDPOINTS_PER_SLICE } from "./limits.ts";
 import { hashValue, isTerminating, toControllerReference } from "./objects.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
 
 interface Backend {
   readonly ip: string;
@@ -21,23 +21,16 @@ interface Backend {
  * Publishes a Service's pods in an EndpointSlice and an Endpoints object. These objects are
  * informational and are not used for routing.
  */
-export function syncEndpointObjects(pass: ReconcileContext, service: Service): void {
+export function* syncEndpointObjects(pass: ReconcileContext, service: Service): Steps {
   const { metadata, spec } = service;
   if (spec.selector === undefined || spec.type === "ExternalName" || isTerminating(service)) return;
-  const selector = { matchLabels: spec.selector };
-  const pods = pass
-    .list("Pod")
-    .filter(
-      (pod) =>
-        matchesSelector(selector, pod.metadata.labels) &&
-        !isPodFinished(pod) &&
-        !isTerminating(pod),
-    )
+  const pods = (yield* pass.select("Pod", { matchLabels: spec.selector }))
+    .filter((pod) => !isPodFinished(pod) && !isTerminating(pod))
     .slice(0, MAX_ENDPOINTS_PER_SLICE);
   const backends = pods.flatMap(
     (pod) => toBackend(pod, spec.publishNotReadyAddresses === true) ?? [],
   );
-  const ports = resolvePorts(service, pods);
+  const ports = yield* resolvePorts(service, pods);
   const ownerReferences = [toControllerReference(service)];
   const labels = { ...metadata.labels, "kubernetes.io/service-name": metadata.name };
   pass.put({
@@ -53,6 +46,7 @@ export function syncEndpointObjects(pass: ReconcileContext, service: Service): v
       ...location,
     })),
   });
+  yield;
   const listAddresses = (
     ready: boolean,
   ): readonly (Backend["location"] & { readonly ip: string })[] =>
@@ -81,15 +75,18 @@ function toBackend(pod: Pod, isAlwaysReady: boolean): Backend | undefined {
  * Resolves a Service's target ports to numbers. A named port is looked up in the first pod that
  * declares the name.
  */
-function resolvePorts({ spec }: Service, pods: readonly Pod[]): readonly EndpointPort[] {
-  const declared = pods.flatMap((pod) =>
-    listContainers(pod.spec).flatMap(({ ports = [] }) => ports),
-  );
-  return (spec.ports ?? []).flatMap(({ name = "", protocol, targetPort }) => {
-    const port =
-      typeof targetPort === "number"
-        ? targetPort
-        : declared.find((each) => each.name === targetPort)?.containerPort;
+function* resolvePorts({ spec }: Service, pods: readonly Pod[]): Steps<readonly EndpointPort[]> {
+  const { ports = [] } = spec;
+  const hasNames = ports.some(({ targetPort }) => typeof targetPort !== "number");
+  const declared = new Map<string | undefined, number>();
+  for (const pod of hasNames ? pods : []) {
+    for (const container of listContainers(pod.spec))
+      for (const { name, containerPort } of container.ports ?? [])
+        if (!declared.has(name)) declared.set(name, containerPort);
+    yield;
+  }
+  return ports.flatMap(({ name = "", protocol, targetPort }) => {
+    const port = typeof targetPort === "number" ? targetPort : declared.get(targetPort);
     return port === undefined ? [] : { name, port, protocol };
   });
 }

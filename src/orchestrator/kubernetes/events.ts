@@ -1,6 +1,7 @@
-import { formatTime, type KubeObject, parseTime } from "../../model/kubernetes/index.ts";
-import { EVENT_TTL_MS, MAX_EVENTS_PER_NAMESPACE } from "./limits.ts";
-import { hashValue, isTerminating } from "./objects.ts";
+import { formatTime, type KubeObject } from "../../model/kubernetes/index.ts";
+import { MAX_EVENTS_PER_NAMESPACE } from "./limits.ts";
+import type { ObjectEditor } from "./object-editor.ts";
+import { getEventExpiry, hashValue, isTerminating } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
 export interface EventReport {
@@ -17,17 +18,17 @@ const MAX_PREFIX_LENGTH = 240;
 
 /** Records an occurrence. Repeats increment the count of the existing event. */
 export function recordEvent(
-  pass: ReconcileContext,
+  pass: ObjectEditor,
   involvedObject: KubeObject,
   report: EventReport,
 ): void {
-  const namespace = pass.get("Namespace", pass.namespace);
+  const namespace = pass.peek("Namespace", pass.namespace);
   if (namespace === undefined || isTerminating(namespace)) return;
   const name = getEventName(involvedObject, report);
-  const existing = pass.get("Event", name);
+  const existing = pass.peek("Event", name);
   const { apiVersion, kind, metadata } = involvedObject;
   pass.put({
-    ...pass.getOrCreate("Event", name),
+    ...(existing ?? pass.buildHeader("Event", name)),
     ...report,
     involvedObject: {
       apiVersion,
@@ -48,28 +49,29 @@ export function recordEvent(
  * namespace has reached its event limit.
  */
 export function recordWarning(
-  pass: ReconcileContext,
+  pass: ObjectEditor,
   involvedObject: KubeObject,
   reason: string,
   message: string,
 ): void {
   const report = { type: "Warning", reason, message } as const;
   if (pass.get("Event", getEventName(involvedObject, report)) !== undefined) return;
-  if (pass.list("Event").length < MAX_EVENTS_PER_NAMESPACE)
-    recordEvent(pass, involvedObject, report);
+  if (pass.countEvents() < MAX_EVENTS_PER_NAMESPACE) recordEvent(pass, involvedObject, report);
 }
 
 /** Deletes expired events, and the oldest ones if the namespace has too many. */
 export function expireEvents(pass: ReconcileContext): void {
-  const events = pass.list("Event").map((event) => ({
-    event,
-    expiresAt: parseTime(event.lastTimestamp ?? event.metadata.creationTimestamp) + EVENT_TTL_MS,
-  }));
-  for (const [rank, { event, expiresAt }] of events
-    .sort((a, b) => b.expiresAt - a.expiresAt)
-    .entries()) {
-    if (rank >= MAX_EVENTS_PER_NAMESPACE || expiresAt <= pass.now) pass.remove(event);
-    else pass.scheduleAt(expiresAt);
+  const events = pass.index.getEvents(pass.namespace);
+  let excess = (events?.size ?? 0) - MAX_EVENTS_PER_NAMESPACE;
+  for (const [, name] of events?.entries() ?? []) {
+    const event = pass.peek("Event", name);
+    if (event !== undefined && excess <= 0 && getEventExpiry(event) > pass.now) {
+      pass.scheduleAt(getEventExpiry(event));
+      return;
+    }
+    if (pass.deferIfFull()) return;
+    if (event !== undefined) pass.remove(event);
+    excess -= 1;
   }
 }
 

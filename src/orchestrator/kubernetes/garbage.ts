@@ -1,46 +1,65 @@
 import {
   type AnyKubeObject,
   isResourceKind,
-  KIND_NAMES,
   type OwnerReference,
-  RESOURCE_KINDS,
 } from "../../model/kubernetes/index.ts";
-import { isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
+import { isTerminating, NAMESPACED_KINDS, withMetadata, withoutFinalizer } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import { INDEXES } from "./topics.ts";
 
-export function listNamespacedObjects(pass: ReconcileContext): readonly AnyKubeObject[] {
-  return KIND_NAMES.filter((kind) => RESOURCE_KINDS[kind].namespaced).flatMap((kind) =>
-    pass.list(kind),
-  );
+export const PROPAGATION_FINALIZERS = ["orphan", "foregroundDeletion"];
+
+/**
+ * Deletes the object if its owners are gone or its namespace is terminating, and carries out its
+ * part of orphan and foreground deletions.
+ */
+export function collectGarbage(pass: ReconcileContext): void {
+  if (pass.batch.get(pass.id)?.metadata.namespace === undefined) return;
+  for (const step of [followNamespace, followOwners, finalize]) {
+    const object = pass.batch.get(pass.id);
+    if (object !== undefined) step(pass, object);
+  }
 }
 
-/** Deletes objects whose owners are gone, and carries out orphan and foreground deletions. */
-export function collectGarbage(pass: ReconcileContext): void {
-  const objects = listNamespacedObjects(pass);
-  const referenced = new Set(
-    objects.flatMap(({ metadata }) => metadata.ownerReferences?.map(({ uid }) => uid) ?? []),
-  );
-  for (const object of objects) {
-    const references = object.metadata.ownerReferences ?? [];
-    const states = references.map((reference) => getOwnerState(pass, reference));
-    if (states.includes("orphaning")) {
-      const { ownerReferences: _all, ...metadata } = object.metadata;
-      const ownerReferences = references.filter((_, at) => states[at] !== "orphaning");
-      pass.put({
-        ...object,
-        metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
-      });
-    } else if (states.length > 0 && !states.includes("present")) {
-      const waits = states.includes("waiting") && referenced.has(object.metadata.uid);
-      pass.delete(waits && !isTerminating(object) ? withForegroundDeletion(object) : object);
-    }
+function followNamespace(pass: ReconcileContext, object: AnyKubeObject): void {
+  // No subscription is needed: when a namespace starts terminating, its contents are queued.
+  const namespace = pass.peek("Namespace", pass.namespace);
+  if (namespace !== undefined && isTerminating(namespace)) pass.delete(object);
+}
+
+function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
+  const { ownerReferences: references = [], ...metadata } = object.metadata;
+  const states = references.map((reference) => getOwnerState(pass, reference));
+  if (states.includes("orphaning")) {
+    const ownerReferences = references.filter((_, at) => states[at] !== "orphaning");
+    pass.put({
+      ...object,
+      metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
+    });
+  } else if (states.length > 0 && !states.includes("present")) {
+    const waits =
+      states.includes("waiting") && !isTerminating(object) && hasDependents(pass, object);
+    pass.delete(waits ? withForegroundDeletion(object) : object);
   }
-  for (const object of objects) {
-    if (!isTerminating(object) || referenced.has(object.metadata.uid)) continue;
-    const finalized = withoutFinalizer(withoutFinalizer(object, "orphan"), "foregroundDeletion");
-    pass.put(finalized);
-    pass.delete(finalized);
-  }
+}
+
+/** Completes an orphan or foreground deletion once no object refers to the deleted one. */
+function finalize(pass: ReconcileContext, object: AnyKubeObject): void {
+  if (!isTerminating(object)) return;
+  const { finalizers = [] } = object.metadata;
+  const propagates = finalizers.some((name) => PROPAGATION_FINALIZERS.includes(name));
+  if (propagates && hasDependents(pass, object)) return;
+  const finalized = PROPAGATION_FINALIZERS.reduce(withoutFinalizer, object);
+  pass.put(finalized);
+  pass.delete(finalized);
+}
+
+function hasDependents(pass: ReconcileContext, { metadata }: AnyKubeObject): boolean {
+  const key = NAMESPACED_KINDS.map((kind) =>
+    INDEXES.dependents(kind, pass.namespace, metadata.uid),
+  ).find((each) => pass.index.members.count(each) > 0);
+  if (key !== undefined) pass.subscribe(key);
+  return key !== undefined;
 }
 
 /**
@@ -58,7 +77,7 @@ function getOwnerState(
 ): "present" | "orphaning" | "waiting" | "gone" {
   // An owner of an unknown kind cannot be looked up, so its dependents are never collected.
   if (!isResourceKind(kind)) return "present";
-  const owner = pass.get(kind, name);
+  const owner = pass.getSpec(kind, name);
   if (owner?.metadata.uid !== uid) return "gone";
   const finalizers = isTerminating(owner) ? (owner.metadata.finalizers ?? []) : [];
   if (finalizers.includes("orphan")) return "orphaning";

@@ -1,22 +1,17 @@
 import type { RouteRule, RouteSpec } from "../../model/index.ts";
 import type { Ingress, IngressBackend } from "../../model/kubernetes/index.ts";
-import { buildLoadBalancerStatus } from "./nodes.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { getEndpointName } from "./services.ts";
 
 /**
- * Translates each Ingress to a route, regardless of its ingress class, and writes the load balancer
+ * Translates an Ingress to a route, regardless of its ingress class, and writes the load balancer
  * addresses to the Ingress status.
  */
-export function reconcileIngresses(pass: ReconcileContext): void {
-  const ingresses = pass.list("Ingress");
-  pass.syncRows(
-    "routes",
-    ingresses.map((ingress) => translateIngress(pass.namespace, ingress)),
-  );
-  for (const ingress of ingresses)
-    pass.put({ ...ingress, status: buildLoadBalancerStatus(pass.view) });
+export function reconcileIngress(pass: ReconcileContext): void {
+  const ingress = pass.get("Ingress", pass.name);
+  pass.syncRow("routes", ingress && translateIngress(pass.namespace, ingress));
+  if (ingress !== undefined) pass.put({ ...ingress, status: pass.getLoadBalancerStatus() });
 }
 
 function translateIngress(namespace: string, ingress: Ingress): RouteSpec {

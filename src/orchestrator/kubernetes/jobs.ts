@@ -14,9 +14,11 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { recordEvent } from "./events.ts";
 import { findCondition, omitZeroCounters, setConditionTransitionTimes } from "./objects.ts";
+import { findService } from "./orphans.ts";
 import { countPods, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { findService, getTemplateRevision, syncService } from "./workloads.ts";
+import type { Steps } from "./steps.ts";
+import { getTemplateRevision, syncService } from "./workloads.ts";
 
 const DEFAULT_BACKOFF_LIMIT = 6;
 
@@ -31,7 +33,7 @@ export function findJobOutcome({ status }: Job): Condition | undefined {
  * Runs a Kubernetes Job as a Swarm replicated job, and deletes the finished Job when its TTL
  * expires.
  */
-export function reconcileJob(pass: ReconcileContext, job: Job): void {
+export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
   const { metadata, spec } = job;
   const { template, parallelism = 1, backoffLimit = DEFAULT_BACKOFF_LIMIT } = spec;
   const service = findService(pass, job);
@@ -42,7 +44,7 @@ export function reconcileJob(pass: ReconcileContext, job: Job): void {
     spec.completions ??
     Math.max(1, parallelism);
   const previous = findJobOutcome(job);
-  const tasks = syncService(pass, {
+  const tasks = yield* syncService(pass, {
     object: job,
     pod: {
       template,
@@ -64,7 +66,7 @@ export function reconcileJob(pass: ReconcileContext, job: Job): void {
       RestartPolicy: { Condition: "on-failure" },
     }),
   });
-  const live = syncPods(pass, tasks, (task) => ({
+  const live = yield* syncPods(pass, tasks, (task) => ({
     controller: job,
     template: spec.completionMode === "Indexed" ? withIndexMetadata(template, task) : template,
   }));

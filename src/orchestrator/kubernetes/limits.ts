@@ -1,10 +1,17 @@
-/**
- * Maximum number of changes in one Raft log entry. If a reconciliation produces more changes, they
- * are split across several entries.
- */
+/** Maximum number of changes in one write. A batch with more changes takes several writes. */
 export const MAX_CHANGES_PER_WRITE = 200;
-/** Delay before a namespace whose pass failed is reconciled again. */
-export const RECONCILE_RETRY_DELAY_MS = 5000;
+/** A write is sent once its changes have this estimated size in memory. */
+export const MAX_BYTES_PER_WRITE = 512 * 1024;
+/** A batch is committed once it has this many passes, or once they have taken this long. */
+export const MAX_PASSES_PER_BATCH = 500;
+export const MAX_BATCH_DURATION_MS = 50;
+/** An owner with very many dependents spreads its changes over about this many passes. */
+export const MAX_PASSES_PER_OWNER = 8;
+/** Bounds of the delay before an object whose pass or commit failed is reconciled again. */
+export const MIN_RETRY_DELAY_MS = 1000;
+export const MAX_RETRY_DELAY_MS = 30_000;
+/** Longest wait for a deadline, so that deadlines take effect soon after the clock is corrected. */
+export const MAX_SLEEP_MS = 60_000;
 /** Events expire after an hour, as in Kubernetes. */
 export const EVENT_TTL_MS = 3_600_000;
 /** The oldest events of a namespace are deleted when it has more than this many. */
@@ -13,6 +20,8 @@ export const MAX_EVENTS_PER_NAMESPACE = 1000;
 export const MAX_LOAD_BALANCER_ADDRESSES = 10;
 /** Maximum number of addresses in an EndpointSlice. This limit does not affect routing. */
 export const MAX_ENDPOINTS_PER_SLICE = 1000;
+/** Maximum number of service link variables that are copied into a workload's spec. */
+export const MAX_INLINE_SERVICE_LINKS = 100;
 /** How far back the controller searches for a CronJob's most recent missed run. */
 export const MAX_CRON_LOOKBACK_MS = 366 * 86_400_000;
 /** Maximum length of a host name or service name, each of which must be a valid DNS label. */
@@ -24,8 +33,9 @@ export const MAX_LABEL_LENGTH = 63;
 export const MAX_TERMINATION_GRACE_SECONDS = 20 * 86_400;
 
 /**
- * Delay before reconciling a namespace again, as a multiple of the previous reconciliation's
- * duration. It is capped at `MAX_COOLDOWN_MS`.
+ * Delay before reconciling an object again after a pass that took `MIN_COOLDOWN_PASS_MS` or
+ * longer, as a multiple of that pass's duration. It is capped at `MAX_COOLDOWN_MS`.
  */
 export const COOLDOWN_FACTOR = 10;
 export const MAX_COOLDOWN_MS = 200;
+export const MIN_COOLDOWN_PASS_MS = 5;

@@ -9,14 +9,11 @@ import {
   canonicalizeQuantity,
   getOwnEntry,
   KUBERNETES_VERSION,
-  type LoadBalancerStatus,
   type Node,
   type StringMap,
 } from "../../model/kubernetes/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
 import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
-import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
-import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
+import { omitStoreMetadata } from "../plan/index.ts";
 import {
   hashValue,
   setConditionTransitionTimes,
@@ -32,65 +29,24 @@ import type { ReconcileContext } from "./reconcile-context.ts";
  */
 const SPEC_HASH_ANNOTATION = "kvorum.io/spec-hash";
 const CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane";
-const ID_SUFFIX_LENGTH = 6;
-
-const nameCache = new WeakMap<object, ReadonlyMap<string, string>>();
-
-/** Maps node IDs to Node names. Nodes that share a host name are told apart by a suffix. */
-export function getNodeNames({ nodes }: SwarmStateView): ReadonlyMap<string, string> {
-  const cached = nameCache.get(nodes.root);
-  if (cached !== undefined) return cached;
-  const rows = Array.from(nodes.entries(), ([, node]) => node).filter(
-    (node) => node.description !== undefined && !hasLeftCluster(node),
-  );
-  const names = new Map<string, string>();
-  const taken = new Set<string>();
-  for (const node of rows.sort((a, b) => a.createIndex - b.createIndex)) {
-    const host = (getNodeLabels(node)["kubernetes.io/hostname"] ?? "").replace(/[^a-z0-9.-]/g, "-");
-    const name = taken.has(host) ? `${host}-${node.id.slice(0, ID_SUFFIX_LENGTH)}` : host;
-    taken.add(name);
-    names.set(node.id, name);
-  }
-  nameCache.set(nodes.root, names);
-  return names;
-}
 
 /**
- * Returns the status of a load balancer or ingress. The status lists node addresses, because every
- * node serves the traffic.
- */
-export function buildLoadBalancerStatus({ nodes }: SwarmStateView): LoadBalancerStatus {
-  const addresses = new Set<string>();
-  for (const [, { status }] of nodes.entries()) {
-    if (addresses.size === MAX_LOAD_BALANCER_ADDRESSES) break;
-    if (status.state === "ready") addresses.add(status.address);
-  }
-  return { loadBalancer: { ingress: [...addresses].sort().map((ip) => ({ ip })) } };
-}
-
-/**
- * Maintains a Kubernetes Node object for each cluster node. Edits to the object's labels and
+ * Maintains the Kubernetes Node object of a cluster node. Edits to the object's labels and
  * `unschedulable` field are copied back to the node spec.
  */
-export function reconcileNodes(pass: ReconcileContext): void {
-  const names = getNodeNames(pass.view);
-  for (const [id, row] of pass.view.nodes.entries()) {
-    const name = names.get(id);
-    if (name === undefined) continue;
-    const object = pass.get("Node", name);
-    const isCurrent =
-      getOwnEntry(object?.metadata.annotations, SPEC_HASH_ANNOTATION) === hashSpec(row);
-    const spec = object !== undefined && isCurrent ? readNodeSpec(row, object) : row.spec;
-    if (deepEqual(spec, row.spec)) pass.put(buildNode(pass, row, name));
-    else
-      pass.write({
-        table: "nodes",
-        seen: row.modifyIndex,
-        put: { ...omitStoreMetadata(row), spec },
-      });
+export function reconcileNode(pass: ReconcileContext): void {
+  const row = pass.view.nodes.get(pass.index.getNodeId(pass.name) ?? "");
+  const object = pass.get("Node", pass.name);
+  if (row === undefined) {
+    if (object !== undefined) pass.remove(object);
+    return;
   }
-  const known = new Set(names.values());
-  for (const object of pass.list("Node")) if (!known.has(object.metadata.name)) pass.remove(object);
+  const isCurrent =
+    getOwnEntry(object?.metadata.annotations, SPEC_HASH_ANNOTATION) === hashSpec(row);
+  const spec = object !== undefined && isCurrent ? readNodeSpec(row, object) : row.spec;
+  if (deepEqual(spec, row.spec)) pass.put(buildNode(pass, row, pass.name));
+  else
+    pass.write({ table: "nodes", seen: row.modifyIndex, put: { ...omitStoreMetadata(row), spec } });
 }
 
 function hashSpec({ id, spec }: NodeRow): string {

@@ -2,13 +2,17 @@ import { createHash } from "node:crypto";
 import type { ObjectOwner } from "../../model/index.ts";
 import type {
   Condition,
+  Event,
   KubeObject,
   ObjectMeta,
   OwnerReference,
 } from "../../model/kubernetes/index.ts";
-import { formatTime } from "../../model/kubernetes/index.ts";
+import { formatTime, KIND_NAMES, parseTime, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { EVENT_TTL_MS } from "./limits.ts";
 
 const HASH_LENGTH = 10;
+
+export const NAMESPACED_KINDS = KIND_NAMES.filter((kind) => RESOURCE_KINDS[kind].namespaced);
 
 /** Returns a short digest of a JSON value that does not depend on the order of its keys. */
 export function hashValue(value: unknown): string {
@@ -94,4 +98,10 @@ export function omitZeroCounters<T extends Record<string, number>>(counters: T):
   return Object.fromEntries(
     Object.entries(counters).filter(([, count]) => count > 0),
   ) as Partial<T>;
+}
+
+/** Returns the Unix time in milliseconds at which an event expires. */
+export function getEventExpiry({ lastTimestamp, metadata }: Event): number {
+  const time = parseTime(lastTimestamp ?? "") || parseTime(metadata.creationTimestamp);
+  return Math.max(0, time + EVENT_TTL_MS);
 }

@@ -1,18 +1,41 @@
-import type { ServiceRow } from "../../model/index.ts";
-import { isResourceKind, type KubeObject, type Pod } from "../../model/kubernetes/index.ts";
+import { getInstanceName, getResourceId, type ServiceRow } from "../../model/index.ts";
+import {
+  isResourceKind,
+  type KubeObject,
+  type OwnerReference,
+  type Pod,
+} from "../../model/kubernetes/index.ts";
 import { findController, isTerminating } from "./objects.ts";
-import { findPodTask } from "./pod-tasks.ts";
+import { findPodTask, isPodOfTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
+
+/** The kinds of workloads that can take over the service of a deleted workload. */
+const ADOPTING_KINDS = [
+  "DaemonSet",
+  "Deployment",
+  "ReplicaSet",
+  "ReplicationController",
+  "StatefulSet",
+];
+
+export function findService(pass: ReconcileContext, workload: KubeObject): ServiceRow | undefined {
+  return pass
+    .listOwned("services", getResourceId(workload))
+    .find(({ spec }) => spec.Owner?.Uid === workload.metadata.uid);
+}
 
 /**
- * Removes each service whose owning workload was deleted, unless the service still runs orphaned
- * pods.
+ * Removes the service of a deleted workload, unless it still runs orphaned pods or another workload
+ * is about to take it over.
  */
-export function removeUnusedServices(pass: ReconcileContext): void {
+export function* removeUnusedServices(pass: ReconcileContext): Steps {
   for (const service of pass.listOwned("services")) {
     const isOrphaning = findOwner(pass, service)?.metadata.finalizers?.includes("orphan") === true;
     if (hasActiveOwner(pass, service) || isOrphaning) continue;
-    if (listPods(pass, service).some((pod) => findController(pod) === undefined)) continue;
+    const isKept = (pod: Pod): boolean =>
+      findController(pod) === undefined || isAwaitingAdoption(pass, pod);
+    if (yield* hasPod(pass, service, isKept)) continue;
     pass.write({ table: "services", seen: service.modifyIndex, delete: service.id });
   }
 }
@@ -21,19 +44,24 @@ export function removeUnusedServices(pass: ReconcileContext): void {
  * Finds an ownerless service that still runs this workload's pods. Such a service remains after a
  * deletion with the orphan policy, and adopting it keeps the pods running.
  */
-export function findOrphanedService(
+export function* findOrphanedService(
   pass: ReconcileContext,
   workload: KubeObject,
-): ServiceRow | undefined {
-  if (workload.kind === "Job" || workload.kind === "Pod") return undefined;
-  return pass.listOwned("services").find((service) => {
-    if (hasActiveOwner(pass, service)) return false;
-    const { Kind, Name } = service.spec.Owner ?? {};
-    const isSuccessor = Kind === workload.kind && Name === workload.metadata.name;
-    return listPods(pass, service).some((pod) =>
-      findController(pod) === undefined ? isSuccessor : isControlledBy(pass, pod, workload),
-    );
-  });
+): Steps<ServiceRow | undefined> {
+  if (!ADOPTING_KINDS.includes(workload.kind)) return undefined;
+  const isOrphan = (pod: Pod): boolean => findController(pod) === undefined;
+  for (const predecessor of pass.listOwned("services"))
+    if (!hasActiveOwner(pass, predecessor) && (yield* hasPod(pass, predecessor, isOrphan)))
+      return predecessor;
+  for (const controller of [workload, ...(yield* pass.listControlled("ReplicaSet", workload))]) {
+    for (const pod of yield* pass.listControlled("Pod", controller)) {
+      const task = isTerminating(pod) ? undefined : findPodTask(pass, pod);
+      const service = task && pass.getService(task.serviceId);
+      if (service !== undefined && !hasActiveOwner(pass, service)) return service;
+      yield;
+    }
+  }
+  return undefined;
 }
 
 /** Reports whether an object is a ReplicaSet whose pods run in the service of its Deployment. */
@@ -41,18 +69,33 @@ export function isDeploymentRevision(object: KubeObject): boolean {
   return object.kind === "ReplicaSet" && findController(object)?.kind === "Deployment";
 }
 
-/** Reports whether a workload controls a pod, directly or through a ReplicaSet. */
-function isControlledBy(pass: ReconcileContext, pod: Pod, { metadata }: KubeObject): boolean {
-  const controller = findController(pod);
-  const set =
-    controller?.kind === "ReplicaSet" ? pass.get("ReplicaSet", controller.name) : undefined;
-  return [controller, set && findController(set)].some((each) => each?.uid === metadata.uid);
+/** Reports whether a pod belongs to a workload that has no service yet. */
+function isAwaitingAdoption(pass: ReconcileContext, pod: Pod): boolean {
+  const controller = resolveOwner(pass, findController(pod));
+  const workload =
+    controller !== undefined && isDeploymentRevision(controller)
+      ? resolveOwner(pass, findController(controller))
+      : controller;
+  return (
+    workload !== undefined &&
+    ADOPTING_KINDS.includes(workload.kind) &&
+    !isTerminating(workload) &&
+    findService(pass, workload) === undefined
+  );
+}
+
+function resolveOwner(
+  pass: ReconcileContext,
+  reference: Pick<OwnerReference, "kind" | "name" | "uid"> | undefined,
+): KubeObject | undefined {
+  if (reference === undefined || !isResourceKind(reference.kind)) return undefined;
+  const owner = pass.getSpec(reference.kind, reference.name);
+  return owner?.metadata.uid === reference.uid ? owner : undefined;
 }
 
 function findOwner(pass: ReconcileContext, { spec }: ServiceRow): KubeObject | undefined {
-  const { Kind: kind = "", Name: name = "", Uid: uid } = spec.Owner ?? {};
-  const owner = isResourceKind(kind) ? pass.get(kind, name) : undefined;
-  return owner?.metadata.uid === uid ? owner : undefined;
+  const { Kind: kind = "", Name: name = "", Uid: uid = "" } = spec.Owner ?? {};
+  return resolveOwner(pass, { kind, name, uid });
 }
 
 function hasActiveOwner(pass: ReconcileContext, service: ServiceRow): boolean {
@@ -60,9 +103,17 @@ function hasActiveOwner(pass: ReconcileContext, service: ServiceRow): boolean {
   return owner !== undefined && !isTerminating(owner) && !isDeploymentRevision(owner);
 }
 
-/** Lists a service's pods that are not terminating. */
-function listPods(pass: ReconcileContext, { id }: ServiceRow): readonly Pod[] {
-  return pass
-    .list("Pod")
-    .filter((pod) => !isTerminating(pod) && findPodTask(pass, pod)?.serviceId === id);
+/** Reports whether a service has a pod that is not terminating and that satisfies `test`. */
+function* hasPod(
+  pass: ReconcileContext,
+  service: ServiceRow,
+  test: (pod: Pod) => boolean,
+): Steps<boolean> {
+  for (const task of pass.listTasks(service.id)) {
+    const pod = pass.getSpec("Pod", getInstanceName(task) ?? task.id);
+    if (pod !== undefined && isPodOfTask(pod, task) && !isTerminating(pod) && test(pod))
+      return true;
+    yield;
+  }
+  return false;
 }

@@ -40,6 +40,12 @@ export function isPodReady({ status }: Pod): boolean {
   );
 }
 
+/** Reports whether a pod's phase and readiness, which workloads count, match its task. */
+export function isPodStatusCurrent(pass: ReconcileContext, pod: Pod, task: TaskRow): boolean {
+  const isReady = isTaskReady(task) && !isTaskNodeUnreachable(task, pass.getNode(task.nodeId));
+  return pod.status?.phase === getPhase(task) && isPodReady(pod) === isReady;
+}
+
 /** Builds a pod's status from its task, which is `undefined` until the planner has created it. */
 export function buildPodStatus(
   pass: ReconcileContext,
@@ -60,7 +66,7 @@ export function buildPodStatus(
     } as const;
     return { ...base, phase: "Pending", conditions: withTransitionTimes([unschedulable]) };
   }
-  const node = pass.view.nodes.get(task.nodeId);
+  const node = pass.getNode(task.nodeId);
   const isReady = isTaskReady(task) && !isTaskNodeUnreachable(task, node);
   const { initContainers = [], containers } = pod.spec;
   const init = initContainers.map((container) =>

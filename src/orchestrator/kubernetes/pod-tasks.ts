@@ -3,17 +3,22 @@ import { getOwnEntry, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernete
 import { deriveUid } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
+/** Returns the task that runs a pod. */
+export function findPodTask(pass: ReconcileContext, pod: Pod): TaskRow | undefined {
+  const task = pass.getTask(getOwnEntry(pod.metadata.annotations, TASK_ID_ANNOTATION) ?? "");
+  return task !== undefined && isPodOfTask(pod, task) ? task : undefined;
+}
+
 /**
- * Returns the task that runs a pod. Users can edit the pod's task ID annotation, so the task's
+ * Reports whether a task runs a pod. Users can edit the pod's task ID annotation, so the task's
  * namespace and instance name must also match the pod.
  */
-export function findPodTask(
-  { view, namespace }: ReconcileContext,
-  { metadata }: Pod,
-): TaskRow | undefined {
-  const task = view.tasks.get(getOwnEntry(metadata.annotations, TASK_ID_ANNOTATION) ?? "");
-  const matches = task?.spec.Namespace === namespace && getInstanceName(task) === metadata.name;
-  return matches ? task : undefined;
+export function isPodOfTask({ metadata }: Pod, task: TaskRow): boolean {
+  return (
+    getOwnEntry(metadata.annotations, TASK_ID_ANNOTATION) === task.id &&
+    task.spec.Namespace === metadata.namespace &&
+    getInstanceName(task) === metadata.name
+  );
 }
 
 const derivedCache = new WeakMap<object, boolean>();

@@ -16,7 +16,7 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
 import { evictTask, isTaskTerminal, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
-import { getNodeNames } from "./nodes.ts";
+import { PROPAGATION_FINALIZERS } from "./garbage.ts";
 import {
   deriveUid,
   findController,
@@ -26,12 +26,14 @@ import {
   withAnnotation,
   withMetadata,
 } from "./objects.ts";
+import { findService } from "./orphans.ts";
 import { recordPodEvents, recordProbeFailures } from "./pod-events.ts";
-import { buildPodStatus, isPodFinished } from "./pod-status.ts";
-import { findPodTask, isControllerCreatedPod } from "./pod-tasks.ts";
+import { buildPodStatus, isPodFinished, isPodStatusCurrent } from "./pod-status.ts";
+import { findPodTask, isControllerCreatedPod, isPodOfTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
 import { getTaskRevision } from "./translate/task.ts";
-import { findService, syncService } from "./workloads.ts";
+import { syncService } from "./workloads.ts";
 
 /** The owner and contents of the Pod object for a task. */
 export interface PodOwnerAndTemplate {
@@ -46,32 +48,52 @@ export interface PodCounts {
   readonly availableReplicas: number;
 }
 
-/** Updates each Pod from its task, runs standalone Pods, and removes deleted Pods. */
-export function reconcilePods(pass: ReconcileContext): void {
-  for (const pod of pass.list("Pod")) {
-    if (isControllerCreatedPod(pod)) reconcileDerivedPod(pass, pod);
-    else reconcileStandalonePod(pass, pod);
-  }
+/** Updates a Pod from its task, runs a standalone Pod, and removes a deleted Pod. */
+export function* reconcilePod(pass: ReconcileContext, pod: Pod): Steps {
+  if (isControllerCreatedPod(pod)) reconcileDerivedPod(pass, pod);
+  else yield* reconcileStandalonePod(pass, pod);
 }
 
 /** Creates the missing Pod objects for a workload's tasks, and returns the tasks that are live. */
-export function syncPods(
+export function* syncPods(
   pass: ReconcileContext,
   tasks: readonly TaskRow[],
   getOrigin: (task: TaskRow) => PodOwnerAndTemplate,
-): readonly TaskRow[] {
-  return tasks.filter((task) => {
-    if (!isLive(task) && !isFinishedJobTask(task)) return false;
+): Steps<readonly TaskRow[]> {
+  const live: TaskRow[] = [];
+  for (const task of tasks) {
+    yield;
+    if (!isLive(task) && !isFinishedJobTask(task)) continue;
     const name = getInstanceName(task) ?? task.id;
-    const pod = pass.get("Pod", name) ?? createPod(pass, task, name, getOrigin(task));
+    let pod = pass.getSpec("Pod", name);
+    if (pod === undefined) {
+      if (pass.deferIfFull(tasks.length)) continue;
+      const origin = getOrigin(task);
+      if (!canOwnPods(pass, origin.controller)) continue;
+      pod = createPod(pass, task, name, origin);
+    }
     // The previous pod with this name may still be terminating.
-    if (findPodTask(pass, pod) !== task || isTerminating(pod)) return false;
-    if (findController(pod) === undefined)
-      pass.put(
-        withMetadata(pod, { ownerReferences: [toControllerReference(getOrigin(task).controller)] }),
-      );
-    return isLive(task);
-  });
+    if (!isPodOfTask(pod, task) || isTerminating(pod)) continue;
+    // Do not wait for the pod's own pass, or the workload's status would be ahead of its pods.
+    if (!isPodStatusCurrent(pass, pod, task) && !pass.deferIfFull(tasks.length))
+      pod = updatePod(pass, pod, task);
+    const adopter = findController(pod) === undefined ? getOrigin(task).controller : undefined;
+    if (adopter !== undefined && canOwnPods(pass, adopter) && !pass.deferIfFull(tasks.length))
+      pass.put(withMetadata(pod, { ownerReferences: [toControllerReference(adopter)] }));
+    if (isLive(task)) live.push(task);
+  }
+  return live;
+}
+
+/**
+ * Reports whether pods may refer to a controller. The garbage collector would delete or orphan the
+ * pods of a controller that could not be stored, or whose deletion is waiting for its pods.
+ */
+function canOwnPods(pass: ReconcileContext, controller: KubeObject): boolean {
+  const { finalizers = [] } = controller.metadata;
+  const isWaiting =
+    isTerminating(controller) && finalizers.some((name) => PROPAGATION_FINALIZERS.includes(name));
+  return !isWaiting && pass.isStored(controller);
 }
 
 export function countPods(
@@ -80,7 +102,7 @@ export function countPods(
   minReadySeconds = 0,
 ): PodCounts {
   const availableAt = tasks.flatMap((task) => {
-    const since = isTaskNodeUnreachable(task, pass.view.nodes.get(task.nodeId))
+    const since = isTaskNodeUnreachable(task, pass.getNode(task.nodeId))
       ? undefined
       : getTaskReadyTime(task);
     if (since === undefined) return [];
@@ -99,7 +121,7 @@ export function filterByRevision(tasks: readonly TaskRow[], revision: string): r
   return tasks.filter(({ spec }) => getTaskRevision(spec) === revision);
 }
 
-function isLive(task: TaskRow): boolean {
+export function isLive(task: TaskRow): boolean {
   return shouldTaskRun(task) && !isTaskTerminal(task);
 }
 
@@ -123,7 +145,7 @@ function createPod(
   name: string,
   { controller, template }: PodOwnerAndTemplate,
 ): Pod {
-  const header = pass.getOrCreate("Pod", name, {
+  const header = pass.buildHeader("Pod", name, {
     uid: deriveUid(task.id),
     generateName: `${task.spec.Instance?.Prefix}-`,
     generation: 1,
@@ -149,7 +171,7 @@ function applyPodDefaults(spec: PodSpec): PodSpec {
 }
 
 function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined): Pod {
-  const nodeName = getNodeNames(pass.view).get(task?.nodeId ?? "");
+  const nodeName = pass.getNodeName(task?.nodeId ?? "");
   const isPlaced = nodeName === undefined || nodeName === pod.spec.nodeName;
   const spec = isPlaced ? pod.spec : { ...pod.spec, nodeName };
   const updated = { ...pod, spec, status: buildPodStatus(pass, pod, task) };
@@ -187,7 +209,7 @@ function reconcileDerivedPod(pass: ReconcileContext, stored: Pod): void {
 function stopTask(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
   const seen = task.modifyIndex;
   // By forcing the deletion, the user asserts that the pod no longer runs on the unreachable node.
-  if (isForced(pod) && isTaskNodeUnreachable(task, pass.view.nodes.get(task.nodeId)))
+  if (isForced(pod) && isTaskNodeUnreachable(task, pass.getNode(task.nodeId)))
     pass.write({ table: "tasks", seen, delete: task.id });
   else if (isLive(task) || isFinishedJobTask(task))
     pass.write({ table: "tasks", seen, put: omitStoreMetadata(evictTask(task, pass.now)) });
@@ -212,7 +234,7 @@ function isForced({ metadata, spec }: Pod): boolean {
  * Runs a standalone pod, which has no controller, as a service with a single task. The task is
  * never replaced.
  */
-function reconcileStandalonePod(pass: ReconcileContext, pod: Pod): void {
+function* reconcileStandalonePod(pass: ReconcileContext, pod: Pod): Steps {
   if (isTerminating(pod)) {
     if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, findPodTask(pass, pod));
     return;
@@ -221,7 +243,7 @@ function reconcileStandalonePod(pass: ReconcileContext, pod: Pod): void {
   // Derive the revision from the images, because they are the only mutable pod fields that require
   // new containers.
   const revision = hashValue(listContainers(pod.spec).map(({ image }) => image));
-  const tasks = syncService(pass, {
+  const tasks = yield* syncService(pass, {
     object: pod,
     pod: { template: pod, revision, instance: { Prefix: pod.metadata.name, Suffix: "none" } },
     service: {

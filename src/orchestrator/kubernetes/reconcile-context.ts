@@ -1,180 +1,217 @@
-import type { RandomSource } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { matchesLabelRequirements } from "../../lib/util/label-selector.ts";
 import {
-  buildResourceDeleteChange,
-  buildResourceId,
-  buildResourcePutChange,
   generateSwarmId,
-  getResource,
-  getResourceId,
-  listResources,
+  type NodeRow,
+  type ServiceRow,
   type SwarmChange,
   type SwarmRows,
+  type TaskRow,
 } from "../../model/index.ts";
 import {
-  type AnyKubeObject,
-  formatTime,
-  getApiVersion,
+  isResourceKind,
   type Kind,
   type KubeObject,
   type KubeObjectOfKind,
-  type ObjectMeta,
-  RESOURCE_KINDS,
+  type LabelSelector,
+  type LoadBalancerStatus,
+  toLabelRequirements,
 } from "../../model/kubernetes/index.ts";
-import { generateUuid } from "../../server/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
-import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
-import { withMetadata } from "./objects.ts";
-import type { OwnedRowIndex, OwnedTable } from "./owned-rows.ts";
-
-export interface ReconcileContextOptions {
-  readonly view: SwarmStateView;
-  /** Empty for the pass over cluster-scoped objects. */
-  readonly namespace: string;
-  /** Unix time in milliseconds. */
-  readonly now: number;
-  readonly random: RandomSource;
-  readonly owned: OwnedRowIndex;
-}
+import type { ChangeBatch } from "./change-batch.ts";
+import { MAX_CHANGES_PER_WRITE, MAX_PASSES_PER_OWNER } from "./limits.ts";
+import { ObjectEditor } from "./object-editor.ts";
+import { findController } from "./objects.ts";
+import type { OwnedTable } from "./owned-rows.ts";
+import type { Steps } from "./steps.ts";
+import type { StoreIndex } from "./store-index.ts";
+import { INDEXES, type IndexKey, ROW_INDEXES, type SelectedKind, TOPICS } from "./topics.ts";
 
 /** Tables in which each row is generated from a single Kubernetes object. */
 type DerivedTable = "secrets" | "configs" | "endpoints" | "routes";
 
 /**
- * One reconciliation of a namespace. Controllers read objects from it and stage changes, which
- * later reads in the same pass see. It performs no I/O.
+ * One pass over one object. Each read subscribes the object to a topic, and the object is queued
+ * again when that topic fires. Reads through `view`, `index` or `peek` subscribe to nothing.
  */
-export class ReconcileContext {
-  readonly view: SwarmStateView;
-  readonly namespace: string;
-  readonly now: number;
-  readonly random: RandomSource;
-  /** Unix time in milliseconds at which the namespace needs another pass even without a change. */
+export class ReconcileContext extends ObjectEditor {
+  /** The ID of the object. It may have been deleted. */
+  readonly id: string;
+  readonly kind: Kind | undefined;
+  readonly name: string;
+  readonly index: StoreIndex;
+  readonly topics = new Set<string>();
+  /** Unix time in milliseconds at which the object needs another pass even without a change. */
   due = Number.POSITIVE_INFINITY;
-  readonly #owned: OwnedRowIndex;
-  /** Staged objects by row ID. `undefined` marks a deletion. */
-  readonly #staged = new Map<string, AnyKubeObject | undefined>();
-  readonly #rowChanges: SwarmChange[] = [];
+  readonly #initialSize: number;
 
-  constructor({ view, namespace, now, random, owned }: ReconcileContextOptions) {
-    this.view = view;
-    this.namespace = namespace;
-    this.now = now;
-    this.random = random;
-    this.#owned = owned;
+  constructor(batch: ChangeBatch, index: StoreIndex, id: string) {
+    const [kind = "", namespace = "", ...nameParts] = id.split("/");
+    const name = nameParts.join("/");
+    super(batch, kind === "Namespace" ? name : namespace);
+    this.id = id;
+    this.kind = isResourceKind(kind) ? kind : undefined;
+    this.name = name;
+    this.index = index;
+    this.#initialSize = batch.size;
   }
 
-  get<K extends Kind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
-    const namespace = this.#getScope(kind);
-    const id = buildResourceId(kind, namespace, name);
-    return this.#staged.has(id)
-      ? (this.#staged.get(id) as KubeObjectOfKind<K> | undefined)
-      : getResource(this.view.resources, kind, namespace, name)?.object;
+  subscribe(topic: string): void {
+    // A change to the object itself always queues it.
+    if (topic !== this.id) this.topics.add(topic);
   }
 
-  /** Lists the objects of a kind in this namespace, or all of them if it is cluster-scoped. */
-  list<K extends Kind>(kind: K): readonly KubeObjectOfKind<K>[] {
-    const stored = listResources(this.view.resources, kind, this.#getScope(kind))
-      .filter(({ id }) => !this.#staged.has(id))
-      .map(({ object }) => object);
-    const staged = [...this.#staged.values()].filter((object) => object?.kind === kind);
-    return [...stored, ...(staged as KubeObjectOfKind<K>[])].sort((a: KubeObject, b: KubeObject) =>
-      a.metadata.name < b.metadata.name ? -1 : 1,
-    );
+  override get<K extends Kind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
+    const id = this.getId(kind, name);
+    this.subscribe(id);
+    return this.batch.get(id) as KubeObjectOfKind<K> | undefined;
   }
 
-  /**
-   * Returns the stored object. If it does not exist, returns a new object that has only its kind,
-   * API version and metadata.
-   */
-  getOrCreate<K extends Kind>(
-    kind: K,
-    name: string,
-    fields: Partial<ObjectMeta> = {},
-  ): KubeObject<K> {
-    const existing: KubeObject | undefined = this.get(kind, name);
-    if (existing !== undefined) return existing as KubeObject<K>;
-    const metadata = {
-      name,
-      ...(RESOURCE_KINDS[kind].namespaced && { namespace: this.namespace }),
-      uid: generateUuid(this.random),
-      creationTimestamp: formatTime(this.now),
-      ...fields,
-    };
-    return { apiVersion: getApiVersion(kind), kind, metadata };
+  /** Reads an object without subscribing to its status, which the caller must not use. */
+  getSpec<K extends Kind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
+    const id = this.getId(kind, name);
+    if (id !== this.id) this.subscribe(TOPICS.spec(id));
+    return this.batch.get(id) as KubeObjectOfKind<K> | undefined;
   }
 
-  /** Stages an object. Nothing is written if it equals the stored one. */
-  put(object: AnyKubeObject): void {
-    this.#staged.set(getResourceId(object), object);
+  /** Iterates over the members of an index, ordered by ID. */
+  list<K extends Kind>(key: IndexKey<K>): Iterable<KubeObjectOfKind<K>> {
+    this.subscribe(key);
+    return this.#iterate([key]);
   }
 
-  /** Removes an object immediately. */
-  remove(object: KubeObject): void {
-    this.#staged.set(getResourceId(object), undefined);
+  /** Iterates like `list`, without subscribing to the statuses, which the caller must not use. */
+  listSpecs<K extends Kind>(key: IndexKey<K>): Iterable<KubeObjectOfKind<K>> {
+    this.subscribe(TOPICS.spec(key));
+    return this.#iterate([key]);
   }
 
-  /** Deletes an object as the API does: pods and objects with finalizers only start terminating. */
-  delete(object: AnyKubeObject): void {
-    const { finalizers = [], deletionTimestamp } = object.metadata;
-    if (object.kind !== "Pod" && finalizers.length === 0) this.remove(object);
-    else if (deletionTimestamp === undefined) {
-      const wanted = object.kind === "Pod" ? object.spec.terminationGracePeriodSeconds : 0;
-      const grace = Math.min(wanted, MAX_TERMINATION_GRACE_SECONDS);
-      const end = formatTime(this.now + grace * 1000);
-      this.put(withMetadata(object, { deletionTimestamp: end, deletionGracePeriodSeconds: grace }));
+  /** Returns the objects of a kind whose controller is `owner`, ordered by name. */
+  *listControlled<K extends Kind>(kind: K, owner: KubeObject): Steps<KubeObjectOfKind<K>[]> {
+    const { uid } = owner.metadata;
+    const found: KubeObjectOfKind<K>[] = [];
+    for (const object of this.list(INDEXES.dependents(kind, this.namespace, uid))) {
+      if (findController(object)?.uid === uid) found.push(object);
+      yield;
     }
+    return found;
   }
 
-  /** Returns the rows in `table` that are owned by Kubernetes objects in this namespace. */
-  listOwned<T extends OwnedTable>(table: T): readonly SwarmRows[T][] {
-    return this.#owned.list(table, this.namespace);
+  /** Returns the objects that match a selector, ordered by name. Reads only the rarest label. */
+  *select<K extends SelectedKind>(
+    kind: K,
+    selector: LabelSelector | undefined,
+  ): Steps<readonly KubeObjectOfKind<K>[]> {
+    if (selector === undefined) return [];
+    const requirements = toLabelRequirements(selector);
+    const { members } = this.index;
+    let rarest: readonly IndexKey<K>[] | undefined;
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const { Key, Operator, Values = [] } of requirements) {
+      if (Operator !== "in") continue;
+      const listKeys = <L extends SelectedKind>(of: L): readonly IndexKey<L>[] =>
+        Values.map((value) => INDEXES.label(of, this.namespace, [Key, value]));
+      // Ownerless ReplicaSets are rare, so the pods show better which labels are common.
+      const count = [...listKeys(kind), ...listKeys("Pod")].reduce(
+        (sum, key) => sum + members.count(key),
+        0,
+      );
+      if (count < lowest) [rarest, lowest] = [listKeys(kind), count];
+    }
+    const keys = rarest ?? [INDEXES.kind(kind, this.namespace)];
+    for (const key of keys) this.subscribe(key);
+    const found: KubeObjectOfKind<K>[] = [];
+    for (const object of this.#iterate(keys)) {
+      const { metadata }: KubeObject = object;
+      if (matchesLabelRequirements(requirements, metadata.labels ?? {})) found.push(object);
+      yield;
+    }
+    return found;
   }
 
-  /**
-   * Stages a change to a store row that is not a Kubernetes object, such as a service or volume.
-   */
+  override countEvents(): number {
+    return this.index.getEvents(this.namespace)?.size ?? 0;
+  }
+
+  getTask(id: string): TaskRow | undefined {
+    this.subscribe(TOPICS.task(id));
+    return this.view.tasks.get(id);
+  }
+
+  listTasks(serviceId: string): readonly TaskRow[] {
+    this.subscribe(TOPICS.tasksOfService(serviceId));
+    return this.view.tasksOfService(serviceId);
+  }
+
+  getService(id: string): ServiceRow | undefined {
+    this.subscribe(TOPICS.service(id));
+    return this.view.services.get(id);
+  }
+
+  /** Reads a node without subscribing to its spec, which the caller must not use. */
+  getNode(id: string): NodeRow | undefined {
+    if (id === "") return undefined;
+    this.subscribe(TOPICS.node(id));
+    return this.view.nodes.get(id);
+  }
+
+  getNodeName(id: string): string | undefined {
+    return this.getNode(id) && this.index.getNodeName(id);
+  }
+
+  getLoadBalancerStatus(): LoadBalancerStatus {
+    this.subscribe(TOPICS.loadBalancerStatus);
+    return this.index.loadBalancerStatus;
+  }
+
+  /** Returns the rows that were generated from this object, or from a predecessor of its name. */
+  listOwned<T extends OwnedTable>(table: T, ownerId = this.id): readonly SwarmRows[T][] {
+    const key = ROW_INDEXES.owned(table, ownerId);
+    if (ownerId !== this.id) this.subscribe(key);
+    const rows = [...this.index.members.get(key)].sort().map((id) => this.view[table].get(id));
+    return rows as SwarmRows[T][];
+  }
+
+  /** Stages a change to a row that is not a Kubernetes object, such as a service or volume. */
   write(change: SwarmChange): void {
-    this.#rowChanges.push(change);
+    if (!this.batch.stageRow(change)) this.scheduleAt(0);
   }
 
-  /** Creates, updates and deletes this namespace's rows in `table` so that they match `specs`. */
-  syncRows<T extends DerivedTable>(table: T, specs: readonly SwarmRows[T]["spec"][]): void {
-    const stale = new Map(this.listOwned(table).map((row) => [row.spec.Name, row]));
-    for (const spec of specs) {
-      const row = stale.get(spec.Name);
-      stale.delete(spec.Name);
-      if (deepEqual(row?.spec, spec)) continue;
+  /** Creates or updates the object's row in `table`. Without `spec`, deletes the row. */
+  syncRow<T extends DerivedTable>(table: T, spec: SwarmRows[T]["spec"] | undefined): void {
+    const [row] = this.listOwned(table);
+    if (spec === undefined) {
+      if (row !== undefined) this.write({ table, seen: row.modifyIndex, delete: row.id });
+    } else if (!deepEqual(row?.spec, spec)) {
       const put = { id: row?.id ?? generateSwarmId(this.random), spec };
       this.write({ table, seen: row?.modifyIndex ?? 0, put } as SwarmChange);
     }
-    for (const { id, modifyIndex } of stale.values())
-      this.write({ table, seen: modifyIndex, delete: id });
   }
 
   scheduleAt(time: number): void {
-    this.due = Math.min(this.due, time);
+    if (time < this.due) this.due = time;
   }
 
   /**
-   * Returns the staged changes. Pod changes come first, so that a workload's status never counts a
-   * pod that has not been written yet.
+   * Reports whether the pass must leave further changes to the next pass, and if so schedules that
+   * pass. `total` is the number of items that each pass reads. The limit grows with it, so that the
+   * cost of all passes together is linear.
    */
-  listChanges(): readonly SwarmChange[] {
-    const pods: SwarmChange[] = [];
-    const others: SwarmChange[] = [];
-    for (const [id, object] of this.#staged) {
-      const row = this.view.resources.get(id);
-      const list = (object ?? row?.object)?.kind === "Pod" ? pods : others;
-      if (object === undefined) {
-        if (row !== undefined) list.push(buildResourceDeleteChange(row));
-      } else if (!deepEqual(row?.object, object))
-        list.push(buildResourcePutChange(object, row?.modifyIndex ?? 0));
-    }
-    return [...this.#rowChanges, ...pods, ...others];
+  deferIfFull(total = 0): boolean {
+    const limit = Math.max(MAX_CHANGES_PER_WRITE, total / MAX_PASSES_PER_OWNER);
+    const isFull = this.batch.size - this.#initialSize >= limit;
+    if (isFull) this.scheduleAt(0);
+    return isFull;
   }
 
-  #getScope(kind: Kind): string {
-    return RESOURCE_KINDS[kind].namespaced ? this.namespace : "";
+  *#iterate<K extends Kind>(keys: readonly IndexKey<K>[]): Iterable<KubeObjectOfKind<K>> {
+    const ids = new Set<string>();
+    for (const key of keys) {
+      for (const id of this.index.members.get(key)) if (!this.batch.isStaged(id)) ids.add(id);
+      for (const id of this.batch.listStagedMembers(key)) ids.add(id);
+    }
+    for (const id of [...ids].sort()) {
+      const object = this.batch.get(id);
+      if (object !== undefined) yield object as KubeObjectOfKind<K>;
+    }
   }
 }

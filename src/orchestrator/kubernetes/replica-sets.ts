@@ -8,18 +8,19 @@ import type {
 import { omitZeroCounters } from "./objects.ts";
 import { countPods, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
 import { buildUpdateConfig } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
 export const POD_TEMPLATE_HASH_LABEL = "pod-template-hash";
 
 /** Runs a ReplicaSet or ReplicationController. A new template applies only to new pods. */
-export function reconcileReplicaSet(
+export function* reconcileReplicaSet(
   pass: ReconcileContext,
   set: ReplicaSet | ReplicationController,
-): void {
+): Steps {
   const { template, replicas } = set.spec;
-  const tasks = syncService(pass, {
+  const tasks = yield* syncService(pass, {
     object: set,
     pod: {
       template,
@@ -31,7 +32,7 @@ export function reconcileReplicaSet(
       UpdateConfig: buildUpdateConfig(set.spec, { Manual: true }),
     },
   });
-  const live = syncPods(pass, tasks, () => ({ controller: set, template }));
+  const live = yield* syncPods(pass, tasks, () => ({ controller: set, template }));
   pass.put({ ...set, status: buildReplicaStatus(pass, set, live) });
 }
 

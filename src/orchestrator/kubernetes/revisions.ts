@@ -10,9 +10,10 @@ import {
   omitFields,
   toObjectOrEmpty,
 } from "../../model/kubernetes/schema/index.ts";
-import { findController, hashValue, toControllerReference } from "./objects.ts";
+import { hashValue, toControllerReference } from "./objects.ts";
 import { filterByRevision } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
 import { getTaskRevision } from "./translate/task.ts";
 import { getTemplateRevision } from "./workloads.ts";
 
@@ -23,17 +24,16 @@ const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
  * Records the pod template of a StatefulSet or DaemonSet as its newest ControllerRevision. `kubectl
  * rollout` reads these revisions.
  */
-export function recordRevision(
+export function* recordRevision(
   pass: ReconcileContext,
   set: StatefulSet | DaemonSet,
   live: readonly TaskRow[],
-): void {
+): Steps {
   const { metadata, spec } = set;
   const hash = getTemplateRevision(spec.template);
   const name = `${metadata.name}-${hash}`;
-  const older = pass
-    .list("ControllerRevision")
-    .filter((each) => findController(each)?.uid === metadata.uid && each.metadata.name !== name)
+  const older = (yield* pass.listControlled("ControllerRevision", set))
+    .filter((each) => each.metadata.name !== name)
     .sort((a, b) => b.revision - a.revision);
   const cause = getOwnEntry(metadata.annotations, CHANGE_CAUSE_ANNOTATION);
   pass.put({
@@ -55,6 +55,7 @@ export function recordRevision(
       getOwnEntry(revision.metadata.labels, REVISION_LABEL) ?? "",
     );
     if (users.length === 0) pass.delete(revision);
+    yield;
   }
 }
 

@@ -1,29 +1,25 @@
-import { type EndpointPort, listResources, type ServiceEndpointSpec } from "../../model/index.ts";
+import type { EndpointPort, ResourceRow, ServiceEndpointSpec } from "../../model/index.ts";
 import type { Service, ServicePort } from "../../model/kubernetes/index.ts";
 import { syncEndpointObjects } from "./endpoint-slices.ts";
 import { recordWarning } from "./events.ts";
-import { buildLoadBalancerStatus } from "./nodes.ts";
 import { toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
+import { INDEXES, ROW_INDEXES, TOPICS } from "./topics.ts";
 import { toProtocol } from "./translate/container.ts";
 
 const INGRESS_PORTS = [80, 443];
 
-/** Translates each Service to an endpoint, and reports its addresses. */
-export function reconcileServices(pass: ReconcileContext): void {
-  const services = pass.list("Service");
-  pass.syncRows(
-    "endpoints",
-    services.map((service) => translateService(pass, service)),
-  );
-  for (const service of services) {
-    syncEndpointObjects(pass, service);
-    const isExternal = service.spec.type === "LoadBalancer";
-    pass.put({
-      ...service,
-      status: isExternal ? buildLoadBalancerStatus(pass.view) : { loadBalancer: {} },
-    });
-  }
+/** Translates a Service to an endpoint, and reports its addresses. */
+export function* reconcileService(pass: ReconcileContext): Steps {
+  const service = pass.get("Service", pass.name);
+  pass.syncRow("endpoints", service && translateService(pass, service));
+  if (service === undefined) return;
+  yield* syncEndpointObjects(pass, service);
+  const isExternal = service.spec.type === "LoadBalancer";
+  if (isExternal) yield* reportPortConflicts(pass, service);
+  const status = isExternal ? pass.getLoadBalancerStatus() : { loadBalancer: {} };
+  pass.put({ ...service, status });
 }
 
 export function getEndpointName(namespace: string, serviceName: string): string {
@@ -37,7 +33,7 @@ function translateService(pass: ReconcileContext, service: Service): ServiceEndp
     Labels: {},
     Namespace: pass.namespace,
     Owner: toObjectOwner(service),
-    Ports: ports.map((port) => translatePort(pass, service, port)),
+    Ports: ports.map((port) => translatePort(service, port)),
     ...(selector && { Selector: selector }),
     ...(clusterIP && clusterIP !== "None" && { Address: clusterIP }),
     ...(spec.type === "ExternalName" && externalName && { ExternalName: externalName }),
@@ -47,19 +43,9 @@ function translateService(pass: ReconcileContext, service: Service): ServiceEndp
   };
 }
 
-function translatePort(pass: ReconcileContext, service: Service, port: ServicePort): EndpointPort {
+function translatePort(service: Service, port: ServicePort): EndpointPort {
   const published = new Set(port.nodePort === undefined ? [] : [port.nodePort]);
-  if (service.spec.type === "LoadBalancer") {
-    const holder = findPortHolder(pass, service, port);
-    published.add(port.port);
-    if (holder !== undefined)
-      recordWarning(
-        pass,
-        service,
-        "PortInUse",
-        `Port ${port.port} is used by ${holder}; use the node port instead`,
-      );
-  }
+  if (service.spec.type === "LoadBalancer") published.add(port.port);
   return {
     ...(port.name && { Name: port.name }),
     Protocol: toProtocol(port.protocol),
@@ -69,33 +55,48 @@ function translatePort(pass: ReconcileContext, service: Service, port: ServicePo
   };
 }
 
+function* reportPortConflicts(pass: ReconcileContext, service: Service): Steps {
+  for (const port of service.spec.ports ?? []) {
+    const holder = yield* findPortHolder(pass, service, port);
+    yield;
+    if (holder === undefined) continue;
+    const message = `Port ${port.port} is used by ${holder}; use the node port instead`;
+    recordWarning(pass, service, "PortInUse", message);
+  }
+}
+
 /**
  * Returns a description of the service or component that already uses a load balancer's port on the
  * nodes, or `undefined` if the load balancer can use the port.
  */
-function findPortHolder(
-  { view }: ReconcileContext,
+function* findPortHolder(
+  pass: ReconcileContext,
   service: Service,
   { port, protocol }: ServicePort,
-): string | undefined {
-  if (protocol === "TCP" && INGRESS_PORTS.includes(port) && view.routes.size > 0)
-    return "the ingress proxy";
-  for (const [, { spec, endpoint }] of view.services.entries()) {
-    if (
-      endpoint.ports.some(
-        (each) => each.PublishedPort === port && each.Protocol === toProtocol(protocol),
-      )
-    )
-      return `service ${spec.Name}`;
+): Steps<string | undefined> {
+  if (protocol === "TCP" && INGRESS_PORTS.includes(port)) {
+    pass.subscribe(TOPICS.ingressProxy);
+    if (pass.view.routes.size > 0) return "the ingress proxy";
   }
-  const [oldest] = listResources(view.resources, "Service")
-    .filter(
-      ({ object: { spec } }) =>
-        spec.type === "LoadBalancer" &&
-        spec.ports?.some((each) => each.port === port && each.protocol === protocol),
-    )
-    .sort((a, b) => a.createIndex - b.createIndex);
-  return oldest === undefined || oldest.object.metadata.uid === service.metadata.uid
+  const publishers = ROW_INDEXES.servicesByPort(toProtocol(protocol), port);
+  pass.subscribe(publishers);
+  const [publisherId] = [...pass.index.members.get(publishers)].sort();
+  if (publisherId !== undefined) return `service ${pass.view.services.get(publisherId)?.spec.Name}`;
+  const balancers = INDEXES.loadBalancersByPort(toProtocol(protocol), port);
+  pass.subscribe(TOPICS.spec(balancers));
+  const oldest = yield* pass.index.summarize(balancers, () => findOldestUid(pass, balancers));
+  return oldest === undefined || oldest === service.metadata.uid
     ? undefined
     : "another load balancer";
+}
+
+function* findOldestUid({ view, index }: ReconcileContext, key: string): Steps<string | undefined> {
+  let oldest: ResourceRow | undefined;
+  for (const id of [...index.members.get(key)].sort()) {
+    const row = view.resources.get(id);
+    if (row !== undefined && (oldest === undefined || row.createIndex < oldest.createIndex))
+      oldest = row;
+    yield;
+  }
+  return oldest?.object.metadata.uid;
 }

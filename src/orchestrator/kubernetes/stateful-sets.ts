@@ -1,21 +1,28 @@
-import { getReplicaOrdinal, type TaskRow, type TaskSpec } from "../../model/index.ts";
+import { getReplicaOrdinal, type TaskSpec } from "../../model/index.ts";
 import type { PodTemplateSpec, StatefulSet } from "../../model/kubernetes/index.ts";
 import { findDefaultStorageClassName } from "./claims.ts";
-import { omitZeroCounters, toControllerReference } from "./objects.ts";
-import { countPods, filterByRevision, syncPods } from "./pods.ts";
+import {
+  findController,
+  isTerminating,
+  omitZeroCounters,
+  toControllerReference,
+} from "./objects.ts";
+import { findPodTask } from "./pod-tasks.ts";
+import { countPods, filterByRevision, isLive, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
+import type { Steps } from "./steps.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig } from "./translate/update.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
 
-/** Runs a StatefulSet as a service with stable identities, and creates the claims of its pods. */
-export function reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet): void {
+/** Runs a StatefulSet as a service with stable identities. */
+export function* reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet): Steps {
   const { metadata, spec } = set;
   const revision = getTemplateRevision(spec.template);
   const updateRevision = `${metadata.name}-${revision}`;
   const { type, rollingUpdate } = spec.updateStrategy;
-  const tasks = syncService(pass, {
+  const tasks = yield* syncService(pass, {
     object: set,
     pod: {
       template: withTemplateLabels(buildTemplate(set, spec.template, ""), {
@@ -34,7 +41,7 @@ export function reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet): 
     },
     adjust: (task) => withClaimsPerSlot(task, set),
   });
-  const live = syncPods(pass, tasks, (task) => {
+  const live = yield* syncPods(pass, tasks, (task) => {
     const ordinal = getReplicaOrdinal(task);
     const labels = {
       "statefulset.kubernetes.io/pod-name": `${metadata.name}-${ordinal}`,
@@ -43,8 +50,7 @@ export function reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet): 
     const template = buildTemplate(set, findTaskTemplate(pass, set, task), `-${ordinal}`);
     return { controller: set, template: withTemplateLabels(template, labels) };
   });
-  syncClaims(pass, set, live);
-  recordRevision(pass, set, live);
+  yield* recordRevision(pass, set, live);
 
   const counts = countPods(pass, live, spec.minReadySeconds);
   const outdated = live.find((task) => getTaskRevision(task.spec) !== revision);
@@ -82,10 +88,8 @@ function buildTemplate(
     persistentVolumeClaim: { claimName: `${name}-${metadata.name}${claimSuffix}` },
   }));
   const { hostname: _ignored, volumes = [], ...pod } = template.spec;
-  const all = [
-    ...claims,
-    ...volumes.filter(({ name }) => !claims.some((claim) => claim.name === name)),
-  ];
+  const claimed = new Set(claims.map(({ name }) => name));
+  const all = [...claims, ...volumes.filter(({ name }) => !claimed.has(name))];
   return {
     ...template,
     spec: {
@@ -97,9 +101,9 @@ function buildTemplate(
 }
 
 function withClaimsPerSlot(task: TaskSpec, { spec }: StatefulSet): TaskSpec {
-  const names = (spec.volumeClaimTemplates ?? []).map(({ metadata }) => metadata.name);
+  const names = new Set(spec.volumeClaimTemplates?.map(({ metadata }) => metadata.name));
   const volumes = task.Volumes?.map((volume) =>
-    volume.Persistent !== undefined && names.includes(volume.Name)
+    volume.Persistent !== undefined && names.has(volume.Name)
       ? { ...volume, Persistent: { ...volume.Persistent, PerSlot: true } }
       : volume,
   );
@@ -107,32 +111,35 @@ function withClaimsPerSlot(task: TaskSpec, { spec }: StatefulSet): TaskSpec {
 }
 
 /**
- * Creates the volume claims of a StatefulSet's live pods, and applies the retention policy to
- * claims that have no live pod.
+ * Creates the missing claims of a StatefulSet's live pod. This is part of the pod's pass, so that a
+ * change to one claim does not read the claims of all replicas.
  */
-function syncClaims(pass: ReconcileContext, set: StatefulSet, live: readonly TaskRow[]): void {
-  const { metadata, spec } = set;
-  const { whenDeleted, whenScaled } = spec.persistentVolumeClaimRetentionPolicy;
-  for (const template of spec.volumeClaimTemplates ?? []) {
-    const prefix = `${template.metadata.name}-${metadata.name}-`;
-    for (const name of live.map((task) => prefix + getReplicaOrdinal(task))) {
-      if (pass.get("PersistentVolumeClaim", name) !== undefined) continue;
-      const storageClassName = template.spec.storageClassName ?? findDefaultStorageClassName(pass);
-      const header = pass.getOrCreate("PersistentVolumeClaim", name, {
-        ...(template.metadata.annotations && { annotations: template.metadata.annotations }),
-        labels: { ...template.metadata.labels, ...spec.selector.matchLabels },
-        ...(whenDeleted === "Delete" && { ownerReferences: [toControllerReference(set)] }),
-      });
-      pass.put({
-        ...header,
-        spec: { ...template.spec, ...(storageClassName !== undefined && { storageClassName }) },
-      });
-    }
-    if (whenScaled !== "Delete") continue;
-    for (const claim of pass.list("PersistentVolumeClaim")) {
-      const { name } = claim.metadata;
-      const ordinal = name.startsWith(prefix) ? name.slice(prefix.length) : "";
-      if (/^\d+$/.test(ordinal) && Number(ordinal) >= spec.replicas) pass.delete(claim);
-    }
+export function* createPodClaims(pass: ReconcileContext): Steps {
+  const pod = pass.get("Pod", pass.name);
+  const task = pod && findPodTask(pass, pod);
+  if (pod === undefined || isTerminating(pod) || task === undefined || !isLive(task)) return;
+  const controller = findController(pod);
+  const set =
+    controller?.kind === "StatefulSet" ? pass.getSpec("StatefulSet", controller.name) : undefined;
+  if (set === undefined || set.metadata.uid !== controller?.uid || isTerminating(set)) return;
+  const { volumeClaimTemplates: templates = [], selector, replicas } = set.spec;
+  const { whenDeleted, whenScaled } = set.spec.persistentVolumeClaimRetentionPolicy;
+  const ordinal = getReplicaOrdinal(task);
+  if (whenScaled === "Delete" && ordinal >= replicas) return;
+  for (const { metadata, spec } of templates) {
+    yield;
+    const name = `${metadata.name}-${set.metadata.name}-${ordinal}`;
+    if (pass.get("PersistentVolumeClaim", name) !== undefined) continue;
+    if (pass.deferIfFull(templates.length)) return;
+    const storageClassName = spec.storageClassName ?? findDefaultStorageClassName(pass);
+    const header = pass.buildHeader("PersistentVolumeClaim", name, {
+      ...(metadata.annotations && { annotations: metadata.annotations }),
+      labels: { ...metadata.labels, ...selector.matchLabels },
+      ...(whenDeleted === "Delete" && { ownerReferences: [toControllerReference(set)] }),
+    });
+    pass.put({
+      ...header,
+      spec: { ...spec, ...(storageClassName !== undefined && { storageClassName }) },
+    });
   }
 }

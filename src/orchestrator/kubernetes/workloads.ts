@@ -1,8 +1,6 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   generateSwarmId,
-  getUnsupportedProcessOptions,
   type ServiceRow,
   type ServiceSpec,
   type TaskRow,
@@ -13,14 +11,15 @@ import {
   type KubeObject,
   type PodTemplateSpec,
 } from "../../model/kubernetes/index.ts";
-import { checkServiceSizeLimits } from "../control/services/cluster-checks.ts";
 import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
-import { recordWarning } from "./events.ts";
+import { recordEvent, recordWarning } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";
 import { hashValue, toObjectOwner } from "./objects.ts";
-import { findOrphanedService } from "./orphans.ts";
+import { findOrphanedService, findService } from "./orphans.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import type { Steps } from "./steps.ts";
 import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
+import { findFatalProblem, findRuleViolation } from "./validation.ts";
 
 /** A Kubernetes workload and the settings of the service that runs its pods. */
 export interface Workload {
@@ -40,22 +39,31 @@ export function getTemplateRevision(template: PodTemplateSpec): string {
   return revision;
 }
 
-export function findService(
-  pass: ReconcileContext,
-  { metadata }: KubeObject,
-): ServiceRow | undefined {
-  return pass.listOwned("services").find(({ spec }) => spec.Owner?.Uid === metadata.uid);
-}
-
 /** Creates or updates the service of a workload, and returns its tasks. */
-export function syncService(pass: ReconcileContext, workload: Workload): readonly TaskRow[] {
-  const row = findService(pass, workload.object) ?? findOrphanedService(pass, workload.object);
-  const tasks = row === undefined ? [] : pass.view.tasksOfService(row.id);
-  const spec = buildServiceSpec(pass, workload, row);
+export function* syncService(
+  pass: ReconcileContext,
+  workload: Workload,
+): Steps<readonly TaskRow[]> {
+  const row =
+    findService(pass, workload.object) ?? (yield* findOrphanedService(pass, workload.object));
+  const tasks = row === undefined ? [] : pass.listTasks(row.id);
+  const spec = yield* buildServiceSpec(pass, workload, row);
   if (spec === undefined || deepEqual(row?.spec, spec)) return tasks;
-  const problem = findProblem(pass, spec);
-  if (problem !== undefined) recordWarning(pass, workload.object, "FailedCreate", problem);
-  else if (row === undefined) createService(pass, spec);
+  const problem = findFatalProblem(pass, spec);
+  if (problem !== undefined) {
+    recordWarning(pass, workload.object, "FailedCreate", problem);
+    return tasks;
+  }
+  yield;
+  const isTranslated = spec.TaskTemplate !== row?.spec.TaskTemplate;
+  const violation = isTranslated ? findRuleViolation(pass, spec) : undefined;
+  if (violation !== undefined)
+    recordEvent(pass, workload.object, {
+      type: "Warning",
+      reason: "InvalidSpec",
+      message: violation,
+    });
+  if (row === undefined) createService(pass, spec);
   else {
     const updated = applyServiceSpecUpdate(row, spec, { at: pass.now, listTasks: () => tasks });
     pass.write({ table: "services", seen: row.modifyIndex, put: omitStoreMetadata(updated) });
@@ -63,11 +71,11 @@ export function syncService(pass: ReconcileContext, workload: Workload): readonl
   return tasks;
 }
 
-function buildServiceSpec(
+function* buildServiceSpec(
   pass: ReconcileContext,
   workload: Workload,
   row: ServiceRow | undefined,
-): ServiceSpec | undefined {
+): Steps<ServiceSpec | undefined> {
   const { object, pod, service, adjust = (task) => task } = workload;
   const header = {
     Name: row?.spec.Name ?? chooseServiceName(pass, object),
@@ -83,7 +91,7 @@ function buildServiceSpec(
     const { TaskTemplate, EndpointSpec } = row.spec;
     return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };
   }
-  const translated = translatePod(pass, pod);
+  const translated = yield* translatePod(pass, pod);
   return translated && { ...header, ...translated, TaskTemplate: adjust(translated.TaskTemplate) };
 }
 
@@ -96,18 +104,6 @@ function chooseServiceName(
   if (base.length <= MAX_LABEL_LENGTH && view.idOf("services", base) === undefined) return base;
   const suffix = `-${hashValue(metadata.uid)}`;
   return base.slice(0, MAX_LABEL_LENGTH - suffix.length) + suffix;
-}
-
-function findProblem(pass: ReconcileContext, spec: ServiceSpec): string | undefined {
-  const unsupported = getUnsupportedProcessOptions(spec.TaskTemplate);
-  if (unsupported.length > 0)
-    return `The image "process" does not support ${unsupported.join(", ")}`;
-  try {
-    checkServiceSizeLimits(pass.view, spec);
-    return undefined;
-  } catch (error) {
-    return getErrorMessage(error);
-  }
 }
 
 function createService(pass: ReconcileContext, spec: ServiceSpec): void {

@@ -15,9 +15,11 @@ import {
 } from "../../../model/kubernetes/index.ts";
 import { ensurePodNetwork } from "../cluster.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
+import type { Steps } from "../steps.ts";
 import { toProtocol, translateContainer } from "./container.ts";
 import type { PodContext } from "./downward-api.ts";
 import { translatePlacement } from "./placement.ts";
+import { NO_LINKS, translateServiceLinks } from "./service-links.ts";
 import { toResources } from "./units.ts";
 import { toSecretOrConfigRef, translateVolumes } from "./volumes.ts";
 
@@ -50,21 +52,30 @@ export function withTemplateLabels(template: PodTemplateSpec, labels: StringMap)
 }
 
 /** Translates a pod template. Returns `undefined` until the pod network exists. */
-export function translatePod(
+export function* translatePod(
   pass: ReconcileContext,
   { template, revision, instance }: PodSource,
-): Pick<ServiceSpec, "TaskTemplate" | "EndpointSpec"> | undefined {
+): Steps<Pick<ServiceSpec, "TaskTemplate" | "EndpointSpec"> | undefined> {
   const pod = { ...template, namespace: pass.namespace };
   const { spec } = pod;
   const isProcess = spec.containers.every(({ image }) => isProcessImage(image));
   const networkId = isProcess ? "" : findNetwork(pass, spec);
   if (networkId === undefined) return undefined;
   const shared = buildSharedOptions(pass, pod, isProcess);
-  const translate = (container: Container): ContainerSpec => ({
-    ...shared,
-    ...translateContainer(pod, container),
-  });
-  const [main, ...sidecars] = spec.containers.map(translate);
+  const links =
+    spec.enableServiceLinks === false ? NO_LINKS : yield* translateServiceLinks(pass, spec);
+  const translate = function* (containers: readonly Container[]): Steps<ContainerSpec[]> {
+    const translated: ContainerSpec[] = [];
+    for (const container of containers) {
+      const own = translateContainer(pod, container);
+      const EnvSources = [...links.EnvSources, ...(own.EnvSources ?? [])];
+      translated.push({ ...shared, Env: links.Env, ...own, EnvSources });
+      yield;
+    }
+    return translated;
+  };
+  const [main, ...sidecars] = yield* translate(spec.containers);
+  const initContainers = yield* translate(spec.initContainers ?? []);
   const fsGroup = spec.securityContext?.fsGroup;
   const prefix =
     instance.Suffix === "id"
@@ -72,9 +83,9 @@ export function translatePod(
       : instance.Prefix;
   const task: TaskSpec = {
     ContainerSpec: { ...main, Labels: { [REVISION_LABEL]: revision } },
-    InitContainers: (spec.initContainers ?? []).map((container) => ({
-      ...translate(container),
-      ...(container.restartPolicy === "Always" && { Background: true }),
+    InitContainers: initContainers.map((container, at) => ({
+      ...container,
+      ...(spec.initContainers?.[at]?.restartPolicy === "Always" && { Background: true }),
     })),
     Sidecars: sidecars,
     Volumes: translateVolumes(pod),
@@ -107,17 +118,10 @@ function buildSharedOptions(
   pod: PodContext,
   isProcess: boolean,
 ): ContainerSpec {
-  const {
-    hostname,
-    hostAliases,
-    imagePullSecrets,
-    serviceAccountName = "default",
-    enableServiceLinks,
-  } = pod.spec;
+  const { hostname, hostAliases, imagePullSecrets, serviceAccountName = "default" } = pod.spec;
   const pullSecrets =
-    imagePullSecrets ?? pass.get("ServiceAccount", serviceAccountName)?.imagePullSecrets ?? [];
+    imagePullSecrets ?? pass.peek("ServiceAccount", serviceAccountName)?.imagePullSecrets ?? [];
   return {
-    Env: enableServiceLinks === false ? [] : listServiceLinks(pass),
     PullSecrets: pullSecrets.map(({ name = "" }) =>
       toSecretOrConfigRef(pod, "secret", { name, optional: true }),
     ),
@@ -130,23 +134,6 @@ function buildSharedOptions(
     }),
     ...(!isProcess && { DNSConfig: translateDns(pod) }),
   };
-}
-
-/**
- * Returns the `NAME_SERVICE_HOST` and `NAME_SERVICE_PORT` environment variables for each existing
- * Service, including variables for named ports.
- */
-function listServiceLinks(pass: ReconcileContext): readonly string[] {
-  const toVariable = (name: string): string => name.toUpperCase().replaceAll("-", "_");
-  return pass.list("Service").flatMap(({ metadata, spec: { clusterIP = "None", ports = [] } }) => {
-    const [first] = ports;
-    if (clusterIP === "None" || first === undefined) return [];
-    const prefix = `${toVariable(metadata.name)}_SERVICE`;
-    const named = ports.flatMap(({ name, port }) =>
-      name ? `${prefix}_PORT_${toVariable(name)}=${port}` : [],
-    );
-    return [`${prefix}_HOST=${clusterIP}`, `${prefix}_PORT=${first.port}`, ...named];
-  });
 }
 
 function translateDns({ namespace, spec }: PodContext): NonNullable<ContainerSpec["DNSConfig"]> {

@@ -14,12 +14,17 @@ import {
 } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createDefaultNetworks } from "../../../../src/orchestrator/control/networks/defaults.ts";
 import { KubernetesController } from "../../../../src/orchestrator/kubernetes/controller.ts";
+import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import { FakeSwarm, type FakeSwarmOptions } from "../support/fake-swarm.ts";
 
-/** An in-memory swarm with the Kubernetes controllers. Objects are in the default namespace. */
+/** An in-memory swarm with the Kubernetes controllers. */
 export class KubeSwarm extends FakeSwarm {
   #term: Scope | undefined;
   #uids = 0;
+  /** The namespace of `apply`, `delete` and `get`. */
+  namespace = "default";
+  /** Replaces parts of the context of the Kubernetes controllers that start from now on. */
+  overrides: Partial<OrchestratorContext> = {};
 
   static async start(options: FakeSwarmOptions = {}): Promise<KubeSwarm> {
     const swarm = new KubeSwarm(options);
@@ -40,7 +45,8 @@ export class KubeSwarm extends FakeSwarm {
     this.#term = new Scope((_name, error) => {
       throw error;
     });
-    const context = { ...this.context, logger: { ...this.context.logger, warn: fail } };
+    const logger = { ...this.context.logger, warn: fail };
+    const context = { ...this.context, logger, ...this.overrides };
     this.#term.spawn("kubernetes", (signal) => new KubernetesController(context).run(signal));
   }
 
@@ -50,7 +56,7 @@ export class KubeSwarm extends FakeSwarm {
     const apiVersion = getApiVersion(kind);
     const header = {
       name,
-      ...(RESOURCE_KINDS[kind].namespaced && { namespace: "default" }),
+      ...(RESOURCE_KINDS[kind].namespaced && { namespace: this.namespace }),
       uid: `uid-${++this.#uids}`,
       creationTimestamp: formatTime(this.clock.wall()),
       ...before?.metadata,
@@ -64,9 +70,10 @@ export class KubeSwarm extends FakeSwarm {
 
   /** Deletes an object as the API server does. */
   delete(kind: Kind, name: string, finalizers?: readonly string[]): void {
-    const id = `${kind}/${RESOURCE_KINDS[kind].namespaced ? "default" : ""}/${name}`;
+    const id = `${kind}/${RESOURCE_KINDS[kind].namespaced ? this.namespace : ""}/${name}`;
     const waits =
       kind === "Pod" ||
+      kind === "Namespace" ||
       finalizers !== undefined ||
       this.get(kind, name)?.metadata.finalizers !== undefined;
     if (!waits) this.write([{ table: "resources", seen: undefined, delete: id }]);
@@ -83,7 +90,7 @@ export class KubeSwarm extends FakeSwarm {
     return getResource(
       this.view.resources,
       kind,
-      RESOURCE_KINDS[kind].namespaced ? "default" : "",
+      RESOURCE_KINDS[kind].namespaced ? this.namespace : "",
       name,
     )?.object;
   }

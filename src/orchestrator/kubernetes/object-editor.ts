@@ -1,0 +1,109 @@
+import type { RandomSource } from "../../lib/platform/index.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { buildResourceId, getResourceId, listResources } from "../../model/index.ts";
+import {
+  type AnyKubeObject,
+  formatTime,
+  getApiVersion,
+  type Kind,
+  type KubeObject,
+  type KubeObjectOfKind,
+  type ObjectMeta,
+  RESOURCE_KINDS,
+} from "../../model/kubernetes/index.ts";
+import { generateUuid } from "../../server/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import type { ChangeBatch } from "./change-batch.ts";
+import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
+import { withMetadata } from "./objects.ts";
+
+/** Reads the objects of one namespace by name, and stages changes to them. It performs no I/O. */
+export class ObjectEditor {
+  readonly batch: ChangeBatch;
+  readonly view: SwarmStateView;
+  readonly namespace: string;
+  /** Unix time in milliseconds. */
+  readonly now: number;
+  readonly random: RandomSource;
+
+  constructor(batch: ChangeBatch, namespace: string) {
+    this.batch = batch;
+    this.view = batch.view;
+    this.namespace = namespace;
+    this.now = batch.now;
+    this.random = batch.random;
+  }
+
+  get<K extends Kind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
+    return this.peek(kind, name);
+  }
+
+  /** Reads an object like `get`, but never subscribes to its changes. */
+  peek<K extends Kind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
+    return this.batch.get(this.getId(kind, name)) as KubeObjectOfKind<K> | undefined;
+  }
+
+  getId(kind: Kind, name: string): string {
+    return buildResourceId(kind, RESOURCE_KINDS[kind].namespaced ? this.namespace : "", name);
+  }
+
+  /** Reports whether an object is in the store. The creation of a staged one can still fail. */
+  isStored(object: KubeObject): boolean {
+    const stored = this.view.resources.get(getResourceId(object))?.object;
+    return stored?.metadata.uid === object.metadata.uid;
+  }
+
+  /** Returns the number of stored events in the namespace. */
+  countEvents(): number {
+    return listResources(this.view.resources, "Event", this.namespace).length;
+  }
+
+  /** Returns the existing object, or else a new one that has only its type and metadata. */
+  getOrCreate<K extends Kind>(
+    kind: K,
+    name: string,
+    fields: Partial<ObjectMeta> = {},
+  ): KubeObject<K> {
+    const existing: KubeObject | undefined = this.get(kind, name);
+    return (existing as KubeObject<K> | undefined) ?? this.buildHeader(kind, name, fields);
+  }
+
+  /** Returns a new object that has only its kind, API version and metadata. */
+  buildHeader<K extends Kind>(
+    kind: K,
+    name: string,
+    fields: Partial<ObjectMeta> = {},
+  ): KubeObject<K> {
+    const metadata = {
+      name,
+      ...(RESOURCE_KINDS[kind].namespaced && { namespace: this.namespace }),
+      uid: generateUuid(this.random),
+      creationTimestamp: formatTime(this.now),
+      ...fields,
+    };
+    return { apiVersion: getApiVersion(kind), kind, metadata };
+  }
+
+  /** Stages an object, unless it is unchanged. */
+  put(object: AnyKubeObject): void {
+    const id = getResourceId(object);
+    if (!deepEqual(this.batch.get(id), object)) this.batch.stageObject(id, object);
+  }
+
+  /** Removes an object immediately. */
+  remove(object: KubeObject): void {
+    this.batch.stageObject(getResourceId(object), undefined);
+  }
+
+  /** Deletes an object as the API does: pods and objects with finalizers only start terminating. */
+  delete(object: AnyKubeObject): void {
+    const { finalizers = [], deletionTimestamp } = object.metadata;
+    if (object.kind !== "Pod" && finalizers.length === 0) this.remove(object);
+    else if (deletionTimestamp === undefined) {
+      const wanted = object.kind === "Pod" ? object.spec.terminationGracePeriodSeconds : 0;
+      const grace = Math.min(wanted, MAX_TERMINATION_GRACE_SECONDS);
+      const end = formatTime(this.now + grace * 1000);
+      this.put(withMetadata(object, { deletionTimestamp: end, deletionGracePeriodSeconds: grace }));
+    }
+  }
+}

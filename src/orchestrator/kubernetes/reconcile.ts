@@ -1,0 +1,81 @@
+import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
+import { reconcileDisruptionBudget } from "./budgets.ts";
+import { reconcileClaim, reconcilePersistentVolume } from "./claims.ts";
+import { CLUSTER_ID, reconcileCluster } from "./cluster.ts";
+import { reconcileCronJob } from "./cron-jobs.ts";
+import { reconcileDaemonSet } from "./daemon-sets.ts";
+import { reconcileConfigMap, reconcileSecret } from "./data.ts";
+import { reconcileDeployment } from "./deployments.ts";
+import { expireEvents } from "./events.ts";
+import { collectGarbage } from "./garbage.ts";
+import { reconcileIngress } from "./ingresses.ts";
+import { reconcileJob } from "./jobs.ts";
+import { reconcileNamespace } from "./namespaces.ts";
+import { reconcileNode } from "./nodes.ts";
+import { isTerminating } from "./objects.ts";
+import { isDeploymentRevision, removeUnusedServices } from "./orphans.ts";
+import { reconcilePod } from "./pods.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
+import { reconcileReplicaSet } from "./replica-sets.ts";
+import { reconcileService } from "./services.ts";
+import { createPodClaims, reconcileStatefulSet } from "./stateful-sets.ts";
+import type { Steps } from "./steps.ts";
+
+/** Reconciles one object. If the object was deleted, removes what was generated from it. */
+export function* reconcileObject(pass: ReconcileContext): Steps {
+  if (pass.id === CLUSTER_ID) return reconcileCluster(pass);
+  collectGarbage(pass);
+  switch (pass.kind) {
+    case "ConfigMap":
+      return reconcileConfigMap(pass);
+    case "Event":
+      // The ID without a name stands for all events of the namespace.
+      return pass.name === "" ? expireEvents(pass) : undefined;
+    case "Ingress":
+      return reconcileIngress(pass);
+    case "Namespace":
+      return reconcileNamespace(pass);
+    case "Node":
+      return reconcileNode(pass);
+    case "PersistentVolume":
+      return reconcilePersistentVolume(pass);
+    case "PersistentVolumeClaim":
+      return yield* reconcileClaim(pass);
+    case "PodDisruptionBudget":
+      return yield* reconcileDisruptionBudget(pass);
+    case "Secret":
+      return reconcileSecret(pass);
+    case "Service":
+      return yield* reconcileService(pass);
+    default: {
+      const object = pass.batch.get(pass.id);
+      if (object !== undefined) yield* reconcileWorkload(pass, object);
+      yield* removeUnusedServices(pass);
+    }
+  }
+}
+
+function* reconcileWorkload(pass: ReconcileContext, object: AnyKubeObject): Steps {
+  if (object.kind === "Pod") {
+    yield* reconcilePod(pass, object);
+    return yield* createPodClaims(pass);
+  }
+  if (isTerminating(object) || isDeploymentRevision(object)) return;
+  switch (object.kind) {
+    case "CronJob":
+      return yield* reconcileCronJob(pass, object);
+    case "DaemonSet":
+      return yield* reconcileDaemonSet(pass, object);
+    case "Deployment":
+      return yield* reconcileDeployment(pass, object);
+    case "Job":
+      return yield* reconcileJob(pass, object);
+    case "ReplicaSet":
+    case "ReplicationController":
+      return yield* reconcileReplicaSet(pass, object);
+    case "StatefulSet":
+      return yield* reconcileStatefulSet(pass, object);
+    default:
+      return;
+  }
+}

@@ -1,0 +1,233 @@
+import { CowTree, getPrefixRangeEnd, type TreeView } from "../../lib/util/cow-tree.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import {
+  buildResourceId,
+  buildResourcePrefix,
+  getResource,
+  type NodeRow,
+  type ResourceRow,
+} from "../../model/index.ts";
+import type { AnyKubeObject, LoadBalancerStatus } from "../../model/kubernetes/index.ts";
+import type { SwarmStateView } from "../../server/state/index.ts";
+import { MultiMap } from "./multi-map.ts";
+import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";
+import { getEventExpiry, isTerminating, NAMESPACED_KINDS } from "./objects.ts";
+import { diffRows, findOwnerId, OWNED_TABLES, type OwnedRow } from "./owned-rows.ts";
+import type { Steps } from "./steps.ts";
+import { listIndexKeys, listPublishedPortKeys, ROW_INDEXES, TOPICS } from "./topics.ts";
+
+/** Receives the consequences of a change to the store. */
+export interface ChangeListener {
+  /** Reports that the object with this ID must be reconciled. */
+  enqueue(id: string): void;
+  /** Reports that the passes that read this topic are outdated. */
+  fire(topic: string): void;
+}
+
+/** Number of digits to which times in milliseconds are padded, so that they sort as strings. */
+const TIME_DIGITS = 16;
+
+/**
+ * The leader's indexes over one view of the store. They are updated from the differences between
+ * views, so an update costs as much as the rows that changed.
+ */
+export class StoreIndex {
+  /** Maps index keys to row IDs. */
+  readonly members = new MultiMap();
+  loadBalancerStatus: LoadBalancerStatus = { loadBalancer: { ingress: [] } };
+  #nodeNames: ReadonlyMap<string, string> = new Map();
+  #nodeIds: ReadonlyMap<string, string> = new Map();
+  /** The names of each namespace's events, ordered by expiry. */
+  readonly #events = new Map<string, CowTree<string>>();
+  readonly #summaries = new Map<string, unknown>();
+  readonly #listener: ChangeListener;
+  #view: SwarmStateView | undefined;
+
+  constructor(listener: ChangeListener) {
+    this.#listener = listener;
+  }
+
+  /** Moves the indexes to a newer view, and reports the changes to the listener. */
+  *update(view: SwarmStateView): Steps {
+    const previous = this.#view;
+    this.#view = view;
+    yield* this.#updateNodes(previous, view);
+    for (const { key, before, after } of diffRows(previous?.resources, view.resources)) {
+      this.#updateObject(view, key, before, after);
+      // A new leader queues every object anyway.
+      if (previous !== undefined && isNamespaceEnding(after) && !isNamespaceEnding(before))
+        yield* this.#enqueueContents(view, after?.object.metadata.name ?? "");
+      yield;
+    }
+    yield* this.#updateOwnedRows(previous, view);
+    if (previous === undefined) return;
+    if ((previous.routes.size === 0) !== (view.routes.size === 0))
+      this.#listener.fire(TOPICS.ingressProxy);
+    for (const { key, before, after } of diffRows(previous.tasks, view.tasks)) {
+      this.#listener.fire(TOPICS.task(key));
+      this.#listener.fire(TOPICS.tasksOfService((after ?? before)?.serviceId ?? ""));
+      yield;
+    }
+  }
+
+  getNodeName(id: string): string | undefined {
+    return this.#nodeNames.get(id);
+  }
+
+  getNodeId(name: string): string | undefined {
+    return this.#nodeIds.get(name);
+  }
+
+  /** Returns the names of a namespace's events. The event that expires first comes first. */
+  getEvents(namespace: string): TreeView<string> | undefined {
+    return this.#events.get(namespace);
+  }
+
+  /**
+   * Returns a value that is computed from the specs of an index's members, and caches it until one
+   * of them changes. Only one value can be cached per key.
+   */
+  *summarize<T>(key: string, compute: () => Steps<T>): Steps<T> {
+    if (this.#summaries.has(key)) return this.#summaries.get(key) as T;
+    const summary = yield* compute();
+    if (this.members.count(key) > 0) this.#summaries.set(key, summary);
+    return summary;
+  }
+
+  #updateObject(
+    view: SwarmStateView,
+    id: string,
+    before: ResourceRow | undefined,
+    after: ResourceRow | undefined,
+  ): void {
+    const object = (after ?? before)?.object;
+    if (object === undefined) return;
+    const { enqueue, fire } = this.#listener;
+    const { namespace = "" } = object.metadata;
+    const keys = listIndexKeys(object);
+    enqueue(id);
+    for (const topic of [id, ...keys]) fire(topic);
+    if (hasSameSpec(before?.object, after?.object)) return;
+    const previousKeys = before === undefined ? [] : listIndexKeys(before.object);
+    this.#reindex(id, previousKeys, after === undefined ? [] : keys);
+    for (const topic of [id, ...previousKeys, ...keys]) fire(TOPICS.spec(topic));
+    if (object.kind === "Event") this.#updateEvents(namespace, before?.object, after?.object);
+    if (
+      after === undefined &&
+      isNamespaceEnding(getResource(view.resources, "Namespace", "", namespace))
+    )
+      enqueue(buildResourceId("Namespace", "", namespace));
+  }
+
+  #reindex(id: string, previousKeys: readonly string[], keys: readonly string[]): void {
+    for (const key of previousKeys) this.members.delete(key, id);
+    for (const key of keys) this.members.add(key, id);
+    for (const key of [...previousKeys, ...keys]) {
+      this.#summaries.delete(key);
+      this.#listener.fire(key);
+    }
+  }
+
+  #updateEvents(
+    namespace: string,
+    before: AnyKubeObject | undefined,
+    after: AnyKubeObject | undefined,
+  ): void {
+    const events = this.#events.get(namespace) ?? new CowTree<string>();
+    const toKey = (expiry: number, { metadata }: AnyKubeObject): string =>
+      String(expiry).padStart(TIME_DIGITS, "0") + metadata.name;
+    if (before?.kind === "Event") events.delete(toKey(getEventExpiry(before), before));
+    if (after?.kind === "Event")
+      events.set(toKey(getEventExpiry(after), after), after.metadata.name);
+    if (events.size === 0) this.#events.delete(namespace);
+    else this.#events.set(namespace, events);
+    this.#listener.enqueue(buildResourcePrefix("Event", namespace));
+  }
+
+  *#enqueueContents({ resources }: SwarmStateView, namespace: string): Steps {
+    for (const kind of NAMESPACED_KINDS) {
+      const prefix = buildResourcePrefix(kind, namespace);
+      for (const [id] of resources.entries(prefix, getPrefixRangeEnd(prefix))) {
+        this.#listener.enqueue(id);
+        yield;
+      }
+    }
+  }
+
+  *#updateOwnedRows(previous: SwarmStateView | undefined, view: SwarmStateView): Steps {
+    for (const table of OWNED_TABLES) {
+      for (const { key, before, after } of diffRows<OwnedRow>(previous?.[table], view[table])) {
+        const owners = [findOwnerId(before), findOwnerId(after)];
+        const [previousKeys = [], keys = []] = owners.map((owner) =>
+          owner === undefined ? [] : [ROW_INDEXES.owned(table, owner)],
+        );
+        this.#reindex(key, previousKeys, keys);
+        for (const owner of owners) if (owner !== undefined) this.#listener.enqueue(owner);
+        yield;
+      }
+    }
+    for (const { key, before, after } of diffRows(previous?.services, view.services)) {
+      this.#reindex(key, listPublishedPortKeys(before), listPublishedPortKeys(after));
+      this.#listener.fire(TOPICS.service(key));
+      yield;
+    }
+  }
+
+  *#updateNodes(previous: SwarmStateView | undefined, view: SwarmStateView): Steps {
+    const { fire } = this.#listener;
+    let hasStatusChanged = false;
+    for (const { key, before, after } of diffRows(previous?.nodes, view.nodes)) {
+      this.#enqueueNode(this.#nodeNames.get(key));
+      if (!deepEqual(before?.spec.Labels, after?.spec.Labels)) fire(TOPICS.nodeLabels);
+      if (before?.spec.Availability !== after?.spec.Availability) fire(TOPICS.nodeStates);
+      if (!hasSameStatus(before, after)) {
+        hasStatusChanged = true;
+        fire(TOPICS.node(key));
+        fire(TOPICS.nodeStates);
+      }
+      yield;
+    }
+    if (!hasStatusChanged) return;
+    yield* this.#renameNodes(yield* assignNodeNames(view));
+    const status = buildLoadBalancerStatus(view);
+    if (!deepEqual(status, this.loadBalancerStatus)) fire(TOPICS.loadBalancerStatus);
+    this.loadBalancerStatus = status;
+  }
+
+  *#renameNodes(names: ReadonlyMap<string, string>): Steps {
+    const ids = new Map<string, string>();
+    for (const [id, name] of names) {
+      ids.set(name, id);
+      const previous = this.#nodeNames.get(id);
+      if (previous !== name) {
+        this.#listener.fire(TOPICS.node(id));
+        this.#enqueueNode(previous);
+        this.#enqueueNode(name);
+      }
+      yield;
+    }
+    this.#nodeNames = names;
+    this.#nodeIds = ids;
+  }
+
+  #enqueueNode(name: string | undefined): void {
+    if (name !== undefined) this.#listener.enqueue(buildResourceId("Node", "", name));
+  }
+}
+
+function isNamespaceEnding(row: ResourceRow | undefined): boolean {
+  return row?.object.kind === "Namespace" && isTerminating(row.object);
+}
+
+function hasSameSpec(a: AnyKubeObject | undefined, b: AnyKubeObject | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  return deepEqual({ ...a, status: undefined }, { ...b, status: undefined });
+}
+
+function hasSameStatus(a: NodeRow | undefined, b: NodeRow | undefined): boolean {
+  return (
+    a?.agentName === b?.agentName &&
+    deepEqual(a?.status, b?.status) &&
+    deepEqual(a?.description, b?.description)
+  );
+}

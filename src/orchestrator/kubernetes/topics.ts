@@ -1,0 +1,119 @@
+import type { ServiceRow } from "../../model/index.ts";
+import type { AnyKubeObject, Kind, PersistentVolume } from "../../model/kubernetes/index.ts";
+import { findController, isTerminating } from "./objects.ts";
+import type { OwnedTable } from "./owned-rows.ts";
+import { toProtocol } from "./translate/container.ts";
+
+/** The key of an index, whose members are the IDs of objects of kind `K`. */
+export type IndexKey<K extends Kind> = string & { readonly memberKind?: K };
+
+/** The kinds that controllers can list by namespace. */
+export type ListedKind = SelectedKind | "IngressClass" | "Service" | "StorageClass";
+/** The kinds that controllers can select by label. Only ownerless ReplicaSets are indexed. */
+export type SelectedKind = "Pod" | "ReplicaSet";
+
+/** Builds index keys. Each key is also a topic, which fires when a member changes or leaves. */
+export const INDEXES = {
+  kind: <K extends ListedKind>(kind: K, namespace: string): IndexKey<K> =>
+    `kind:${kind}/${namespace}`,
+  label: <K extends SelectedKind>(
+    kind: K,
+    namespace: string,
+    [key, value]: readonly [string, string],
+  ): IndexKey<K> => `label:${kind}/${namespace}/${key}=${value}`,
+  dependents: <K extends Kind>(kind: K, namespace: string, ownerUid: string): IndexKey<K> =>
+    `dependents:${kind}/${namespace}/${ownerUid}`,
+  podsByClaim: (namespace: string, claimName: string): IndexKey<"Pod"> =>
+    `claim-users:${namespace}/${claimName}`,
+  /** StatefulSets that delete the claims named `prefix` + ordinal when they scale down. */
+  setsByClaimPrefix: (namespace: string, prefix: string): IndexKey<"StatefulSet"> =>
+    `claim-prefix:${namespace}/${prefix}`,
+  volumesByClaim: (claimUid: string): IndexKey<"PersistentVolume"> => `bound:${claimUid}`,
+  unboundVolumes: (className: string): IndexKey<"PersistentVolume"> => `unbound:${className}`,
+  loadBalancersByPort: (protocol: string, port: number): IndexKey<"Service"> =>
+    `load-balancers:${protocol}/${port}`,
+};
+
+/** Builds the keys of the indexes whose members are rows of the workload model. */
+export const ROW_INDEXES = {
+  owned: (table: OwnedTable, ownerId: string): string => `owned:${table}/${ownerId}`,
+  servicesByPort: (protocol: string, port: number): string => `published:${protocol}/${port}`,
+};
+
+/** Builds the other topics. An object's ID is the topic of that object. */
+export const TOPICS = {
+  /** Fires when `topic` does, except for changes to only the status of an object. */
+  spec: (topic: string): string => `spec:${topic}`,
+  task: (id: string): string => `task:${id}`,
+  service: (id: string): string => `service:${id}`,
+  tasksOfService: (id: string): string => `tasks:${id}`,
+  /** A node's name, status or description, but not its spec. */
+  node: (id: string): string => `node:${id}`,
+  /** The set of nodes, or the state or availability of any node. */
+  nodeStates: "node-states",
+  nodeLabels: "node-labels",
+  loadBalancerStatus: "load-balancer-status",
+  /** Whether any route exists. */
+  ingressProxy: "ingress-proxy",
+};
+
+/** Returns the keys of the indexes that contain an object. They never depend on its status. */
+export function listIndexKeys(object: AnyKubeObject): readonly string[] {
+  const { namespace = "", ownerReferences = [] } = object.metadata;
+  const owners = ownerReferences.map(({ uid }) => INDEXES.dependents(object.kind, namespace, uid));
+  return [...owners, ...listKindSpecificKeys(object, namespace)];
+}
+
+function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonly string[] {
+  const listSelectorKeys = (kind: SelectedKind): readonly string[] => [
+    INDEXES.kind(kind, namespace),
+    ...Object.entries(object.metadata.labels ?? {}).map((label) =>
+      INDEXES.label(kind, namespace, label),
+    ),
+  ];
+  switch (object.kind) {
+    case "Pod": {
+      const claims = (object.spec.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) =>
+        claim === undefined ? [] : INDEXES.podsByClaim(namespace, claim.claimName),
+      );
+      return [...listSelectorKeys("Pod"), ...claims];
+    }
+    case "ReplicaSet":
+      return findController(object) === undefined ? listSelectorKeys("ReplicaSet") : [];
+    case "StatefulSet": {
+      const { persistentVolumeClaimRetentionPolicy: policy, volumeClaimTemplates } = object.spec;
+      if (policy.whenScaled !== "Delete" || isTerminating(object)) return [];
+      return (volumeClaimTemplates ?? []).map(({ metadata }) =>
+        INDEXES.setsByClaimPrefix(namespace, `${metadata.name}-${object.metadata.name}-`),
+      );
+    }
+    case "PersistentVolume":
+      return [getVolumeKey(object)];
+    case "Service": {
+      const ports = object.spec.type === "LoadBalancer" ? (object.spec.ports ?? []) : [];
+      return [
+        INDEXES.kind("Service", namespace),
+        ...ports.map(({ protocol, port }) =>
+          INDEXES.loadBalancersByPort(toProtocol(protocol), port),
+        ),
+      ];
+    }
+    case "IngressClass":
+    case "StorageClass":
+      return [INDEXES.kind(object.kind, "")];
+    default:
+      return [];
+  }
+}
+
+function getVolumeKey({ spec: { claimRef, storageClassName = "" } }: PersistentVolume): string {
+  return claimRef?.uid === undefined
+    ? INDEXES.unboundVolumes(storageClassName)
+    : INDEXES.volumesByClaim(claimRef.uid);
+}
+
+export function listPublishedPortKeys(service: ServiceRow | undefined): readonly string[] {
+  return (service?.endpoint.ports ?? []).map(({ Protocol = "tcp", PublishedPort = 0 }) =>
+    ROW_INDEXES.servicesByPort(Protocol, PublishedPort),
+  );
+}

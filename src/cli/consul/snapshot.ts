@@ -1,9 +1,10 @@
 import { createReadStream, createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
-import { extname } from "node:path";
+import { dirname, extname } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { type Client, createStatusError } from "../../api/client/index.ts";
+import { DiskSpaceGuard, getDiskReserveBytes, measureDiskSpace } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
@@ -137,10 +138,24 @@ async function appendToFileName(
   return path.slice(0, path.length - extension.length) + suffix + extension;
 }
 
-/** Writes a stream to a new file and syncs it. */
+/**
+ * Writes a stream to a new file and syncs it. Fails rather than fill the file system, which may
+ * also hold a server's data.
+ */
 async function writeSynced(from: AsyncIterable<Buffer>, path: string): Promise<void> {
   const file = createWriteStream(path, { mode: 0o600, flush: true });
-  await pipeline(from, file);
+  const guard = new DiskSpaceGuard({
+    files: { space: measureDiskSpace },
+    directory: dirname(path),
+    getKeptBytes: (space) => Math.min(getDiskReserveBytes(space), space.freeBytes / 2),
+  });
+  async function* claimSpace(): AsyncGenerator<Buffer> {
+    for await (const chunk of from) {
+      await guard.claim(chunk.length);
+      yield chunk;
+    }
+  }
+  await pipeline(claimSpace(), file);
 }
 
 async function readChunks(message: AsyncIterable<Buffer>): Promise<readonly Buffer[]> {

@@ -184,8 +184,12 @@ export class RaftDriver implements RaftNode {
     return buildRaftStatus(this.#options, this.#engine, this.#contacts);
   }
 
-  getDiskShortage(addedBytes = 0): string | undefined {
-    return this.#engine.space.getShortage(addedBytes);
+  getDiskShortage(): string | undefined {
+    return this.#engine.space.getShortage();
+  }
+
+  estimateSnapshotBytes(): number {
+    return this.#engine.snapshotter.expectedBytes;
   }
 
   onLeadership(listener: (view: LeadershipStatus) => void): Disposable {

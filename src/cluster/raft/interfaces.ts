@@ -113,8 +113,8 @@ export interface RaftTransport {
 /** The replicated state machine. The driver calls it sequentially, in log order. */
 export interface StateMachine {
   /**
-   * Approximate size of the state in bytes, read in constant time. Raft uses its changes to notice
-   * deletions and to estimate the size of the next snapshot.
+   * Approximate memory of the state in bytes, which a snapshot does not much exceed. Raft reads it
+   * often, to notice deletions and to estimate the size of the next snapshot.
    */
   readonly sizeBytes?: number;
   /**

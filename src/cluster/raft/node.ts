@@ -87,9 +87,11 @@ export interface RaftNode extends AsyncDisposable {
   status(): RaftStatus;
   /**
    * Returns why this leader must refuse writes that add data, with the figures and the remedy, or
-   * `undefined` if the disks have room. `addedBytes` is the size of an unusually large write.
+   * `undefined` if the disks have room.
    */
-  getDiskShortage(addedBytes?: number): string | undefined;
+  getDiskShortage(): string | undefined;
+  /** Returns the approximate size of a snapshot of the current state. */
+  estimateSnapshotBytes(): number;
   /** Traces the next entry that this server appends as leader, and calls the listener once. */
   traceNext(listener: (trace: RaftEntryTrace) => void): Disposable;
   /** Registers a listener that is called synchronously when the role, term or leader changes. */

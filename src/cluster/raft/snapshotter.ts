@@ -73,9 +73,12 @@ export class Snapshotter {
     const lastBytes = this.#options.snapshotBytes();
     const { sizeBytes } = this.#options.machine;
     if (sizeBytes === undefined) return lastBytes + this.#bytes;
-    return sizeBytes < this.#stateBytes
-      ? Math.ceil((lastBytes * sizeBytes) / this.#stateBytes)
-      : lastBytes + Math.min(this.#bytes, sizeBytes - this.#stateBytes);
+    const scaledBytes =
+      sizeBytes < this.#stateBytes
+        ? Math.ceil((lastBytes * sizeBytes) / this.#stateBytes)
+        : lastBytes + Math.min(this.#bytes, sizeBytes - this.#stateBytes);
+    // The last snapshot may have included data that is not counted, such as an unfinished restore.
+    return Math.min(scaledBytes, sizeBytes);
   }
 
   /** Size of the latest snapshot plus the commands applied since. A new snapshot replaces both. */

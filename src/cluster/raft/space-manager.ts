@@ -132,14 +132,12 @@ export class SpaceManager {
   }
 
   /** Implements `RaftNode.getDiskShortage`. */
-  getShortage(addedBytes: number): string | undefined {
-    const space = this.#space;
-    if (space !== undefined) {
-      const { availableBytes, reserveBytes } = space;
-      if (this.isDiskLow || (addedBytes > 0 && availableBytes < addedBytes + reserveBytes)) {
-        const neededBytes = Math.max(addedBytes, this.#options.snapshotter.expectedBytes);
-        return `the leader's disk has ${formatMebibytes(availableBytes)} available, but needs ${formatMebibytes(neededBytes)} for a snapshot and ${formatMebibytes(reserveBytes)} for the Raft log. Delete data, free disk space or enlarge the disk`;
-      }
+  getShortage(): string | undefined {
+    if (this.#space !== undefined && this.isDiskLow) {
+      const available = formatMebibytes(this.#space.availableBytes);
+      const snapshot = formatMebibytes(this.#options.snapshotter.expectedBytes);
+      const reserve = formatMebibytes(this.#space.reserveBytes);
+      return `the leader has ${available} available, and needs ${snapshot} for a snapshot and ${reserve} for the Raft log. Delete data, free disk space or enlarge the disk`;
     }
     if (this.#lowPeers.size === 0 || this.#hasQuorumWithSpace()) return undefined;
     const voters = this.#options.core.configuration.servers.filter(isVoter);

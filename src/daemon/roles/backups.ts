@@ -2,7 +2,9 @@ import { join } from "node:path";
 import { decryptBackup, encryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
 import {
   type Counter,
+  DiskSpaceGuard,
   type Gauge,
+  getDiskReserveBytes,
   type Logger,
   type Platform,
   parseJsonTime,
@@ -20,6 +22,10 @@ export interface BackupOptions {
   readonly settings: BackupSettings;
   readonly datacenter: string;
   readonly platform: Pick<Platform, "clock" | "files" | "log" | "metrics">;
+  /** The server's data directory, whose disk space backups must not use up. Empty in dev mode. */
+  readonly dataDir: string;
+  /** Returns the disk space that Raft needs for its next snapshot. */
+  readonly getSnapshotBytes: () => number;
   readonly isLeader: () => boolean;
   /** Streams a snapshot archive that includes every acknowledged write. */
   readonly saveSnapshot: () => Promise<AsyncIterable<Uint8Array>>;
@@ -50,6 +56,8 @@ export class BackupScheduler {
    */
   #newestAt: number;
   #retryAt = 0;
+  /** The number of backups saved since each backup that is dated in the future was found. */
+  #savedAfter: ReadonlyMap<string, number> = new Map();
 
   constructor(options: BackupOptions) {
     const { log, metrics, clock } = options.platform;
@@ -97,18 +105,29 @@ export class BackupScheduler {
     const now = platform.clock.wall();
     // Ignore backups dated far in the future, which a wrong clock can produce. They would delay the
     // next backup until that date.
-    const backups = (await this.#list()).filter(
-      ({ savedAt }) => savedAt < now + settings.intervalMs,
-    );
+    const all = await this.#list();
+    const backups = all.filter(({ savedAt }) => savedAt < now + settings.intervalMs);
     const newest = backups.at(-1);
-    this.#newestAt = newest?.savedAt ?? this.#newestAt;
+    this.#newestAt = newest?.savedAt ?? Math.min(this.#newestAt, now);
     if (!isLeader() || (newest !== undefined && now - newest.savedAt < settings.intervalMs)) return;
     await this.#save(now, signal);
     this.#newestAt = now;
     // Delete old backups only after the new one is verified and durable.
     const excess = settings.retain === 0 ? 0 : Math.max(0, backups.length + 1 - settings.retain);
-    for (const { name } of backups.slice(0, excess))
+    const superseded = this.#ageFutureBackups(all.slice(backups.length));
+    for (const { name } of [...backups.slice(0, excess), ...superseded])
       await platform.files.remove(join(settings.directory, name));
+  }
+
+  /**
+   * Counts a new backup against those dated in the future, and returns the ones that `retain` newer
+   * backups have followed. Their names do not tell their age, but they precede every later backup.
+   */
+  #ageFutureBackups(future: readonly BackupFile[]): readonly BackupFile[] {
+    const { retain } = this.#options.settings;
+    const counts = new Map(future.map(({ name }) => [name, (this.#savedAfter.get(name) ?? 0) + 1]));
+    this.#savedAfter = counts;
+    return future.filter(({ name }) => retain > 0 && (counts.get(name) ?? 0) >= retain);
   }
 
   async #save(now: number, signal: AbortSignal): Promise<void> {
@@ -133,7 +152,16 @@ export class BackupScheduler {
   }
 
   async #write(path: string, master: MasterKey | undefined, signal: AbortSignal): Promise<void> {
-    const file = await this.#options.platform.files.create(path);
+    const { platform, settings, dataDir, getSnapshotBytes } = this.#options;
+    const { files } = platform;
+    const dataDisk = dataDir === "" ? undefined : await files.space(dataDir);
+    const guard = new DiskSpaceGuard({
+      files,
+      directory: settings.directory,
+      getKeptBytes: (space) =>
+        space.device === dataDisk?.device ? getSnapshotBytes() + 2 * getDiskReserveBytes(space) : 0,
+    });
+    const file = guard.wrap(await files.create(path));
     try {
       const archive = await this.#options.saveSnapshot();
       for await (const chunk of master === undefined ? archive : encryptBackup(archive, master)) {

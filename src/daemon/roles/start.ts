@@ -374,6 +374,8 @@ async function startBackups(
   const { BackupScheduler } = await import("./backups.ts");
   const scheduler = new BackupScheduler({
     settings: config.backup,
+    dataDir: config.dataDir,
+    getSnapshotBytes: () => raft.estimateSnapshotBytes(),
     datacenter: config.datacenter,
     platform,
     isLeader: () => raft.status().role === "leader",

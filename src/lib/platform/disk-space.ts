@@ -1,6 +1,6 @@
 import { formatMebibytes } from "../util/byte-size.ts";
 import { KvorumError } from "../util/errors.ts";
-import type { DiskSpace, FileSystem } from "./interfaces.ts";
+import type { DiskSpace, FileSystem, FileWriter } from "./interfaces.ts";
 import {
   BYTES_PER_DISK_SPACE_CHECK,
   DISK_RESERVE_RATIO,
@@ -56,7 +56,7 @@ export class DiskSpaceGuard {
     const free = formatMebibytes(this.#writtenBytes + space.freeBytes);
     throw new KvorumError(
       "disk",
-      `Not enough disk space in "${directory}": the snapshot needs at least ${needed}, and ${formatMebibytes(this.#keptBytes)} of the ${free} available must stay free for the Raft log. Free space or enlarge the disk`,
+      `Not enough disk space in "${directory}": the snapshot needs at least ${needed}, and ${formatMebibytes(this.#keptBytes)} of the ${free} available must stay free for Raft. Free space or enlarge the disk`,
     );
   }
 
@@ -65,5 +65,17 @@ export class DiskSpaceGuard {
     if (bytes > this.#allowedBytes) await this.expect(bytes);
     this.#allowedBytes -= bytes;
     this.#writtenBytes += bytes;
+  }
+
+  /** Returns a writer that claims the space for each write. */
+  wrap(file: FileWriter): FileWriter {
+    return {
+      write: async (bytes) => {
+        await this.claim(bytes.length);
+        await file.write(bytes);
+      },
+      sync: () => file.sync(),
+      close: () => file.close(),
+    };
   }
 }

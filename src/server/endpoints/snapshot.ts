@@ -1,4 +1,4 @@
-import type { Clock } from "../../lib/platform/index.ts";
+import { type Clock, DiskSpaceGuard } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -8,6 +8,7 @@ import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import { MAX_RESTORE_CHUNKS_IN_FLIGHT, RESTORE_CHUNK_BYTES } from "../limits.ts";
+import { createDiskShortageError } from "../quota/messages.ts";
 import type { ReadRouter } from "../reads.ts";
 import {
   type ArchiveHeader,
@@ -113,6 +114,7 @@ export class SnapshotEndpoint {
       spoolPath: `${this.#spoolDirectory}/restore-${id}`,
     });
     checkStateFormat(archive.header);
+    await this.#checkDiskSpace(archive.header);
     await checkSnapshotRestorable(this.#context, archive);
     using _room = await this.#reserveRoom(archive);
     const converter = await createConverter(archive.header);
@@ -144,6 +146,15 @@ export class SnapshotEndpoint {
       },
     );
     return quota.reserveRestore(bytes);
+  }
+
+  /** Rejects unless the disks can take the whole state into the log, beside the spooled copy. */
+  async #checkDiskSpace({ sizeBytes }: ArchiveHeader): Promise<void> {
+    const { raft, platform } = this.#context;
+    const shortage = raft.getDiskShortage();
+    if (shortage !== undefined) throw createDiskShortageError(shortage);
+    const guard = new DiskSpaceGuard({ files: platform.files, directory: this.#spoolDirectory });
+    await guard.expect(sizeBytes);
   }
 
   async #replicate(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {

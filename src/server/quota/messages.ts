@@ -1,3 +1,4 @@
+import { formatMebibytes } from "../../lib/util/byte-size.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 /** The size of the store and the quota that applies to it. */
@@ -6,10 +7,6 @@ export interface QuotaUsage {
   readonly quotaBytes: number;
   /** Name of the server with the lowest quota. */
   readonly server: string;
-}
-
-export function formatMebibytes(bytes: number): string {
-  return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }
 
 /** Describes the usage and how to reduce it. */
@@ -23,6 +20,11 @@ export function describeQuotaUsage({ sizeBytes, quotaBytes, server }: QuotaUsage
 
 export function createQuotaError(usage: QuotaUsage): KvorumError {
   return new KvorumError("quota", `Store quota exceeded: ${describeQuotaUsage(usage)}`);
+}
+
+/** Wraps the reason that `RaftNode.getDiskShortage` gives. */
+export function createDiskShortageError(shortage: string): KvorumError {
+  return new KvorumError("quota", `Not enough disk space: ${shortage}`);
 }
 
 export function createRestoreTooLargeError(

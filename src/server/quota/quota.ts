@@ -18,12 +18,17 @@ import {
 import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
 import { EARLY_REAP_RATIO, NEARLY_FULL_RATIO } from "./limits.ts";
-import { createQuotaError, createRestoreTooLargeError, type QuotaUsage } from "./messages.ts";
+import {
+  createDiskShortageError,
+  createQuotaError,
+  createRestoreTooLargeError,
+  type QuotaUsage,
+} from "./messages.ts";
 
 export interface StoreQuotaOptions {
   readonly settings: Pick<ServerSettings, "id" | "nodeName" | "storeQuotaBytes">;
   readonly platform: Pick<Platform, "log" | "metrics" | "memory">;
-  readonly raft: Pick<RaftNode, "status" | "propose">;
+  readonly raft: Pick<RaftNode, "status" | "propose" | "getDiskShortage">;
   readonly state: StateStore;
 }
 
@@ -137,6 +142,9 @@ export class StoreQuota implements Disposable {
    * proposal settles. Throws an error with code `quota` if the command does not fit.
    */
   reserve<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin): number {
+    const shortage = this.#options.raft.getDiskShortage();
+    if (shortage !== undefined && this.#needsDiskSpace(type, body, origin))
+      throw this.#refuseForDisk(shortage);
     const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes;
     const roughBytes = type === "kv.write" ? measureKvWrite(body as KvWriteOp) : undefined;
     // Far below the quota, treat every KV write as a new key, which saves a lookup.
@@ -160,10 +168,11 @@ export class StoreQuota implements Disposable {
     const { state } = this.#options;
     const usedBytes = state.sizeBytes + this.#pendingBytes;
     const growths = state.estimateChangesGrowth(changes, origin);
+    const isDiskShort = this.#options.raft.getDiskShortage() !== undefined;
     let selected = sumGrowth([]);
     return changes.filter((_, at) => {
       const total = sumGrowth([selected, ...growths.slice(at, at + 1)]);
-      if (!this.#fits(usedBytes, total)) return false;
+      if (!this.#fits(usedBytes, total) || (isDiskShort && addsData(total))) return false;
       selected = total;
       return true;
     });
@@ -198,6 +207,26 @@ export class StoreQuota implements Disposable {
     this.#alarm.update(usage, true);
     this.#reapTombstonesEarly();
     return createQuotaError(usage);
+  }
+
+  #refuseForDisk(shortage: string): KvorumError {
+    this.#refusals.add(1);
+    return createDiskShortageError(shortage);
+  }
+
+  /**
+   * Reports whether a command must wait for disk space. Overwriting a value adds nothing to the
+   * state, but it grows a log that cannot be compacted.
+   */
+  #needsDiskSpace<T extends CommandType>(
+    type: T,
+    body: CommandBodies[T],
+    origin: WriteOrigin,
+  ): boolean {
+    if (type === "kv.write" && storesValue(body as KvWriteOp)) return true;
+    const { ops = [] } = body as Partial<CommandBodies["txn"]>;
+    if (ops.some((op) => op.kind === "kv" && storesValue(op.op))) return true;
+    return addsData(this.#options.state.estimateGrowth(type, body, origin));
   }
 
   #getUsage(): QuotaUsage {
@@ -271,6 +300,15 @@ export class StoreQuota implements Disposable {
       this.#logger.warn("Failed to delete tombstones", { error: getErrorMessage(error) }),
     );
   }
+}
+
+function addsData({ bytes, priority }: Growth): boolean {
+  return bytes > 0 && priority !== "upkeep";
+}
+
+/** Reports whether a KV operation sets a value. Acquiring and releasing a lock do not count. */
+function storesValue({ verb }: { readonly verb: string }): boolean {
+  return verb === "set" || verb === "cas";
 }
 
 /** Returns the most that a KV write can add. */

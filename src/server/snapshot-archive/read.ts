@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
+import { dirname } from "node:path";
 import { PassThrough, pipeline, Readable } from "node:stream";
 import { createGunzip, type Gunzip } from "node:zlib";
 import { type Extract, extract } from "tar-stream";
-import type { FileSystem, FileWriter } from "../../lib/platform/index.ts";
+import { DiskSpaceGuard, type FileSystem, type FileWriter } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { waitForDrain } from "./drained.ts";
 import { MAX_ARCHIVE_METADATA_BYTES, MAX_STATE_BYTES } from "./limits.ts";
@@ -37,7 +38,8 @@ export async function readArchive(
   chunks: AsyncIterable<Uint8Array>,
   { files, spoolPath }: ReadArchiveOptions,
 ): Promise<SnapshotArchive> {
-  const spool = await files.create(spoolPath);
+  const guard = new DiskSpaceGuard({ files, directory: dirname(spoolPath) });
+  const spool = guard.wrap(await files.create(spoolPath));
   try {
     const header = await new ArchiveReader(spool).read(await decompress(chunks));
     await spool.close();

@@ -38,6 +38,8 @@ function createFixture(t: TestContext) {
     const scheduler = new BackupScheduler({
       settings: { directory, intervalMs: HOUR_MS, retain: 2 },
       datacenter: "dc1",
+      dataDir: root,
+      getSnapshotBytes: () => 0,
       platform,
       isLeader: () => true,
       saveSnapshot: async () => stream(ARCHIVE),
@@ -72,6 +74,28 @@ describe("scheduled backups", () => {
     assert.equal(statSync(directory).mode & 0o777, 0o700);
     assert.equal(statSync(join(directory, list()[0] ?? "")).mode & 0o777, 0o600);
     assert.equal(state.age, 90);
+  });
+
+  it("rotates out a backup that a wrong clock dated in the future", async (t) => {
+    const { create, list } = createFixture(t);
+    const check = create();
+    await check(1000 * HOUR_MS);
+    await check(-1000 * HOUR_MS);
+    assert.equal(list().length, 2);
+    await check(HOUR_MS);
+    assert.deepEqual(list(), [
+      "kvorum-dc1-20300101T000000.000Z.snap",
+      "kvorum-dc1-20300101T010000.000Z.snap",
+    ]);
+  });
+
+  it("fails rather than take the disk space that Raft's next snapshot needs", async (t) => {
+    const { create, list, state } = createFixture(t);
+    const getSnapshotBytes = (): number => Number.MAX_SAFE_INTEGER;
+    await create({ getSnapshotBytes })();
+    assert.deepEqual([list(), state.failures], [[], 1]);
+    await create({ getSnapshotBytes, dataDir: "" })();
+    assert.equal(list().length, 1);
   });
 
   it("continues the schedule after a restart, and saves only on the leader", async (t) => {

@@ -1,3 +1,4 @@
+import type { PageStream } from "../lib/util/page-stream.ts";
 import type { CatalogNode, Check, InstanceWithChecks, ServiceInstance } from "./catalog.ts";
 import type { PreparedQuery } from "./operator.ts";
 import type { ReadMeta } from "./options.ts";
@@ -68,6 +69,8 @@ export interface QueryExecution {
   /** Number of other datacenters that were queried. */
   readonly failovers: number;
   readonly meta: ReadMeta;
+  /** The pages that follow `found`. See `ReadResponse.more`. */
+  readonly more?: PageStream<PreparedQueryResult>;
 }
 
 /**

@@ -38,6 +38,7 @@ export {
 export type * from "./operator.ts";
 export type * from "./options.ts";
 export * from "./overview.ts";
+export * from "./pages.ts";
 export {
   convertCutoffsToLeaderClock,
   type DeregistrationCutoffs,

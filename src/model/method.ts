@@ -1,4 +1,5 @@
 import {
+  booleanSchema,
   type FieldSchemas,
   finiteNumberSchema,
   nonNegativeIntSchema,
@@ -65,6 +66,7 @@ export const readOptionsSchema = record<ReadOptions>({
   minIndex: nonNegativeIntSchema,
   maxWaitMs: finiteNumberSchema,
   filter: stringSchema,
+  acceptsPages: optional(booleanSchema),
 });
 export const writeOptionsSchema = record<WriteOptions>({
   datacenter: stringSchema,

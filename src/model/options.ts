@@ -1,3 +1,5 @@
+import type { PageStream } from "../lib/util/page-stream.ts";
+
 /** The consistency mode of a read, as defined by Consul. */
 export type ConsistencyMode = "default" | "stale" | "consistent";
 
@@ -21,6 +23,11 @@ export interface ReadOptions {
   readonly maxWaitMs: number;
   /** A filter expression, or empty for none. */
   readonly filter: string;
+  /**
+   * Set by a caller that reads `more` from the response. Other callers receive the whole result,
+   * which is gathered in time slices.
+   */
+  readonly acceptsPages?: boolean;
 }
 
 export interface WriteOptions {
@@ -36,10 +43,20 @@ export interface ReadMeta {
   readonly knownLeader: boolean;
   /** Set if ACLs removed rows from the result. Older servers never set it. */
   readonly filteredByAcls?: true;
+  /**
+   * For a key listing that is sent in pages and reaches its `limit`: the key of the row before the
+   * last. The caller needs it for a header before the last page arrives.
+   */
+  readonly penultimateKey?: string;
 }
 
 /** The result of a read. */
 export interface ReadResponse<T> {
   readonly value: T;
   readonly meta: ReadMeta;
+  /**
+   * The remaining pages of a large result, if the request has `acceptsPages`. `value` is then the
+   * first page. All pages have rows and come from one version of the state.
+   */
+  readonly more?: PageStream<T>;
 }

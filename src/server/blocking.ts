@@ -5,12 +5,7 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { SyncFuture } from "../lib/util/maybe-async.ts";
 import type { ReadOptions } from "../model/index.ts";
 import { type CancelCallbackRegistrar, createCancelledError } from "./cancel.ts";
-import {
-  MAX_BLOCKING_QUERIES,
-  WAIT_JITTER_DIVISOR,
-  WAKEUPS_PER_DEADLINE_CHECK,
-  WATCH_NOTIFY_TIME_SLICE_MS,
-} from "./limits.ts";
+import { MAX_BLOCKING_QUERIES, WAIT_JITTER_DIVISOR, WATCH_NOTIFY_TIME_SLICE_MS } from "./limits.ts";
 import type { FairLockNotifier, LockWaiter } from "./lock-handover.ts";
 import { type IndexedResult, WatchSet } from "./state/index.ts";
 
@@ -194,8 +189,7 @@ export class BlockingQueryManager {
     while (at < woken.length) {
       const waiter = woken[at++] as Waiter<unknown>;
       if (this.#waiters.has(waiter)) this.#reevaluate(waiter);
-      if (at % WAKEUPS_PER_DEADLINE_CHECK !== 0 || clock.now() - began < WATCH_NOTIFY_TIME_SLICE_MS)
-        continue;
+      if (clock.now() - began < WATCH_NOTIFY_TIME_SLICE_MS) continue;
       clock.soon(() => this.#processWoken(at));
       return;
     }

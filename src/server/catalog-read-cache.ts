@@ -1,7 +1,14 @@
+import { estimateSize } from "../lib/util/estimate-size.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import type { MethodName, ReadOptions } from "../model/index.ts";
-import { MAX_READ_CACHE_ENTRIES, MAX_READ_CACHE_ROWS } from "./limits.ts";
-import { type IndexedResult, type StateStore, WatchSet } from "./state/index.ts";
+import { MAX_READ_CACHE_BYTES, MAX_READ_CACHE_ENTRIES } from "./limits.ts";
+import {
+  type IndexedResult,
+  type PagePosition,
+  type StateRead,
+  type StateStore,
+  WatchSet,
+} from "./state/index.ts";
 
 /**
  * The catalog reads whose results are cached. Many clients repeat or block on identical reads, and
@@ -19,9 +26,6 @@ const CACHEABLE_METHODS: ReadonlySet<MethodName> = new Set<MethodName>([
   "Internal.Services",
 ]);
 
-/** Approximate memory of one cached row with its JSON text. */
-const ROW_BYTES = 1024;
-
 interface ReadCall {
   readonly method: MethodName;
   readonly request: object;
@@ -31,18 +35,18 @@ interface ReadCall {
 interface CacheEntry {
   readonly found: IndexedResult<unknown>;
   readonly watch: WatchSet;
-  /** The number of rows that this entry counts toward the cache's size limit. */
-  readonly rows: number;
+  /** The estimated size of the entry, including the encodings that live as long as it does. */
+  readonly bytes: number;
 }
 
 /**
- * Caches read results so that identical requests share one lookup and one serialized response. The
+ * Caches read results and pages so that identical requests share one lookup and one serialized response. The
  * cache is cleared by any command that may change more than KV data.
  */
 export class CatalogReadCache {
   readonly #state: StateStore;
   readonly #entries = new Map<string, CacheEntry>();
-  #rows = 0;
+  #bytes = 0;
   #generation = -1;
   #catalogIndex = -1;
 
@@ -54,60 +58,56 @@ export class CatalogReadCache {
    * Wraps a read so that identical requests share its result. Returns `read` unchanged if the
    * method is not cacheable.
    */
-  share<T>(
-    { method, request, options }: ReadCall,
-    read: (watch?: WatchSet) => IndexedResult<T>,
-  ): (watch?: WatchSet) => IndexedResult<T> {
+  share<T>({ method, request, options }: ReadCall, read: StateRead<T>): StateRead<T> {
     if (!CACHEABLE_METHODS.has(method)) return read;
     const key = `${method} ${JSON.stringify({ ...V8_SPREAD_WORKAROUND, ...request, options: { filter: options.filter } })}`;
-    return (watch) => {
-      const entry = this.#getOrLoad(key, read);
+    return (watch, page) => {
+      if (page !== undefined && !this.#isCurrent(page.view)) return read(watch, page);
+      const entry = this.#getOrLoad(page === undefined ? key : `${key} ${page.from}`, read, page);
       watch?.join(entry.watch);
       // The cast is safe because the cache key includes the method.
       return entry.found as IndexedResult<T>;
     };
   }
 
-  #getOrLoad(key: string, read: (watch: WatchSet) => IndexedResult<unknown>): CacheEntry {
+  /** Returns true if the catalog has not changed since the view was frozen. */
+  #isCurrent({ generation, catalogIndex }: StateStore): boolean {
+    return generation === this.#state.generation && catalogIndex === this.#state.catalogIndex;
+  }
+
+  #getOrLoad(key: string, read: StateRead<unknown>, page: PagePosition | undefined): CacheEntry {
     const { generation, catalogIndex } = this.#state;
     if (generation !== this.#generation || catalogIndex !== this.#catalogIndex) {
       this.#entries.clear();
-      this.#rows = 0;
+      this.#bytes = 0;
       this.#generation = generation;
       this.#catalogIndex = catalogIndex;
     }
     const cached = this.#entries.get(key);
     if (cached !== undefined) return cached;
     const watch = new WatchSet();
-    const found = read(watch);
+    // A page is not watched, because a watch would keep its view in memory.
+    const found = read(page === undefined ? watch : undefined, page);
     // Count the cache key toward the size limit, because it contains the filter expression, which
     // can be large.
-    const entry = {
-      found,
-      watch,
-      rows: countRows(found.value) + Math.floor(key.length / ROW_BYTES),
-    };
-    this.#evict(entry.rows);
+    const entry = { found, watch, bytes: 2 * key.length + estimateSize(found.value) };
+    if (entry.bytes > MAX_READ_CACHE_BYTES) return entry;
+    this.#evict(entry.bytes);
     this.#entries.set(key, entry);
-    this.#rows += entry.rows;
+    this.#bytes += entry.bytes;
     return entry;
   }
 
-  /**
-   * Evicts the oldest entries to make space for `rows` more rows. A result that exceeds the limit
-   * is still cached as the only entry, because many clients may be waiting for it.
-   */
-  #evict(rows: number): void {
+  /** Evicts the oldest entries to make space for one of this size. */
+  #evict(bytes: number): void {
     for (const [key, oldest] of this.#entries) {
-      if (this.#entries.size < MAX_READ_CACHE_ENTRIES && this.#rows + rows <= MAX_READ_CACHE_ROWS)
+      if (
+        this.#entries.size < MAX_READ_CACHE_ENTRIES &&
+        this.#bytes + bytes <= MAX_READ_CACHE_BYTES
+      )
         return;
       this.#entries.delete(key);
-      this.#rows -= oldest.rows;
+      this.#bytes -= oldest.bytes;
     }
   }
-}
-
-function countRows(value: unknown): number {
-  if (Array.isArray(value)) return value.length;
-  return typeof value === "object" && value !== null ? Object.keys(value).length : 1;
 }

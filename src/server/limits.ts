@@ -4,18 +4,31 @@
  */
 export const MAX_BLOCKING_QUERIES = 131_072;
 /**
- * Maximum bytes of keys and values that one transaction may read. Each of its 128 operations can
+ * Maximum bytes of keys and values that a transaction with writes may read. Each of its 128 operations can
  * return an entire subtree.
  */
 export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;
 /** Maximum length of a prepared query template field after expansion. */
 export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
-/**
- * Time slice for responding to woken blocking queries, and the number of queries handled between
- * clock checks.
- */
+/** Time slice for responding to woken blocking queries. */
 export const WATCH_NOTIFY_TIME_SLICE_MS = 5;
-export const WAKEUPS_PER_DEADLINE_CHECK = 16;
+/**
+ * Maximum number of large reads that run at once, in total and for one method. A read holds about
+ * 1 MiB of buffers on each agent that it passes through.
+ */
+export const MAX_READ_STREAMS = 256;
+export const MAX_READ_STREAMS_PER_METHOD = 128;
+/** How long a large read waits for its turn. It must be shorter than the RPC timeout. */
+export const READ_STREAM_QUEUE_MS = 20_000;
+/** How long the client of a large read may read nothing: normally, and while other reads wait. */
+export const READ_STREAM_IDLE_MS = 60_000;
+export const READ_STREAM_CONTENDED_IDLE_MS = 5_000;
+/** Maximum duration of a large read, which keeps an old version of the tables in memory. */
+export const MAX_READ_STREAM_AGE_MS = 30 * 60_000;
+/** A prepared query with more instances than this is ordered in time slices and sent in pages. */
+export const MAX_WHOLE_QUERY_INSTANCES = 400;
+/** How often the limits of large reads are checked. */
+export const READ_STREAM_SWEEP_INTERVAL_MS = 1_000;
 /**
  * When a lock is released, the server first notifies only the client that has waited longest. That
  * client has `LOCK_HANDOVER_GRACE_MS` to acquire the lock, and the same time again to release it.
@@ -182,11 +195,11 @@ export const MAX_TEMPLATE_NAME_LENGTH = 1024;
 /** Maximum nesting of parentheses, calls and strings in a template, to prevent stack overflow. */
 export const MAX_TEMPLATE_DEPTH = 128;
 /**
- * Maximum number of cached results in the catalog read cache, and maximum total number of rows in
- * them. A row takes about 1 KiB.
+ * Maximum number of results and pages in the catalog read cache, and their maximum estimated size.
+ * A row's estimate is about twice its JSON text, so it also covers the encodings that are retained.
  */
 export const MAX_READ_CACHE_ENTRIES = 1_024;
-export const MAX_READ_CACHE_ROWS = 20_000;
+export const MAX_READ_CACHE_BYTES = 32 * 1024 * 1024;
 /**
  * The maximum time that a journal read blocks, and the delay for batching events before the
  * response is sent. The delay limits each reader to four responses per second.

@@ -4,6 +4,7 @@ import type { Counter, Gauge, Histogram, Metrics } from "../lib/platform/index.t
 export interface ServerMetrics {
   readonly query: Counter;
   readonly blocking: Gauge;
+  readonly streaming: Gauge;
   readonly kvApply: Histogram;
   readonly txnApply: Histogram;
   readonly txnRead: Histogram;
@@ -33,6 +34,10 @@ export function createServerMetrics(metrics: Metrics): ServerMetrics {
     blocking: metrics.gauge(
       "rpc.queries_blocking",
       "Blocking queries currently waiting on this server",
+    ),
+    streaming: metrics.gauge(
+      "rpc.queries_streaming",
+      "Large reads that this server is currently sending in pages",
     ),
     kvApply: metrics.histogram("kvs.apply", "Time to apply a KV write, in milliseconds"),
     txnApply: metrics.histogram("txn.apply", "Time to apply a write transaction, in milliseconds"),

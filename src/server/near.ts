@@ -1,8 +1,11 @@
 import { estimateRttSeconds } from "../lib/util/network-coordinate.ts";
+import { finishSteps, sortInSteps } from "../lib/util/sort-steps.ts";
 import type { StateStore } from "./state/index.ts";
 
 /** The default network segment. */
 const SEGMENT = "";
+/** Items whose distance is computed in one step, which takes about a millisecond. */
+const ITEMS_PER_STEP = 512;
 
 /**
  * Sorts items by estimated round-trip time from the `near` node, with nodes that lack a coordinate
@@ -14,24 +17,30 @@ export function sortByNetworkDistance<T>(
   list: readonly T[],
   getNodeName: (item: T) => string,
 ): readonly T[] {
+  return finishSteps(sortByNetworkDistanceInSteps(state, near, list, getNodeName));
+}
+
+/** Like `sortByNetworkDistance`, but yields after each bounded step. */
+export function* sortByNetworkDistanceInSteps<T>(
+  state: StateStore,
+  near: string,
+  list: readonly T[],
+  getNodeName: (item: T) => string,
+): Generator<undefined, readonly T[]> {
   if (near === "" || list.length < 2) return list;
   const getCoordinate = (node: string) =>
     state.coordinates.node(node).value.find(({ segment }) => segment === SEGMENT)?.coord;
   const from = getCoordinate(near);
   if (from === undefined) return list;
-  const distances = new Map<string, number>();
+  const measured: { readonly item: T; readonly distance: number }[] = [];
   for (const item of list) {
-    const node = getNodeName(item);
-    const coordinate = distances.has(node) ? undefined : getCoordinate(node);
-    if (!distances.has(node))
-      distances.set(
-        node,
-        coordinate === undefined ? Number.POSITIVE_INFINITY : estimateRttSeconds(from, coordinate),
-      );
+    const coordinate = getCoordinate(getNodeName(item));
+    const distance =
+      coordinate === undefined ? Number.POSITIVE_INFINITY : estimateRttSeconds(from, coordinate);
+    if (measured.push({ item, distance }) % ITEMS_PER_STEP === 0) yield;
   }
-  const getDistance = (item: T): number =>
-    distances.get(getNodeName(item)) ?? Number.POSITIVE_INFINITY;
-  return list.toSorted((a, b) => compare(getDistance(a), getDistance(b)));
+  const sorted = yield* sortInSteps(measured, (a, b) => compare(a.distance, b.distance));
+  return sorted.map(({ item }) => item);
 }
 
 /** Compares numbers, treating two infinities as equal. */

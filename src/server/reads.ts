@@ -2,15 +2,16 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { SyncFuture } from "../lib/util/maybe-async.ts";
+import { type MaybeAsync, SyncFuture } from "../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import { FilterCache } from "../model/filter/index.ts";
-import type {
-  MethodRequest,
-  MethodResponse,
-  ReadMeta,
-  ReadOptions,
-  ReadResponse,
+import {
+  isPagedMethod,
+  type MethodRequest,
+  type MethodResponse,
+  type ReadMeta,
+  type ReadOptions,
+  type ReadResponse,
 } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthorizationContext } from "./access/authorization.ts";
@@ -20,10 +21,19 @@ import { CatalogReadCache } from "./catalog-read-cache.ts";
 import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "./endpoints/reads.ts";
 import { compileFilterAndPagination, supportsFilterOrPagination } from "./endpoints/select.ts";
 import type { LeaderForwarder } from "./forward.ts";
+import { type LargeRead, readLargeList } from "./large-reads.ts";
 import type { LeadershipTracker } from "./leadership.ts";
 import { MAX_QUERY_WAIT_MS } from "./limits.ts";
 import type { ServerMetrics } from "./metrics.ts";
-import type { IndexedResult, StateStore, WatchSet } from "./state/index.ts";
+import type { ReadStreamLimiter } from "./read-streams.ts";
+import {
+  type IndexedResult,
+  type PagePosition,
+  PageScan,
+  type StateRead,
+  type StateStore,
+  type WatchSet,
+} from "./state/index.ts";
 
 const LEADER_CONTACT = { lastContactMs: 0, knownLeader: true } as const;
 
@@ -35,6 +45,7 @@ export interface ReadRouterOptions {
   readonly leadership: LeadershipTracker;
   readonly forwarder: LeaderForwarder;
   readonly blocking: BlockingQueryManager;
+  readonly streams: ReadStreamLimiter;
   readonly metrics: ServerMetrics;
   readonly access: AclEnforcer;
 }
@@ -74,14 +85,14 @@ export class ReadRouter {
 
   /**
    * Fast path without promises, for reads that this server can serve without contacting a quorum.
-   * Returns the response, a pending response for a blocking query, or `undefined` if the fast path
+   * Returns the response, a pending response for a blocking query or a large list, or `undefined` if the fast path
    * does not apply.
    */
   tryFastRead<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
     onCancel: CancelCallbackRegistrar,
-  ): MethodResponse<M> | SyncFuture<MethodResponse<M>> | undefined {
+  ): MaybeAsync<MethodResponse<M>> | undefined {
     const call = this.#prepareRead(method, request, onCancel, false);
     const { consistency, minIndex } = call.options;
     if (
@@ -94,9 +105,11 @@ export class ReadRouter {
     const toResponse = consistency === "stale" ? this.#toStaleResponse : this.#toLeaderResponse;
     const result = blocking.now(minIndex, call.read);
     // The cast is safe because the value comes from this method's own handler.
-    return (result === undefined ? this.#waitLocally(call, toResponse) : toResponse(result)) as
-      | MethodResponse<M>
-      | SyncFuture<MethodResponse<M>>;
+    return (
+      result === undefined
+        ? this.#waitLocally(call, toResponse)
+        : this.#respond(call, result, toResponse)
+    ) as MaybeAsync<MethodResponse<M>>;
   }
 
   /**
@@ -149,16 +162,23 @@ export class ReadRouter {
     request: MethodRequest<M>,
     options: ReadOptions,
   ): RoutedRead<M>["read"] {
-    const found = (
-      watch?: WatchSet,
-      requester?: AuthorizationContext,
-    ): IndexedResult<ReadMethodValue<M>> =>
-      READ_HANDLERS[method](this.#deps.state, request, watch, requester);
+    const { state } = this.#deps;
+    const handler = READ_HANDLERS[method];
+    const found: UnguardedRead<ReadMethodValue<M>> = (watch, page, requester) => {
+      if (!isPagedMethod(method)) return handler(state, request, watch, undefined, requester);
+      const scan = page === undefined ? PageScan.probe() : PageScan.page(page.from);
+      const result = handler(page?.view ?? state, request, watch, scan, requester);
+      if (scan.next === undefined) return result;
+      return { ...result, next: scan.next, isFullyVisible: isFullyVisible(request, requester) };
+    };
     const read = this.#withAclAndSelection(method, request, options, found);
     if (options.filter === "" || !this.#deps.access.settings.enabled) return read;
     const unfiltered = { ...options, filter: "" };
     const readAll = this.#createReader(method, { ...request, options: unfiltered }, unfiltered);
-    return (watch) => ({ ...read(watch), filteredByAcls: readAll().filteredByAcls === true });
+    return (watch, page) => ({
+      ...read(watch, page),
+      filteredByAcls: readAll(undefined, page).filteredByAcls === true,
+    });
   }
 
   /**
@@ -169,22 +189,25 @@ export class ReadRouter {
     method: M,
     request: MethodRequest<M>,
     options: ReadOptions,
-    found: (
-      watch?: WatchSet,
-      requester?: AuthorizationContext,
-    ) => IndexedResult<ReadMethodValue<M>>,
-  ): (watch?: WatchSet) => IndexedResult<ReadMethodValue<M>> {
+    found: UnguardedRead<ReadMethodValue<M>>,
+  ): StateRead<ReadMethodValue<M>> {
     const { access } = this.#deps;
     const select = (read: typeof found): typeof found =>
       supportsFilterOrPagination(method)
         ? withSelection(read, () => compileFilterAndPagination(method, request, this.#filters))
         : read;
-    if (method !== "Health.Instances")
+    if (method !== "Health.Instances") {
+      // Reads with different filters share the unfiltered rows.
+      const all =
+        options.filter === ""
+          ? found
+          : this.#shared.share({ method, request, options: { ...options, filter: "" } }, found);
       return access.guard(
         method,
         request,
-        this.#shared.share({ method, request, options }, select(found)),
+        this.#shared.share({ method, request, options }, select(all)),
       );
+    }
     const { nodeMeta } = request as MethodRequest<"Health.Instances">;
     const all = this.#shared.share(
       { method, request: { nodeMeta }, options: { ...options, filter: "" } },
@@ -193,6 +216,18 @@ export class ReadRouter {
     return access.settings.enabled
       ? select(access.guard(method, request, all))
       : this.#shared.share({ method, request, options }, select(all));
+  }
+
+  /** Builds the response to a read, or starts streaming it if the result is a large list. */
+  #respond<M extends ReadMethodName>(
+    { method, request, read, onCancel }: RoutedRead<M>,
+    result: IndexedResult<ReadMethodValue<M>>,
+    toResponse: (result: IndexedResult<ReadMethodValue<M>>) => ReadResponse<ReadMethodValue<M>>,
+  ): ReadResponse<ReadMethodValue<M>> | Promise<ReadResponse<ReadMethodValue<M>>> {
+    if (result.next === undefined) return toResponse(result);
+    // The cast is safe because only paged methods set `next`.
+    const large = { method, request, read, onCancel, toResponse } as LargeRead<ReadMethodValue<M>>;
+    return readLargeList(large, this.#deps.state, this.#deps.streams);
   }
 
   /** Returns true if this server is the leader and holds the lease. */
@@ -215,7 +250,7 @@ export class ReadRouter {
     // Fast path that bypasses the forwarder: this server is the leader and the read does not block.
     if (call.options.consistency !== "consistent" && this.#holdsLease()) {
       const result = blocking.now(call.options.minIndex, call.read);
-      if (result !== undefined) return this.#toLeaderResponse(result);
+      if (result !== undefined) return this.#respond(call, result, this.#toLeaderResponse);
     }
     const cancel = new CallCancellation();
     call.onCancel?.(cancel.fire);
@@ -268,16 +303,16 @@ export class ReadRouter {
       result = await this.#wait(call, options, onCancel, "leadership").promise();
       await this.confirmLeadership(consistent);
     }
-    return this.#toLeaderResponse(result);
+    return this.#respond({ ...call, onCancel }, result, this.#toLeaderResponse);
   }
 
   async #readStale<M extends ReadMethodName>(
     call: RoutedRead<M>,
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
-    return this.#toStaleResponse(
+    const result =
       this.#deps.blocking.now(call.options.minIndex, call.read) ??
-        (await this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).promise()),
-    );
+      (await this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).promise());
+    return this.#respond(call, result, this.#toStaleResponse);
   }
 
   /**
@@ -319,18 +354,13 @@ export class ReadRouter {
     const startedAt = clock.now();
     const later = new SyncFuture<ReadResponse<ReadMethodValue<M>>>();
     const reroute = (): void => {
-      this.#route({
-        ...V8_SPREAD_WORKAROUND,
-        ...call,
-        options: this.#withRemainingWait(call.options, clock.now() - startedAt),
-      }).then(
-        (read) => later.settle(read),
-        (error: unknown) => later.fail(error),
-      );
+      const options = this.#withRemainingWait(call.options, clock.now() - startedAt);
+      settleFuture(later, this.#route({ ...V8_SPREAD_WORKAROUND, ...call, options }));
     };
     this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).on(
       (result) => {
-        if (stale || this.#holdsLease()) later.settle(toResponse(result));
+        if (stale || this.#holdsLease())
+          settleFuture(later, this.#respond(call, result, toResponse));
         else reroute();
       },
       (error) => {
@@ -370,6 +400,20 @@ function getWaitBasis({
   return maxStaleMs === undefined ? undefined : "contact";
 }
 
+function settleFuture<T>(future: SyncFuture<T>, outcome: T | Promise<T>): void {
+  if (!(outcome instanceof Promise)) return future.settle(outcome);
+  outcome.then(
+    (value) => future.settle(value),
+    (error: unknown) => future.fail(error),
+  );
+}
+
+/** Returns true if the request lists keys and the caller may write, and so read, all of them. */
+function isFullyVisible(request: object, requester: AuthorizationContext | undefined): boolean {
+  const { prefix } = request as Partial<MethodRequest<"KV.List">>;
+  return prefix !== undefined && requester?.authorizer.allowsWriteUnder(prefix) === true;
+}
+
 /** Returns the index to report to the client. */
 function getReportedIndex({ index, shown }: IndexedResult<unknown>): number {
   return shown ?? index;
@@ -380,24 +424,35 @@ function getReportedIndex({ index, shown }: IndexedResult<unknown>): number {
  * validates the filter.
  */
 function withSelection<T>(
-  read: (watch?: WatchSet) => IndexedResult<T>,
-  compile: () => ((value: T) => T) | undefined,
-): (watch?: WatchSet) => IndexedResult<T> {
-  let compiled: { readonly select: ((value: T) => T) | undefined } | undefined;
-  return (watch) => {
+  read: StateRead<T>,
+  compile: () => ((value: T, isPart: boolean) => T) | undefined,
+): StateRead<T> {
+  let compiled: { readonly select: ReturnType<typeof compile> } | undefined;
+  return (watch, page) => {
     compiled ??= { select: compile() };
-    const found = read(watch);
+    const found = read(watch, page);
     return compiled.select === undefined
       ? found
-      : { ...V8_SPREAD_WORKAROUND, ...found, value: compiled.select(found.value) };
+      : {
+          ...V8_SPREAD_WORKAROUND,
+          ...found,
+          value: compiled.select(found.value, page !== undefined),
+        };
   };
 }
+
+/** A read before ACLs filter its result. `requester` is set if ACLs are enabled. */
+type UnguardedRead<T> = (
+  watch?: WatchSet,
+  page?: PagePosition,
+  requester?: AuthorizationContext,
+) => IndexedResult<T>;
 
 interface RoutedRead<M extends ReadMethodName> {
   readonly method: M;
   readonly request: MethodRequest<M>;
   readonly options: ReadOptions;
-  readonly read: (watch?: WatchSet) => IndexedResult<ReadMethodValue<M>>;
+  readonly read: StateRead<ReadMethodValue<M>>;
   readonly onCancel: CancelCallbackRegistrar;
   readonly forwarded: boolean;
 }

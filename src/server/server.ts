@@ -1,6 +1,6 @@
 import { markActivity } from "../lib/util/activity.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { SyncFuture } from "../lib/util/maybe-async.ts";
+import type { MaybeAsync } from "../lib/util/maybe-async.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
   type MethodName,
@@ -48,6 +48,7 @@ import { normalizeUuids } from "./normalize-uuids.ts";
 import { PeerDialer } from "./peer-dialer.ts";
 import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
+import { ReadStreamLimiter } from "./read-streams.ts";
 import { ReadRouter } from "./reads.ts";
 import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
 import { UsageStore } from "./usage/store.ts";
@@ -98,6 +99,12 @@ export function createServer(options: ServerOptions): Server {
     defaultWaitMs: settings.defaultQueryTimeMs,
     maxWaitMs: settings.maxQueryTimeMs,
   });
+  const streams = new ReadStreamLimiter({
+    clock: platform.clock,
+    logger: context.logger,
+    running: context.metrics.streaming,
+  });
+  scope.defer(() => streams.close());
   scope.defer(() => blocking.close());
   scope.defer(() => forwarder.close());
   scope.use(
@@ -117,6 +124,7 @@ export function createServer(options: ServerOptions): Server {
     leadership: context.leadership,
     forwarder,
     blocking,
+    streams,
     metrics: context.metrics,
     access: context.access,
   });
@@ -299,7 +307,7 @@ class Dispatcher {
     method: M,
     request: MethodRequest<M>,
     onCancel: CancelCallbackRegistrar,
-  ): MethodResponse<M> | SyncFuture<MethodResponse<M>> | undefined {
+  ): MaybeAsync<MethodResponse<M>> | undefined {
     if (
       !isReadMethod(method) ||
       this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined
@@ -307,8 +315,7 @@ class Dispatcher {
       return undefined;
     // The casts are safe because each handler returns its own method's response type.
     return this.#reads.tryFastRead(method, request as MethodRequest<typeof method>, onCancel) as
-      | MethodResponse<M>
-      | SyncFuture<MethodResponse<M>>
+      | MaybeAsync<MethodResponse<M>>
       | undefined;
   }
 

@@ -1,5 +1,5 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { MethodRequest, MethodResponse, ReadOptions, RpcBackend } from "../../model/index.ts";
@@ -175,7 +175,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
           ? this.#options.clock.after(waitMs, () => this.#onWaitTimeout(waiter))
           : undefined;
       this.#waiters.add(waiter);
-      onCancel(() => settle(new KvorumError("unavailable", "The client disconnected")));
+      onCancel(() => settle(new CancelledError()));
       this.#fetch();
     });
   }

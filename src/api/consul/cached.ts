@@ -1,7 +1,12 @@
-import type { MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
+import type {
+  MethodRequest,
+  MethodResponse,
+  PagedMethodName,
+  ReadOptions,
+} from "../../model/index.ts";
 import { parseCacheControl } from "./cache-control.ts";
 import type { CachedMethod } from "./interfaces.ts";
-import { readFromBackend } from "./reads.ts";
+import { readListFromBackend } from "./reads.ts";
 import type { HttpApiRequest } from "./request.ts";
 import { queryParam, type RouteContext, type RouteParameter } from "./route.ts";
 
@@ -28,9 +33,9 @@ export interface CachedRead<T> {
 
 /**
  * Reads from the agent's cache if the request specifies `cached` and a cache exists, otherwise from
- * the backend.
+ * the backend, whose response may have `more` (see `readListFromBackend`).
  */
-export async function readThroughCache<M extends CachedMethod>(
+export async function readThroughCache<M extends CachedMethod & PagedMethodName>(
   call: HttpApiRequest,
   context: RouteContext,
   method: M,
@@ -38,7 +43,7 @@ export async function readThroughCache<M extends CachedMethod>(
 ): Promise<CachedRead<MethodResponse<M>>> {
   const { cache } = context;
   if (cache === undefined || !call.query.has("cached"))
-    return { read: await readFromBackend(call, context, method, request), source: [] };
+    return { read: await readListFromBackend(call, context, method, request), source: [] };
   const { response, hit, ageMs } = await cache.get(
     method,
     request,

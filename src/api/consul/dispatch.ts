@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { markActivity } from "../../lib/util/activity.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, isCancellation, KvorumError } from "../../lib/util/errors.ts";
 import { type MaybeAsync, SyncFuture, toAwaitable } from "../../lib/util/maybe-async.ts";
 import { handleRoute } from "./access.ts";
 import type { RequestAccessPolicy } from "./access-policy.ts";
@@ -123,7 +123,7 @@ export function handleRequestError(
       path: redactUrlTokens(path),
       error: redactErrorTokens(error.message, path),
     };
-    if (response.status >= 500 && !(error instanceof CancelledError))
+    if (response.status >= 500 && !isCancellation(error))
       context.log.error("Request error", fields);
     else context.log.debug("Request error", fields);
     return response;

@@ -1,5 +1,6 @@
 import type { Writable } from "node:stream";
 import { constants, createGzip, type Gzip } from "node:zlib";
+import { type Clock, writeChunk } from "../../lib/platform/index.ts";
 import { quoteJson } from "../../lib/util/json.ts";
 import { MAX_STREAM_BACKLOG_BYTES } from "./limits.ts";
 import type { EventStreamBody, EventStreamWriter } from "./route-response.ts";
@@ -74,6 +75,18 @@ class LiveResponse implements EventStreamWriter {
   afterEncoding(run: () => void): void {
     if (this.#compressor === undefined || this.#compressor.writableLength === 0) run();
     else this.#afterEncoding.push(run);
+  }
+
+  async writeAndWait(chunk: Buffer, clock: Clock): Promise<void> {
+    if (this.#compressor === undefined) return writeChunk(clock, this.#response, chunk);
+    await writeChunk(clock, this.#compressor, chunk);
+    // An empty write completes after the compressor's output, which precedes it.
+    await writeChunk(clock, this.#response, Buffer.alloc(0));
+  }
+
+  abort(): void {
+    this.#stop();
+    this.#response.destroy();
   }
 
   end(lastText: string): void {

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import type { JsonStream } from "../../lib/platform/index.ts";
 import type { HttpContext } from "./context.ts";
 import { dispatchBufferedApiRequest, handleRequestError } from "./dispatch.ts";
 import {
@@ -17,10 +18,11 @@ import { recordRequest } from "./request-log.ts";
 import { resolveRequestTarget } from "./resolve.ts";
 import { type EncodedResponse, ResponseEncoder, type ResponseFormat } from "./response-encoder.ts";
 import type { Route } from "./route.ts";
-import type { RouteResponse } from "./route-response.ts";
+import { isJsonStream, type RouteResponse } from "./route-response.ts";
+import { createChunkedBodyWriter, sendListBody } from "./send-list.ts";
 import { enableSharedReadBuffer } from "./shared-read-buffer.ts";
 
-/** High-traffic paths that the fast path serves. None of them has a streaming response. */
+/** High-traffic paths that the fast path serves. Their only streams are large lists. */
 const FAST_PATH_PREFIXES = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/", "/v1/health/"];
 
 /**
@@ -76,6 +78,8 @@ class FastPathConnection implements RequestTransportInfo {
   readonly #readsShared: boolean;
   #headers: FastPathHeaders | undefined;
   #busy = false;
+  /** True while a large list is being sent. */
+  #streaming = false;
   #closing = false;
   /** True once the connection has been handed to node:http. */
   #handedOff = false;
@@ -196,7 +200,7 @@ class FastPathConnection implements RequestTransportInfo {
     else this.endWhenIdle();
     if (this.#busy)
       probeHalfOpenConnection(this.#socket, this.#context.routeContext.platform.clock, () =>
-        this.#busy ? getStatusLineByte(this.#probedBytes++) : undefined,
+        this.#busy && !this.#streaming ? getStatusLineByte(this.#probedBytes++) : undefined,
       );
   };
 
@@ -267,13 +271,29 @@ class FastPathConnection implements RequestTransportInfo {
 
   /** Sends a response. Returns `undefined` if it was sent synchronously. */
   #send(response: RouteResponse, format: ResponseFormat): Promise<void> | undefined {
+    if (isJsonStream(response.body)) return this.#sendList(response, response.body, format);
     if (this.#socket.destroyed) return undefined;
     const written = this.#writer.write(response, format);
     if (written instanceof Promise) return written.then((bytes) => this.#write(bytes));
     if (written === undefined)
-      this.#socket.destroy(); // Fast path routes never stream.
+      this.#socket.destroy(); // Fast path routes have no other streams.
     else this.#write(written);
     return undefined;
+  }
+
+  async #sendList(
+    response: RouteResponse,
+    body: JsonStream,
+    format: ResponseFormat,
+  ): Promise<void> {
+    if (this.#socket.destroyed) return body[Symbol.dispose]();
+    this.#streaming = true;
+    this.#write({ head: this.#writer.formatChunkedHead(response, format), body: undefined });
+    const chunked = createChunkedBodyWriter(this.#socket);
+    const closed = new Promise((resolve) => chunked.once("close", resolve));
+    await sendListBody(body, chunked, format, this.#context.routeContext);
+    await closed;
+    this.#streaming = false;
   }
 
   #write({ head, body }: EncodedResponse): void {

@@ -1,7 +1,11 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
-import type { KeyRange } from "../../model/index.ts";
+import { mapPages } from "../../lib/util/page-stream.ts";
+import type { KeyRange, ReadResponse } from "../../model/index.ts";
+import { type ListFormat, respondWithList } from "./list-response.ts";
 import { parseLimitParam } from "./reads.ts";
 import type { HttpApiRequest } from "./request.ts";
+import type { RouteContext } from "./route.ts";
+import { buildQueryMetaHeaders, emptyResponse, type RouteResponse } from "./route-response.ts";
 
 /**
  * Returns the key range to request, with one extra row to detect whether another page follows.
@@ -15,33 +19,47 @@ export function parseKeyRange(call: HttpApiRequest): KeyRange | undefined {
     : { after, limit: limit === 0 ? 0 : Math.min(limit + 1, Number.MAX_SAFE_INTEGER) };
 }
 
-interface Page<Row> {
-  readonly rows: readonly Row[];
-  /** Response headers: `X-Kvorum-Next` if another page follows, otherwise empty. */
-  readonly headers: readonly string[];
+export interface KeyListFormat<Row> extends ListFormat<Row> {
+  readonly getKey: (row: Row) => ByteString;
 }
 
-/** Extracts the page from a server's result. Older servers ignore the range and return all rows. */
-export function extractKeyPage<Row>(
-  found: readonly Row[],
+/** Responds with the requested range of a key listing, or with 404 if the range is empty. */
+export function respondWithKeys<Row>(
+  context: RouteContext,
+  read: ReadResponse<readonly Row[]>,
   range: KeyRange | undefined,
+  format: KeyListFormat<Row>,
+): RouteResponse {
+  const { value, more, meta } = range === undefined ? read : cutRange(read, range, format.getKey);
+  const headers = buildQueryMetaHeaders(meta);
+  if (value.length === 0) return emptyResponse(404, headers);
+  if (meta.penultimateKey !== undefined)
+    headers.push("X-Kvorum-Next", percentEncode(meta.penultimateKey));
+  return respondWithList(context, { value, more }, format, headers);
+}
+
+/** Removes the extra row that `parseKeyRange` asked for, and sets `penultimateKey` if it existed. */
+function cutRange<Row>(
+  { value, more, meta }: ReadResponse<readonly Row[]>,
+  range: KeyRange,
   getKey: (row: Row) => ByteString,
-): Page<Row> {
-  if (range === undefined) return { rows: found, headers: [] };
-  const rest = found.filter((row) => getKey(row) > range.after);
+): ReadResponse<readonly Row[]> {
+  if (more !== undefined) {
+    const lastKey = meta.penultimateKey;
+    const cut = (rows: readonly Row[]): readonly Row[] =>
+      lastKey === undefined ? rows : rows.filter((row) => getKey(row) <= lastKey);
+    return { value, more: mapPages(more, cut), meta };
+  }
+  // Older servers ignore the range and return all rows.
+  const rest = value.filter((row) => getKey(row) > range.after);
   const rows = range.limit === 0 ? rest : rest.slice(0, range.limit - 1);
   const last = rows.at(-1);
-  return {
-    rows,
-    headers:
-      last === undefined || rows.length === rest.length
-        ? []
-        : ["X-Kvorum-Next", percentEncode(getKey(last))],
-  };
+  const isComplete = last === undefined || rows.length === rest.length;
+  return { value: rows, meta: isComplete ? meta : { ...meta, penultimateKey: getKey(last) } };
 }
 
 /** Percent-encodes a key so that it is safe in both a header and a URL. */
-function percentEncode(key: ByteString): string {
+function percentEncode(key: string): string {
   return key.replace(
     /[^\w./~-]/g,
     (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`,

@@ -75,6 +75,15 @@ export const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
  */
 export const KV_LIST_CACHE_MAX_BYTES = 8 * 1024 * 1024;
 
+/**
+ * A list that is already in memory is streamed if it has more rows than this: in general, and for
+ * keys, which are cheaper to encode. Both match the largest list that a server returns whole.
+ */
+export const MAX_WHOLE_LIST_ROWS = 1_024;
+export const MAX_WHOLE_KEY_LIST_ROWS = 8_192;
+/** Rows of such a list that are encoded in one step. */
+export const ROWS_PER_LIST_PAGE = 128;
+
 /** Maximum size of one socket read, equal to libuv's suggested buffer size. */
 export const SHARED_READ_BUFFER_BYTES = 64 * 1024;
 /**

@@ -2,11 +2,13 @@ import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type {
   ConsistencyMode,
   MethodName,
   MethodRequest,
   MethodResponse,
+  PagedMethodName,
   ReadMeta,
   ReadOptions,
   WriteOptions,
@@ -143,6 +145,20 @@ export function readFromBackendSyncOrAsync<M extends MethodName>(
 ): MaybeAsync<MethodResponse<M>> {
   const onGone = request.options.minIndex > 0 ? call.onGone : undefined;
   return backend.call(method, request, onGone);
+}
+
+/**
+ * Reads a list that may be large. The response then has `more`, which the caller must pass on to
+ * `respondWithList` or read to its end.
+ */
+export function readListFromBackend<M extends PagedMethodName>(
+  call: HttpApiRequest,
+  { backend }: RouteContext,
+  method: M,
+  request: MethodRequest<M> & { readonly options: ReadOptions },
+): MaybeAsync<MethodResponse<M>> {
+  const options = { ...V8_SPREAD_WORKAROUND, ...request.options, acceptsPages: true };
+  return backend.call(method, { ...V8_SPREAD_WORKAROUND, ...request, options }, call.onGone);
 }
 
 /**

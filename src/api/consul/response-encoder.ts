@@ -67,6 +67,11 @@ export class ResponseEncoder {
     return encoded;
   }
 
+  /** Returns the status line and headers of a response whose body follows in chunks. */
+  formatChunkedHead(response: RouteResponse, { zip }: ResponseFormat): string {
+    return this.#formatHead(response, undefined, zip ? "gzip" : "");
+  }
+
   #encode(response: RouteResponse, text: RouteResponse["body"], zip: boolean): EncodeResult {
     if (text === undefined) return { head: this.#formatHead(response, 0, ""), body: undefined };
     if (typeof text !== "string" && !(text instanceof Uint8Array)) return undefined;
@@ -93,12 +98,14 @@ export class ResponseEncoder {
     return zipped instanceof Promise ? zipped.then(written) : written(zipped);
   }
 
-  #formatHead(response: RouteResponse, bytes: number, encoding: string): string {
+  #formatHead(response: RouteResponse, bytes: number | undefined, encoding: string): string {
     let head = `HTTP/1.1 ${response.status} ${STATUS_CODES[response.status] ?? "Unknown"}\r\n`;
     if (encoding !== "") head += `Content-Encoding: ${encoding}\r\n`;
     if (response.contentType !== "") head += `Content-Type: ${response.contentType}\r\n`;
     head += "Vary: Accept-Encoding\r\n";
     head += formatHeaderLines(response.headers) + this.#extraHeaders;
+    if (bytes === undefined)
+      return `${head}Date: ${this.#date.text}\r\nTransfer-Encoding: chunked\r\n\r\n`;
     return `${head}Content-Length: ${bytes}\r\nDate: ${this.#date.text}\r\n\r\n`;
   }
 }

@@ -1,3 +1,4 @@
+import type { Clock, JsonStream } from "../../lib/platform/index.ts";
 import type { ErrorCode } from "../../lib/util/errors.ts";
 import { indentJson } from "../../lib/util/json.ts";
 import type { ReadMeta } from "../../model/index.ts";
@@ -17,6 +18,13 @@ export interface EventStreamWriter {
    */
   afterEncoding(run: () => void): void;
   /**
+   * Sends part of a large event, and resolves when it has left the process. Must not overlap with
+   * other writes or their compression. Rejects if the client leaves or stops reading.
+   */
+  writeAndWait(chunk: Buffer, clock: Clock): Promise<void>;
+  /** Breaks the connection, so that the client discards an incomplete event. */
+  abort(): void;
+  /**
    * Ends the response and disposes of the listener. `lastText` is sent even if the backlog limit is
    * exceeded.
    */
@@ -28,7 +36,18 @@ export interface EventStreamBody {
   listen(sink: EventStreamWriter): Disposable;
 }
 
-export type ResponseBody = undefined | string | Uint8Array | StreamBody | EventStreamBody;
+export type ResponseBody =
+  | undefined
+  | string
+  | Uint8Array
+  | StreamBody
+  | EventStreamBody
+  | JsonStream;
+
+/** Returns true for the body of a large list, which must be either sent or disposed of. */
+export function isJsonStream(body: ResponseBody): body is JsonStream {
+  return typeof body === "object" && "next" in body;
+}
 
 /** The response that a route returns. Either Koa or the fast path sends it. */
 export interface RouteResponse {
@@ -62,7 +81,7 @@ const TEXT_TYPE = "text/plain; charset=utf-8";
 
 /** Creates a response from compact JSON text. */
 export function jsonResponse(
-  text: string | Uint8Array,
+  text: string | Uint8Array | JsonStream,
   headers: readonly string[] = NO_HEADERS,
   status = 200,
 ): RouteResponse {

@@ -7,7 +7,8 @@ import { acceptsGzip, compressWithCache } from "./gzip.ts";
 import { countSentProbeBytes } from "./half-open.ts";
 import { encodeHeaderValue } from "./header-value.ts";
 import { hasPipelinedRequest } from "./pipeline.ts";
-import { formatBody, type RouteResponse, type StreamBody } from "./route-response.ts";
+import { formatBody, isJsonStream, type RouteResponse, type StreamBody } from "./route-response.ts";
+import { type SendListContext, sendListBody } from "./send-list.ts";
 
 const EMPTY_BODY = Buffer.alloc(0);
 const HTML_ENTITIES: Readonly<Record<string, string>> = {
@@ -26,7 +27,7 @@ export interface ResponseOptions {
 
 interface SendContext {
   readonly responseOptions: ResponseOptions;
-  readonly routeContext: { readonly log: Logger };
+  readonly routeContext: SendListContext;
 }
 
 /**
@@ -51,14 +52,15 @@ export async function setRouteResponse(
   if (body === undefined || typeof body === "string" || body instanceof Uint8Array)
     return setResponse(ctx, response.status, {}, body);
   ctx.status = response.status;
-  if (ctx.res.destroyed) return;
+  if (ctx.res.destroyed) return isJsonStream(body) ? body[Symbol.dispose]() : undefined;
   // Bypass Koa for streaming responses, which must send their headers before the first chunk and
   // measure the client's backlog on the socket.
   ctx.respond = false;
   writeResponseHeaders(ctx.res, routeContext.log);
   // Avoid `flushHeaders`, because it would encode the header bytes as UTF-8 a second time.
   ctx.res.write(EMPTY_BODY);
-  if ("chunks" in body) void sendStream(body, ctx.res, zip);
+  if (isJsonStream(body)) void sendListBody(body, ctx.res, { pretty, zip }, routeContext);
+  else if ("chunks" in body) void sendStream(body, ctx.res, zip);
   else sendEventStreamBody(body, ctx.res, zip);
 }
 

@@ -8,6 +8,7 @@ import {
   type ServiceInstance,
   type ServiceWithNode,
 } from "../../model/index.ts";
+import type { ListFormat } from "./list-response.ts";
 import type { RouteContext } from "./route.ts";
 
 /**
@@ -46,12 +47,14 @@ export function translateInstanceAddresses<T extends ServiceWithNode | InstanceW
   };
 }
 
-/** Applies `translate` to each item if results from `datacenter` need translation. */
-export function translateAddressesIfRemote<T>(
+/** Returns a format that applies `translate` to each row if results from `datacenter` need it. */
+export function translateRowsIfRemote<Row>(
   context: RouteContext,
   datacenter: string,
-  list: readonly T[],
-  translate: (one: T) => T,
-): readonly T[] {
-  return needsWanTranslation(context, datacenter) ? list.map(translate) : list;
+  format: ListFormat<Row>,
+  translate: (row: Row) => Row,
+): ListFormat<Row> {
+  if (!needsWanTranslation(context, datacenter)) return format;
+  const { writeRow, open = "[", close = "]" } = format;
+  return { open, close, writeRow: (row) => writeRow(translate(row)) };
 }

@@ -1,4 +1,6 @@
 import { isUtf8 } from "node:buffer";
+import type { JsonStream } from "../../lib/platform/index.ts";
+import { runInBackground } from "../../lib/util/background.ts";
 import type { ErrorCode } from "../../lib/util/errors.ts";
 import { quoteJson } from "../../lib/util/json.ts";
 import { RequestAccessPolicy } from "./access-policy.ts";
@@ -15,7 +17,13 @@ import { QueryParams } from "./query.ts";
 import { HttpApiRequest, type RequestTransportInfo } from "./request.ts";
 import type { ResolvedTarget } from "./resolve.ts";
 import type { Route, RouteContext } from "./route.ts";
-import type { EventStreamBody, EventStreamWriter, RouteResponse } from "./route-response.ts";
+import {
+  type EventStreamBody,
+  type EventStreamWriter,
+  isJsonStream,
+  type RouteResponse,
+} from "./route-response.ts";
+import { logListFailure } from "./send-list.ts";
 
 const TOO_LARGE = quoteJson(
   `Pending results on this stream exceed ${MAX_EVENT_BATCH_CHARS / 2 ** 20} MiB in total`,
@@ -69,10 +77,13 @@ export class WatchStream implements EventStreamBody {
      */
     let changed: WatchPoller[] = [];
     let closed = false;
+    /** The large result that is being sent. Other events wait until it is complete. */
+    let streaming: JsonStream | undefined;
     const sendWhenReady = (): void => sink.afterEncoding(send);
     let heartbeat = clock.after(STREAM_HEARTBEAT_MS, sendWhenReady);
     function send(): void {
       if (closed) return; // The client disconnected while a send was scheduled.
+      if (streaming !== undefined) return;
       heartbeat[Symbol.dispose]();
       const text = waiting === "" ? ":\n\n" : waiting; // A comment serves as the heartbeat.
       waiting = "";
@@ -92,11 +103,37 @@ export class WatchStream implements EventStreamBody {
         return from.reject(413, TOO_LARGE);
       if (event === "change") changed.push(from);
       if (waiting === "") clock.soon(sendWhenReady);
+      waiting += `${formatEventHead(event)}${data}\n\n`.repeat(from.watchers);
+    };
+    function formatEventHead(event: string): string {
       const id =
         pollers.length > MAX_RESUMABLE_WATCHES
           ? ""
           : `id: ${pollers.map(({ index }) => index).join(".")}\n`;
-      waiting += `${id}event: ${event}\ndata: ${data}\n\n`.repeat(from.watchers);
+      return `${id}event: ${event}\ndata: `;
+    }
+    async function sendLarge(body: JsonStream, begin: () => string): Promise<void> {
+      await new Promise<void>((resolve) => sink.afterEncoding(resolve));
+      const dataHead = begin();
+      // The event's ID covers the events that are waiting, so they must precede it.
+      const text = waiting + formatEventHead("change") + dataHead;
+      waiting = "";
+      await sink.writeAndWait(Buffer.from(text), clock);
+      for (let chunk = await body.next(); chunk !== undefined; chunk = await body.next())
+        await sink.writeAndWait(chunk, clock);
+      waiting = `}\n\n${waiting}`;
+      streaming = undefined;
+      sendWhenReady();
+    }
+    const emitLarge: EmitLargeEvent = (from, body, begin) => {
+      changed.push(from);
+      // Drop the result and read it again later, so that it holds no old state while it waits.
+      if (streaming !== undefined) return body[Symbol.dispose]();
+      streaming = body;
+      runInBackground(sendLarge(body, begin), (error) => {
+        logListFailure(error, this.#context.log);
+        sink.abort();
+      });
     };
     const gate = new RequestAccessPolicy(this.#context.config);
     const reads = new Map<string, WatchPoller>();
@@ -104,7 +141,14 @@ export class WatchStream implements EventStreamBody {
       const key = `${watched.index} ${watched.name}`;
       const read =
         reads.get(key) ??
-        new WatchPoller({ watched, call: this.#call, context: this.#context, gate, emit });
+        new WatchPoller({
+          watched,
+          call: this.#call,
+          context: this.#context,
+          gate,
+          emit,
+          emitLarge,
+        });
       reads.set(key, read);
       read.watchers += 1;
       return read;
@@ -113,6 +157,7 @@ export class WatchStream implements EventStreamBody {
     return {
       [Symbol.dispose]: () => {
         closed = true;
+        streaming?.[Symbol.dispose]();
         heartbeat[Symbol.dispose]();
         for (const one of reads.values()) one.stop();
       },
@@ -126,6 +171,12 @@ type EmitEvent = (
   data: string,
 ) => void;
 
+/**
+ * Streams a `change` event and then polls again. `begin` is called if the event is sent, and
+ * returns the event's data up to the body.
+ */
+type EmitLargeEvent = (from: WatchPoller, body: JsonStream, begin: () => string) => void;
+
 interface WatchPollerOptions {
   readonly watched: WatchSpec;
   /** The request that opened the stream. All reads use its token and address. */
@@ -133,6 +184,7 @@ interface WatchPollerOptions {
   readonly context: RouteContext;
   readonly gate: RequestAccessPolicy;
   readonly emit: EmitEvent;
+  readonly emitLarge: EmitLargeEvent;
 }
 
 /** Runs one blocking query in a loop. The route handler treats each poller as a separate client. */
@@ -155,6 +207,8 @@ class WatchPoller implements RequestTransportInfo {
   #stopped = false;
   /** Whether the client has been told that this read is failing. */
   #retrying = false;
+  /** Duplicates of this watch that still need a large result, which is read once for each. */
+  #owedCopies = 0;
 
   constructor(options: WatchPollerOptions) {
     const { call, watched } = options;
@@ -188,7 +242,7 @@ class WatchPoller implements RequestTransportInfo {
     const { watched, context, gate } = this.#options;
     const { path, rest, rawQuery } = watched.where;
     // Retry without blocking, so that the client learns promptly when the read succeeds again.
-    const index = this.#retrying ? 0 : this.index;
+    const index = this.#retrying || this.#owedCopies > 0 ? 0 : this.index;
     // The first occurrence of a parameter takes precedence, so this value overrides the client's
     // `index`.
     const query = QueryParams.parse(`index=${index}&${rawQuery}`) ?? QueryParams.NONE;
@@ -209,8 +263,9 @@ class WatchPoller implements RequestTransportInfo {
 
   readonly #onResponse = (response: RouteResponse): void => {
     this.#cancel = undefined;
-    if (this.#stopped) return;
-    const { emit, context } = this.#options;
+    const large = isJsonStream(response.body) ? response.body : undefined;
+    if (this.#stopped) return large?.[Symbol.dispose]();
+    const { emit, emitLarge, context } = this.#options;
     const { clock } = context.platform;
     if (TRANSIENT_ERRORS.has(response.errorCode)) {
       if (!this.#retrying)
@@ -223,12 +278,20 @@ class WatchPoller implements RequestTransportInfo {
     if (index === undefined) return this.reject(response.status, formatEventBody(response));
     const wasRetrying = this.#retrying;
     this.#retrying = false;
-    if (index === this.index) {
+    if (index === this.index && this.#owedCopies === 0) {
+      large?.[Symbol.dispose]();
       if (wasRetrying) emit(this, "resumed", this.#formatEventData(response.status, "null"));
       this.#pause = clock.after(WATCH_REQUERY_DELAY_MS, this.poll);
       return;
     }
+    if (large !== undefined)
+      return emitLarge(this, large, () => {
+        this.index = index;
+        this.#owedCopies = (this.#owedCopies || this.watchers) - 1;
+        return this.#formatEventData(response.status, "").slice(0, -1);
+      });
     this.index = index;
+    this.#owedCopies = 0;
     emit(this, "change", this.#formatEventData(response.status, formatEventBody(response)));
   };
 

@@ -81,9 +81,10 @@ export class RpcConnection {
     this.#reader = new FrameReader(limits.MAX_HELLO_BYTES, (kind, body) =>
       this.#onFrame(kind, body),
     );
-    this.#calls = new OutgoingCalls(this.#outbox, host.deadlines);
+    this.#calls = new OutgoingCalls(this.#outbox, host.deadlines, host.clock);
     this.#serving = new IncomingCalls({
       outbox: this.#outbox,
+      clock: host.clock,
       metrics: meters,
       logger,
       remote,

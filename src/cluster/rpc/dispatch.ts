@@ -21,7 +21,7 @@ export function dispatchFrame(
   const id = asCount(fields[0]);
   switch (kind) {
     case FRAME_KIND.call:
-      serving.call(id, fields[1], fields[2]);
+      serving.call(id, fields[1], fields[2], fields[3] === true);
       return true;
     case FRAME_KIND.open:
       serving.open(id, fields[1], fields[2]);
@@ -36,7 +36,12 @@ export function dispatchFrame(
       serving.granted(id, asCount(fields[1]));
       return true;
     case FRAME_KIND.reply:
-      calls.replied(id, fields[1]);
+      calls.replied(id, fields[1], fields[2] === true);
+      return true;
+    case FRAME_KIND.page:
+      if (!(fields[1] instanceof Uint8Array))
+        throw new KvorumError("corrupt", "Cannot read frame: not a page");
+      calls.page(id, fields[1]);
       return true;
     case FRAME_KIND.fail:
       calls.failed(id, fields[1], fields[2], fields[3]);

@@ -32,6 +32,7 @@ export const FRAME_KIND = {
   endDown: 17,
   creditDown: 18,
   retire: 19,
+  page: 20,
 } as const;
 
 const headerBytes = 5;

@@ -1,14 +1,24 @@
-import type { Logger } from "../../lib/platform/index.ts";
+import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
+import { runInBackground } from "../../lib/util/background.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
+import type { PageStream } from "../../lib/util/page-stream.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import type { RpcBackend, StreamingRpcMethods } from "../../model/index.ts";
-import { encodeDataFrame, FRAME_KIND } from "./frames.ts";
+import {
+  getMorePages,
+  isPagedMethod,
+  type PagedMethodName,
+  type ReadOptions,
+  type RpcBackend,
+  type StreamingRpcMethods,
+} from "../../model/index.ts";
+import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
 import type { RpcMetrics } from "./metrics.ts";
+import { encodeWholeReply, OutgoingPages } from "./pages.ts";
 import { encodeError } from "./remote-error.ts";
 import { ReplyWriter } from "./replies.ts";
 import { decodeRequest, decodeStreamRequest, isRpcMethodName } from "./requests.ts";
@@ -18,6 +28,7 @@ import { IncomingStream, OutgoingStream } from "./stream.ts";
 
 export interface IncomingCallsOptions {
   readonly outbox: RpcSendQueue;
+  readonly clock: Clock;
   readonly metrics: RpcMetrics;
   readonly logger: Logger;
   /** The peer's address, for logging. */
@@ -39,7 +50,7 @@ export class IncomingCalls {
   readonly #options: IncomingCallsOptions;
   readonly #cancels = new Map<number, () => void>();
   readonly #uploads = new Map<number, IncomingStream>();
-  readonly #downloads = new Map<number, OutgoingStream>();
+  readonly #downloads = new Map<number, OutgoingStream | OutgoingPages>();
   readonly #replies = new ReplyWriter();
   #closed = false;
 
@@ -47,7 +58,8 @@ export class IncomingCalls {
     this.#options = options;
   }
 
-  call(id: number, method: unknown, request: unknown): void {
+  /** Runs a call. `readsPages` is true if the peer can receive a reply in pages. */
+  call(id: number, method: unknown, request: unknown, readsPages: boolean): void {
     if (method === SIGN_CERTIFICATE_METHOD) {
       this.#sign(id, request);
       return;
@@ -74,13 +86,57 @@ export class IncomingCalls {
     const onCancel = (cancel: () => void): void => {
       if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
     };
+    if (isPagedMethod(method)) {
+      const { options } = decoded as { readonly options: ReadOptions };
+      // The decoded request belongs to this call, so it need not be copied.
+      Object.assign(options, { acceptsPages: true });
+    }
     asPromise(() => handler.call(method, decoded, onCancel)).then(
       (value) => {
         markActivity("rpc", method);
-        this.#respond(id, value);
+        const more = getMorePages(value);
+        if (more === undefined || !isPagedMethod(method)) this.#respond(id, value);
+        else if (!this.#cancels.has(id)) more[Symbol.dispose]();
+        else
+          runInBackground(
+            readsPages
+              ? this.#respondInPages(id, value as object, more)
+              : this.#respondWhole({ id, method }, value as object, more),
+            (error) => this.#fail(id, error),
+          );
       },
       (error: unknown) => this.#fail(id, error),
     );
+  }
+
+  async #respondInPages(id: number, response: object, more: PageStream<unknown>): Promise<void> {
+    using _ = more;
+    const { outbox, clock } = this.#options;
+    const reply = encodeMessage([id, { ...response, more: undefined }, true], "Answer");
+    const out = new OutgoingPages(more);
+    this.#downloads.set(id, out);
+    await outbox.sendInOrder(FRAME_KIND.reply, reply);
+    let end: readonly unknown[] = [id];
+    try {
+      await out.pump(id, outbox, clock);
+    } catch (error) {
+      this.#logUnexpectedError(error);
+      end = [id, ...encodeError(error)];
+    }
+    this.#downloads.delete(id);
+    if (this.#cancels.delete(id)) outbox.bulk(FRAME_KIND.endDown, encodeMsgpack(end));
+  }
+
+  async #respondWhole(
+    call: { readonly id: number; readonly method: PagedMethodName },
+    response: object,
+    more: PageStream<unknown>,
+  ): Promise<void> {
+    this.#cancels.set(call.id, () => more[Symbol.dispose]());
+    const pieces = await encodeWholeReply(this.#options.clock, call, response);
+    if (!this.#cancels.delete(call.id)) return;
+    this.#options.outbox.bulkPieces(FRAME_KIND.reply, pieces);
+    this.#checkBacklog();
   }
 
   #sign(id: number, request: unknown): void {
@@ -158,13 +214,17 @@ export class IncomingCalls {
 
   #respond(id: number, value: unknown): void {
     if (!this.#cancels.delete(id) || this.#closed) return;
-    const { outbox, fail, remote } = this.#options;
     try {
-      outbox.bulk(FRAME_KIND.reply, this.#replies.write(id, value));
+      this.#options.outbox.bulk(FRAME_KIND.reply, this.#replies.write(id, value));
     } catch (error) {
       this.#fail(id, error);
       return;
     }
+    this.#checkBacklog();
+  }
+
+  #checkBacklog(): void {
+    const { outbox, fail, remote } = this.#options;
     if (outbox.bulkBytes > limits.MAX_QUEUED_REPLY_BYTES)
       fail(new KvorumError("unavailable", `${remote} is not reading its responses`));
   }

@@ -51,6 +51,10 @@ export const MAX_RAFT_MESSAGES_WHILE_DIALING = 64;
  * wait for credit from the reader.
  */
 export const STREAM_WINDOW_BYTES = 1024 * 1024;
+/** Pages of a large response that may be in flight before the sender must wait for the reader. */
+export const PAGE_WINDOW = 3;
+/** Size of a connection's send queue above which pages wait instead of joining the queue. */
+export const MAX_PAGE_BACKLOG_BYTES = 256 * 1024;
 /**
  * Initial and maximum reconnect backoff. The delay doubles after each failure, with up to 50%
  * jitter.

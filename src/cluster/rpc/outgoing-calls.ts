@@ -1,9 +1,11 @@
+import type { Clock } from "../../lib/platform/index.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
-import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
+import { isPagedMethod, type MethodName, type StreamingRpcMethods } from "../../model/index.ts";
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
+import { IncomingPages } from "./pages.ts";
 import { decodeError } from "./remote-error.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
 import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
@@ -30,19 +32,22 @@ export interface CallOptions {
 export class OutgoingCalls {
   readonly #outbox: RpcSendQueue;
   readonly #deadlines: DeadlineScheduler;
+  readonly #clock: Clock;
+  readonly #pages = new Map<number, IncomingPages>();
   readonly #calls = new Map<number, PendingCall>();
   readonly #downloads = new Map<number, Download>();
   readonly #uploads = new Map<number, OutgoingStream>();
   #nextId = 0;
   #closed = false;
 
-  constructor(outbox: RpcSendQueue, deadlines: DeadlineScheduler) {
+  constructor(outbox: RpcSendQueue, deadlines: DeadlineScheduler, clock: Clock) {
+    this.#clock = clock;
     this.#outbox = outbox;
     this.#deadlines = deadlines;
   }
 
   get size(): number {
-    return this.#calls.size;
+    return this.#calls.size + this.#pages.size;
   }
 
   /**
@@ -56,7 +61,9 @@ export class OutgoingCalls {
   ): Promise<unknown> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
-      const body = encodeMessage([id, method, request], "Request");
+      // The fourth field tells the server that it may reply in pages. Older servers ignore it.
+      const fields = isPagedMethod(method) ? [id, method, request, true] : [id, method, request];
+      const body = encodeMessage(fields, "Request");
       const deadline = this.#deadlines.add(options.timeoutMs, () =>
         this.#abort(id, new KvorumError("timeout", "rpc call timed out")),
       );
@@ -110,10 +117,16 @@ export class OutgoingCalls {
     });
   }
 
-  replied(id: number, value: unknown): void {
+  /** Handles a reply. If `hasMore` is set, pages follow it. */
+  replied(id: number, value: unknown, hasMore: boolean): void {
     const call = this.#take(id);
-    if (call !== undefined) call.resolve(value);
-    else this.#downloads.get(id)?.resolve(value);
+    if (call === undefined && hasMore) this.#cancel(id);
+    else if (call === undefined) this.#downloads.get(id)?.resolve(value);
+    else call.resolve(hasMore ? { ...(value as object), more: this.#expectPages(id) } : value);
+  }
+
+  page(id: number, encoded: Uint8Array): void {
+    this.#pages.get(id)?.push(encoded);
   }
 
   failed(id: number, code: unknown, text: unknown, detail: unknown): void {
@@ -126,11 +139,11 @@ export class OutgoingCalls {
     this.#downloads.get(id)?.body.push(bytes);
   }
 
-  /** Handles the end of a download, which may carry an error. */
+  /** Handles the end of a download or of a reply's pages, which may carry an error. */
   ended(id: number, code: unknown, text: unknown, detail: unknown): void {
-    this.#downloads
-      .get(id)
-      ?.body.end(code === undefined ? undefined : decodeError(code, text, detail));
+    const stream = this.#pages.get(id) ?? this.#downloads.get(id)?.body;
+    stream?.end(code === undefined ? undefined : decodeError(code, text, detail));
+    this.#pages.delete(id);
     this.#downloads.delete(id);
   }
 
@@ -151,13 +164,28 @@ export class OutgoingCalls {
       download.body.end(reason);
     }
     this.#downloads.clear();
+    for (const pages of this.#pages.values()) pages.end(reason);
+    this.#pages.clear();
     for (const out of this.#uploads.values()) out.abort(reason);
     this.#uploads.clear();
   }
 
+  #expectPages(id: number): IncomingPages {
+    const pages = new IncomingPages(this.#clock, {
+      grant: () => this.#outbox.urgent(FRAME_KIND.creditDown, encodeMsgpack([id, 1])),
+      abandon: () => this.#cancel(id),
+    });
+    this.#pages.set(id, pages);
+    return pages;
+  }
+
   #newId(): number {
     do this.#nextId = (this.#nextId + 1) >>> 0;
-    while (this.#calls.has(this.#nextId) || this.#downloads.has(this.#nextId));
+    while (
+      this.#calls.has(this.#nextId) ||
+      this.#downloads.has(this.#nextId) ||
+      this.#pages.has(this.#nextId)
+    );
     return this.#nextId;
   }
 
@@ -180,6 +208,7 @@ export class OutgoingCalls {
 
   #cancel(id: number): void {
     this.#downloads.delete(id);
+    this.#pages.delete(id);
     if (!this.#closed) this.#outbox.urgent(FRAME_KIND.cancel, encodeMsgpack([id]));
   }
 }

@@ -5,6 +5,10 @@ import type { NodeId } from "../../lib/util/ids.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import {
+  acceptsPages,
+  gatherPages,
+  getMorePages,
+  isPagedMethod,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -247,10 +251,12 @@ export class RpcTransport implements AsyncDisposable {
     // so they also trust each other's responses.
     const timeoutMs =
       options.timeoutMs ?? RPC_METHODS[method].timeoutMs + 1.1 * (options.waitMs ?? 0);
-    return (await link.call(method, request, {
-      timeoutMs,
-      onCancel: options.onCancel,
-    })) as MethodResponse<M>;
+    const response = await link.call(method, request, { timeoutMs, onCancel: options.onCancel });
+    const more = getMorePages(response);
+    if (more === undefined || !isPagedMethod(method) || acceptsPages(request))
+      return response as MethodResponse<M>;
+    options.onCancel?.(() => more[Symbol.dispose]());
+    return (await gatherPages(method, response as object)) as MethodResponse<M>;
   }
 
   async saveSnapshot(

@@ -1,6 +1,6 @@
 import type { Connection } from "../../lib/platform/index.ts";
 import { encodeFragmentFrame, encodeFrame, fitsInFrame } from "./frames.ts";
-import { MAX_FRAME_BYTES } from "./limits.ts";
+import { MAX_FRAME_BYTES, MAX_PAGE_BACKLOG_BYTES } from "./limits.ts";
 
 const PART_BYTES = MAX_FRAME_BYTES - 16;
 /** Small frames queued in the same tick are coalesced up to this size, to save system calls. */
@@ -12,9 +12,13 @@ interface BulkMessage {
    * If `whole` is true, a complete frame. Otherwise, the frame kind and body of a message that must
    * be split into parts.
    */
-  readonly bytes: Buffer;
+  bytes: Buffer;
   readonly whole: boolean;
   offset: number;
+  /** The pieces of the message that follow `bytes`. */
+  readonly rest?: Buffer[];
+  /** Called when the last part has left the queue, or the connection has closed. */
+  readonly onSent?: (() => void) | undefined;
 }
 
 /**
@@ -31,6 +35,7 @@ export class RpcSendQueue {
   #full = false;
   #scheduled = false;
   #closed = false;
+  #progressWaiters: (() => void)[] = [];
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -44,6 +49,16 @@ export class RpcSendQueue {
     return this.#bulkBytes;
   }
 
+  /** Whether senders of pages should wait. */
+  get isBacklogged(): boolean {
+    return !this.#closed && this.#bulkBytes > MAX_PAGE_BACKLOG_BYTES;
+  }
+
+  /** Resolves when the queue is no longer backlogged. Another sender may have filled it by then. */
+  waitForProgress(): Promise<void> {
+    return new Promise((resolve) => this.#progressWaiters.push(resolve));
+  }
+
   urgent(kind: number, body: Uint8Array): void {
     if (fitsInFrame(body.byteLength)) this.#pushUrgent(encodeFrame(kind, body));
     else {
@@ -53,11 +68,27 @@ export class RpcSendQueue {
     this.#schedule();
   }
 
-  bulk(kind: number, body: Uint8Array): void {
+  bulk(kind: number, body: Uint8Array, onSent?: () => void): void {
     const whole = fitsInFrame(body.byteLength);
     const bytes = whole ? encodeFrame(kind, body) : withKind(kind, body);
-    this.#bulk.push({ id: whole ? 0 : this.#partId(), bytes, whole, offset: 0 });
+    this.#bulk.push({ id: whole ? 0 : this.#partId(), bytes, whole, offset: 0, onSent });
     this.#bulkBytes += bytes.byteLength;
+    this.#schedule();
+  }
+
+  /**
+   * Queues a message and resolves when it has left the queue. A sender whose messages must arrive
+   * in order has to wait for each, because a small message overtakes a large one.
+   */
+  async sendInOrder(kind: number, body: Uint8Array): Promise<void> {
+    if (!this.#closed) await new Promise<void>((resolve) => this.bulk(kind, body, resolve));
+  }
+
+  /** Queues a message whose body is the concatenation of `pieces`, without copying them. */
+  bulkPieces(kind: number, pieces: readonly Buffer[]): void {
+    const bytes = Buffer.from([kind]);
+    this.#bulk.push({ id: this.#partId(), bytes, whole: false, offset: 0, rest: [...pieces] });
+    this.#bulkBytes += pieces.reduce((sum, piece) => sum + piece.byteLength, bytes.byteLength);
     this.#schedule();
   }
 
@@ -80,10 +111,17 @@ export class RpcSendQueue {
 
   close(): void {
     this.#closed = true;
+    for (const { onSent } of this.#bulk) onSent?.();
     this.#urgent = [];
     this.#bulk = [];
     this.#urgentBytes = 0;
     this.#bulkBytes = 0;
+    this.#reportProgress();
+  }
+
+  #reportProgress(): void {
+    if (this.#progressWaiters.length === 0 || this.isBacklogged) return;
+    for (const resolve of this.#progressWaiters.splice(0)) resolve();
   }
 
   #pushUrgent(frame: Buffer): void {
@@ -116,6 +154,7 @@ export class RpcSendQueue {
         frames.length === 1 && frames[0] !== undefined ? frames[0] : Buffer.concat(frames, bytes),
       );
     }
+    this.#reportProgress();
   }
 
   /**
@@ -133,9 +172,15 @@ export class RpcSendQueue {
       const part = next.whole ? next.bytes : encodeNextPart(next);
       taken += part.byteLength;
       into.push(part);
-      if (next.whole || next.offset >= next.bytes.byteLength)
+      if (next.whole || next.offset >= next.bytes.byteLength) {
         this.#bulkBytes -= next.bytes.byteLength;
-      else unfinished.push(next);
+        next.onSent?.();
+        const piece = next.rest?.shift();
+        if (piece === undefined) continue;
+        next.bytes = piece;
+        next.offset = 0;
+      }
+      unfinished.push(next);
     }
     this.#bulk.splice(0, at);
     for (const rest of unfinished) this.#bulk.push(rest);
@@ -154,7 +199,7 @@ function encodeNextPart(message: BulkMessage): Buffer {
   const end = Math.min(message.bytes.byteLength, message.offset + PART_BYTES);
   const part = encodeFragmentFrame({
     id: message.id,
-    last: end === message.bytes.byteLength,
+    last: end === message.bytes.byteLength && (message.rest?.length ?? 0) === 0,
     bytes: message.bytes.subarray(message.offset, end),
   });
   message.offset = end;

@@ -96,27 +96,28 @@ export function scanTreeFromKey<V>(
 }
 
 /**
- * Appends the values with `from <= key < to` in key order. Only the two boundary leaves need a
- * search.
+ * Appends the values with `from <= key < to` in key order, until there are `limit`. Only the two
+ * boundary leaves need a search.
  */
 export function collectValuesInRange<V>(
   node: TreeNode<V>,
-  from: string,
-  to: string | undefined,
+  range: { readonly from: string; readonly to: string | undefined; readonly limit: number },
   into: V[],
 ): void {
+  const { from, to, limit } = range;
   if (node.leaf) {
-    const end = to === undefined ? node.keys.length : findLowerBound(node.keys, to);
-    for (let at = findLowerBound(node.keys, from); at < end; at++) into.push(node.values[at] as V);
+    const start = findLowerBound(node.keys, from);
+    const bound = to === undefined ? node.keys.length : findLowerBound(node.keys, to);
+    const end = Math.min(bound, start + limit - into.length);
+    for (let at = start; at < end; at++) into.push(node.values[at] as V);
     return;
   }
   const first = findChildIndex(node.keys, from);
   const last = to === undefined ? node.children.length - 1 : findChildIndex(node.keys, to);
-  for (let at = first; at <= last; at++)
+  for (let at = first; at <= last && into.length < limit; at++)
     collectValuesInRange(
       node.children[at] as TreeNode<V>,
-      at === first ? from : "",
-      at === last ? to : undefined,
+      { from: at === first ? from : "", to: at === last ? to : undefined, limit },
       into,
     );
 }

@@ -166,8 +166,13 @@ export class CowTree<V> {
 
   /** Returns the values under a prefix in key order. */
   valuesUnder(prefix: string): V[] {
+    return this.valuesInRange(prefix, getPrefixRangeEnd(prefix), this.#size);
+  }
+
+  /** Returns the first `limit` values with `from <= key < to`, in key order. */
+  valuesInRange(from: string, to: string | undefined, limit: number): V[] {
     const values: V[] = [];
-    if (this.#size > 0) collectValuesInRange(this.#root, prefix, getPrefixRangeEnd(prefix), values);
+    if (this.#size > 0) collectValuesInRange(this.#root, { from, to, limit }, values);
     return values;
   }
 

@@ -84,6 +84,11 @@ export class CancelledError extends KvorumError {
   }
 }
 
+/** Returns true if the error, or one that it wraps, reports that the caller has left. */
+export function isCancellation(error: unknown): boolean {
+  return error instanceof CancelledError || (error instanceof Error && isCancellation(error.cause));
+}
+
 export class BadRequestError extends KvorumError {
   override readonly name: string = "BadRequestError";
   constructor(message: string, options?: { readonly cause?: unknown }) {

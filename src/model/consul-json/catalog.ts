@@ -89,14 +89,14 @@ export const writeServiceTags = memoizeEncoder(
     writeJsonMap(services, writeStringList),
 );
 
+export function writeInstanceWithChecks({ node, service, checks }: InstanceWithChecks): string {
+  return `{"Node":${writeNode(node)},"Service":${writeService(service)},"Checks":${writeChecks(checks)}}`;
+}
+
 /** Encodes the `health/service` response: instances with their service and node checks. */
 export const writeInstancesWithChecks = memoizeEncoder(
   (instances: readonly InstanceWithChecks[]): string =>
-    writeJsonList(
-      instances,
-      (one) =>
-        `{"Node":${writeNode(one.node)},"Service":${writeService(one.service)},"Checks":${writeChecks(one.checks)}}`,
-    ),
+    writeJsonList(instances, writeInstanceWithChecks),
 );
 
 /** Encodes the socket path only if it is set, because Consul 1.8.7 has no such field. */

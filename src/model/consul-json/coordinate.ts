@@ -8,11 +8,11 @@ import { writeJsonList } from "./write.ts";
 
 /** Encodes the `coordinate/nodes` and `coordinate/node` responses. */
 export function writeCoordinates(coordinates: readonly NodeCoordinate[]): string {
-  return writeJsonList(
-    coordinates,
-    ({ node, segment, coord }) =>
-      `{"Node":${quoteJson(node)},"Segment":${quoteJson(segment)},"Coord":${writeCoordinate(coord)}}`,
-  );
+  return writeJsonList(coordinates, writeNodeCoordinate);
+}
+
+export function writeNodeCoordinate({ node, segment, coord }: NodeCoordinate): string {
+  return `{"Node":${quoteJson(node)},"Segment":${quoteJson(segment)},"Coord":${writeCoordinate(coord)}}`;
 }
 
 /** Encodes the `coordinate/datacenters` response. */

@@ -13,11 +13,6 @@ export function writeNodeDetails({ node, services, checks }: CatalogNodeDetails)
   return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"Services":${writeJsonList(services, (service) => writeService(service, "null"))},"Checks":${writeJsonList(checks, (check) => writeCheck(check, "null"))}}`;
 }
 
-/** Encodes the `internal/ui/nodes` response. */
-export function writeNodeDetailsList(nodes: readonly CatalogNodeDetails[]): string {
-  return writeJsonList(nodes, writeNodeDetails);
-}
-
 /** The summary of one service in the web UI. */
 interface Summary {
   kind: string;
@@ -28,26 +23,36 @@ interface Summary {
   readonly checks: Record<string, number>;
 }
 
-/** Encodes the `internal/ui/services` response: one entry per service, sorted by name. */
-export function writeServiceSummaries(instances: readonly InstanceWithChecks[]): string {
-  const summaries = new Map<string, Summary>();
-  for (const instance of instances) {
-    const { service } = instance.service;
-    const summary = summaries.get(service) ?? {
-      kind: "",
-      tags: new Set(),
-      nodes: [],
-      proxyFor: new Set(),
-      sources: new Set(),
-      checks: {},
-    };
-    summaries.set(service, summary);
-    addTo(summary, instance);
+/** Builds the `internal/ui/services` response, which has one entry per service, sorted by name. */
+export class ServiceSummaries {
+  readonly #summaries = new Map<string, Summary>();
+
+  add(instances: readonly InstanceWithChecks[]): void {
+    for (const instance of instances) {
+      const { service } = instance.service;
+      const summary = this.#summaries.get(service) ?? {
+        kind: "",
+        tags: new Set(),
+        nodes: [],
+        proxyFor: new Set(),
+        sources: new Set(),
+        checks: {},
+      };
+      this.#summaries.set(service, summary);
+      addTo(summary, instance);
+    }
   }
-  return writeJsonList(
-    [...summaries].sort(([a], [b]) => (a < b ? -1 : 1)),
-    ([name, summary]) => writeSummary(name, summary),
-  );
+
+  /** The names of the services, in no particular order. */
+  get names(): readonly string[] {
+    return [...this.#summaries.keys()];
+  }
+
+  /** Encodes the entry of a service, or returns an empty string if it has no instance. */
+  readonly write = (name: string): string => {
+    const summary = this.#summaries.get(name);
+    return summary === undefined ? "" : writeSummary(name, summary);
+  };
 }
 
 function addTo(summary: Summary, { service, node, checks }: InstanceWithChecks): void {
@@ -90,17 +95,25 @@ function writeMeta({ lastContactMs, knownLeader }: ReadMeta, consistency: string
   return `"Index":0,"LastContact":${Math.trunc(lastContactMs) * 1_000_000},"KnownLeader":${knownLeader},"ConsistencyLevel":${quoteJson(consistency)}`;
 }
 
-/** Encodes the `query/…/execute` response. `consistency` is the value of the response header. */
-export function writeQueryExecution(
+/**
+ * Encodes the text before and after the instances of a `query/…/execute` response. `consistency` is
+ * the value of the response header.
+ */
+export function writeQueryExecutionFrame(
   { found, failovers, meta }: QueryExecution,
   consistency: string,
-): string {
-  const nodes = writeJsonList(found.instances, ({ node, service, checks }) => {
-    const shown =
-      checks.length === 0 ? "null" : writeJsonList(checks, (check) => writeCheck(check, "null"));
-    return `{"Node":${writeNode(node)},"Service":${writeService(service, "null")},"Checks":${shown}}`;
-  });
-  return `{"Service":${quoteJson(found.service)},"Nodes":${nodes},"DNS":{"TTL":${quoteJson(found.ttl)}},"Datacenter":${quoteJson(found.datacenter)},"Failovers":${failovers},${writeMeta(meta, consistency)}}`;
+): { readonly open: string; readonly close: string } {
+  return {
+    open: `{"Service":${quoteJson(found.service)},"Nodes":[`,
+    close: `],"DNS":{"TTL":${quoteJson(found.ttl)}},"Datacenter":${quoteJson(found.datacenter)},"Failovers":${failovers},${writeMeta(meta, consistency)}}`,
+  };
+}
+
+/** Encodes one instance of a `query/…/execute` response. */
+export function writeQueryInstance({ node, service, checks }: InstanceWithChecks): string {
+  const shown =
+    checks.length === 0 ? "null" : writeJsonList(checks, (check) => writeCheck(check, "null"));
+  return `{"Node":${writeNode(node)},"Service":${writeService(service, "null")},"Checks":${shown}}`;
 }
 
 /** Encodes the `query/…/explain` response. */

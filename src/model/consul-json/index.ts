@@ -25,14 +25,17 @@ export {
 export {
   type NilTagsJsonEncoding,
   writeInstancesWithChecks,
+  writeInstanceWithChecks,
   writeNode,
   writeNodeServiceList,
   writeNodeServices,
   writeNodes,
+  writeService,
+  writeServiceNode,
   writeServiceNodes,
   writeServiceTags,
 } from "./catalog.ts";
-export { inferCheckType, writeCheckList, writeChecks } from "./check.ts";
+export { inferCheckType, writeCheck, writeCheckList, writeChecks } from "./check.ts";
 export { toApiDefinition, unwrapConfigDefinition } from "./config-definition.ts";
 export { decodeConfigEntry, writeConfigEntry } from "./config-entry.ts";
 export {
@@ -41,6 +44,7 @@ export {
   writeCoordinate,
   writeCoordinates,
   writeDatacenterCoordinates,
+  writeNodeCoordinate,
 } from "./coordinate.ts";
 export {
   decodeCheckDefinition,
@@ -50,11 +54,11 @@ export {
   encodeServiceDefinition,
 } from "./definition.ts";
 export {
+  ServiceSummaries,
   writeNodeDetails,
-  writeNodeDetailsList,
-  writeQueryExecution,
+  writeQueryExecutionFrame,
   writeQueryExplanation,
-  writeServiceSummaries,
+  writeQueryInstance,
 } from "./discovery.ts";
 export { UnknownFieldError } from "./go-struct.ts";
 export { writeKeyringResponses } from "./gossip.ts";
@@ -75,8 +79,8 @@ export {
   writeOperatorHealth,
   writeRaftConfiguration,
 } from "./operator.ts";
-export { decodePreparedQuery, writePreparedQueries, writePreparedQuery } from "./query.ts";
+export { decodePreparedQuery, writePreparedQuery } from "./query.ts";
 export { decodeDeregistration, decodeRegistration } from "./registration.ts";
 export { decodeSessionBody, type SessionBody, writeSession, writeSessions } from "./session.ts";
-export { decodeTxn, type TxnBody, writeTxnErrors, writeTxnResults } from "./txn.ts";
+export { decodeTxn, type TxnBody, writeTxnErrors, writeTxnResult } from "./txn.ts";
 export { writeJsonList, writeStringList } from "./write.ts";

@@ -17,17 +17,13 @@ import {
   unsupportedEnterpriseField,
   unsupportedPeeringField,
 } from "./unsupported.ts";
-import { writeJsonList, writeStringList, writeStringMap } from "./write.ts";
+import { writeStringList, writeStringMap } from "./write.ts";
 
 /** Encodes a prepared query as Consul 1.8.7 does. */
 export function writePreparedQuery(query: PreparedQuery): string {
   const { service, template } = query;
   const failover = `{"NearestN":${service.failover.nearestN},"Datacenters":${writeStringList(service.failover.datacenters)}}`;
   return `{"ID":${quoteJson(query.id)},"Name":${quoteJson(query.name)},"Session":${quoteJson(query.session)},"Token":${quoteJson(query.token)},"Template":{"Type":${quoteJson(template.type)},"Regexp":${quoteJson(template.regexp)},"RemoveEmptyTags":${template.removeEmptyTags}},"Service":{"Service":${quoteJson(service.service)},"Failover":${failover},"OnlyPassing":${service.onlyPassing},"IgnoreCheckIDs":${writeStringList(service.ignoreCheckIds)},"Near":${quoteJson(service.near)},"Tags":${writeStringList(service.tags)},"NodeMeta":${writeStringMap(service.nodeMeta)},"ServiceMeta":${writeStringMap(service.serviceMeta)},"Connect":${service.connect}},"DNS":{"TTL":${quoteJson(query.dns.ttl)}},"CreateIndex":${query.createIndex},"ModifyIndex":${query.modifyIndex}}`;
-}
-
-export function writePreparedQueries(queries: readonly PreparedQuery[]): string {
-  return writeJsonList(queries, writePreparedQuery);
 }
 
 const queryBody = goStruct("structs.PreparedQuery", {

@@ -252,11 +252,6 @@ function toCheckOp(decoded: NonNullable<DecodedTxnOp["Check"]>): TxnOp {
   return { kind: "check", verb, index: input.ModifyIndex, check: stored };
 }
 
-/** Encodes the `Results` array, whose items have the form `{"KV":…}`, `{"Node":…}` and so on. */
-export function writeTxnResults(results: readonly TxnResult[]): string {
-  return writeJsonList(results, writeTxnResult);
-}
-
 export function writeTxnErrors(errors: readonly TxnError[]): string {
   return writeJsonList(
     errors,
@@ -264,7 +259,7 @@ export function writeTxnErrors(errors: readonly TxnError[]): string {
   );
 }
 
-function writeTxnResult(result: TxnResult): string {
+export function writeTxnResult(result: TxnResult): string {
   switch (result.kind) {
     case "kv":
       return `{"KV":${writeKvEntry(result.entry, result.withValue)}}`;

@@ -7,7 +7,13 @@ import {
   type MethodResponse,
   type TxnResponse,
 } from "../../model/index.ts";
-import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
+import type {
+  IndexedResult,
+  PagePosition,
+  StateRead,
+  StateStore,
+  WatchSet,
+} from "../state/index.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,
@@ -43,17 +49,21 @@ export class AclEnforcer {
   guard<M extends MethodName, V>(
     method: M,
     request: MethodRequest<M>,
-    read: (watch?: WatchSet, requester?: AuthorizationContext) => IndexedResult<V>,
-  ): (watch?: WatchSet) => IndexedResult<V> {
+    read: (
+      watch?: WatchSet,
+      page?: PagePosition,
+      requester?: AuthorizationContext,
+    ) => IndexedResult<V>,
+  ): StateRead<V> {
     if (!this.settings.enabled) return read;
     const gate: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
     if (isOpen(gate)) return read;
     // As in Consul, a blocking query keeps the permissions it had when it arrived.
     let requester: AuthorizationContext | undefined;
-    return (watch) => {
+    return (watch, page) => {
       requester ??= this.#createRequester(getRequestToken(request));
       authorize(gate, requester, request);
-      const found = read(watch, requester);
+      const found = read(watch, page, requester);
       const rejected = rejectDeniedTransaction(method, requester, request);
       if (rejected !== undefined) return { ...found, value: rejected as V };
       // The casts are safe because `V` is the value type of this method's reader.

@@ -1,4 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
+import { compareStrings, sortInSteps } from "../../lib/util/sort-steps.ts";
 import type {
   InstancePage,
   InstanceQuery,
@@ -24,15 +25,6 @@ interface Row {
 }
 
 /**
- * Caches the most recent filtered and sorted result for each instance list, so that the list is not
- * sorted again for every page.
- */
-const lastSorted = new WeakMap<
-  readonly InstanceWithChecks[],
-  { readonly selection: string; readonly rows: readonly Row[] }
->();
-
-/**
  * Returns a function that filters, sorts and paginates instances. The cursor holds the previous
  * page's last sort key, so concurrent changes do not shift rows between pages. Throws an error with
  * code `bad-request` if `after` is not a valid cursor.
@@ -42,45 +34,54 @@ export function createInstancePaginator(
   filter: InstanceFilter | undefined,
 ): (all: InstancePage) => InstancePage {
   const after = request.after === "" ? undefined : decodeCursor(request.after);
-  const sign = request.descending ? -1 : 1;
   return ({ instances }) => {
-    const rows = sortedRows(instances, request, filter);
-    const found =
-      after === undefined ? 0 : rows.findIndex(({ sortKey }) => sign * compare(sortKey, after) > 0);
-    const from = found === -1 ? rows.length : found;
-    const page = rows.slice(from, request.limit === 0 ? undefined : from + request.limit);
-    const last = page.at(-1);
-    const next = last === undefined || last === rows.at(-1) ? "" : encodeCursor(last.sortKey);
-    return { instances: page.map(({ instance }) => instance), total: rows.length, next };
+    const rows = selectRows(filter?.(instances) ?? instances, request);
+    return cutPage(rows.sort(createComparator(request)), request, after);
   };
 }
 
-function sortedRows(
-  instances: readonly InstanceWithChecks[],
+/** Paginates a large list that arrives in filtered parts, and yields after each bounded step. */
+export function* paginateInstancesInSteps(
+  parts: Iterable<InstancePage>,
   request: PageRequest,
-  filter: InstanceFilter | undefined,
-): readonly Row[] {
-  const selection = JSON.stringify([
-    request.tags,
-    request.onlyPassing,
-    request.order,
-    request.descending,
-    request.options.filter,
-  ]);
-  const cached = lastSorted.get(instances);
-  if (cached?.selection === selection) return cached.rows;
+): Generator<undefined, InstancePage> {
+  const after = request.after === "" ? undefined : decodeCursor(request.after);
+  const rows: Row[] = [];
+  for (const { instances } of parts) {
+    rows.push(...selectRows(instances, request));
+    yield;
+  }
+  return cutPage(yield* sortInSteps(rows, createComparator(request)), request, after);
+}
+
+function selectRows(instances: readonly InstanceWithChecks[], request: PageRequest): Row[] {
   const tags = request.tags.map(fold);
-  const wanted = instances.filter(
-    (one) => (!request.onlyPassing || getWorstStatus(one) === "passing") && hasTags(one, tags),
-  );
-  const rows = (filter?.(wanted) ?? wanted).map((instance) => ({
-    instance,
-    sortKey: buildSortKey(instance, request),
-  }));
-  const sign = request.descending ? -1 : 1;
-  rows.sort((a, b) => sign * compare(a.sortKey, b.sortKey));
-  lastSorted.set(instances, { selection, rows });
-  return rows;
+  return instances
+    .filter(
+      (one) => (!request.onlyPassing || getWorstStatus(one) === "passing") && hasTags(one, tags),
+    )
+    .map((instance) => ({ instance, sortKey: buildSortKey(instance, request) }));
+}
+
+function createComparator({
+  descending,
+}: PageRequest): (a: Pick<Row, "sortKey">, b: Pick<Row, "sortKey">) => number {
+  return (a, b) => (descending ? -1 : 1) * compareStrings(a.sortKey, b.sortKey);
+}
+
+function cutPage(
+  rows: readonly Row[],
+  request: PageRequest,
+  after: string | undefined,
+): InstancePage {
+  const compare = createComparator(request);
+  const found =
+    after === undefined ? 0 : rows.findIndex((row) => compare(row, { sortKey: after }) > 0);
+  const from = found === -1 ? rows.length : found;
+  const page = rows.slice(from, request.limit === 0 ? undefined : from + request.limit);
+  const last = page.at(-1);
+  const next = last === undefined || last === rows.at(-1) ? "" : encodeCursor(last.sortKey);
+  return { instances: page.map(({ instance }) => instance), total: rows.length, next };
 }
 
 /** Returns the worst status of the instance's checks, or passing if it has none. */
@@ -122,8 +123,4 @@ function decodeCursor(cursor: string): string {
 
 function fold(name: string): string {
   return name.toLowerCase();
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

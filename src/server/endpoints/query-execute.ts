@@ -1,5 +1,8 @@
+import { runPageSteps, streamPages } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
+import { mapPages } from "../../lib/util/page-stream.ts";
+import { finishSteps } from "../../lib/util/sort-steps.ts";
 import type {
   InstanceWithChecks,
   MethodRequest,
@@ -11,8 +14,10 @@ import type {
 import type { CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
+import { MAX_WHOLE_QUERY_INSTANCES } from "../limits.ts";
 import type { ReadRouter } from "../reads.ts";
 import { WatchSet } from "../state/index.ts";
+import { splitBySize } from "./assemble.ts";
 import { orderQueryResults } from "./query-near.ts";
 import { resolveQuery } from "./query-resolve.ts";
 
@@ -58,12 +63,30 @@ export class PreparedQueryExecutor {
     const startedAt = platform.clock.now();
     const execution = await this.#execute(request, onCancel);
     metrics.queryExecute.observe(platform.clock.now() - startedAt);
-    return execution;
+    const { found } = execution;
+    if (
+      request.options.acceptsPages !== true ||
+      found.instances.length <= MAX_WHOLE_QUERY_INSTANCES
+    )
+      return execution;
+    const pages = streamPages(platform.clock, splitBySize(found.instances));
+    const more = mapPages(pages, (instances) => ({ ...found, instances }));
+    return { ...execution, found: (await more.next()) ?? found, more };
+  }
+
+  /** Runs `orderQueryResults`, in time slices if there are many instances. */
+  #order(
+    ...[instances, options]: Parameters<typeof orderQueryResults>
+  ): readonly InstanceWithChecks[] | Promise<readonly InstanceWithChecks[]> {
+    const steps = orderQueryResults(instances, options);
+    return instances.length <= MAX_WHOLE_QUERY_INSTANCES
+      ? finishSteps(steps)
+      : runPageSteps(this.#context.platform.clock, steps);
   }
 
   async #execute(request: Request, onCancel: CancelCallbackRegistrar): Promise<QueryExecution> {
     const { idOrName, connect } = request;
-    const options = { ...request.options, minIndex: 0, filter: "" };
+    const options = { ...request.options, minIndex: 0, filter: "", acceptsPages: false };
     const { value, meta } = await this.#reads.handleRead(
       "Query.Resolve",
       { idOrName, connect, options },
@@ -73,7 +96,7 @@ export class PreparedQueryExecutor {
     const { state, platform, settings } = this.#context;
     const { random } = platform;
     const { datacenter } = settings;
-    const instances = orderQueryResults(value.instances, {
+    const instances = await this.#order(value.instances, {
       state,
       random,
       query: value.query,
@@ -107,13 +130,15 @@ export class PreparedQueryExecutor {
     const needsShuffle = query.service.near === "" && request.source.near === "";
     const instances = needsShuffle
       ? value.instances
-      : orderQueryResults(value.instances, {
-          state,
-          random: platform.random,
-          query,
-          source: request.source,
-          datacenter,
-        });
+      : finishSteps(
+          orderQueryResults(value.instances, {
+            state,
+            random: platform.random,
+            query,
+            source: request.source,
+            datacenter,
+          }),
+        );
     const found: PreparedQueryResult = {
       service: query.service.service,
       instances: applyLimit(instances, request.limit),
@@ -141,13 +166,20 @@ export class PreparedQueryExecutor {
     const token = this.#context.state.queries.get(query.id).value?.token || request.options.token;
     for (const datacenter of this.#getFailoverDatacenters(query)) {
       failovers++;
-      const options = { ...request.options, token, datacenter, minIndex: 0, filter: "" };
+      const options = {
+        ...request.options,
+        token,
+        datacenter,
+        minIndex: 0,
+        filter: "",
+        acceptsPages: false,
+      };
       try {
         const remoteResult = await this.#datacenters
           ?.of(datacenter)
           .call("Query.Instances", { query, connect: request.connect, options });
         if (remoteResult === undefined) continue;
-        const instances = orderQueryResults(remoteResult.value.instances, {
+        const instances = await this.#order(remoteResult.value.instances, {
           state: this.#context.state,
           random: this.#context.platform.random,
           query: { ...query, service: { ...query.service, near: "" } },

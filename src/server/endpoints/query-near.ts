@@ -1,6 +1,6 @@
 import type { RandomSource } from "../../lib/platform/index.ts";
 import type { InstanceWithChecks, PreparedQuery, QuerySource } from "../../model/index.ts";
-import { sortByNetworkDistance } from "../near.ts";
+import { sortByNetworkDistanceInSteps } from "../near.ts";
 import type { StateStore } from "../state/index.ts";
 
 /**
@@ -11,9 +11,10 @@ const SOURCE_SEARCH_DEPTH = 10;
 
 /**
  * Shuffles query results. If a `near` node is set, also sorts them by distance from that node and
- * puts the node's own instance first. `datacenter` is the local datacenter.
+ * puts the node's own instance first. `datacenter` is the local datacenter. Yields after each
+ * bounded step.
  */
-export function orderQueryResults(
+export function* orderQueryResults(
   instances: readonly InstanceWithChecks[],
   options: {
     readonly state: StateStore;
@@ -22,12 +23,17 @@ export function orderQueryResults(
     readonly source: QuerySource;
     readonly datacenter: string;
   },
-): readonly InstanceWithChecks[] {
+): Generator<undefined, readonly InstanceWithChecks[]> {
   const { state, query, source } = options;
   const shuffled = shuffle(instances, options.random);
   const near = resolveNearNode(state, query, source);
   if (near === "") return shuffled;
-  const byDistance = sortByNetworkDistance(state, near, shuffled, ({ node }) => node.node);
+  const byDistance = yield* sortByNetworkDistanceInSteps(
+    state,
+    near,
+    shuffled,
+    ({ node }) => node.node,
+  );
   const own =
     source.datacenter === options.datacenter
       ? byDistance
@@ -52,7 +58,7 @@ function resolveNearNode(
   const at =
     source.ip === ""
       ? undefined
-      : state.catalog.nodes({}).value.find(({ address }) => address === source.ip);
+      : state.tables.nodes.rows.valuesUnder("").find(({ address }) => address === source.ip);
   return at?.node ?? "";
 }
 

@@ -6,7 +6,7 @@ import type {
   PreparedQueryResult,
   ResolvedPreparedQuery,
 } from "../../model/index.ts";
-import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
+import type { IndexedResult, PageScan, StateStore, WatchSet } from "../state/index.ts";
 import { renderQueryTemplate } from "./query-template.ts";
 
 /**
@@ -17,13 +17,15 @@ export function resolveQuery(
   state: StateStore,
   { idOrName, connect }: Pick<MethodRequest<"Query.Resolve">, "idOrName" | "connect">,
   watch?: WatchSet,
+  scan?: PageScan,
 ): IndexedResult<ResolvedPreparedQuery> {
   const stored = state.queries.find(idOrName, watch).value;
   if (stored === undefined) throw createQueryNotFoundError();
   if (stored.id === idOrName && stored.template.type !== "")
     throw new KvorumError("internal", BY_NAME_ONLY);
   const query = stored.template.type === "" ? stored : renderQueryTemplate(stored, idOrName);
-  return { index: 1, value: { query, instances: findInstances(state, query, connect, watch) } };
+  const instances = findInstances(state, { query, connect }, watch, scan);
+  return { index: 1, value: { query, instances } };
 }
 
 export function createQueryNotFoundError(): KvorumError {
@@ -37,10 +39,11 @@ export function findQueryResults(
   state: StateStore,
   query: PreparedQuery,
   connect: boolean,
+  scan?: PageScan,
 ): PreparedQueryResult {
   return {
     service: query.service.service,
-    instances: findInstances(state, query, connect),
+    instances: findInstances(state, { query, connect }, undefined, scan),
     ttl: query.dns.ttl,
     datacenter: "",
   };
@@ -52,9 +55,9 @@ export function findQueryResults(
  */
 function findInstances(
   state: StateStore,
-  { service }: PreparedQuery,
-  connect: boolean,
+  { query: { service }, connect }: { readonly query: PreparedQuery; readonly connect: boolean },
   watch?: WatchSet,
+  scan?: PageScan,
 ): readonly InstanceWithChecks[] {
   const tags = (service.tags ?? []).map(fold);
   const excluded = tags.filter((tag) => tag.startsWith("!")).map((tag) => tag.slice(1));
@@ -72,7 +75,7 @@ function findInstances(
     tags: wanted,
     nodeMeta: service.nodeMeta ?? {},
   };
-  const { value } = state.health.serviceNodes(criteria, watch);
+  const { value } = state.health.serviceNodes(criteria, watch, scan);
   return value.filter(
     (one) => healthy(one) && hasMeta(one, service.serviceMeta ?? {}) && !hasAnyTag(one, excluded),
   );

@@ -10,12 +10,16 @@ import {
   type MethodResponse,
   type MethodsByHandlerRole,
   type ReadResponse,
-  type TxnOp,
-  type TxnResponse,
 } from "../../model/index.ts";
 import type { AuthorizationContext } from "../access/authorization.ts";
 import { sortByNetworkDistance } from "../near.ts";
-import type { AclFilteredKeyRange, IndexedResult, StateStore, WatchSet } from "../state/index.ts";
+import type {
+  AclFilteredKeyRange,
+  IndexedResult,
+  PageScan,
+  StateStore,
+  WatchSet,
+} from "../state/index.ts";
 import { readWorkloadsActive } from "../workload-activation.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";
 import { readTokenPermissions } from "./acl/resolve.ts";
@@ -23,9 +27,8 @@ import { readNamespace } from "./namespace.ts";
 import { readJoinTokenVersion } from "./node-tokens.ts";
 import { createQueryNotFoundError, findQueryResults, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
-import { normalizeTxn } from "./registration.ts";
 import { readResourceChanges, readResources } from "./resources.ts";
-import { checkTxnReadSize } from "./txn-size.ts";
+import { readTxn } from "./txn-read.ts";
 import { readCatalogUsage } from "./usage.ts";
 
 /** The methods that read replicated state and return an index. */
@@ -35,12 +38,13 @@ export type ReadMethodValue<M extends ReadMethodName> =
 /**
  * Evaluates one read method against local state. `requester` is set if ACLs are enabled, so that a
  * paginated read can skip the rows that the caller may not see. Every response is still filtered by
- * ACL afterward.
+ * ACL afterward. `scan` limits the methods in `PAGED_METHODS` to one page.
  */
 type Reader<M extends ReadMethodName> = (
   state: StateStore,
   request: MethodRequest<M>,
   watch?: WatchSet,
+  scan?: PageScan,
   requester?: AuthorizationContext,
 ) => IndexedResult<ReadMethodValue<M>>;
 
@@ -50,36 +54,59 @@ type Reader<M extends ReadMethodName> = (
  */
 export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "KV.Get": (state, { key }, watch) => state.kv.get(key, watch),
-  "KV.List": (state, { prefix, range }, watch, requester) =>
-    state.kv.list(prefix, watch, range && withAclFilter(requester, range)),
-  "KV.Keys": (state, { prefix, separator, range }, watch, requester) =>
-    state.kv.keys(prefix, separator, watch, range && withAclFilter(requester, range)),
+  "KV.List": (state, { prefix, range }, watch, scan, requester) =>
+    state.kv.list(prefix, watch, range && withAclFilter(requester, range), scan),
+  "KV.Keys": (state, { prefix, separator, range }, watch, scan, requester) =>
+    state.kv.keys(prefix, separator, watch, range && withAclFilter(requester, range), scan),
   "Session.Get": (state, { id }, watch) => state.sessions.get(id, watch),
-  "Session.List": (state, _request, watch) => state.sessions.list(watch),
-  "Session.Node": (state, { node }, watch) => state.sessions.node(node, watch),
-  "Txn.Read": (state, { ops }) => readTxn(state, ops),
-  "Catalog.Nodes": (state, { nodeMeta, near }, watch) =>
-    sortIfNear(state, near, state.catalog.nodes(nodeMeta, watch), ({ node }) => node),
-  "Catalog.Services": (state, { nodeMeta }, watch) => state.catalog.services(nodeMeta, watch),
-  "Catalog.ServiceNodes": (state, request, watch) =>
-    sortIfNear(state, request.near, state.catalog.serviceNodes(request, watch), nodeName),
-  "Catalog.NodeServices": (state, { node }, watch) => state.catalog.nodeServices(node, watch),
-  "Health.Node": (state, { node }, watch) => state.health.node(node, watch),
-  "Health.Checks": (state, { service, nodeMeta, near }, watch) =>
-    sortIfNear(state, near, state.health.checks(service, nodeMeta, watch), ({ node }) => node),
-  "Health.State": (state, { state: wanted, nodeMeta, near }, watch) =>
-    sortIfNear(state, near, state.health.state(wanted, nodeMeta, watch), ({ node }) => node),
-  "Health.ServiceNodes": (state, request, watch) =>
-    sortIfNear(state, request.near, state.health.serviceNodes(request, watch), nodeName),
-  "Health.Instances": (state, { nodeMeta }, watch) =>
-    allInstances(state.dump.instances(nodeMeta, watch)),
-  "Internal.Nodes": (state, _request, watch) => state.dump.nodes(watch),
+  "Session.List": (state, _request, watch, scan) => state.sessions.list(watch, scan),
+  "Session.Node": (state, { node }, watch, scan) => state.sessions.node(node, watch, scan),
+  "Txn.Read": (state, { ops }, _watch, scan) => readTxn(state, ops, scan),
+  "Catalog.Nodes": (state, { nodeMeta, near }, watch, scan) =>
+    sortIfNear(
+      { state, near, scan },
+      state.catalog.nodes(nodeMeta, watch, scan),
+      ({ node }) => node,
+    ),
+  "Catalog.Services": (state, { nodeMeta }, watch, scan) =>
+    state.catalog.services(nodeMeta, watch, scan),
+  "Catalog.ServiceNodes": (state, request, watch, scan) =>
+    sortIfNear(
+      { state, near: request.near, scan },
+      state.catalog.serviceNodes(request, watch, scan),
+      nodeName,
+    ),
+  "Catalog.NodeServices": (state, { node }, watch, scan) =>
+    state.catalog.nodeServices(node, watch, scan),
+  "Health.Node": (state, { node }, watch, scan) => state.health.node(node, watch, scan),
+  "Health.Checks": (state, { service, nodeMeta, near }, watch, scan) =>
+    sortIfNear(
+      { state, near, scan },
+      state.health.checks(service, nodeMeta, watch, scan),
+      ({ node }) => node,
+    ),
+  "Health.State": (state, { state: wanted, nodeMeta, near }, watch, scan) =>
+    sortIfNear(
+      { state, near, scan },
+      state.health.state(wanted, nodeMeta, watch, scan),
+      ({ node }) => node,
+    ),
+  "Health.ServiceNodes": (state, request, watch, scan) =>
+    sortIfNear(
+      { state, near: request.near, scan },
+      state.health.serviceNodes(request, watch, scan),
+      nodeName,
+    ),
+  "Health.Instances": (state, { nodeMeta }, watch, scan) =>
+    allInstances(state.dump.instances(nodeMeta, watch, scan)),
+  "Internal.Nodes": (state, _request, watch, scan) => state.dump.nodes(watch, scan),
   "Internal.Node": (state, { node }, watch) => state.dump.node(node, watch),
   "Operator.Usage": (state, _request, watch) => readCatalogUsage(state, watch),
-  "Internal.Services": (state, _request, watch) => state.dump.instances({}, watch),
-  "Coordinate.ListNodes": (state, _request, watch) => state.coordinates.list(watch),
+  "Internal.Services": (state, _request, watch, scan) => state.dump.instances({}, watch, scan),
+  "Coordinate.ListNodes": (state, _request, watch, scan) => state.coordinates.list(watch, scan),
   "Coordinate.Node": (state, { node }, watch) => state.coordinates.node(node, watch),
-  "ConfigEntry.Read": (state, { kind, name }, watch) => state.configEntries.find(kind, name, watch),
+  "ConfigEntry.Read": (state, { kind, name }, watch, scan) =>
+    state.configEntries.find(kind, name, watch, scan),
   "Acl.Read": readAcl,
   "Acl.Self": readSelfToken,
   "Acl.Resolve": readTokenPermissions,
@@ -120,21 +147,25 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     if (value === undefined) throw createQueryNotFoundError();
     return { index, value };
   },
-  "Query.List": (state, _request, watch) => state.queries.list(watch),
-  "Query.Resolve": (state, request) => resolveQuery(state, request),
-  "Query.Instances": (state, { query, connect }) => ({
+  "Query.List": (state, _request, watch, scan) => state.queries.list(watch, scan),
+  "Query.Resolve": (state, request, _watch, scan) => resolveQuery(state, request, undefined, scan),
+  "Query.Instances": (state, { query, connect }, _watch, scan) => ({
     index: 1,
-    value: findQueryResults(state, query, connect),
+    value: findQueryResults(state, query, connect, scan),
   }),
 };
 
+/** Sorts a whole list by distance. The pages of a large list are sorted in `assemble.ts`. */
 function sortIfNear<T>(
-  state: StateStore,
-  near: string,
+  {
+    state,
+    near,
+    scan,
+  }: { readonly state: StateStore; readonly near: string; readonly scan: PageScan | undefined },
   found: IndexedResult<readonly T[]>,
   getNodeName: (item: T) => string,
 ): IndexedResult<readonly T[]> {
-  return near === ""
+  return near === "" || scan?.isProbe === false
     ? found
     : { ...found, value: sortByNetworkDistance(state, near, found.value, getNodeName) };
 }
@@ -149,14 +180,6 @@ function allInstances({
 
 function nodeName({ node }: { readonly node: CatalogNode }): string {
   return node.node;
-}
-
-function readTxn(state: StateStore, ops: readonly TxnOp[]): IndexedResult<TxnResponse> {
-  checkTxnReadSize(state, ops);
-  const { errors } = normalizeTxn(ops);
-  return errors.length === 0
-    ? state.readTxn(ops)
-    : { ...state.readTxn([]), value: { results: [], errors } };
 }
 
 export function isReadMethod(method: MethodName): method is ReadMethodName {

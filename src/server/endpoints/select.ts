@@ -14,8 +14,14 @@ import type { MethodRequest, ReadOptions } from "../../model/index.ts";
 import { createInstancePaginator } from "./instance-page.ts";
 import type { ReadMethodName, ReadMethodValue } from "./reads.ts";
 
-/** Filters or paginates the result of a read. */
-type Selection<M extends ReadMethodName> = (value: ReadMethodValue<M>) => ReadMethodValue<M>;
+/**
+ * Filters or paginates the result of a read. If `isPart` is set, the value is one part of a large
+ * list, which can be filtered but not paginated.
+ */
+type Selection<M extends ReadMethodName> = (
+  value: ReadMethodValue<M>,
+  isPart: boolean,
+) => ReadMethodValue<M>;
 type Selector<M extends ReadMethodName> = (
   filters: FilterCache,
   request: MethodRequest<M>,
@@ -35,11 +41,14 @@ const SELECTORS: { readonly [M in ReadMethodName]?: Selector<M> } = {
   "Health.State": (filters, { options }) => compileRowFilter(filters, options, checkFilterType),
   "Health.ServiceNodes": (filters, { options }) =>
     compileRowFilter(filters, options, serviceHealthFilterType),
-  "Health.Instances": (filters, request) =>
-    createInstancePaginator(
-      request,
-      compileRowFilter(filters, request.options, serviceHealthFilterType),
-    ),
+  "Health.Instances": (filters, request) => {
+    const filter = compileRowFilter(filters, request.options, serviceHealthFilterType);
+    const paginate = createInstancePaginator(request, filter);
+    return (found, isPart) =>
+      isPart
+        ? { ...found, instances: filter?.(found.instances) ?? found.instances }
+        : paginate(found);
+  },
   "Internal.Nodes": (filters, { options }) =>
     compileRowFilter(filters, options, nodeDetailsFilterType),
   "Internal.Services": (filters, { options }) =>

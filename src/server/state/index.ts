@@ -5,8 +5,10 @@ export { createUpgradeRequiredError } from "./downgrade.ts";
 export type { StateEvent } from "./events.ts";
 export { type Growth, sumGrowth, type WriteOrigin } from "./growth/growth.ts";
 export type { IndexedResult } from "./indexed.ts";
+export { MIN_LIGHT_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
 export { LOG_VERSION } from "./log-version.ts";
 export type { CommandOutcome } from "./outcome.ts";
+export { collectRows, PageScan, selectRows } from "./page-scan.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore-step.ts";
 export { measureKvEntry } from "./size.ts";
 export {
@@ -20,6 +22,7 @@ export { formatSnapshotRecord, getSnapshotRecordKey } from "./snapshot-display.t
 export { SnapshotRecordReader } from "./snapshot-format.ts";
 export { measureSnapshot } from "./snapshot-size.ts";
 export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
+export type { PagePosition, StateRead } from "./state-read.ts";
 export { type CommandObserver, StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";

@@ -13,6 +13,10 @@ export interface IndexedResult<T> {
   readonly shown?: number;
   /** True if ACLs removed rows from the value. */
   readonly filteredByAcls?: boolean;
+  /** Set if the value is only part of a large list: the position at which the list continues. */
+  readonly next?: string;
+  /** True if ACLs are known to remove no row from any page of the list. */
+  readonly isFullyVisible?: boolean;
 }
 
 /**

@@ -1,4 +1,16 @@
 /**
+ * A list of up to this estimated size is read, filtered and encoded in one piece, which takes a few
+ * milliseconds. That is about 4,000 small keys or 400 service instances.
+ */
+export const MAX_WHOLE_READ_BYTES = 1024 * 1024;
+/** Estimated size of one page of a larger list. */
+export const READ_PAGE_BYTES = 256 * 1024;
+/** The least that a row counts toward these sizes, since even a skipped row takes time to visit. */
+export const MIN_ROW_BYTES = 1024;
+/** The same for rows that take little time: keys, and instances of which only tags are read. */
+export const MIN_LIGHT_ROW_BYTES = 128;
+
+/**
  * Size of a snapshot chunk. Small relative to a network buffer, and produced in about a
  * millisecond.
  */

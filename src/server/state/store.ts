@@ -172,6 +172,20 @@ export class StateStore implements TableReadContext {
     return estimateChangesGrowth(this.#tables, changes, origin);
   }
 
+  /**
+   * Returns a read-only copy of the tables in constant time. The copy keeps the rows that are later
+   * replaced or deleted in memory. It has no change histories, and its watches never fire.
+   */
+  freeze(): StateStore {
+    const view = new StateStore(this.#options);
+    view.#tables.rollBack(this.#tables.save());
+    view.#lastIndex = this.#lastIndex;
+    view.#catalogIndex = this.#catalogIndex;
+    view.#generation = this.#generation;
+    view.#recordedVersion = this.#recordedVersion;
+    return view;
+  }
+
   autopilot(watch?: WatchSet): IndexedResult<AutopilotConfig | undefined> {
     return readAutopilot(this, watch);
   }

@@ -16,12 +16,13 @@ import {
   type ServiceInstance,
   writeChecks,
   writeInstancesWithChecks,
+  writeJsonList,
   writeKvEntry,
   writeNodeServiceList,
   writeNodeServices,
   writeServiceNodes,
   writeSession,
-  writeTxnResults,
+  writeTxnResult,
 } from "../../../src/model/index.ts";
 import { sampleCheck, sampleService } from "../../support/samples.ts";
 
@@ -82,10 +83,13 @@ describe("response encoding (Consul 1.8.7)", () => {
       [[], null, []],
     );
     const inTxn = JSON.parse(
-      writeTxnResults([
-        { kind: "service", service },
-        { kind: "check", check },
-      ]),
+      writeJsonList(
+        [
+          { kind: "service", service },
+          { kind: "check", check },
+        ],
+        writeTxnResult,
+      ),
     );
     assert.deepEqual([inTxn[0].Service.Tags, inTxn[1].Check.ServiceTags], [null, null]);
   });

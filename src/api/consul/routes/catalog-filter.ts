@@ -1,9 +1,15 @@
+import { runPageSteps } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
+import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
 import { FilterCache, FilterError, serviceNodeFilterType } from "../../../model/filter/index.ts";
-import type { MethodRequest, MethodResponse, ServiceWithNode } from "../../../model/index.ts";
-import { readFromBackend } from "../reads.ts";
+import type { MethodRequest, ReadResponse, ServiceWithNode } from "../../../model/index.ts";
+import { forEachPage } from "../list-response.ts";
+import { readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
+
+/** The name of a service and its tags. */
+export type ServiceTagsEntry = readonly [string, Iterable<string>];
 
 const filters = new FilterCache();
 
@@ -15,25 +21,25 @@ export async function readFilteredServices(
   call: HttpApiRequest,
   context: RouteContext,
   { nodeMeta, options }: MethodRequest<"Catalog.Services">,
-): Promise<MethodResponse<"Catalog.Services">> {
+): Promise<ReadResponse<readonly ServiceTagsEntry[]>> {
   const matches = compileInstanceFilter(options.filter);
-  const { value, meta } = await readFromBackend(call, context, "Internal.Services", {
+  const read = await readListFromBackend(call, context, "Internal.Services", {
     options: { ...options, filter: "" },
   });
   const requiredMeta = Object.entries(nodeMeta);
   const tagsByService = new Map<string, Set<string>>();
-  for (const instance of value) {
-    const { node, service } = instance;
-    if (!matches(instance) || requiredMeta.some(([key, text]) => node.meta?.[key] !== text))
-      continue;
-    const tags = tagsByService.get(service.service) ?? new Set();
-    for (const tag of service.tags ?? []) tags.add(tag);
-    tagsByService.set(service.service, tags);
-  }
-  return {
-    value: Object.fromEntries([...tagsByService].map(([name, tags]) => [name, [...tags]])),
-    meta,
-  };
+  await forEachPage(context, read, (instances) => {
+    for (const instance of instances) {
+      const { node, service } = instance;
+      if (!matches(instance) || requiredMeta.some(([key, text]) => node.meta?.[key] !== text))
+        continue;
+      const tags = tagsByService.get(service.service) ?? new Set();
+      for (const tag of service.tags ?? []) tags.add(tag);
+      tagsByService.set(service.service, tags);
+    }
+  });
+  const steps = sortInSteps([...tagsByService], ([a], [b]) => compareStrings(a, b));
+  return { value: await runPageSteps(context.platform.clock, steps), meta: read.meta };
 }
 
 function compileInstanceFilter(filter: string): (instance: ServiceWithNode) => boolean {

@@ -1,12 +1,21 @@
+import { runPageSteps } from "../../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
-import { indentJson, type JsonValue } from "../../../lib/util/json.ts";
+import { indentJson, type JsonValue, quoteJson } from "../../../lib/util/json.ts";
+import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
 import {
+  type CatalogNode,
   decodeDeregistration,
   decodeRegistration,
+  type MethodRequest,
+  type ServiceInstance,
+  type ServiceWithNode,
   UnknownFieldError,
+  writeNode,
   writeNodeServiceList,
   writeNodeServices,
   writeNodes,
+  writeService,
+  writeServiceNode,
   writeServiceNodes,
   writeServiceTags,
   writeStringList,
@@ -14,6 +23,8 @@ import {
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { parseCacheControl } from "../cache-control.ts";
 import { buildCacheHeaders, CACHE_PARAMETERS, readThroughCache } from "../cached.ts";
+import { MAX_WHOLE_LIST_ROWS } from "../limits.ts";
+import { type ListFormat, respondWithList, selectListRows } from "../list-response.ts";
 import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
   buildConsistencyHeaders,
@@ -22,6 +33,7 @@ import {
   parseReadOptions,
   READ_PARAMETERS,
   readFromBackend,
+  readListFromBackend,
   rejectNamespaceParam,
   validateConsistencyParams,
   WRITE_PARAMETERS,
@@ -44,13 +56,13 @@ import {
 } from "../route-response.ts";
 import {
   needsWanTranslation,
-  translateAddressesIfRemote,
   translateInstanceAddresses,
   translateNodeAddress,
+  translateRowsIfRemote,
   translateServiceAddress,
 } from "../translate-addresses.ts";
 import { requireUpgradedServers } from "../upgrade.ts";
-import { readFilteredServices } from "./catalog-filter.ts";
+import { readFilteredServices, type ServiceTagsEntry } from "./catalog-filter.ts";
 
 const NODE = pathParam("node", "The node's name or id");
 const SERVICE = pathParam("service", "The service's name");
@@ -84,6 +96,22 @@ export const SERVICE_INSTANCE_PARAMETERS: readonly RouteParameter[] = [
   ...CACHE_PARAMETERS,
   ...READ_PARAMETERS,
 ];
+
+const NODES_FORMAT: ListFormat<CatalogNode> = {
+  writeRow: writeNode,
+  writeWhole: writeNodes,
+  sharesPages: true,
+};
+const INSTANCES_FORMAT: ListFormat<ServiceWithNode> = {
+  writeRow: writeServiceNode,
+  writeWhole: writeServiceNodes,
+  sharesPages: true,
+};
+const SERVICE_TAGS_FORMAT: ListFormat<ServiceTagsEntry> = {
+  open: "{",
+  close: "}",
+  writeRow: ([name, tags]) => `${quoteJson(name)}:${writeStringList([...tags])}`,
+};
 
 export const catalogRoutes: readonly Route[] = [
   {
@@ -187,16 +215,22 @@ export const catalogRoutes: readonly Route[] = [
     handle(call, context) {
       const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Catalog.Nodes", {
+        const read = await readListFromBackend(call, context, "Catalog.Nodes", {
           nodeMeta: parseNodeMetaParams(call),
           near: getNearParam(call, context),
           options,
         });
-        return jsonResponse(
-          writeNodes(
-            translateAddressesIfRemote(context, options.datacenter, value, translateNodeAddress),
-          ),
-          buildConsistencyHeaders(meta, options.consistency),
+        const format = translateRowsIfRemote(
+          context,
+          options.datacenter,
+          NODES_FORMAT,
+          translateNodeAddress,
+        );
+        return respondWithList(
+          context,
+          read,
+          format,
+          buildConsistencyHeaders(read.meta, options.consistency),
         );
       });
     },
@@ -211,17 +245,8 @@ export const catalogRoutes: readonly Route[] = [
     handle(call, context) {
       rejectNamespaceParam(call);
       const options = parseReadOptions(call, context);
-      return withReadErrorHeaders(async () => {
-        const request = { nodeMeta: parseNodeMetaParams(call), options };
-        const { read, source } =
-          options.filter === ""
-            ? await readThroughCache(call, context, "Catalog.Services", request)
-            : { read: await readFilteredServices(call, context, request), source: [] };
-        return jsonResponse(writeServiceTags(read.value), [
-          ...source,
-          ...buildConsistencyHeaders(read.meta, options.consistency),
-        ]);
-      });
+      const request = { nodeMeta: parseNodeMetaParams(call), options };
+      return withReadErrorHeaders(() => listServices(call, context, request));
     },
   },
   createInstancesRoute("/v1/catalog/service/*service", "List the instances of a service", false),
@@ -230,15 +255,11 @@ export const catalogRoutes: readonly Route[] = [
     "List a service's mesh-capable instances: proxies and Connect-native instances",
     true,
   ),
-  createNodeRoute(
-    "/v1/catalog/node/*node",
-    "Read a node with its services by id",
-    writeNodeServices,
-  ),
+  createNodeRoute("/v1/catalog/node/*node", "Read a node with its services by id", "map"),
   createNodeRoute(
     "/v1/catalog/node-services/*node",
     "Read a node with its services as a list",
-    writeNodeServiceList,
+    "list",
   ),
 ];
 
@@ -283,6 +304,27 @@ export function getTagParams(call: HttpApiRequest, connect: boolean): readonly s
   return connect ? [] : call.query.all("tag");
 }
 
+async function listServices(
+  call: HttpApiRequest,
+  context: RouteContext,
+  request: MethodRequest<"Catalog.Services">,
+): Promise<RouteResponse> {
+  const { filter, consistency } = request.options;
+  if (filter !== "") {
+    const matching = await readFilteredServices(call, context, request);
+    const headers = buildConsistencyHeaders(matching.meta, consistency);
+    return respondWithList(context, matching, SERVICE_TAGS_FORMAT, headers);
+  }
+  const { read, source } = await readThroughCache(call, context, "Catalog.Services", request);
+  const headers = [...source, ...buildConsistencyHeaders(read.meta, consistency)];
+  if (read.more === undefined) return jsonResponse(writeServiceTags(read.value), headers);
+  // The pages are in order, but an object lists names that look like numbers first.
+  const services = selectListRows(read, (page) =>
+    Object.entries(page).sort(([a], [b]) => compareStrings(a, b)),
+  );
+  return respondWithList<ServiceTagsEntry>(context, services, SERVICE_TAGS_FORMAT, headers);
+}
+
 function createInstancesRoute(path: Route["path"], description: string, connect: boolean): Route {
   return {
     method: "GET",
@@ -310,13 +352,13 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
           "Catalog.ServiceNodes",
           request,
         );
-        const found = translateAddressesIfRemote(
+        const format = translateRowsIfRemote(
           context,
           options.datacenter,
-          read.value,
+          INSTANCES_FORMAT,
           translateInstanceAddresses,
         );
-        return jsonResponse(writeServiceNodes(found), [
+        return respondWithList(context, read, format, [
           ...source,
           ...buildConsistencyHeaders(read.meta, options.consistency),
         ]);
@@ -325,11 +367,7 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
   };
 }
 
-function createNodeRoute(
-  path: Route["path"],
-  description: string,
-  write: typeof writeNodeServiceList,
-): Route {
+function createNodeRoute(path: Route["path"], description: string, shape: "map" | "list"): Route {
   return {
     method: "GET",
     path,
@@ -346,19 +384,38 @@ function createNodeRoute(
           node,
           options,
         });
-        const shouldTranslate =
-          value !== undefined && needsWanTranslation(context, options.datacenter);
-        const found = shouldTranslate
-          ? {
-              node: translateNodeAddress(value.node),
-              services: value.services.map(translateServiceAddress),
-            }
-          : value;
-        return jsonResponse(
-          write(found, options.filter !== ""),
-          buildConsistencyHeaders(meta, options.consistency),
-        );
+        const headers = buildConsistencyHeaders(meta, options.consistency);
+        const found =
+          value !== undefined && needsWanTranslation(context, options.datacenter)
+            ? {
+                node: translateNodeAddress(value.node),
+                services: value.services.map(translateServiceAddress),
+              }
+            : value;
+        if (found !== undefined && found.services.length > MAX_WHOLE_LIST_ROWS)
+          return streamNodeServices(context, found, shape, headers);
+        const write = shape === "map" ? writeNodeServices : writeNodeServiceList;
+        return jsonResponse(write(found, options.filter !== ""), headers);
       });
     },
   };
+}
+
+async function streamNodeServices(
+  context: RouteContext,
+  { node, services }: { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },
+  shape: "map" | "list",
+  headers: readonly string[],
+): Promise<RouteResponse> {
+  const head = `{"Node":${writeNode(node)},"Services":`;
+  if (shape === "list") {
+    const format = { open: `${head}[`, close: "]}", writeRow: writeService };
+    return respondWithList(context, { value: services }, format, headers);
+  }
+  // The map is ordered by the exact ID, whereas the table ignores case.
+  const steps = sortInSteps(services, (a, b) => compareStrings(a.id, b.id));
+  const value = await runPageSteps(context.platform.clock, steps);
+  const writeRow = (service: ServiceInstance): string =>
+    `${quoteJson(service.id)}:${writeService(service)}`;
+  return respondWithList(context, { value }, { open: `${head}{`, close: "}}", writeRow }, headers);
 }

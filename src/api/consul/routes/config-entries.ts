@@ -1,19 +1,15 @@
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { writeJson } from "../../../lib/util/json.ts";
-import {
-  CONFIG_ENTRY_KINDS,
-  decodeConfigEntry,
-  writeConfigEntry,
-  writeJsonList,
-} from "../../../model/index.ts";
+import { CONFIG_ENTRY_KINDS, decodeConfigEntry, writeConfigEntry } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
+import { respondWithList } from "../list-response.ts";
 import { parseUint } from "../numbers.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
-  readFromBackend,
+  readListFromBackend,
   rejectNamespaceParam,
   WRITE_PARAMETERS,
 } from "../reads.ts";
@@ -65,14 +61,15 @@ export const configEntryRoutes: readonly Route[] = [
       const { kind, name } = parsePath(call);
       if (kind !== "" && !CONFIG_ENTRY_KINDS.has(kind))
         throw new KvorumError("internal", `invalid config entry kind: ${kind}`);
-      const { value, meta } = await readFromBackend(call, context, "ConfigEntry.Read", {
+      const read = await readListFromBackend(call, context, "ConfigEntry.Read", {
         kind,
         name,
         options,
       });
-      const headers = buildQueryMetaHeaders(meta);
-      if (name === undefined) return jsonResponse(writeJsonList(value, writeConfigEntry), headers);
-      const [entry] = value;
+      const headers = buildQueryMetaHeaders(read.meta);
+      if (name === undefined)
+        return respondWithList(context, read, { writeRow: writeConfigEntry }, headers);
+      const [entry] = read.value;
       if (entry !== undefined) return jsonResponse(writeConfigEntry(entry), headers);
       return textResponse(
         404,

@@ -3,13 +3,16 @@ import {
   type NodeCoordinate,
   writeCoordinates,
   writeDatacenterCoordinates,
+  writeNodeCoordinate,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
+import { respondWithList, selectListRows } from "../list-response.ts";
 import {
   getTargetDatacenter,
   parseReadOptions,
   READ_PARAMETERS,
   readFromBackend,
+  readListFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
@@ -49,12 +52,14 @@ export const coordinateRoutes: readonly Route[] = [
     handle(call, context) {
       const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Coordinate.ListNodes", {
+        const read = await readListFromBackend(call, context, "Coordinate.ListNodes", {
           options,
         });
-        return jsonResponse(
-          writeCoordinates(filterBySegment(call, value)),
-          buildQueryMetaHeaders(meta),
+        return respondWithList(
+          context,
+          selectListRows(read, (page) => filterBySegment(call, page)),
+          { writeRow: writeNodeCoordinate },
+          buildQueryMetaHeaders(read.meta),
         );
       });
     },

@@ -1,20 +1,24 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { MaybeAsync } from "../../../lib/util/maybe-async.ts";
 import {
   type Check,
   type InstanceWithChecks,
   type ReadOptions,
   type ReadResponse,
+  writeCheck,
   writeCheckList,
   writeInstancesWithChecks,
+  writeInstanceWithChecks,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
+import { type ListFormat, respondWithList } from "../list-response.ts";
 import { parseBool } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
   parseNodeMetaParams,
   parseReadOptions,
   READ_PARAMETERS,
-  readFromBackend,
+  readListFromBackend,
   rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
@@ -27,8 +31,8 @@ import {
   type RouteContext,
   type RouteParameter,
 } from "../route.ts";
-import { jsonResponse, type RouteResponse } from "../route-response.ts";
-import { translateAddressesIfRemote, translateInstanceAddresses } from "../translate-addresses.ts";
+import type { RouteResponse } from "../route-response.ts";
+import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import {
   getNearParam,
   getTagParams,
@@ -44,6 +48,22 @@ const META = queryParam(
 const NEAR = queryParam("near", "text", "Sort by estimated round-trip time from this node");
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
 
+const CHECKS_FORMAT: ListFormat<Check> = {
+  writeRow: writeCheck,
+  writeWhole: writeCheckList,
+  sharesPages: true,
+};
+export const INSTANCES_FORMAT: ListFormat<InstanceWithChecks> = {
+  writeRow: writeInstanceWithChecks,
+  writeWhole: writeInstancesWithChecks,
+  sharesPages: true,
+};
+const PASSING_INSTANCES_FORMAT: ListFormat<InstanceWithChecks> = {
+  writeRow: (instance) => (allPass(instance) ? writeInstanceWithChecks(instance) : ""),
+  writeWhole: (instances) => writeInstancesWithChecks(filterPassing(instances)),
+  sharesPages: true,
+};
+
 export const healthRoutes: readonly Route[] = [
   createChecksRoute({
     path: "/v1/health/node/*node",
@@ -51,7 +71,7 @@ export const healthRoutes: readonly Route[] = [
     parameters: [pathParam("node", "The node's name"), FILTER, ...READ_PARAMETERS],
     missing: "node name",
     read: (node, options, call, context) =>
-      readFromBackend(call, context, "Health.Node", { node, options }),
+      readListFromBackend(call, context, "Health.Node", { node, options }),
   }),
   createChecksRoute({
     path: "/v1/health/checks/*service",
@@ -65,7 +85,7 @@ export const healthRoutes: readonly Route[] = [
     ],
     missing: "service name",
     read: (service, options, call, context) =>
-      readFromBackend(call, context, "Health.Checks", {
+      readListFromBackend(call, context, "Health.Checks", {
         service,
         nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
@@ -84,7 +104,7 @@ export const healthRoutes: readonly Route[] = [
     ],
     missing: "check state",
     read: (state, options, call, context) =>
-      readFromBackend(call, context, "Health.State", {
+      readListFromBackend(call, context, "Health.State", {
         state,
         nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
@@ -113,7 +133,7 @@ interface ChecksRoute {
     options: ReadOptions,
     call: HttpApiRequest,
     context: RouteContext,
-  ) => Promise<ReadResponse<readonly Check[]>>;
+  ) => MaybeAsync<ReadResponse<readonly Check[]>>;
 }
 
 function createChecksRoute({ path, description, parameters, missing, read }: ChecksRoute): Route {
@@ -129,10 +149,12 @@ function createChecksRoute({ path, description, parameters, missing, read }: Che
       const options = parseReadOptions(call, context);
       const name = requirePathParam(call, missing);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await read(name, options, call, context);
-        return jsonResponse(
-          writeCheckList(value),
-          buildConsistencyHeaders(meta, options.consistency),
+        const checks = await read(name, options, call, context);
+        return respondWithList(
+          context,
+          checks,
+          CHECKS_FORMAT,
+          buildConsistencyHeaders(checks.meta, options.consistency),
         );
       });
     },
@@ -173,14 +195,13 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
           "Health.ServiceNodes",
           request,
         );
-        const found = onlyPassing ? filterPassing(read.value) : read.value;
-        const translated = translateAddressesIfRemote(
+        const format = translateRowsIfRemote(
           context,
           options.datacenter,
-          found,
+          onlyPassing ? PASSING_INSTANCES_FORMAT : INSTANCES_FORMAT,
           translateInstanceAddresses,
         );
-        return jsonResponse(writeInstancesWithChecks(translated), [
+        return respondWithList(context, read, format, [
           ...source,
           ...buildConsistencyHeaders(read.meta, options.consistency),
         ]);

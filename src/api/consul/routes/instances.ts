@@ -1,20 +1,20 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type ServiceInstanceSortKey, writeInstancesWithChecks } from "../../../model/index.ts";
+import type { ServiceInstanceSortKey } from "../../../model/index.ts";
+import { respondWithList, selectListRows } from "../list-response.ts";
 import {
   buildConsistencyHeaders,
   parseLimitParam,
   parseNodeMetaParams,
   parseReadOptions,
   READ_PARAMETERS,
-  readFromBackend,
+  readListFromBackend,
   rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
-import { jsonResponse } from "../route-response.ts";
-import { translateAddressesIfRemote, translateInstanceAddresses } from "../translate-addresses.ts";
-import { parsePassingParam } from "./health.ts";
+import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
+import { INSTANCES_FORMAT, parsePassingParam } from "./health.ts";
 
 /**
  * Kvorum extension that lists all service instances in one request. Consul needs one request per
@@ -65,7 +65,8 @@ export const instanceRoutes: readonly Route[] = [
         options,
       };
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Health.Instances", request);
+        const read = await readListFromBackend(call, context, "Health.Instances", request);
+        const { value, meta } = read;
         const next = value.next === "" ? [] : ["X-Kvorum-Next", value.next];
         const headers = [
           ...buildConsistencyHeaders(meta, options.consistency),
@@ -73,15 +74,16 @@ export const instanceRoutes: readonly Route[] = [
           String(value.total),
           ...next,
         ];
-        return jsonResponse(
-          writeInstancesWithChecks(
-            translateAddressesIfRemote(
-              context,
-              options.datacenter,
-              value.instances,
-              translateInstanceAddresses,
-            ),
-          ),
+        const format = translateRowsIfRemote(
+          context,
+          options.datacenter,
+          INSTANCES_FORMAT,
+          translateInstanceAddresses,
+        );
+        return respondWithList(
+          context,
+          selectListRows(read, (page) => page.instances),
+          format,
           headers,
         );
       });

@@ -1,12 +1,12 @@
-import {
-  writeNodeDetails,
-  writeNodeDetailsList,
-  writeServiceSummaries,
-} from "../../../model/index.ts";
+import { runPageSteps } from "../../../lib/platform/index.ts";
+import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
+import { ServiceSummaries, writeNodeDetails } from "../../../model/index.ts";
+import { forEachPage, respondWithList } from "../list-response.ts";
 import {
   parseReadOptions,
   READ_PARAMETERS,
   readFromBackend,
+  readListFromBackend,
   rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
@@ -29,8 +29,13 @@ export const internalRoutes: readonly Route[] = [
       const options = parseReadOptions(call, context);
       rejectNamespaceParam(call);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Internal.Nodes", { options });
-        return jsonResponse(writeNodeDetailsList(value), buildQueryMetaHeaders(meta));
+        const read = await readListFromBackend(call, context, "Internal.Nodes", { options });
+        return respondWithList(
+          context,
+          read,
+          { writeRow: writeNodeDetails },
+          buildQueryMetaHeaders(read.meta),
+        );
       });
     },
   },
@@ -67,10 +72,21 @@ export const internalRoutes: readonly Route[] = [
       rejectNamespaceParam(call);
       const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Internal.Services", {
+        const read = await readListFromBackend(call, context, "Internal.Services", {
           options,
         });
-        return jsonResponse(writeServiceSummaries(value), buildQueryMetaHeaders(meta));
+        const summaries = new ServiceSummaries();
+        await forEachPage(context, read, (instances) => summaries.add(instances));
+        const names = await runPageSteps(
+          context.platform.clock,
+          sortInSteps(summaries.names, compareStrings),
+        );
+        return respondWithList(
+          context,
+          { value: names },
+          { writeRow: summaries.write },
+          buildQueryMetaHeaders(read.meta),
+        );
       });
     },
   },

@@ -1,23 +1,30 @@
 import { type ByteString, byteStringToBytes } from "../../../lib/util/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { flattenString } from "../../../lib/util/flat-string.ts";
+import { quoteJsonBytes } from "../../../lib/util/json.ts";
 import { type MaybeAsync, mapWhenReady } from "../../../lib/util/maybe-async.ts";
-import type { KeyRange } from "../../../model/index.ts";
 import {
+  type KvEntry,
   KvListCache,
   type KvWriteOp,
   type MethodResponse,
+  writeKvEntry,
   writeKvKeyList,
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
-import { extractKeyPage, parseKeyRange } from "../key-pages.ts";
-import { CHUNKED_BODY_LIMIT_MULTIPLIER, KV_LIST_CACHE_MAX_BYTES } from "../limits.ts";
+import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
+import {
+  CHUNKED_BODY_LIMIT_MULTIPLIER,
+  KV_LIST_CACHE_MAX_BYTES,
+  MAX_WHOLE_KEY_LIST_ROWS,
+} from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
   readFromBackendSyncOrAsync,
+  readListFromBackend,
   rejectNamespaceParam,
   WRITE_PARAMETERS,
 } from "../reads.ts";
@@ -38,6 +45,12 @@ const KEY = pathParam(
   "The key, which may contain slashes. Treated as a prefix with `recurse` or `keys`",
 );
 const lists = new KvListCache(KV_LIST_CACHE_MAX_BYTES);
+const KEY_NAMES: KeyListFormat<ByteString> = {
+  getKey: (key) => key,
+  writeRow: quoteJsonBytes,
+  writeWhole: writeKvKeyList,
+  maxWholeRows: MAX_WHOLE_KEY_LIST_ROWS,
+};
 /**
  * Headers that prevent browsers from rendering a raw KV value as a web page with the agent's
  * origin.
@@ -91,13 +104,13 @@ function kvRead(call: HttpApiRequest, context: RouteContext): MaybeAsync<RouteRe
     rejectNamespaceParam(call);
     const range = parseKeyRange(call);
     return mapWhenReady(
-      readFromBackendSyncOrAsync(call, context, "KV.Keys", {
+      readListFromBackend(call, context, "KV.Keys", {
         prefix: rest,
         separator: query.bytes("separator"),
         ...(range && { range }),
         options,
       }),
-      (found) => keysResponse(found, range),
+      (found) => respondWithKeys(context, found, range, KEY_NAMES),
     );
   }
   const recurse = query.has("recurse");
@@ -106,12 +119,12 @@ function kvRead(call: HttpApiRequest, context: RouteContext): MaybeAsync<RouteRe
   if (recurse) {
     const range = parseKeyRange(call);
     return mapWhenReady(
-      readFromBackendSyncOrAsync(call, context, "KV.List", {
+      readListFromBackend(call, context, "KV.List", {
         prefix: rest,
         ...(range && { range }),
         options,
       }),
-      (found) => listResponse(rest, found, range),
+      (found) => respondWithKeys(context, found, range, createEntriesFormat(rest)),
     );
   }
   return mapWhenReady(
@@ -131,25 +144,13 @@ function rejectControlCharacters(key: ByteString): void {
   );
 }
 
-function keysResponse(
-  { value, meta }: MethodResponse<"KV.Keys">,
-  range: KeyRange | undefined,
-): RouteResponse {
-  const { rows, headers } = extractKeyPage(value, range, (key) => key);
-  return rows.length === 0
-    ? emptyResponse(404, buildQueryMetaHeaders(meta))
-    : jsonResponse(writeKvKeyList(rows), buildQueryMetaHeaders(meta).concat(headers));
-}
-
-function listResponse(
-  prefix: ByteString,
-  { value, meta }: MethodResponse<"KV.List">,
-  range: KeyRange | undefined,
-): RouteResponse {
-  const { rows, headers } = extractKeyPage(value, range, ({ key }) => key);
-  return rows.length === 0
-    ? emptyResponse(404, buildQueryMetaHeaders(meta))
-    : jsonResponse(lists.write(prefix, rows), buildQueryMetaHeaders(meta).concat(headers));
+function createEntriesFormat(prefix: ByteString): KeyListFormat<KvEntry> {
+  return {
+    getKey: ({ key }) => key,
+    writeRow: writeKvEntry,
+    writeWhole: (entries) => lists.write(prefix, entries),
+    maxWholeRows: MAX_WHOLE_KEY_LIST_ROWS,
+  };
 }
 
 function rawResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse {

@@ -2,10 +2,12 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   type ConsistencyMode,
   type QuerySource,
-  writeQueryExecution,
+  writeQueryExecutionFrame,
   writeQueryExplanation,
+  writeQueryInstance,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
+import { respondWithList, selectListRows } from "../list-response.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
@@ -16,7 +18,7 @@ import {
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 import { jsonResponse, type RouteResponse, textResponse } from "../route-response.ts";
-import { translateAddressesIfRemote, translateInstanceAddresses } from "../translate-addresses.ts";
+import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import { getNearParam } from "./catalog.ts";
 
 /** Executes a prepared query. It never blocks, even if `index` is set. */
@@ -35,20 +37,16 @@ export function executePreparedQuery(
   return runPreparedQueryRead(async () => {
     const { read, source } = await readThroughCache(call, context, "Query.Execute", request);
     const headers = [...source, ...buildConsistencyHeaders(read.meta, options.consistency)];
-    const { found } = read;
-    const instances = translateAddressesIfRemote(
+    const { found, more } = read;
+    const frame = writeQueryExecutionFrame(read, formatConsistency(options.consistency));
+    const format = translateRowsIfRemote(
       context,
       found.datacenter,
-      found.instances,
+      { ...frame, writeRow: writeQueryInstance },
       translateInstanceAddresses,
     );
-    return jsonResponse(
-      writeQueryExecution(
-        { ...read, found: { ...found, instances } },
-        formatConsistency(options.consistency),
-      ),
-      headers,
-    );
+    const instances = selectListRows({ value: found, more }, (page) => page.instances);
+    return respondWithList(context, instances, format, headers);
   }, call.query.has("cached"));
 }
 

@@ -1,15 +1,17 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
-import { decodePreparedQuery, writePreparedQueries } from "../../../model/index.ts";
+import { decodePreparedQuery, writePreparedQuery } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { CACHE_PARAMETERS } from "../cached.ts";
 import { MethodNotAllowedError } from "../errors.ts";
+import { respondWithList } from "../list-response.ts";
 import {
   buildConsistencyHeaders,
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
+  readListFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
@@ -54,10 +56,12 @@ export const queryRoutes: readonly Route[] = [
     handle(call, context) {
       const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Query.List", { options });
-        return jsonResponse(
-          writePreparedQueries(value),
-          buildConsistencyHeaders(meta, options.consistency),
+        const read = await readListFromBackend(call, context, "Query.List", { options });
+        return respondWithList(
+          context,
+          read,
+          { writeRow: writePreparedQuery },
+          buildConsistencyHeaders(read.meta, options.consistency),
         );
       });
     },
@@ -105,7 +109,7 @@ export const queryRoutes: readonly Route[] = [
         // instead of an error.
         if (value === undefined) throw new KvorumError("not-found", "Query not found");
         return jsonResponse(
-          writePreparedQueries([value]),
+          `[${writePreparedQuery(value)}]`,
           buildConsistencyHeaders(meta, options.consistency),
         );
       });

@@ -8,11 +8,13 @@ import {
   writeSessions,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
+import { respondWithList } from "../list-response.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
+  readListFromBackend,
   rejectNamespaceParam,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
@@ -131,11 +133,16 @@ export const sessionRoutes: readonly Route[] = [
       rejectNamespaceParam(call);
       const node = requirePathParam(call, "Missing node name");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Session.Node", {
+        const read = await readListFromBackend(call, context, "Session.Node", {
           node,
           options,
         });
-        return jsonResponse(writeSessions(value), buildQueryMetaHeaders(meta));
+        return respondWithList(
+          context,
+          read,
+          { writeRow: writeSession },
+          buildQueryMetaHeaders(read.meta),
+        );
       });
     },
   },
@@ -150,8 +157,13 @@ export const sessionRoutes: readonly Route[] = [
       const options = parseReadOptions(call, context);
       rejectNamespaceParam(call);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Session.List", { options });
-        return jsonResponse(writeSessions(value), buildQueryMetaHeaders(meta));
+        const read = await readListFromBackend(call, context, "Session.List", { options });
+        return respondWithList(
+          context,
+          read,
+          { writeRow: writeSession },
+          buildQueryMetaHeaders(read.meta),
+        );
       });
     },
   },

@@ -1,10 +1,23 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteGoBytes } from "../../../lib/util/go-quote.ts";
-import { decodeTxn, type TxnOp, writeTxnErrors, writeTxnResults } from "../../../model/index.ts";
+import {
+  decodeTxn,
+  type TxnError,
+  type TxnOp,
+  type TxnResult,
+  writeTxnErrors,
+  writeTxnResult,
+} from "../../../model/index.ts";
 import { decodeBody } from "../body.ts";
+import { type ListFormat, respondWithList, selectListRows } from "../list-response.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
-import { parseReadOptions, parseWriteOptions, READ_PARAMETERS, readFromBackend } from "../reads.ts";
+import {
+  parseReadOptions,
+  parseWriteOptions,
+  READ_PARAMETERS,
+  readListFromBackend,
+} from "../reads.ts";
 import type { Route, RouteContext } from "../route.ts";
 import { buildQueryMetaHeaders, jsonResponse } from "../route-response.ts";
 import { requireUpgradedServers } from "../upgrade.ts";
@@ -30,7 +43,7 @@ export const txnRoutes: readonly Route[] = [
       200: "The results. X-Kvorum-Warning is set if a modified node has a live agent",
       400: "The request body is invalid",
       409: "The transaction was rolled back; the body lists the errors",
-      413: "The request is too large, has too many operations, or reads more than 64 MiB",
+      413: "The request is too large, has too many operations, or both writes and reads more than 64 MiB",
     },
     async handle(call, context) {
       const request = decodeBody(
@@ -52,26 +65,27 @@ export const txnRoutes: readonly Route[] = [
           ops: request.ops,
           options,
         });
-        if (errors.length > 0) return jsonResponse(formatTxnResponse(results, errors, ""), [], 409);
+        if (errors.length > 0) return jsonResponse(formatTxnErrors(errors, ""), [], 409);
         return addLiveAgentWarning(
-          jsonResponse(formatTxnResponse(results, errors, ""), [], 200),
+          respondWithList(context, { value: results }, createResultsFormat(""), []),
           context,
           writtenNodes(request.ops),
           options,
         );
       }
       const options = { ...parseReadOptions(call, context), minIndex: 0 };
-      const { value, meta } = await readFromBackend(call, context, "Txn.Read", {
+      const read = await readListFromBackend(call, context, "Txn.Read", {
         ops: request.ops,
         options,
       });
+      const { value, meta } = read;
       const metaFields = `,"Index":0,"LastContact":${Math.trunc(meta.lastContactMs) * 1_000_000},"KnownLeader":${meta.knownLeader},"ConsistencyLevel":""`;
       // Transactions do not support blocking, so the index header is omitted.
-      return jsonResponse(
-        formatTxnResponse(value.results, value.errors, metaFields),
-        buildQueryMetaHeaders(meta).slice(2),
-        value.errors.length > 0 ? 409 : 200,
-      );
+      const headers = buildQueryMetaHeaders(meta).slice(2);
+      if (value.errors.length > 0)
+        return jsonResponse(formatTxnErrors(value.errors, metaFields), headers, 409);
+      const results = selectListRows(read, (page) => page.results);
+      return respondWithList(context, results, createResultsFormat(metaFields), headers);
     },
   },
 ];
@@ -110,14 +124,12 @@ function bodyLimit(config: RouteContext["config"]): number {
   return Math.max(config.kvMaxValueBytes, config.txnMaxBytes);
 }
 
-function formatTxnResponse(
-  results: Parameters<typeof writeTxnResults>[0],
-  errors: Parameters<typeof writeTxnErrors>[0],
-  metaFields: string,
-): string {
-  return errors.length > 0
-    ? `{"Results":null,"Errors":${writeTxnErrors(errors)}${metaFields}}`
-    : `{"Results":${writeTxnResults(results)},"Errors":null${metaFields}}`;
+function formatTxnErrors(errors: readonly TxnError[], metaFields: string): string {
+  return `{"Results":null,"Errors":${writeTxnErrors(errors)}${metaFields}}`;
+}
+
+function createResultsFormat(metaFields: string): ListFormat<TxnResult> {
+  return { writeRow: writeTxnResult, open: '{"Results":[', close: `],"Errors":null${metaFields}}` };
 }
 
 function rejectLargeValue(op: TxnOp, context: RouteContext): void {

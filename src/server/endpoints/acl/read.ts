@@ -7,7 +7,7 @@ import type {
   AclTable,
   MethodRequest,
 } from "../../../model/index.ts";
-import type { IndexedResult, StateStore, WatchSet } from "../../state/index.ts";
+import type { IndexedResult, PageScan, StateStore, WatchSet } from "../../state/index.ts";
 
 /** The name of each row type in Consul's lookup errors. */
 export const ACL_TABLE_DISPLAY_NAMES = {
@@ -35,6 +35,7 @@ export function readAcl(
   state: StateStore,
   query: AclQuery,
   watch?: WatchSet,
+  scan?: PageScan,
 ): IndexedResult<AclQueryResult> {
   const { acl } = state;
   const { table, by, of } = query;
@@ -52,11 +53,9 @@ export function readAcl(
     case "name":
       return withLinkNames(state, table, toList(acl.getByName(table, of, watch)));
     case "all":
-      return withLinkNames(state, table, acl.list(table, watch));
-    default: {
-      const { index } = acl.list(table, watch);
-      return withLinkNames(state, table, { index, value: acl.linkedTo(table, by, of) });
-    }
+      return withLinkNames(state, table, acl.list(table, watch, scan));
+    default:
+      return withLinkNames(state, table, acl.listLinked({ table, group: by, id: of }, watch, scan));
   }
 }
 

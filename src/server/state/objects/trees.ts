@@ -157,3 +157,8 @@ export function listRowsByIndexGroup<T extends ObjectTableName>(
 export function buildNameIndexKey(table: ObjectTableName, name: string): string {
   return joinKey(table, name);
 }
+
+/** Returns the prefix of a group's keys in the `groups` index. */
+export function buildGroupKeyPrefix(table: ObjectTableName, group: string, of: string): string {
+  return joinKey(table, group, of, "");
+}

@@ -1,7 +1,9 @@
+import type { CowTree } from "../../../lib/util/cow-tree.ts";
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import type { AclPolicyRow, AclRows, AclTable } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
-import { listRowsByIndexGroup } from "../objects/trees.ts";
+import { buildGroupKeyPrefix, listRowsByIndexGroup } from "../objects/trees.ts";
+import { collectRows, type PageScan, selectRows } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 
@@ -43,12 +45,27 @@ export class AclReader {
   }
 
   /** Returns all rows of a table, ordered by ID. */
-  list<T extends AclTable>(table: T, watch?: WatchSet): IndexedResult<readonly AclRows[T][]> {
-    return this.#indexed(
-      table,
-      watch,
-      this.#source.tables.objects.rows[table].valuesUnder("") as readonly AclRows[T][],
-    );
+  list<T extends AclTable>(
+    table: T,
+    watch?: WatchSet,
+    scan?: PageScan,
+  ): IndexedResult<readonly AclRows[T][]> {
+    return this.#indexed(table, watch, collectRows(this.#getRows(table), "", scan));
+  }
+
+  /** Like `linkedTo`, but with the table's index. */
+  listLinked<T extends AclTable>(
+    link: { readonly table: T; readonly group: "policy" | "role" | "method"; readonly id: string },
+    watch?: WatchSet,
+    scan?: PageScan,
+  ): IndexedResult<readonly AclRows[T][]> {
+    const { table, group, id } = link;
+    const rows = this.#getRows(table);
+    const { groups } = this.#source.tables.objects;
+    const linked = selectRows(groups, buildGroupKeyPrefix(table, group, id), scan, {
+      select: (rowId) => rows.get(rowId),
+    });
+    return this.#indexed(table, watch, linked);
   }
 
   /** Returns the rows that reference this policy, role or auth method. */
@@ -75,6 +92,10 @@ export class AclReader {
   /** Index of the last ACL bootstrap, or 0 if no management token was ever created. */
   get bootstrapIndex(): number {
     return this.#source.tables.indexes.rows.get(WATCH_TOPICS.aclBootstrap) ?? 0;
+  }
+
+  #getRows<T extends AclTable>(table: T): CowTree<AclRows[T]> {
+    return this.#source.tables.objects.rows[table] as unknown as CowTree<AclRows[T]>;
   }
 
   #indexOf(table: AclTable): number {

@@ -1,5 +1,9 @@
+import type { CowTree } from "../../../lib/util/cow-tree.ts";
+import { estimateSize } from "../../../lib/util/estimate-size.ts";
 import type { CatalogNode, ServiceInstance, ServiceWithNode } from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
+import { MIN_LIGHT_ROW_BYTES } from "../limits.ts";
+import { collectRows, type PageScan, selectRows } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
@@ -36,12 +40,18 @@ export class CatalogReader {
     return this.#source.tables.nodes.by.id.get(normalizeNameCase(id))?.node;
   }
 
-  nodes(nodeMeta: NodeMetaFilter, watch?: WatchSet): IndexedResult<readonly CatalogNode[]> {
+  nodes(
+    nodeMeta: NodeMetaFilter,
+    watch?: WatchSet,
+    scan?: PageScan,
+  ): IndexedResult<readonly CatalogNode[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, WATCH_TOPICS.nodes);
     return createIndexedResult(
       tables.indexOf("nodes"),
-      tables.nodes.rows.valuesUnder("").filter((node) => matchesNodeMeta(node, nodeMeta)),
+      selectRows(tables.nodes.rows, "", scan, {
+        select: (node) => (matchesNodeMeta(node, nodeMeta) ? node : undefined),
+      }),
     );
   }
 
@@ -58,6 +68,7 @@ export class CatalogReader {
   services(
     nodeMeta: NodeMetaFilter,
     watch?: WatchSet,
+    scan?: PageScan,
   ): IndexedResult<Readonly<Record<string, readonly string[]>>> {
     const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
@@ -67,14 +78,20 @@ export class CatalogReader {
       WATCH_TOPICS.serviceNames,
       ...(filtered ? [WATCH_TOPICS.nodes] : []),
     );
+    const instances = selectRows(tables.services.rows, "", scan, {
+      select: (instance) =>
+        !filtered || matchesNodeMeta(findNode(tables, instance.node), nodeMeta)
+          ? instance
+          : undefined,
+      minBytes: 2 * MIN_LIGHT_ROW_BYTES,
+      measure: (instance) => estimateSize(instance.tags),
+    });
     const tags = new Map<string, Set<string>>();
-    tables.services.rows.scan("", (_, instance) => {
-      if (filtered && !matchesNodeMeta(findNode(tables, instance.node), nodeMeta)) return true;
+    for (const instance of instances) {
       const known = tags.get(instance.service) ?? new Set();
       for (const tag of instance.tags ?? []) known.add(tag);
       tags.set(instance.service, known);
-      return true;
-    });
+    }
     const value = Object.fromEntries([...tags].map(([name, set]) => [name, [...set]]));
     const index = filtered
       ? Math.max(getServiceListIndex(tables), tables.indexOf("nodes"))
@@ -91,21 +108,25 @@ export class CatalogReader {
    * the index of the requested service itself, so changes to the service's proxies do not advance
    * the index.
    */
-  serviceNodes(query: ServiceQuery, watch?: WatchSet): IndexedResult<readonly ServiceWithNode[]> {
+  serviceNodes(
+    query: ServiceQuery,
+    watch?: WatchSet,
+    scan?: PageScan,
+  ): IndexedResult<readonly ServiceWithNode[]> {
     const { tables } = this.#source;
     const { service, connect } = query;
     if (!connect)
       watchTopics(this.#source, watch, WATCH_TOPICS.instances(normalizeNameCase(service)));
-    const instances = listServiceInstances(this.#source, query, connect ? watch : undefined);
+    const range = findServiceRange(this.#source, query, connect ? watch : undefined);
     const wholeCatalog = ["nodes", "services"] as const;
-    const shown = getServiceIndex(tables, service, instances.length > 0, wholeCatalog);
+    const shown = getServiceIndex(tables, service, range.hasInstances, wholeCatalog);
     const index = connect
       ? shown
-      : getServiceInstancesIndex(tables, service, instances.length > 0, wholeCatalog);
+      : getServiceInstancesIndex(tables, service, range.hasInstances, wholeCatalog);
     return createResultWithTableIndex(
       index,
       shown,
-      filterInstancesWithNodes(tables, instances, query),
+      selectRows(range.tree, range.prefix, scan, { select: createNodeJoin(tables, query) }),
     );
   }
 
@@ -115,6 +136,7 @@ export class CatalogReader {
   nodeServices(
     nameOrId: string,
     watch?: WatchSet,
+    scan?: PageScan,
   ): IndexedResult<
     { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
   > {
@@ -130,54 +152,51 @@ export class CatalogReader {
     const index = getNodeIndex(tables, "node", node.node, tableNames);
     return createResultWithTableIndex(index, tables.indexOf(...tableNames), {
       node,
-      services: tables.services.rows.valuesUnder(
+      services: collectRows(
+        tables.services.rows,
         buildCompoundKeyPrefix(normalizeNameCase(node.node)),
+        scan,
       ),
     });
   }
 }
 
-/**
- * Returns all instances of the queried service, without applying the query's tag and metadata
- * filters.
- */
-export function listServiceInstances(
+/** The part of an index that holds all instances of one service. */
+export interface ServiceRange {
+  readonly tree: CowTree<ServiceInstance>;
+  readonly prefix: string;
+  readonly hasInstances: boolean;
+}
+
+/** Locates and watches the instances of the queried service, regardless of tags and metadata. */
+export function findServiceRange(
   source: TableReadContext,
   { service, connect }: ServiceQuery,
   watch: WatchSet | undefined,
-): readonly ServiceInstance[] {
-  const { tables } = source;
-  watchTopics(
-    source,
-    watch,
-    connect
-      ? WATCH_TOPICS.connect(normalizeNameCase(service))
-      : WATCH_TOPICS.service(normalizeNameCase(service)),
-  );
-  return (connect ? tables.services.by.connect : tables.services.by.name).valuesUnder(
-    buildCompoundKeyPrefix(normalizeNameCase(service)),
-  );
+): ServiceRange {
+  const { by } = source.tables.services;
+  const name = normalizeNameCase(service);
+  watchTopics(source, watch, connect ? WATCH_TOPICS.connect(name) : WATCH_TOPICS.service(name));
+  const tree = connect ? by.connect : by.name;
+  const prefix = buildCompoundKeyPrefix(name);
+  return { tree, prefix, hasInstances: tree.ceiling(prefix)?.startsWith(prefix) === true };
 }
 
-/** Filters instances by tags and node metadata, and joins them with their nodes. */
-export function filterInstancesWithNodes(
+/**
+ * Returns a function that joins an instance with its node, or returns `undefined` if the instance
+ * lacks the query's tags or node metadata.
+ */
+export function createNodeJoin(
   tables: StateTables,
-  instances: readonly ServiceInstance[],
   { tags, nodeMeta }: ServiceQuery,
-): ServiceWithNode[] {
+): (service: ServiceInstance) => ServiceWithNode | undefined {
   const wanted = tags.map(normalizeNameCase);
-  const found: ServiceWithNode[] = [];
-  for (const service of instances) {
+  return (service) => {
     const node = findNode(tables, service.node);
-    const own = (service.tags ?? []).map(normalizeNameCase);
-    if (
-      node !== undefined &&
-      matchesNodeMeta(node, nodeMeta) &&
-      wanted.every((tag) => own.includes(tag))
-    )
-      found.push({ service, node });
-  }
-  return found;
+    if (node === undefined || !matchesNodeMeta(node, nodeMeta)) return undefined;
+    const own = wanted.length === 0 ? [] : (service.tags ?? []).map(normalizeNameCase);
+    return wanted.every((tag) => own.includes(tag)) ? { service, node } : undefined;
+  };
 }
 
 export function matchesNodeMeta(node: CatalogNode | undefined, wanted: NodeMetaFilter): boolean {

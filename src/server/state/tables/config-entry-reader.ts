@@ -1,5 +1,6 @@
 import { type ConfigEntryRow, getConfigEntryId } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 
@@ -16,6 +17,7 @@ export class ConfigEntryReader {
     kind: string,
     name: string | undefined,
     watch?: WatchSet,
+    scan?: PageScan,
   ): IndexedResult<readonly ConfigEntryRow[]> {
     const { objects, indexes } = this.#source.tables;
     const topic = WATCH_TOPICS.objects("configEntries");
@@ -23,7 +25,7 @@ export class ConfigEntryReader {
     const { configEntries } = objects.rows;
     const rows =
       name === undefined
-        ? configEntries.valuesUnder(kind === "" ? "" : getConfigEntryId(kind, ""))
+        ? collectRows(configEntries, kind === "" ? "" : getConfigEntryId(kind, ""), scan)
         : [configEntries.get(getConfigEntryId(kind, name))].filter((row) => row !== undefined);
     return createIndexedResult(indexes.rows.get(topic) ?? 0, rows);
   }

@@ -2,6 +2,7 @@ import { list, record } from "../../../lib/util/schema.ts";
 import { coordinateSchema, type NodeCoordinate } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
@@ -59,9 +60,9 @@ export class CoordinateReader {
     );
   }
 
-  list(watch?: WatchSet): IndexedResult<readonly NodeCoordinate[]> {
+  list(watch?: WatchSet, scan?: PageScan): IndexedResult<readonly NodeCoordinate[]> {
     watchTopics(this.#source, watch, WATCH_TOPICS.coordinates);
-    return this.#indexed(this.#source.tables.coordinates.rows.valuesUnder(""));
+    return this.#indexed(collectRows(this.#source.tables.coordinates.rows, "", scan));
   }
 
   #indexed<T>(value: T): IndexedResult<T> {

@@ -1,5 +1,6 @@
 import type { CatalogNodeDetails, InstanceWithChecks } from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
+import { type PageScan, selectRows } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import { matchesNodeMeta, type NodeMetaFilter } from "./catalog-reader.ts";
@@ -21,12 +22,12 @@ export class CatalogDumpReader {
     this.#source = source;
   }
 
-  nodes(watch?: WatchSet): IndexedResult<readonly CatalogNodeDetails[]> {
+  nodes(watch?: WatchSet, scan?: PageScan): IndexedResult<readonly CatalogNodeDetails[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, ...ALL_TOPICS);
     return createIndexedResult(
       tables.indexOf(...ALL_TABLES),
-      tables.nodes.rows.valuesUnder("").flatMap((node) => dumpNode(tables, node.node) ?? []),
+      selectRows(tables.nodes.rows, "", scan, { select: ({ node }) => dumpNode(tables, node) }),
     );
   }
 
@@ -53,15 +54,17 @@ export class CatalogDumpReader {
   instances(
     nodeMeta: NodeMetaFilter,
     watch?: WatchSet,
+    scan?: PageScan,
   ): IndexedResult<readonly InstanceWithChecks[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, WATCH_TOPICS.allInstances);
-    const value: InstanceWithChecks[] = [];
-    tables.services.by.name.scan("", (_, service) => {
-      const node = findNode(tables, service.node);
-      if (node !== undefined && matchesNodeMeta(node, nodeMeta))
-        value.push({ service, node, checks: listInstanceChecks(tables, service) });
-      return true;
+    const value = selectRows(tables.services.by.name, "", scan, {
+      select: (service) => {
+        const node = findNode(tables, service.node);
+        return node !== undefined && matchesNodeMeta(node, nodeMeta)
+          ? { service, node, checks: listInstanceChecks(tables, service) }
+          : undefined;
+      },
     });
     return createResultWithTableIndex(
       getAllInstancesIndex(tables),

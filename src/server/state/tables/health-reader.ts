@@ -1,13 +1,15 @@
 import type { Check, InstanceWithChecks, ServiceInstance } from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
+import { collectRows, type PageScan, selectRows } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import {
-  filterInstancesWithNodes,
-  listServiceInstances,
+  createNodeJoin,
+  findServiceRange,
   matchesNodeMeta,
   type NodeMetaFilter,
   type ServiceQuery,
+  type ServiceRange,
 } from "./catalog-reader.ts";
 import { getCheckStatusIndex } from "./checks.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
@@ -26,13 +28,13 @@ export class HealthReader {
     this.#source = from;
   }
 
-  node(node: string, watch?: WatchSet): IndexedResult<readonly Check[]> {
+  node(node: string, watch?: WatchSet, scan?: PageScan): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, WATCH_TOPICS.checksOfNode(normalizeNameCase(node)));
     return createResultWithTableIndex(
       getNodeChecksIndex(tables, node),
       tables.indexOf("checks"),
-      tables.checks.rows.valuesUnder(buildCompoundKeyPrefix(normalizeNameCase(node))),
+      collectRows(tables.checks.rows, buildCompoundKeyPrefix(normalizeNameCase(node)), scan),
     );
   }
 
@@ -44,10 +46,13 @@ export class HealthReader {
     service: string,
     nodeMeta: NodeMetaFilter,
     watch?: WatchSet,
+    scan?: PageScan,
   ): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
-    const checks = tables.checks.by.service.valuesUnder(
+    const checks = collectRows(
+      tables.checks.by.service,
       buildCompoundKeyPrefix(normalizeNameCase(service)),
+      scan,
     );
     watchTopics(this.#source, watch, WATCH_TOPICS.checksOfService(normalizeNameCase(service)));
     const index = getServiceChecksIndex(tables, service);
@@ -68,6 +73,7 @@ export class HealthReader {
     state: string,
     nodeMeta: NodeMetaFilter,
     watch?: WatchSet,
+    scan?: PageScan,
   ): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
@@ -77,7 +83,7 @@ export class HealthReader {
       state === "any" ? WATCH_TOPICS.checks : WATCH_TOPICS.checksInState(state),
       ...(filtered ? [WATCH_TOPICS.nodes] : []),
     );
-    const checks = listChecksByStatus(tables, state);
+    const checks = listChecksByStatus(tables, state, scan);
     // With a node metadata filter, the result also depends on the nodes table, so that table's
     // index is included below.
     const index = state === "any" ? tables.indexOf("checks") : getCheckStatusIndex(tables, state);
@@ -93,23 +99,27 @@ export class HealthReader {
   serviceNodes(
     query: ServiceQuery,
     watch?: WatchSet,
+    scan?: PageScan,
   ): IndexedResult<readonly InstanceWithChecks[]> {
     const { tables } = this.#source;
-    const instances = listServiceInstances(this.#source, query, watch);
+    const range = findServiceRange(this.#source, query, watch);
     const { service: name, connect } = query;
-    const found = filterInstancesWithNodes(tables, instances, query).map(({ service, node }) => ({
-      service,
-      node,
-      checks: listInstanceChecks(tables, service),
-    }));
+    const joinNode = createNodeJoin(tables, query);
+    const found = selectRows(range.tree, range.prefix, scan, {
+      select: (service) => {
+        const node = joinNode(service)?.node;
+        return node && { service, node, checks: listInstanceChecks(tables, service) };
+      },
+    });
     if (!connect)
       return createIndexedResult(
-        getServiceIndex(tables, name, instances.length > 0, ALL_TABLES),
+        getServiceIndex(tables, name, range.hasInstances, ALL_TABLES),
         found,
       );
     return createResultWithTableIndex(
       getConnectServiceIndex(tables, name, ALL_TABLES),
-      reportedConnectIndex(tables, name, instances),
+      // Only the first page of a list reports an index.
+      scan !== undefined && scan.from !== "" ? 0 : reportedConnectIndex(tables, name, range),
       found,
     );
   }
@@ -129,19 +139,24 @@ export class HealthReader {
 function reportedConnectIndex(
   tables: StateTables,
   name: string,
-  instances: readonly ServiceInstance[],
+  { tree, prefix, hasInstances }: ServiceRange,
 ): number {
-  if (instances.length === 0) return getServiceIndex(tables, name, false, ALL_TABLES);
-  return Math.max(
-    ...new Set(instances.map(({ service }) => getServiceIndex(tables, service, true, ALL_TABLES))),
-  );
+  if (!hasInstances) return getServiceIndex(tables, name, false, ALL_TABLES);
+  let index = 0;
+  for (const service of new Set(tree.valuesUnder(prefix).map((instance) => instance.service)))
+    index = Math.max(index, getServiceIndex(tables, service, true, ALL_TABLES));
+  return index;
 }
 
-function listChecksByStatus({ checks }: StateTables, state: string): readonly Check[] {
-  if (state === "any") return checks.rows.valuesUnder("");
+function listChecksByStatus(
+  { checks }: StateTables,
+  state: string,
+  scan: PageScan | undefined,
+): readonly Check[] {
+  if (state === "any") return collectRows(checks.rows, "", scan);
   return state === "passing"
-    ? checks.rows.valuesUnder("").filter(({ status }) => status === state)
-    : checks.by.trouble.valuesUnder(buildCompoundKeyPrefix(state));
+    ? collectRows(checks.rows, "", scan).filter(({ status }) => status === state)
+    : collectRows(checks.by.trouble, buildCompoundKeyPrefix(state), scan);
 }
 
 /** Returns the checks of the instance's node, followed by the instance's service checks. */

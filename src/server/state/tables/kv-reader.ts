@@ -2,6 +2,8 @@ import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
 import type { KeyRange, KvEntry, KvWriteOp } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES } from "../limits.ts";
+import type { PageScan } from "../page-scan.ts";
 import type { TableReadContext } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import { failsKvCondition } from "./kv.ts";
@@ -51,8 +53,10 @@ export class KvReader {
     prefix: ByteString,
     watch?: WatchSet,
     range?: AclFilteredKeyRange,
+    scan?: PageScan,
   ): IndexedResult<readonly KvEntry[]> {
-    return createIndexedResult(this.#prefixIndex(prefix, watch), this.#entries(prefix, range));
+    const entries = this.#entries(prefix, range, scan, measureKvEntry);
+    return createIndexedResult(this.#prefixIndex(prefix, watch), entries);
   }
 
   /**
@@ -64,22 +68,42 @@ export class KvReader {
     separator: ByteString,
     watch?: WatchSet,
     range?: AclFilteredKeyRange,
+    scan?: PageScan,
   ): IndexedResult<readonly ByteString[]> {
     const keys =
       separator === ""
-        ? this.#entries(prefix, range).map(({ key }) => key)
-        : this.#listDirectories(prefix, separator, range ?? EVERYTHING);
+        ? this.#entries(prefix, range, scan, measureKey).map(({ key }) => key)
+        : this.#listDirectories(prefix, separator, range ?? EVERYTHING, scan);
     return createIndexedResult(this.#prefixIndex(prefix, watch), keys);
   }
 
-  #entries(prefix: ByteString, range: AclFilteredKeyRange | undefined): KvEntry[] {
+  #entries(
+    prefix: ByteString,
+    range: AclFilteredKeyRange | undefined,
+    scan: PageScan | undefined,
+    measure: (entry: KvEntry) => number,
+  ): KvEntry[] {
     const { rows } = this.#source.tables.kv;
-    if (range === undefined) return rows.valuesUnder(prefix);
+    if (range === undefined)
+      return scan === undefined ? rows.valuesUnder(prefix) : this.#page(prefix, scan, measure);
     const entries: KvEntry[] = [];
-    rows.scan(getScanStart(prefix, range), (key, entry) => {
-      if (!key.startsWith(prefix)) return false;
+    const start = getScanStart(prefix, range);
+    rows.scan(scan?.resume(start) ?? start, (key, entry) => {
+      if (!key.startsWith(prefix) || scan?.admit(key, measure(entry)) === false) return false;
       return !range.isVisible(entry.key) || entries.push(entry) !== range.limit;
     });
+    return scan?.finish(entries) ?? entries;
+  }
+
+  /** Reads one page without comparing keys, because lists of keys are frequent. */
+  #page(prefix: ByteString, scan: PageScan, measure: (entry: KvEntry) => number): KvEntry[] {
+    const { rows } = this.#source.tables.kv;
+    const maxRows = Math.max(0, Math.ceil(scan.remainingBytes / MIN_LIGHT_ROW_BYTES));
+    const entries = rows.valuesInRange(scan.resume(prefix), getPrefixRangeEnd(prefix), maxRows + 1);
+    for (let at = 0; at < entries.length; at++) {
+      const entry = entries[at] as KvEntry;
+      if (!scan.admit(entry.key, measure(entry))) return scan.finish(entries.slice(0, at));
+    }
     return entries;
   }
 
@@ -91,12 +115,16 @@ export class KvReader {
     prefix: ByteString,
     separator: ByteString,
     range: AclFilteredKeyRange,
+    scan: PageScan | undefined,
   ): ByteString[] {
     const { rows } = this.#source.tables.kv;
     const names: ByteString[] = [];
-    for (let from: string | undefined = getScanStart(prefix, range); from !== undefined; ) {
+    const start = getScanStart(prefix, range);
+    for (let from: string | undefined = scan?.resume(start) ?? start; from !== undefined; ) {
       const key = rows.ceiling(from);
       if (key === undefined || !key.startsWith(prefix)) break;
+      // Each name costs a search from the root of the tree.
+      if (scan?.admit(key, MIN_ROW_BYTES / 4 + key.length) === false) break;
       const at = key.indexOf(separator, prefix.length);
       const name = (at < 0 ? key : key.slice(0, at + separator.length)) as ByteString;
       if (
@@ -107,7 +135,7 @@ export class KvReader {
         break;
       from = at < 0 ? `${key}\0` : getPrefixRangeEnd(name);
     }
-    return names;
+    return scan?.finish(names) ?? names;
   }
 
   #prefixIndex(prefix: ByteString, watch: WatchSet | undefined): number {
@@ -133,6 +161,15 @@ export class KvReader {
     );
     watch.add(this.#source.hub, "prefix", key.slice(0, shared));
   }
+}
+
+/** Estimates the size of an entry in a response. */
+function measureKvEntry({ key, value }: KvEntry): number {
+  return MIN_LIGHT_ROW_BYTES + key.length + value.length;
+}
+
+function measureKey({ key }: KvEntry): number {
+  return MIN_LIGHT_ROW_BYTES + key.length;
 }
 
 function getScanStart(prefix: string, { after }: KeyRange): string {

@@ -5,6 +5,7 @@ import { type PreparedQuery, queryInputSchema } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { CommandRejectedError } from "../outcome.ts";
+import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
@@ -123,8 +124,8 @@ export class QueryReader {
     return findQueryConflict(this.#source.tables, input);
   }
 
-  list(watch?: WatchSet): IndexedResult<readonly PreparedQuery[]> {
-    return this.#indexed(watch, this.#source.tables.queries.rows.valuesUnder(""));
+  list(watch?: WatchSet, scan?: PageScan): IndexedResult<readonly PreparedQuery[]> {
+    return this.#indexed(watch, collectRows(this.#source.tables.queries.rows, "", scan));
   }
 
   #findTemplate(name: string): PreparedQuery | undefined {

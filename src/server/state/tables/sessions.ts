@@ -5,6 +5,7 @@ import { type Session, sessionInputSchema } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
+import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
@@ -148,16 +149,18 @@ export class SessionReader {
     return this.#indexed(this.#source.tables.sessions.rows.get(normalizeSessionId(id)));
   }
 
-  list(watch?: WatchSet): IndexedResult<readonly Session[]> {
+  list(watch?: WatchSet, scan?: PageScan): IndexedResult<readonly Session[]> {
     watchTopics(this.#source, watch, WATCH_TOPICS.sessions);
-    return this.#indexed(this.#source.tables.sessions.rows.valuesUnder(""));
+    return this.#indexed(collectRows(this.#source.tables.sessions.rows, "", scan));
   }
 
-  node(node: string, watch?: WatchSet): IndexedResult<readonly Session[]> {
+  node(node: string, watch?: WatchSet, scan?: PageScan): IndexedResult<readonly Session[]> {
     watchTopics(this.#source, watch, WATCH_TOPICS.sessionsOfNode(normalizeNameCase(node)));
     return this.#indexed(
-      this.#source.tables.sessions.by.node.valuesUnder(
+      collectRows(
+        this.#source.tables.sessions.by.node,
         buildCompoundKeyPrefix(normalizeNameCase(node)),
+        scan,
       ),
     );
   }

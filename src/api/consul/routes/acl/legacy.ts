@@ -13,11 +13,13 @@ import {
 import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
+import { respondWithList, selectListRows } from "../../list-response.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
+  readListFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../../reads.ts";
@@ -92,7 +94,7 @@ export const legacyAclRoutes: readonly Route[] = [
     responses: { ...LIST_RESPONSES, 400: "The ID is missing" },
     handle(call, context) {
       if (call.rest === "") throw NO_ID;
-      return listLegacyTokens(() =>
+      return listLegacyTokens(context, () =>
         readFromBackend(call, context, "Acl.Self", {
           options: { ...parseReadOptions(call, context), token: call.name },
         }),
@@ -125,8 +127,8 @@ export const legacyAclRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: LIST_RESPONSES,
     handle: (call, context) =>
-      listLegacyTokens(() =>
-        readFromBackend(call, context, "Acl.Read", {
+      listLegacyTokens(context, async () =>
+        readListFromBackend(call, context, "Acl.Read", {
           table: "aclTokens",
           by: "all",
           of: "",
@@ -298,12 +300,20 @@ async function write(
 }
 
 function listLegacyTokens(
+  context: RouteContext,
   read: () => ReturnType<typeof readFromBackend<"Acl.Read">>,
 ): Promise<RouteResponse> {
   return withReadErrorHeaders(async () => {
-    const { value, meta } = await read();
-    const old = getAclRows(value, "aclTokens").filter(({ legacyType }) => legacyType !== "");
-    return jsonResponse(`[${old.map(writeLegacyToken).join(",")}]`, buildQueryMetaHeaders(meta));
+    const found = await read();
+    const tokens = selectListRows(found, (page) =>
+      getAclRows(page, "aclTokens").filter(({ legacyType }) => legacyType !== ""),
+    );
+    return respondWithList(
+      context,
+      tokens,
+      { writeRow: writeLegacyToken },
+      buildQueryMetaHeaders(found.meta),
+    );
   });
 }
 

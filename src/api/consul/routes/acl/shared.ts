@@ -12,11 +12,13 @@ import type {
 } from "../../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
+import { respondWithList, selectListRows } from "../../list-response.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
   readFromBackend,
+  readListFromBackend,
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../../reads.ts";
@@ -161,17 +163,18 @@ export function createAclListRoute<T extends AclTable>(
           ? { table, by: "all", of: "" }
           : { table, by: filter.by, of: call.query.get(filter.name) };
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Acl.Read", {
-          ...query,
-          options,
-        });
-        const encodeContext = createAclEncodeContext(value);
-        return jsonResponse(
-          `[${getAclRows(value, table)
+        const read = await readListFromBackend(call, context, "Acl.Read", { ...query, options });
+        const rows = selectListRows(read, (page) => {
+          const encodeContext = createAclEncodeContext(page);
+          return getAclRows(page, table)
             .filter((row) => filter?.matches?.(row, query.of) ?? true)
-            .map((row) => write(row, encodeContext))
-            .join(",")}]`,
-          buildQueryMetaHeaders(meta),
+            .map((row) => ({ row, encodeContext }));
+        });
+        return respondWithList(
+          context,
+          rows,
+          { writeRow: ({ row, encodeContext }) => write(row, encodeContext) },
+          buildQueryMetaHeaders(read.meta),
         );
       });
     },

@@ -1,0 +1,142 @@
+import { type Clock, runPageStep } from "../../lib/platform/index.ts";
+import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
+import type { PageStream } from "../../lib/util/page-stream.ts";
+import { joinPages, type PagedMethodName, streamResponsePages } from "../../model/index.ts";
+import { encodeMessage, FRAME_KIND } from "./frames.ts";
+import { MAX_RPC_MESSAGE_BYTES, PAGE_WINDOW } from "./limits.ts";
+import type { RpcSendQueue } from "./send-queue.ts";
+
+/** The pages that follow a reply. A page is decoded, and replaced, only when the caller asks. */
+export class IncomingPages implements PageStream<unknown> {
+  readonly #clock: Clock;
+  readonly #peer: { readonly grant: () => void; readonly abandon: () => void };
+  readonly #encoded: Uint8Array[] = [];
+  #ended = false;
+  #error: Error | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(clock: Clock, peer: { readonly grant: () => void; readonly abandon: () => void }) {
+    this.#clock = clock;
+    this.#peer = peer;
+  }
+
+  /** Buffers a page. Throws an error with code `too-large` if the sender exceeded the window. */
+  push(page: Uint8Array): void {
+    if (this.#encoded.push(page) > PAGE_WINDOW)
+      throw new KvorumError("too-large", "Cannot receive page: the sender exceeded the window");
+    this.#wake?.();
+  }
+
+  end(error?: Error): void {
+    this.#ended = true;
+    this.#error ??= error;
+    if (error !== undefined) this.#encoded.length = 0;
+    this.#wake?.();
+  }
+
+  async next(): Promise<unknown> {
+    while (this.#encoded.length === 0 && !this.#ended)
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    if (this.#error !== undefined) throw this.#error;
+    const page = this.#encoded.shift();
+    if (page === undefined) return undefined;
+    if (!this.#ended) this.#peer.grant();
+    return runPageStep(this.#clock, () => decodeMsgpack(page));
+  }
+
+  [Symbol.dispose](): void {
+    if (!this.#ended) this.#peer.abandon();
+    this.end(new CancelledError());
+  }
+}
+
+/** Sends the pages that follow a reply, never more than the receiver has room for. */
+export class OutgoingPages {
+  readonly #pages: PageStream<unknown>;
+  #credit = PAGE_WINDOW;
+  #aborted = false;
+  #wake: (() => void) | undefined;
+
+  constructor(pages: PageStream<unknown>) {
+    this.#pages = pages;
+  }
+
+  granted(pages: number): void {
+    this.#credit = Math.min(PAGE_WINDOW, this.#credit + pages);
+    this.#wake?.();
+  }
+
+  abort(): void {
+    this.#aborted = true;
+    this.#pages[Symbol.dispose]();
+    this.#wake?.();
+  }
+
+  /** Resolves after the last page. Rejects if the source fails or `abort` is called. */
+  async pump(id: number, outbox: RpcSendQueue, clock: Clock): Promise<void> {
+    using pages = this.#pages;
+    for (;;) {
+      const page = await pages.next();
+      if (page === undefined) return;
+      while (this.#credit === 0 && !this.#aborted)
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+      this.#credit -= 1;
+      const body = await runPageStep(clock, () =>
+        encodeMessage([id, encodeMsgpack(page)], "Answer"),
+      );
+      // Keep the queue short, because forwarded writes and their replies wait in it too.
+      while (outbox.isBacklogged) await outbox.waitForProgress();
+      if (this.#aborted) throw new CancelledError();
+      await outbox.sendInOrder(FRAME_KIND.page, body);
+    }
+  }
+}
+
+/**
+ * Encodes a paged response as one reply, for a peer of an earlier version. Returns the reply in
+ * pieces. Rejects with code `too-large` as soon as it exceeds the message limit.
+ */
+export async function encodeWholeReply(
+  clock: Clock,
+  call: { readonly id: number; readonly method: PagedMethodName },
+  response: object,
+): Promise<readonly Buffer[]> {
+  using stream = streamResponsePages(call.method, response);
+  const pages: unknown[] = [];
+  const encodedRows: Buffer[] = [];
+  let rowCount = 0;
+  let bytes = 0;
+  for (let page = await stream.next(); page !== undefined; page = await stream.next()) {
+    const encoded = await runPageStep(clock, () => encodeMsgpack(page));
+    bytes += encoded.length;
+    if (bytes > MAX_RPC_MESSAGE_BYTES - REPLY_OVERHEAD_BYTES)
+      throw new KvorumError(
+        "too-large",
+        `Answer of more than ${bytes} bytes is too large. Upgrade the agent that asked for it`,
+      );
+    if (Array.isArray(page)) {
+      rowCount += page.length;
+      encodedRows.push(encoded.subarray(getArrayHeaderBytes(page.length)));
+    } else pages.push(page);
+  }
+  if (pages.length > 0)
+    return [encodeMessage([call.id, joinPages(call.method, response, pages)], "Answer")];
+  // The list is the last value of the reply, so its rows can follow a header for all of them.
+  const head = encodeMsgpack([call.id, { meta: Reflect.get(response, "meta"), value: null }]);
+  const arrayHeader = Buffer.from([MSGPACK_ARRAY_32, 0, 0, 0, 0]);
+  arrayHeader.writeUInt32BE(rowCount, 1);
+  return [head.subarray(0, -1), arrayHeader, ...encodedRows];
+}
+
+const MSGPACK_ARRAY_32 = 0xdd;
+/** Room for the call ID and the metadata of a reply. */
+const REPLY_OVERHEAD_BYTES = 1024 * 1024;
+
+function getArrayHeaderBytes(length: number): number {
+  return length < 16 ? 1 : length < 0x10000 ? 3 : 5;
+}

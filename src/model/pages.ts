@@ -1,0 +1,125 @@
+import { collectPages, type PageStream, prependPages } from "../lib/util/page-stream.ts";
+import type { AclQueryResult } from "./acl-calls.ts";
+import type { MethodName, MethodResponse } from "./methods.ts";
+
+/** The type of one page of a method's result, which is also the type of the whole result. */
+export type MethodPage<M extends MethodName> =
+  MethodResponse<M> extends { readonly value: infer Page }
+    ? Page
+    : MethodResponse<M> extends { readonly found: infer Page }
+      ? Page
+      : never;
+
+interface PageFormat<Page> {
+  /** The member of the response that holds the first page. The default is `value`. */
+  readonly field?: "found";
+  countRows(page: Page): number;
+  /** Combines one or more pages into the whole result. */
+  join(pages: readonly Page[]): Page;
+}
+
+function concatRows<Row>(lists: readonly (readonly Row[])[]): Row[] {
+  return ([] as Row[]).concat(...lists);
+}
+
+/** The format of a result that is a list. */
+const LIST = { countRows: (page: readonly unknown[]) => page.length, join: concatRows };
+
+/** Returns the format of a result that has its list in the member `name`. */
+function listIn<Name extends string>(name: Name) {
+  type Holder = Readonly<Record<Name, readonly unknown[]>> | undefined;
+  return {
+    countRows: (page: Holder) => page?.[name].length ?? 0,
+    join: <Page extends Holder>(pages: readonly Page[]): Page =>
+      ({ ...pages[0], [name]: concatRows(pages.map((page) => page?.[name] ?? [])) }) as Page,
+  };
+}
+
+const listAclRows = ({ rows }: AclQueryResult): readonly object[] =>
+  concatRows<object>(Object.values(rows));
+
+const FORMATS = {
+  "KV.List": LIST,
+  "KV.Keys": LIST,
+  "Txn.Read": listIn("results"),
+  "Session.List": LIST,
+  "Session.Node": LIST,
+  "Catalog.Nodes": LIST,
+  "Catalog.Services": {
+    countRows: (page) => Object.keys(page).length,
+    join: (pages) => Object.fromEntries(pages.flatMap((page) => Object.entries(page))),
+  },
+  "Catalog.ServiceNodes": LIST,
+  "Catalog.NodeServices": listIn("services"),
+  "Health.Node": LIST,
+  "Health.Checks": LIST,
+  "Health.State": LIST,
+  "Health.ServiceNodes": LIST,
+  "Health.Instances": listIn("instances"),
+  "Internal.Nodes": LIST,
+  "Internal.Services": LIST,
+  "Coordinate.ListNodes": LIST,
+  "ConfigEntry.Read": LIST,
+  "Query.List": LIST,
+  "Query.Resolve": listIn("instances"),
+  "Query.Instances": listIn("instances"),
+  "Query.Execute": { ...listIn("instances"), field: "found" },
+  "Acl.Read": {
+    countRows: (page) => listAclRows(page).length,
+    join: (pages) => ({
+      // A query reads one table.
+      rows: { [Object.keys(pages[0]?.rows ?? {}).join()]: concatRows(pages.map(listAclRows)) },
+      names: Object.fromEntries(pages.flatMap(({ names }) => Object.entries(names))),
+    }),
+  },
+} satisfies { readonly [M in MethodName]?: PageFormat<MethodPage<M>> };
+
+/** The methods whose result grows with the store, and is therefore sent in pages when large. */
+export type PagedMethodName = keyof typeof FORMATS;
+
+export const PAGED_METHODS: { readonly [M in PagedMethodName]: PageFormat<MethodPage<M>> } =
+  FORMATS;
+
+export function isPagedMethod(method: string): method is PagedMethodName {
+  return Object.hasOwn(FORMATS, method);
+}
+
+/** Returns the pages that follow a response, or `undefined` if the response is complete. */
+export function getMorePages(response: unknown): PageStream<unknown> | undefined {
+  return (response as { readonly more?: PageStream<unknown> } | null | undefined)?.more;
+}
+
+/** Returns true if the caller of this request reads `more` from the response. */
+export function acceptsPages(request: object): boolean {
+  const { options } = request as { readonly options?: { readonly acceptsPages?: boolean } };
+  return options?.acceptsPages === true;
+}
+
+/** Returns a copy of a response without `more`, in which `pages` are joined into one result. */
+export function joinPages<Response extends object>(
+  method: PagedMethodName,
+  response: Response,
+  pages: readonly unknown[],
+): Response {
+  const format = PAGED_METHODS[method] as PageFormat<unknown>;
+  const { more: _, ...rest } = response as Readonly<Record<string, unknown>>;
+  return { ...rest, [format.field ?? "value"]: format.join(pages) } as Response;
+}
+
+/** Returns all pages of a response, including the first. */
+export function streamResponsePages(
+  method: PagedMethodName,
+  response: object,
+): PageStream<unknown> {
+  const first: unknown = Reflect.get(response, PAGED_METHODS[method].field ?? "value");
+  return prependPages([first], getMorePages(response));
+}
+
+/** Reads the remaining pages of a response, for a caller that needs the whole result. */
+export async function gatherPages<Response extends object>(
+  method: PagedMethodName,
+  response: Response,
+): Promise<Response> {
+  if (getMorePages(response) === undefined) return response;
+  return joinPages(method, response, await collectPages(streamResponsePages(method, response)));
+}

@@ -2,7 +2,7 @@ import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { compareStrings, sortInSteps } from "../../lib/util/sort-steps.ts";
 import type { KeyRange, KvEntry, MethodRequest, PagedMethodName } from "../../model/index.ts";
 import { sortByNetworkDistanceInSteps } from "../near.ts";
-import { MIN_LIGHT_ROW_BYTES, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
+import { MIN_ROW_BYTES, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
 import { paginateInstancesInSteps } from "./instance-page.ts";
 import type { ReadMethodName, ReadMethodValue } from "./reads.ts";
 
@@ -68,7 +68,7 @@ export function* splitBySize<Row>(rows: readonly Row[]): Generator<readonly Row[
       start = at;
       bytes = 0;
     }
-    bytes += MIN_LIGHT_ROW_BYTES + estimateSize(rows[at]);
+    bytes += Math.max(MIN_ROW_BYTES, estimateSize(rows[at]));
   }
   yield rows.slice(start);
 }

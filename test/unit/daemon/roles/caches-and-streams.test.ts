@@ -186,19 +186,17 @@ describe("large results on a server", { timeout: 120_000 }, () => {
     assert.equal(results.length, 150_001);
   });
 
-  it("a transaction that would read more than 64 MiB is rejected and writes nothing", async () => {
+  it("a transaction that would write and read more than 64 MiB is rejected and writes nothing", async () => {
     await using server = await startServer();
     for (let index = 0; index < 4; index++)
       await server.manage("PUT", `kv/tree/${index}`, "x".repeat(400_000));
     const getTree = { KV: { Verb: "get-tree", Key: "tree/" } };
-    for (const first of [getTree, { KV: { Verb: "set", Key: "written", Value: "" } }]) {
-      const response = await server.send("PUT", "txn", ROOT, [
-        first,
-        ...Array.from({ length: 63 }, () => getTree),
-      ]);
-      assert.equal(response.status, 413);
-      assert.match(await response.text(), /reads more than 64 MiB/);
-    }
+    const response = await server.send("PUT", "txn", ROOT, [
+      { KV: { Verb: "set", Key: "written", Value: "" } },
+      ...Array.from({ length: 63 }, () => getTree),
+    ]);
+    assert.equal(response.status, 413);
+    assert.match(await response.text(), /reads more than 64 MiB/);
     assert.equal((await server.send("GET", "kv/written", ROOT)).status, 404);
     await server.manage("PUT", "txn", [getTree, getTree]);
   });

@@ -1,0 +1,168 @@
+import type { MethodName, PagedMethodName } from "../../../../src/model/index.ts";
+
+/** A request whose result is large in the test cluster. */
+export interface Sample {
+  /** The RPC method that the request calls. */
+  readonly method: PagedMethodName;
+  readonly target: string;
+  /** The least number of rows that the request visits. */
+  readonly rows: number;
+  readonly body?: unknown;
+  /** Set if the rows are summarized, so that the response itself may be small. */
+  readonly isSummary?: true;
+  /** Set if the request is sent after the large node has been added. */
+  readonly needsLargeNode?: true;
+}
+
+export const KEYS = 20_000;
+export const ROWS = 1_100;
+export const LARGE_NODE_SERVICES = 3_100;
+
+const list = (method: PagedMethodName, target: string, more: Partial<Sample> = {}): Sample => ({
+  method,
+  target,
+  rows: ROWS,
+  ...more,
+});
+/** An instance consists of a node, a service and a check. */
+const OF_JOINED_ROWS = { rows: 3 * ROWS } as const;
+const OF_LARGE_NODE = { needsLargeNode: true } as const;
+const OF_ALL_INSTANCES = { needsLargeNode: true, rows: ROWS + LARGE_NODE_SERVICES } as const;
+
+/** The routes that stream large results, with requests that make them do so. */
+export const STREAMED_ROUTES: Readonly<Record<string, readonly Sample[]>> = {
+  "GET /v1/kv/*key": [
+    list("KV.List", "kv/k/?recurse", { rows: KEYS }),
+    list("KV.Keys", "kv/k/?keys", { rows: KEYS }),
+    list("KV.Keys", "kv/k/?keys&separator=/", { rows: KEYS }),
+  ],
+  "PUT /v1/txn": [
+    list("Txn.Read", "txn", { rows: KEYS, body: [{ KV: { Verb: "get-tree", Key: "k/" } }] }),
+  ],
+  "GET /v1/session/list": [list("Session.List", "session/list")],
+  "GET /v1/session/node/*node": [list("Session.Node", "session/node/n")],
+  "GET /v1/catalog/nodes": [list("Catalog.Nodes", "catalog/nodes?near=n")],
+  "GET /v1/catalog/services": [
+    list("Catalog.Services", "catalog/services", OF_ALL_INSTANCES),
+    list("Internal.Services", "catalog/services?filter=ServicePort==0", OF_ALL_INSTANCES),
+  ],
+  "GET /v1/catalog/service/*service": [list("Catalog.ServiceNodes", "catalog/service/web")],
+  "GET /v1/catalog/connect/*service": [list("Catalog.ServiceNodes", "catalog/connect/web")],
+  "GET /v1/catalog/node/*node": [
+    list("Catalog.NodeServices", "catalog/node/n", { ...OF_LARGE_NODE, rows: LARGE_NODE_SERVICES }),
+  ],
+  "GET /v1/catalog/node-services/*node": [
+    list("Catalog.NodeServices", "catalog/node-services/n", {
+      ...OF_LARGE_NODE,
+      rows: LARGE_NODE_SERVICES,
+    }),
+  ],
+  "GET /v1/health/node/*node": [list("Health.Node", "health/node/n", OF_LARGE_NODE)],
+  "GET /v1/health/checks/*service": [list("Health.Checks", "health/checks/web")],
+  "GET /v1/health/state/*state": [list("Health.State", "health/state/passing")],
+  "GET /v1/health/service/*service": [
+    list("Health.ServiceNodes", "health/service/web?passing&filter=Node.Node!=x"),
+  ],
+  "GET /v1/health/connect/*service": [list("Health.ServiceNodes", "health/connect/web")],
+  "GET /v1/health/services": [
+    list("Health.Instances", "health/services?sort=-node", OF_JOINED_ROWS),
+  ],
+  "GET /v1/internal/ui/nodes": [list("Internal.Nodes", "internal/ui/nodes")],
+  "GET /v1/internal/ui/services": [
+    list("Internal.Services", "internal/ui/services", { isSummary: true }),
+  ],
+  "GET /v1/coordinate/nodes": [list("Coordinate.ListNodes", "coordinate/nodes")],
+  "GET /v1/query": [list("Query.List", "query")],
+  "GET /v1/query/*query": [list("Query.Execute", "query/web/execute", OF_JOINED_ROWS)],
+  "GET /v1/config/*name": [list("ConfigEntry.Read", "config/service-defaults")],
+  "GET /v1/acl/tokens": [list("Acl.Read", "acl/tokens")],
+  "GET /v1/acl/list": [list("Acl.Read", "acl/list")],
+  "GET /v1/acl/policies": [list("Acl.Read", "acl/policies")],
+  "GET /v1/acl/roles": [list("Acl.Read", "acl/roles")],
+  "GET /v1/acl/auth-methods": [list("Acl.Read", "acl/auth-methods")],
+  "GET /v1/acl/binding-rules": [list("Acl.Read", "acl/binding-rules?authmethod=jwt")],
+};
+
+/** Paged methods that no route calls directly. `Query.Execute` calls them. */
+export const INDIRECT_METHODS: readonly PagedMethodName[] = ["Query.Resolve", "Query.Instances"];
+
+const words = (text: string): readonly string[] => text.trim().split(/\s+/);
+
+/** The other GET routes, by the reason that they do not stream pages. */
+export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
+  "returns one object": words(`
+    /v1/session/info/*session /v1/coordinate/node/*node /v1/internal/ui/node/*node
+    /v1/acl/token/self /v1/acl/token/*id /v1/acl/policy/*id /v1/acl/policy/name/*name
+    /v1/acl/role/name/*name /v1/acl/role/*id /v1/acl/binding-rule/*id /v1/acl/auth-method/*name
+    /v1/acl/templated-policy/name/*name /v1/acl/info/*id /v1/acl/replication
+    /v1/acl/rules/translate/*id /v1/operator/autopilot/configuration /v1/operator/kvorum/trace
+    /v1/operator/usage /v1/status/leader /v1/connect/ca/roots /v1/agent/connect/ca/roots
+    /v1/usage/node/*node /v1/usage/service/*service`),
+  "has one row per server or datacenter": words(`
+    /v1/catalog/datacenters /v1/coordinate/datacenters /v1/status/peers /v1/operator/keyring
+    /v1/operator/raft/configuration /v1/operator/kvorum/raft /v1/operator/autopilot/health
+    /v1/operator/autopilot/state`),
+  "describes this agent, not the store": words(`
+    /v1/agent/self /v1/agent/version /v1/agent/members /v1/agent/suspicions /v1/agent/metrics
+    /v1/agent/host /v1/agent/services /v1/agent/service/*id /v1/agent/checks
+    /v1/agent/check/transitions/*id /v1/agent/health/service/id/*id
+    /v1/agent/health/service/name/*name /v1/event/list /debug/pprof/*profile`),
+  "is constant": words(`
+    /v1/catalog/gateway-services/*name /v1/health/ingress/*name /v1/acl/templated-policies
+    /v1/internal/ui/gateway-services-nodes/*name /v1/internal/federation-states
+    /v1/internal/federation-states/mesh-gateways /v1/internal/federation-state/*name
+    /v1/agent/connect/ca/leaf/*name /v1/connect/ca/configuration /v1/connect/intentions
+    /v1/connect/intentions/match /v1/connect/intentions/check /v1/connect/intentions/*id
+    /v1/discovery-chain/*name /v1/openapi.json`),
+  "is a stream of its own, with a limited backlog": words(`
+    /v1/snapshot /v1/watch /v1/agent/monitor /v1/agent/journal`),
+  "belongs to the web UI or the orchestrator, whose tests cover its size": words(`
+    /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
+    /v1/usage/nodes /v1/usage/services /v1/usage/tasks`),
+};
+
+/** The other read-only RPC methods, by the reason that they are not paged. */
+export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
+  "returns one object": [
+    "KV.Get",
+    "Session.Get",
+    "Internal.Node",
+    "Coordinate.Node",
+    "Query.Get",
+    "Acl.Self",
+    "Acl.Resolve",
+    "Operator.Usage",
+    "Operator.RaftTrace",
+    "Operator.AutopilotGetConfig",
+    "Status.Leader",
+    "Status.Server",
+    "Kubernetes.Allowed",
+    "Swarm.Authorities",
+    "Swarm.Active",
+    "Swarm.Restricted",
+    "Swarm.JoinVersion",
+    "Usage.NodeHistory",
+    "Usage.ServiceHistory",
+  ],
+  "has one row per server or datacenter": [
+    "Catalog.Datacenters",
+    "Coordinate.Datacenters",
+    "Status.Peers",
+    "Operator.RaftServers",
+    "Operator.RaftConfiguration",
+    "Operator.AutopilotHealth",
+  ],
+  "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
+  "describes the work of one node": ["Swarm.Assignments", "Swarm.Networks"],
+  "lists the orchestrator's objects": [
+    "Kubernetes.List",
+    "Workload.List",
+    "Swarm.Services",
+    "Swarm.Tasks",
+    "Swarm.Nodes",
+    "Internal.Overview",
+    "Usage.Nodes",
+    "Usage.Services",
+    "Usage.Tasks",
+  ],
+};

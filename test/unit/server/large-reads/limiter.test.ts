@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { realClock } from "../../../../src/lib/platform/index.ts";
+import { MAX_PAGE_STEPS_PER_TURN } from "../../../../src/lib/platform/limits.ts";
+import {
+  MAX_READ_STREAMS_PER_METHOD,
+  READ_STREAM_CONTENDED_IDLE_MS,
+  READ_STREAM_IDLE_MS,
+  READ_STREAM_QUEUE_MS,
+} from "../../../../src/server/limits.ts";
+import { ReadStreamLimiter } from "../../../../src/server/read-streams.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { TestLog } from "../../api/consul/scripted-backend.ts";
+
+/** A clock whose timers are manual and whose event-loop turns are real. */
+class TurnClock extends ManualClock {
+  override soon(run: () => void): void {
+    realClock.soon(run);
+  }
+}
+
+function setUp() {
+  const clock = new TurnClock();
+  const counts = { running: 0, steps: 0 };
+  const running = { set: (count: number) => void Object.assign(counts, { running: count }) };
+  const limiter = new ReadStreamLimiter({ clock, logger: new TestLog().logger, running });
+  const open = (method = "a") =>
+    limiter.open(method, function* () {
+      for (;;) yield ++counts.steps;
+    });
+  const fill = () => Array.from({ length: MAX_READ_STREAMS_PER_METHOD }, () => open());
+  const wait = (ms: number) => clock.advanceTo(clock.now() + ms);
+  return { counts, open, fill, wait };
+}
+
+describe("ReadStreamLimiter", () => {
+  it("runs a bounded number of steps per turn, however many streams are reading", async () => {
+    const { counts, fill } = setUp();
+    const pages = Promise.all(fill().map((stream) => stream.next()));
+    await nextTurn();
+    assert.equal(counts.steps, MAX_PAGE_STEPS_PER_TURN);
+    assert.equal((await pages).length, MAX_READ_STREAMS_PER_METHOD);
+  });
+
+  it("queues a stream until another ends, but does not delay other methods", async () => {
+    const { counts, open, fill } = setUp();
+    const [first] = fill();
+    const queued = open().next();
+    assert.equal(await open("b").next(), 1);
+    assert.equal(counts.running, MAX_READ_STREAMS_PER_METHOD + 1);
+    first?.[Symbol.dispose]();
+    assert.equal(await queued, 2);
+    await assert.rejects(async () => first?.next(), { name: "CancelledError" });
+  });
+
+  it("ends a stream whose reader is idle, and sooner if another stream is waiting", async () => {
+    const { counts, open, fill, wait } = setUp();
+    const idle = open();
+    await idle.next();
+    wait(READ_STREAM_IDLE_MS - 1);
+    assert.equal(counts.running, 1);
+    wait(1);
+    assert.equal(counts.running, 0);
+    await assert.rejects(idle.next(), { code: "timeout" });
+
+    await Promise.all(fill().map((stream) => stream.next()));
+    const queued = open().next();
+    wait(READ_STREAM_CONTENDED_IDLE_MS);
+    assert.ok(await queued);
+    assert.equal(counts.running, MAX_READ_STREAMS_PER_METHOD);
+  });
+
+  it("refuses a stream that has waited too long", async () => {
+    const { open, fill, wait } = setUp();
+    fill();
+    const queued = open().next();
+    wait(READ_STREAM_QUEUE_MS);
+    await assert.rejects(queued, { code: "too-many-requests" });
+  });
+});

@@ -49,10 +49,18 @@ export function listResources<K extends Kind>(
   kind: K,
   namespace?: string,
 ): readonly ResourceRow<KubeObjectOfKind<K>>[] {
+  return [...iterateResources(resources, kind, namespace)];
+}
+
+/** Like `listResources`, but reads each row only when the caller asks for it. */
+export function* iterateResources<K extends Kind>(
+  resources: TreeView<ResourceRow>,
+  kind: K,
+  namespace?: string,
+): Generator<ResourceRow<KubeObjectOfKind<K>>> {
   const prefix = buildResourcePrefix(kind, namespace);
-  const entries = resources.entries(prefix, getPrefixRangeEnd(prefix));
-  const rows: readonly ResourceRow<KubeObject>[] = Array.from(entries, ([, row]) => row);
-  return rows as readonly ResourceRow<KubeObjectOfKind<K>>[];
+  for (const [, row] of resources.entries(prefix, getPrefixRangeEnd(prefix)))
+    yield row as ResourceRow<KubeObject> as ResourceRow<KubeObjectOfKind<K>>;
 }
 
 /**

@@ -79,6 +79,16 @@ export class CowTree<V> {
     return this.#root.bytes;
   }
 
+  /** Returns a tree without weights that starts as a copy of a snapshot, in O(1). */
+  static from<V>({ root, size }: FrozenTree<V>): CowTree<V> {
+    const tree = new CowTree<V>();
+    tree.#root = root;
+    tree.#size = size;
+    // No node is newer than its root, so writes copy every shared node.
+    tree.#edition = root.generation + 1;
+    return tree;
+  }
+
   get size(): number {
     return this.#size;
   }

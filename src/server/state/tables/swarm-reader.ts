@@ -1,4 +1,4 @@
-import type { FrozenTree } from "../../../lib/util/cow-tree.ts";
+import { type FrozenTree, getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
 import {
   type AssignedNode,
   type ClusterRow,
@@ -49,6 +49,9 @@ export interface SwarmStateView {
   /** Returns a service's tasks, ordered by ID. */
   tasksOfService(serviceId: string): readonly TaskRow[];
   tasksOfNode(nodeId: string): readonly TaskRow[];
+  tasksOfNetwork(networkId: string): readonly TaskRow[];
+  /** Returns the volumes whose names start with a prefix, ignoring case. */
+  volumesWithPrefix(prefix: string): readonly VolumeRow[];
   /** Returns the Swarm services that request or hold a published port, with any protocol. */
   servicesOfPort(port: number): readonly ServiceRow[];
   /** Returns the Kubernetes services that open a port on the nodes. */
@@ -95,6 +98,7 @@ export class SwarmReader {
     const byName = names.freeze();
     const services = rows.services.freeze();
     const resources = rows.resources.freeze();
+    const volumes = rows.volumes.freeze();
     return {
       index: lastIndex,
       cluster: getCluster(tables),
@@ -104,12 +108,18 @@ export class SwarmReader {
       networks: rows.networks.freeze(),
       secrets: rows.secrets.freeze(),
       configs: rows.configs.freeze(),
-      volumes: rows.volumes.freeze(),
+      volumes,
       endpoints: rows.endpoints.freeze(),
       routes: rows.routes.freeze(),
       resources,
       tasksOfService: (serviceId) => listRowsByIndexGroup(byGroup, "tasks", "service", serviceId),
       tasksOfNode: (nodeId) => listRowsByIndexGroup(byGroup, "tasks", "node", nodeId),
+      tasksOfNetwork: (id) => listRowsByIndexGroup(byGroup, "tasks", "network", id),
+      volumesWithPrefix: (prefix) => {
+        const from = buildNameIndexKey("volumes", prefix.toLowerCase());
+        const entries = [...byName.entries(from, getPrefixRangeEnd(from))];
+        return entries.flatMap(([, id]) => volumes.get(id) ?? []);
+      },
       servicesOfPort: (port) =>
         listRowsByIndexGroup({ ...byGroup, rows: services }, "services", "port", String(port)),
       resourcesOfPort: (port) =>

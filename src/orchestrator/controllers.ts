@@ -1,10 +1,11 @@
 import { parseAddress, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
+import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
+import type { SwarmStateView } from "../server/state/index.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
-import { MAX_PLAN_CHANGES, PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { MAX_PLAN_CHANGES, PLANNER_RETRY_DELAY_MS, QUOTA_RETRY_DELAY_MS } from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
 import { NodeChangeTracker } from "./node-watch.ts";
 import {
@@ -24,6 +25,8 @@ export class ControllerManager {
   readonly #ids: TaskIdGenerator;
   /** Set once the planner has loaded the full state. */
   #planner: Planner | undefined;
+  /** The monotonic time at which to try adding tasks again, after the store quota refused some. */
+  #growthResumesAt = Number.NEGATIVE_INFINITY;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -84,29 +87,44 @@ export class ControllerManager {
     const { clock } = this.#context.platform;
     const slices = new TimeSlicer(clock, { kind: "controller", name: "orchestrator" });
     while (!signal.aborted) {
-      const work = untilAborted(this.#plan(planner, nodePlanner, nodes), signal);
+      const view = this.#context.view();
+      // A new leader reads every task here, which takes seconds in a large cluster.
+      await slices.drive(untilAborted(planner.applyView(view), signal));
+      if (signal.aborted) return;
+      this.#planner = planner;
+      const work = untilAborted(this.#plan(view, planner, nodePlanner, nodes), signal);
       const changes = (await slices.drive(work)) ?? [];
       if (changes.length === 0) return;
       try {
         await this.#write(planner, changes, signal);
       } catch (error) {
         nodes.reset();
-        throw error;
+        if (!isQuotaError(error)) throw error;
+        await this.#backOff(error, signal);
       }
     }
   }
 
-  /** Reads the store and returns the next changes to write. Yields after each unit of work. */
+  /** Pauses the creation of new replicas, so that the next plans contain only what fits. */
+  async #backOff(error: unknown, signal: AbortSignal): Promise<void> {
+    const { platform, logger } = this.#context;
+    const sinceResumeMs = platform.clock.now() - this.#growthResumesAt;
+    // Even a plan without new replicas was refused.
+    if (sinceResumeMs < 0)
+      return sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
+    if (sinceResumeMs > QUOTA_RETRY_DELAY_MS)
+      logger.warn("Cannot add tasks; retrying", { error: getErrorMessage(error) });
+    this.#growthResumesAt = platform.clock.now() + QUOTA_RETRY_DELAY_MS;
+  }
+
+  /** Returns the next changes to write. Yields after each unit of work. */
   *#plan(
+    view: SwarmStateView,
     planner: Planner,
     nodePlanner: NodePlanner,
     nodes: NodeChangeTracker,
   ): Generator<void, readonly SwarmChange[]> {
     const { clock } = this.#context.platform;
-    const view = this.#context.view();
-    // A new leader reads every task here, which takes seconds in a large cluster.
-    yield* planner.applyView(view);
-    this.#planner = planner;
     const findAgent = (id: string): AgentGossipState | undefined =>
       toAgentView(nodes.members.get(id));
     const changes: SwarmChange[] = [
@@ -116,9 +134,10 @@ export class ControllerManager {
     // Write node and network changes first, so that services are planned against the updated state.
     if (changes.length > 0) return changes;
     const now = clock.wall();
+    const growthPausedUntil = now + Math.max(0, this.#growthResumesAt - clock.now());
     this.#ids.beginBatch();
     while (changes.length < MAX_PLAN_CHANGES) {
-      const planned = yield* planner.next(now);
+      const planned = yield* planner.next({ now, growthPausedUntil });
       if (planned === undefined) break;
       for (const change of planned) changes.push(change);
       yield;

@@ -23,6 +23,8 @@ export interface PlanContext {
   readonly now: number;
   /** The store index that the plan is based on. */
   readonly index: number;
+  /** The Unix time in milliseconds before which empty slots stay empty. See `mayFillSlot`. */
+  readonly growthPausedUntil: number;
   /** Number of tasks retained per slot. A negative value retains all. */
   readonly taskHistory: number;
   /**
@@ -136,6 +138,17 @@ export class ServiceDraft {
 
   scheduleReplan(at: number): void {
     this.#replanAt = Math.min(this.#replanAt, Math.max(at, this.context.now + 1));
+  }
+
+  /**
+   * Reports whether a slot may get a task now, and otherwise schedules another plan. While the store
+   * is above its quota, only existing tasks are replaced.
+   */
+  mayFillSlot(key: SlotKey): boolean {
+    const { now, growthPausedUntil } = this.context;
+    if (now >= growthPausedUntil || this.#slots.has(key)) return true;
+    this.scheduleReplan(growthPausedUntil);
+    return false;
   }
 
   /** Returns whether a task matches the service's current spec. */

@@ -55,7 +55,8 @@ export function planStatefulReplicas(draft: ServiceDraft, replicas: number): voi
     if (
       !slot.some(shouldTaskRun) &&
       !hasSlotExhaustedRestarts(slot) &&
-      !isSlotOccupied(draft, slot)
+      !isSlotOccupied(draft, slot) &&
+      draft.mayFillSlot(number)
     ) {
       if (created++ === MAX_NEW_TASKS_PER_PLAN) return draft.scheduleReplan(draft.context.now);
       addTask(draft, {

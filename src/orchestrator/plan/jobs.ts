@@ -67,6 +67,7 @@ function planCompletions(draft: ServiceDraft, iteration: number): void {
   );
   for (let slot = 1, created = 0; created < missing; slot++) {
     if (started.has(slot)) continue;
+    if (!draft.mayFillSlot(slot)) return;
     addTask(draft, {
       slot,
       desiredState: "running",

@@ -259,7 +259,13 @@ export class Planner {
    * Plans the next due service and returns its changes, or `undefined` if none is due. `now` must
    * not change until the changes are written. Yields after each unit of work.
    */
-  *next(now: number): Generator<void, readonly SwarmChange[] | undefined> {
+  *next({
+    now,
+    growthPausedUntil,
+  }: Pick<PlanContext, "now" | "growthPausedUntil">): Generator<
+    void,
+    readonly SwarmChange[] | undefined
+  > {
     const pauseMs = this.#planState.isBusyRecovering
       ? MAX_LOST_TASK_SHUTDOWN_DELAY_MS
       : LOST_TASK_SHUTDOWN_DELAY_MS;
@@ -286,6 +292,7 @@ export class Planner {
     const draft = new ServiceDraft(
       {
         now,
+        growthPausedUntil,
         index: view.index,
         taskHistory,
         findUnmetDependency: (row) => findUnmetDependency(view, row, tasks.slots.values()),

@@ -16,7 +16,10 @@ export function* previewRebalancing(
 ): Generator<void, RebalancePlan> {
   const planState = new PlanState();
   for (const [id, network] of view.networks.entries()) planState.networks.put(id, network);
-  for (const [, node] of view.nodes.entries()) planState.putNode(node);
+  for (const [, node] of view.nodes.entries()) {
+    planState.putNode(node);
+    yield;
+  }
   for (const [id, task] of view.tasks.entries()) {
     if (!isTaskTerminal(task)) planState.putTask(id, task);
     yield;
@@ -24,6 +27,7 @@ export function* previewRebalancing(
   const moves: RebalancePlan["moves"][number][] = [];
   const fixed: RebalancePlan["fixed"][number][] = [];
   for (const id of serviceIds) {
+    yield;
     const service = view.services.get(id);
     if (service === undefined) continue;
     const why = getUnmovableReason(service);

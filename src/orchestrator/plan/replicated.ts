@@ -19,8 +19,9 @@ export function planReplicas(draft: ServiceDraft): void {
   if (used.length > replicas) return removeSurplus(draft, used, used.length - replicas);
   const taken = new Set(used.map(([key]) => key));
   const missing = Math.min(replicas - used.length, MAX_NEW_TASKS_PER_PLAN);
-  if (missing < replicas - used.length) draft.scheduleReplan(draft.context.now);
-  for (const slot of chooseFreeSlots(draft, taken, missing)) {
+  const slots = chooseFreeSlots(draft, taken, missing).filter((slot) => draft.mayFillSlot(slot));
+  if (slots.length === MAX_NEW_TASKS_PER_PLAN) draft.scheduleReplan(draft.context.now);
+  for (const slot of slots) {
     addTask(draft, {
       slot,
       desiredState: "running",

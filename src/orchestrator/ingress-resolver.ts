@@ -71,9 +71,14 @@ export class IngressResolver {
   }
 
   *#resolve(view: SwarmStateView): Generator<void, void> {
+    const sources: RouteSource[] = [];
+    for (const [, row] of view.routes.entries()) {
+      sources.push(row);
+      yield;
+    }
     // Sort by age. The first of several identical rules wins, so a new route cannot take over an
     // existing route's traffic.
-    const specs = [...[...view.routes.entries()].map(([, row]) => row), ...this.#labeled.values()]
+    const specs = [...sources, ...this.#labeled.values()]
       .sort((a, b) => a.createIndex - b.createIndex)
       .map(({ spec }) => spec);
     const routes: IngressRoute[] = [];

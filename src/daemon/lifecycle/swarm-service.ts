@@ -30,7 +30,7 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
     checkSwarm: async (action) => node.agent.access?.checkSwarm(token, action),
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
     request: async (request) => {
-      const response = await forwardToLeader(node.agent, { backend: backend(), request, token });
+      const response = await forwardToLeader(node, { backend: backend(), request, token });
       // A malformed write is rejected before it reaches the leader, which normally checks
       // permissions. Check them here so that an unauthorized caller gets a permission error rather
       // than a validation error.
@@ -60,7 +60,7 @@ export function isUnlockKeyRequest({ path }: EngineRequest): boolean {
  * state, so that listing Docker Engine's local networks still works.
  */
 async function forwardToLeader(
-  agent: SwarmNode["agent"],
+  { agent, clock }: SwarmNode,
   {
     backend,
     request,
@@ -81,6 +81,7 @@ async function forwardToLeader(
     // Require the same permission as for any other swarm read.
     await agent.access?.checkSwarm(token, "events");
     return listNetworks({
+      context: { platform: { clock } },
       view: agent.state.swarm.view(),
       request,
       query: new URLSearchParams(request.query),

@@ -2,7 +2,7 @@ import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
   type AutoscalingExplanation,
-  listResources,
+  iterateResources,
   SERVICE_OPTION_LABELS,
   type ServiceRow,
 } from "../../model/index.ts";
@@ -49,7 +49,8 @@ export class Autoscaler {
         else labeled.add(key);
       }
       previous = services;
-      if (labeled.size === 0 && listResources(resources, "HorizontalPodAutoscaler").length === 0) {
+      const [hpa] = iterateResources(resources, "HorizontalPodAutoscaler");
+      if (labeled.size === 0 && hpa === undefined) {
         this.#controller = undefined;
         using _store = this.#context.onceChanged(wake.call, ["services", "resources"]);
         await wake.sleep(Number.POSITIVE_INFINITY);

@@ -1,3 +1,4 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import {
   ControlError,
   type ControlMethod,
@@ -34,7 +35,8 @@ const HANDLERS: {
     request: ControlRequest<M>,
   ) => ControlResponseValue<M> | Promise<ControlResponseValue<M>>;
 } = {
-  "Workload.Apply": (tx, { apply }) => applyWorkload(tx, apply),
+  "Workload.Apply": (tx, { apply }) =>
+    new TimeSlicer(tx.context.platform.clock).drive(applyWorkload(tx, apply)),
   "Service.GetSpec": getServiceSpec,
   "Service.Create": createService,
   "Service.Update": updateService,

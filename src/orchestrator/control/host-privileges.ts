@@ -94,13 +94,15 @@ function mountsHostPath({ Type = "bind", VolumeOptions }: Mount): boolean {
  * Reports whether the named volume, or any per-slot volume derived from that name, exposes a host
  * path.
  */
-function hasHostVolume({ volumes }: SwarmStateView, name: string): boolean {
+function hasHostVolume(view: SwarmStateView, name: string): boolean {
   const wanted = name.toLowerCase();
-  return [...volumes.entries()].some(
-    ([, { spec }]) =>
-      [spec.Name, spec.Name.replace(/-\d+$/, "")].some((one) => one.toLowerCase() === wanted) &&
-      exposesHostPath(spec.Driver),
-  );
+  return view
+    .volumesWithPrefix(name)
+    .some(
+      ({ spec }) =>
+        [spec.Name, spec.Name.replace(/-\d+$/, "")].some((one) => one.toLowerCase() === wanted) &&
+        exposesHostPath(spec.Driver),
+    );
 }
 
 /** Reports whether a volume driver has the `device` option, which can mount any host directory. */

@@ -30,8 +30,8 @@ export const MAX_BANNED_AGENTS = 1_000;
  */
 export const MAX_RETAINED_VOLUME_BINDINGS = 1_000;
 /**
- * Maximum number of objects in one apply request. The limit is needed because validating a request
- * blocks the event loop.
+ * Maximum number of objects in one apply request. The limit is needed because all servers apply the
+ * request's changes in one step.
  */
 export const MAX_APPLY_OBJECTS = 1_000;
 /** Maximum length of a value in the field changes of a dry run. Longer values are truncated. */

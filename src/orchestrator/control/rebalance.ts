@@ -4,7 +4,7 @@ import type { OrchestratorContext } from "../../server/index.ts";
 import type { SwarmStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata, previewRebalancing } from "../plan/index.ts";
 import { checkOwner } from "./ownership.ts";
-import { findService, listRows } from "./references.ts";
+import { findService } from "./references.ts";
 import type { Transaction } from "./transaction.ts";
 
 /**
@@ -15,13 +15,15 @@ export async function planRebalance(
   { view, context }: { readonly view: SwarmStateView; readonly context: OrchestratorContext },
   targets: readonly string[],
 ): Promise<RebalancePlan> {
-  const services =
-    targets.length === 0
-      ? listRows(view.services).filter(({ spec }) => spec.Owner?.FrontEnd !== "kubernetes")
-      : targets.map((target) => findService(view, target));
+  const slices = new TimeSlicer(context.platform.clock);
+  const services = targets.map((target) => findService(view, target));
+  for (const [, service] of targets.length === 0 ? view.services.entries() : []) {
+    if (service.spec.Owner?.FrontEnd !== "kubernetes") services.push(service);
+    await slices.next();
+  }
   for (const { spec } of services) checkOwner("service", spec);
   const ids = [...new Set(services.map(({ id }) => id))];
-  return new TimeSlicer(context.platform.clock).drive(previewRebalancing(view, ids));
+  return slices.drive(previewRebalancing(view, ids));
 }
 
 /** Starts moving tasks, one per service at a time, and returns the plan. */

@@ -1,3 +1,4 @@
+import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
 import type { RowInput, SwarmChange, SwarmRows, SwarmTable } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
@@ -44,6 +45,16 @@ export class Transaction {
         const key = nameKey(table, name);
         return this.#names.has(key) ? this.#names.get(key) : this.base.idOf(table, name);
       },
+      servicesOfPort: (port) =>
+        this.#withChanges("services", this.base.servicesOfPort(port)).filter(({ spec, endpoint }) =>
+          [...(spec.EndpointSpec?.Ports ?? []), ...endpoint.ports].some(
+            ({ PublishedPort }) => PublishedPort === port,
+          ),
+        ),
+      volumesWithPrefix: (prefix) =>
+        this.#withChanges("volumes", this.base.volumesWithPrefix(prefix)).filter(({ spec }) =>
+          spec.Name.toLowerCase().startsWith(prefix.toLowerCase()),
+        ),
     };
   }
 
@@ -101,6 +112,17 @@ export class Transaction {
     this.#unapplied.push(change);
   }
 
+  /** Returns the current versions of some stored rows and of all changed rows, ordered by ID. */
+  #withChanges<T extends "services" | "volumes">(
+    table: T,
+    stored: readonly SwarmRows[T][],
+  ): readonly SwarmRows[T][] {
+    const rows = this.view[table] as FrozenTree<SwarmRows[T]>;
+    const changed = [...diffTrees(this.base[table] as FrozenTree<SwarmRows[T]>, rows)];
+    const ids = new Set([...stored.map(({ id }) => id), ...changed.map(({ key }) => key)]);
+    return [...ids].sort().flatMap((id) => rows.get(id) ?? []);
+  }
+
   #getVersion(table: SwarmTable, id: string): number {
     const row = table === "clusters" ? this.base.cluster : this.base[table].get(id);
     return row?.modifyIndex ?? 0;
@@ -113,7 +135,7 @@ export class Transaction {
       if ("put" in change) this.#view = { ...this.#view, cluster: { ...metadata, ...change.put } };
       return;
     }
-    const tree = this.#trees.get(change.table) ?? copyTree<Row>(this.base[change.table]);
+    const tree = this.#trees.get(change.table) ?? CowTree.from<Row>(this.base[change.table]);
     this.#trees.set(change.table, tree);
     if ("put" in change) {
       tree.set(change.put.id, { ...metadata, ...change.put });
@@ -143,10 +165,4 @@ export async function runTransaction<T>(
 
 function nameKey(table: SwarmTable, name = ""): string {
   return `${table} ${name.toLowerCase()}`;
-}
-
-function copyTree<R>(rows: FrozenTree<R>): CowTree<R> {
-  const tree = new CowTree<R>();
-  for (const [id, row] of rows.entries()) tree.set(id, row);
-  return tree;
 }

@@ -1,10 +1,15 @@
 import {
   type ClusterProblem,
   getResource,
-  listResources,
+  iterateResources,
   type ServiceRow,
 } from "../../model/index.ts";
-import { isResourceKind, type KubeObject, parseTime } from "../../model/kubernetes/index.ts";
+import {
+  type Deployment,
+  isResourceKind,
+  type KubeObject,
+  parseTime,
+} from "../../model/kubernetes/index.ts";
 import type { SwarmStateView } from "../../server/state/index.ts";
 import { getTaskRevision } from "../kubernetes/translate/task.ts";
 import { getTemplateRevision } from "../kubernetes/workloads.ts";
@@ -14,22 +19,32 @@ type OwnedServices = ReadonlyMap<string | undefined, ServiceRow>;
 
 /**
  * Returns the problems that are visible on Kubernetes objects but not on their underlying services.
+ * Yields after each object.
  */
-export function listKubernetesProblems(view: SwarmStateView): readonly ClusterProblem[] {
+export function* listKubernetesProblems(view: SwarmStateView): Generator<void, ClusterProblem[]> {
   if (view.resources.size === 0) return [];
-  const services: OwnedServices = new Map(
-    Array.from(view.services.entries(), ([, row]) => [row.spec.Owner?.Uid, row]),
-  );
-  return [...listInvalidWorkloads(view, services), ...listStalledDeployments(view, services)];
+  const services = new Map<string | undefined, ServiceRow>();
+  for (const [, row] of view.services.entries()) {
+    services.set(row.spec.Owner?.Uid, row);
+    yield;
+  }
+  const problems = yield* listInvalidWorkloads(view, services);
+  for (const { object } of iterateResources(view.resources, "Deployment")) {
+    const stalled = findStalledUpdate(object, services);
+    if (stalled !== undefined) problems.push(stalled);
+    yield;
+  }
+  return problems;
 }
 
 /** Finds the workloads that the controller refused to run, from its `FailedCreate` events. */
-function listInvalidWorkloads(
+function* listInvalidWorkloads(
   view: SwarmStateView,
   services: OwnedServices,
-): readonly ClusterProblem[] {
+): Generator<void, ClusterProblem[]> {
   const latest = new Map<string, ClusterProblem>();
-  for (const { object: event, updatedAt } of listResources(view.resources, "Event")) {
+  for (const { object: event, updatedAt } of iterateResources(view.resources, "Event")) {
+    yield;
     const { kind = "", namespace, name = "", uid = "" } = event.involvedObject ?? {};
     if (event.reason !== "FailedCreate" || !isResourceKind(kind)) continue;
     const object = getResource(view.resources, kind, namespace, name)?.object;
@@ -67,26 +82,22 @@ function isApplied(
   );
 }
 
-function listStalledDeployments(
-  view: SwarmStateView,
+function findStalledUpdate(
+  deployment: Deployment,
   services: OwnedServices,
-): readonly ClusterProblem[] {
-  return listResources(view.resources, "Deployment").flatMap(({ object }): ClusterProblem[] => {
-    const stalled = object.status?.conditions?.find(
-      ({ reason }) => reason === "ProgressDeadlineExceeded",
-    );
-    const service = services.get(object.metadata.uid);
-    if (stalled === undefined || service === undefined) return [];
-    return [
-      {
-        ...describeObject(object, service),
-        Code: "update-stalled",
-        Severity: "warning",
-        Message: stalled.message ?? "",
-        At: parseTime(stalled.lastTransitionTime ?? object.metadata.creationTimestamp),
-      },
-    ];
-  });
+): ClusterProblem | undefined {
+  const stalled = deployment.status?.conditions?.find(
+    ({ reason }) => reason === "ProgressDeadlineExceeded",
+  );
+  const service = services.get(deployment.metadata.uid);
+  if (stalled === undefined || service === undefined) return undefined;
+  return {
+    ...describeObject(deployment, service),
+    Code: "update-stalled",
+    Severity: "warning",
+    Message: stalled.message ?? "",
+    At: parseTime(stalled.lastTransitionTime ?? deployment.metadata.creationTimestamp),
+  };
 }
 
 function describeObject(

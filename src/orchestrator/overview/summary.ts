@@ -20,7 +20,7 @@ export function* summarizeWorkloads(
   view: SwarmStateView,
   now: number,
 ): Generator<void, WorkloadSummary> {
-  const problems = [...listKubernetesProblems(view)];
+  const problems = yield* listKubernetesProblems(view);
   const rollouts: Rollout[] = [];
   const tasksByNode = new Map<string, TaskRow[]>();
   let runningTasks = 0;

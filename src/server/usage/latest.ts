@@ -42,6 +42,7 @@ export async function listServiceUsage(
   const slices = new TimeSlicer(store.options.clock);
   const services: ServiceUsage[] = [];
   for (const { id, spec } of selectServices(view, { namespace, service: "" })) {
+    await slices.next();
     const running = view.tasksOfService(id).filter(isRunning);
     const samples: TaskUsageSample[] = [];
     for (const task of running) {
@@ -70,6 +71,7 @@ export async function listTaskUsage(
   const slices = new TimeSlicer(store.options.clock);
   const tasks: TaskUsage[] = [];
   for (const { id: serviceId, spec } of selectServices(view, filter)) {
+    await slices.next();
     const running = view.tasksOfService(serviceId).filter(isRunning);
     for (const task of running.sort((a, b) => a.slot - b.slot)) {
       await slices.next();

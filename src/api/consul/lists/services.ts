@@ -76,7 +76,7 @@ async function fetchWorkloads(
   const request = {
     method: "GET",
     path: "/services",
-    query: "status=true",
+    query: "status=true&brief=1",
     version: "1.41",
     body: undefined,
     node: agent.swarm?.nodeId ?? "",

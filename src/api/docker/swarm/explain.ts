@@ -104,9 +104,9 @@ function explainRequestedPort({
     throw createBadRequestError(`invalid port '${text}': expected a number from 1 to 65535`);
   const service =
     name === ""
-      ? listRows(view.services).find(({ endpoint }) =>
-          endpoint.ports.some((one) => one.PublishedPort === port),
-        )
+      ? view
+          .servicesOfPort(port)
+          .find(({ endpoint }) => endpoint.ports.some((one) => one.PublishedPort === port))
       : findService(view, name);
   if (service === undefined) throw createNotFoundError(`no service publishes port ${port}`);
   const node = view.nodes.get(request.node);

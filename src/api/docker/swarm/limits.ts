@@ -3,5 +3,5 @@
  * usually has a single cause.
  */
 export const MAX_UNKNOWN_FIELD_WARNINGS = 10;
-/** Number of list rows serialized per step, which takes well under a millisecond. */
-export const LIST_SERIALIZATION_BATCH_SIZE = 16;
+/** Approximate size of the chunks in which a list is encoded. */
+export const LIST_CHUNK_BYTES = 128 * 1024;

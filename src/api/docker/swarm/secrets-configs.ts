@@ -1,12 +1,9 @@
 import type { ConfigRow, EngineResponse, SecretRow, SecretSpec } from "../../../model/index.ts";
-import {
-  createBadRequestError,
-  findSecretOrConfig,
-  listRows,
-} from "../../../orchestrator/index.ts";
+import { createBadRequestError, findSecretOrConfig } from "../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "./api-version.ts";
 import { matchesFilter, matchesLabelFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
 import { serializeObjectMeta } from "./json/common.ts";
+import { iterateRows, respondWithList } from "./list.ts";
 import type { SwarmWriteContext, SwarmWriteHandler } from "./request-context.ts";
 import {
   buildResponse,
@@ -50,13 +47,10 @@ export function createSecretConfigHandlers(kind: DataKind): SecretConfigHandlers
             ? matchesFilter(filters, name, spec.Name)
             : matchesPrefixFilter(filters, name, name === "id" ? id : spec.Name),
         );
-      const rows = listRows<Row>(call.view[table]).filter(
-        (row) =>
-          isVisible(row) && named(row) && matchesLabelFilter(filters, "label", row.spec.Labels),
-      );
-      return buildResponse(
-        200,
-        rows.map((row) => fileJson(kind, row)),
+      const matches = (row: Row): boolean =>
+        isVisible(row) && named(row) && matchesLabelFilter(filters, "label", row.spec.Labels);
+      return respondWithList(call, iterateRows<Row>(call.view[table]), (row) =>
+        matches(row) ? fileJson(kind, row) : undefined,
       );
     },
     inspect: ({ view, id }) =>

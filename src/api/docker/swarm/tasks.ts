@@ -1,11 +1,5 @@
 import { TASK_STATES, type TaskRow } from "../../../model/index.ts";
-import {
-  findNode,
-  findService,
-  findTask,
-  formatTaskName,
-  listRows,
-} from "../../../orchestrator/index.ts";
+import { findNode, findService, findTask, formatTaskName } from "../../../orchestrator/index.ts";
 import { haveSameWorkload } from "../../../orchestrator/plan/index.ts";
 import type { SwarmStateView } from "../../../server/state/index.ts";
 import { createInternalServerError } from "./errors.ts";
@@ -17,7 +11,7 @@ import {
   parseFilters,
 } from "./filters.ts";
 import { serializeTask } from "./json/task.ts";
-import { respondWithList } from "./list.ts";
+import { iterateRows, respondWithList } from "./list.ts";
 import { buildResponse, type SwarmReadHandler } from "./request-context.ts";
 
 const FILTERS = [
@@ -68,14 +62,14 @@ export const inspectTask: SwarmReadHandler = ({ view, id }) =>
   buildResponse(200, serializeTask(view, findTask(view, id)));
 
 /** Returns the candidate tasks, using the service or node index to avoid a full scan. */
-function listCandidates(view: SwarmStateView, filters: DockerListFilters): readonly TaskRow[] {
+function listCandidates(view: SwarmStateView, filters: DockerListFilters): Iterable<TaskRow> {
   const services = filters.get("service") ?? [];
   const nodes = filters.get("node") ?? [];
   if (services.length > 0)
     return [...new Set(services)].flatMap((id) => view.tasksOfService(id)).sort(byId);
   return nodes.length > 0
     ? [...new Set(nodes)].flatMap((id) => view.tasksOfNode(id)).sort(byId)
-    : listRows(view.tasks);
+    : iterateRows(view.tasks);
 }
 
 function byId(a: TaskRow, b: TaskRow): number {

@@ -24,8 +24,14 @@ import { applyService, checkAppliedServices } from "./services.ts";
 
 type RowOf<Kind extends ObjectKind> = SwarmRows[`${Kind}s`];
 
-/** Adds the changes that a request needs to the transaction, and returns them as a plan. */
-export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResult {
+/**
+ * Adds the changes that a request needs to the transaction, and returns them as a plan. Yields after
+ * each object.
+ */
+export function* applyWorkload(
+  tx: Transaction,
+  request: ApplyRequest,
+): Generator<void, ApplyResult> {
   checkRequest(request);
   tx.isDryRun = request.dryRun === true;
   const { namespace, owner, remove = [] } = request;
@@ -33,37 +39,41 @@ export function applyWorkload(tx: Transaction, request: ApplyRequest): ApplyResu
     ...(namespace !== undefined && { Namespace: namespace }),
     ...(owner !== undefined && { Owner: owner }),
   };
-  const applyAll = <Kind extends ObjectKind>(
+  const objects: AppliedObject[] = [];
+  function* applyAll<Kind extends ObjectKind>(
     kind: Kind,
     specs: readonly RowOf<Kind>["spec"][] | undefined,
     apply: (tx: Transaction, spec: RowOf<Kind>["spec"], stored?: RowOf<Kind>) => ObjectApplyOutcome,
-  ): readonly AppliedObject[] =>
-    (specs ?? []).map((spec) =>
-      wrapErrorsWithObjectRef({ kind, name: spec.Name }, () => {
+  ): Generator<void, void> {
+    for (const spec of specs ?? []) {
+      const applied = wrapErrorsWithObjectRef({ kind, name: spec.Name }, (): AppliedObject => {
         const stored = findByName(tx.view, kind, spec.Name);
         if (stored !== undefined) checkOwner(kind, stored.spec, owner);
         const outcome = apply(tx, withOwnership(spec, ownership, stored?.spec), stored);
         return { kind, name: spec.Name, warnings: [], ...outcome };
-      }),
-    );
-  const removeAll = (...kinds: readonly ObjectKind[]): readonly AppliedObject[] =>
-    remove
-      .filter(({ kind }) => kinds.includes(kind))
-      .map((removal) => wrapErrorsWithObjectRef(removal, () => removeObject(tx, removal, owner)));
+      });
+      objects.push(applied);
+      yield;
+    }
+  }
+  function* removeAll(...kinds: readonly ObjectKind[]): Generator<void, void> {
+    for (const removal of remove.filter(({ kind }) => kinds.includes(kind))) {
+      objects.push(wrapErrorsWithObjectRef(removal, () => removeObject(tx, removal, owner)));
+      yield;
+    }
+  }
 
   // Services are removed first, to free their ports. Networks and other objects that services
   // depend on are removed last.
-  const objects = [
-    ...removeAll("route", "service"),
-    ...applyAll("network", request.networks, applyNetwork),
-    ...applyAll("secret", request.secrets, createSecretOrConfigApplier("secret")),
-    ...applyAll("config", request.configs, createSecretOrConfigApplier("config")),
-    ...applyAll("volume", request.volumes, applyVolume),
-    ...applyAll("service", request.services, applyService),
-    ...applyAll("route", request.routes, applyRoute),
-    ...removeAll("network", "secret", "config", "volume"),
-  ];
-  checkAppliedServices(tx, objects);
+  yield* removeAll("route", "service");
+  yield* applyAll("network", request.networks, applyNetwork);
+  yield* applyAll("secret", request.secrets, createSecretOrConfigApplier("secret"));
+  yield* applyAll("config", request.configs, createSecretOrConfigApplier("config"));
+  yield* applyAll("volume", request.volumes, applyVolume);
+  yield* applyAll("service", request.services, applyService);
+  yield* applyAll("route", request.routes, applyRoute);
+  yield* removeAll("network", "secret", "config", "volume");
+  yield* checkAppliedServices(tx, objects);
   const hideNewId = (object: AppliedObject): AppliedObject =>
     object.action === "create" || object.action === "replace" ? { ...object, id: "" } : object;
   return { objects: tx.isDryRun ? objects.map(hideNewId) : objects };

@@ -57,7 +57,10 @@ export function applyService(
  * Validates the changed services against the state after the whole request is applied. The order of
  * objects in the request therefore does not matter, and two services can swap ports.
  */
-export function checkAppliedServices(tx: Transaction, objects: readonly AppliedObject[]): void {
+export function* checkAppliedServices(
+  tx: Transaction,
+  objects: readonly AppliedObject[],
+): Generator<void, void> {
   for (const object of objects) {
     const row = object.kind === "service" ? tx.view.services.get(object.id) : undefined;
     if (row === undefined || object.action === "unchanged") continue;
@@ -65,6 +68,7 @@ export function checkAppliedServices(tx: Transaction, objects: readonly AppliedO
     wrapErrorsWithObjectRef(object, () =>
       checkServiceReferences(tx.view, row.spec, { id: row.id, previous }),
     );
+    yield;
   }
 }
 

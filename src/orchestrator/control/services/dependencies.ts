@@ -11,7 +11,7 @@ import {
 import type { SwarmStateView } from "../../../server/state/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 import { isSameOwner } from "../ownership.ts";
-import { findByName, findNetwork, listRows } from "../references.ts";
+import { findByName, findNetwork } from "../references.ts";
 
 /** Returns the spec with `change` applied to each of its containers. */
 export function mapContainers(
@@ -116,7 +116,9 @@ export function checkReferencedObjectsExist(view: SwarmStateView, spec: ServiceS
   for (const reference of listKeyValueReferences(task))
     checkKeyValueReference(view, spec, reference);
   if (task.Volumes === undefined) return;
-  const volumes = listRows(view.volumes).filter((row) => usesVolume(task, row.spec.Name));
+  const volumes = task.Volumes.flatMap(({ Persistent }) =>
+    Persistent === undefined ? [] : view.volumesWithPrefix(Persistent.Name),
+  ).filter((row) => usesVolume(task, row.spec.Name));
   const foreign = volumes.find((row) => row.spec.Owner?.FrontEnd === "kubernetes");
   if (foreign !== undefined)
     throw createInvalidSpecError(`volume ${foreign.spec.Name} is managed by Kubernetes`);

@@ -23,7 +23,11 @@ export function checkPorts(view: SwarmStateView, spec: ServiceSpec, serviceId: s
   for (const port of spec.EndpointSpec?.Ports ?? [])
     if ((port.PublishedPort ?? 0) !== 0) requested.set(portKey(port), port);
   if (requested.size === 0) return;
-  for (const [id, service] of view.services.entries()) {
+  const holders = [...requested.values()].flatMap(({ PublishedPort = 0 }) =>
+    view.servicesOfPort(PublishedPort),
+  );
+  for (const service of new Set(holders)) {
+    const { id } = service;
     if (id === serviceId) continue;
     for (const port of listHeldPorts(service)) {
       const mine = requested.get(portKey(port));

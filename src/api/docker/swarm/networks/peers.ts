@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { stripPrefixLength } from "../../../../lib/util/subnet.ts";
 import type { NetworkRow, NodeRow, TaskRow } from "../../../../model/index.ts";
-import { formatTaskName, listRows } from "../../../../orchestrator/index.ts";
+import { formatTaskName } from "../../../../orchestrator/index.ts";
 import { isTaskTerminal } from "../../../../orchestrator/plan/index.ts";
 import type { SwarmStateView } from "../../../../server/state/index.ts";
 
@@ -9,7 +9,7 @@ interface ServiceOnNetwork {
   readonly VIP: string;
   readonly Ports: readonly string[];
   readonly LocalLBIndex: number;
-  readonly Tasks: readonly {
+  readonly Tasks: {
     readonly Name: string;
     readonly EndpointID: string;
     readonly EndpointIP: string;
@@ -17,28 +17,35 @@ interface ServiceOnNetwork {
   }[];
 }
 
-/** Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name. */
-export function serializeNetworkPeers(
+/**
+ * Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name. Yields
+ * after each task.
+ */
+export function* serializeNetworkPeers(
   view: SwarmStateView,
   network: NetworkRow,
   verbose: boolean,
-): Readonly<Record<string, unknown>> {
-  const tasks = listRows(view.tasks).filter(
-    (task) =>
-      task.nodeId !== "" && !isTaskTerminal(task) && getTaskAddress(network, task) !== undefined,
-  );
+): Generator<void, Readonly<Record<string, unknown>>> {
+  const tasks = view
+    .tasksOfNetwork(network.id)
+    .filter(
+      (task) =>
+        task.nodeId !== "" && !isTaskTerminal(task) && getTaskAddress(network, task) !== undefined,
+    );
   const nodes = [...new Set(tasks.map(({ nodeId }) => nodeId))].flatMap(
     (id) => view.nodes.get(id) ?? [],
   );
   const peers = { Peers: nodes.map((node) => ({ Name: peerName(node), IP: node.status.address })) };
   if (!verbose) return peers;
   const services: Record<string, ServiceOnNetwork> = {};
-  for (const task of tasks)
-    services[task.serviceName] = withTask(view, network, task, services[task.serviceName]);
+  for (const task of tasks) {
+    services[task.serviceName] = addTask(view, network, task, services[task.serviceName]);
+    yield;
+  }
   return { ...peers, Services: services };
 }
 
-function withTask(
+function addTask(
   view: SwarmStateView,
   network: NetworkRow,
   task: TaskRow,
@@ -53,12 +60,10 @@ function withTask(
     EndpointIP: getTaskAddress(network, task) ?? "",
     Info: { "Host IP": view.nodes.get(task.nodeId)?.status.address ?? "" },
   };
-  return {
-    VIP: vip === undefined ? "<nil>" : stripPrefixLength(vip),
-    Ports: [],
-    LocalLBIndex: 0,
-    Tasks: [...(service?.Tasks ?? []), shown],
-  };
+  const Tasks = service?.Tasks ?? [];
+  Tasks.push(shown);
+  const VIP = vip === undefined ? "<nil>" : stripPrefixLength(vip);
+  return { VIP, Ports: [], LocalLBIndex: 0, Tasks };
 }
 
 function getTaskAddress({ id }: NetworkRow, { networks }: TaskRow): string | undefined {

@@ -6,7 +6,6 @@ import {
   type Subnet,
 } from "../../../../lib/util/subnet.ts";
 import type { NetworkRow } from "../../../../model/index.ts";
-import { listRows } from "../../../../orchestrator/index.ts";
 import type { SwarmStateView } from "../../../../server/state/index.ts";
 
 interface SubnetStatus {
@@ -14,42 +13,61 @@ interface SubnetStatus {
   readonly DynamicIPsAvailable: number;
 }
 
-/** Serializes a network's `Status`, which counts the used and free addresses of each subnet. */
-export function serializeNetworkStatus(view: SwarmStateView, network: NetworkRow): object {
-  const assigned = listAssignedAddresses(view, network);
+/**
+ * Serializes a network's `Status`, which counts the used and free addresses of each subnet. Yields
+ * after each address.
+ */
+export function* serializeNetworkStatus(
+  view: SwarmStateView,
+  network: NetworkRow,
+): Generator<void, object> {
+  const assigned = yield* listAssignedAddresses(view, network);
   const subnets: Record<string, SubnetStatus> = {};
   for (const { Subnet: cidr = "", IPRange = "", Gateway = "" } of network.ipam.Config) {
     const subnet = parseSubnet(cidr);
     if (subnet === undefined) continue;
     const range = parseSubnet(IPRange) ?? subnet;
-    subnets[cidr] = countAddresses(subnet, range, [Gateway, ...assigned]);
+    subnets[cidr] = yield* countAddresses(subnet, range, [Gateway, ...assigned]);
   }
   return { IPAM: { Subnets: subnets } };
 }
 
-function listAssignedAddresses(
+function* listAssignedAddresses(
   view: SwarmStateView,
   { id, containers = [] }: NetworkRow,
-): string[] {
-  const attachments = listRows(view.tasks).flatMap(({ networks }) => networks);
-  const virtualIps = listRows(view.services).flatMap(({ endpoint }) => endpoint?.virtualIps ?? []);
-  return [
-    ...attachments.flatMap(({ networkId, addresses }) => (networkId === id ? addresses : [])),
-    ...virtualIps.flatMap(({ networkId, address }) => (networkId === id ? [address] : [])),
-    ...containers.map(({ address }) => address),
-  ];
+): Generator<void, readonly string[]> {
+  const assigned = containers.map(({ address }) => address);
+  for (const { networks } of view.tasksOfNetwork(id)) {
+    for (const { networkId, addresses } of networks)
+      if (networkId === id) assigned.push(...addresses);
+    yield;
+  }
+  for (const [, { endpoint }] of view.services.entries()) {
+    for (const { networkId, address } of endpoint?.virtualIps ?? [])
+      if (networkId === id) assigned.push(address);
+    yield;
+  }
+  return assigned;
 }
 
 /** As in Docker, the network address and the IPv4 broadcast address count as used. */
-function countAddresses(subnet: Subnet, range: Subnet, assigned: readonly string[]): SubnetStatus {
+function* countAddresses(
+  subnet: Subnet,
+  range: Subnet,
+  assigned: readonly string[],
+): Generator<void, SubnetStatus> {
   const offsets = subnet.version === 4 ? [0n, getSubnetSize(subnet) - 1n] : [0n];
   const reserved = offsets.map((offset) => formatSubnetAddress(subnet, offset));
   const used = [...new Set([...reserved, ...assigned.map((text) => text.replace(/\/\d+$/, ""))])];
-  const countIn = (within: Subnet): number =>
-    used.filter((address) => containsAddress(within, address)).length;
-  const available = Number(getSubnetSize(range)) - countIn(range);
+  let inUse = 0;
+  let available = Number(getSubnetSize(range));
+  for (const address of used) {
+    if (containsAddress(subnet, address)) inUse += 1;
+    if (containsAddress(range, address)) available -= 1;
+    yield;
+  }
   return {
-    IPsInUse: countIn(subnet),
+    IPsInUse: inUse,
     DynamicIPsAvailable: Math.min(available, Number.MAX_SAFE_INTEGER),
   };
 }

@@ -1,14 +1,16 @@
+import { TimeSlicer } from "../../../../lib/platform/index.ts";
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import {
   ENDPOINT_DOMAIN,
   listContainers,
   type Mount,
   parseRoutesFromLabels,
+  type RouteRule,
   type ServiceEndpointSpec,
   type ServiceRow,
   type ServiceSpec,
 } from "../../../../model/index.ts";
-import { findService, listRows } from "../../../../orchestrator/index.ts";
+import { findService } from "../../../../orchestrator/index.ts";
 import type { SwarmStateView } from "../../../../server/state/index.ts";
 import { buildResponse, type SwarmReadHandler } from "../request-context.ts";
 import { getServiceModeName, getServiceStatus } from "./read.ts";
@@ -31,9 +33,11 @@ interface ServiceRoute {
  * Handles `GET /services/{id}/details`, a Kvorum extension. It describes Docker, Compose and
  * Kubernetes services in one format, including settings that Docker's JSON cannot represent.
  */
-export const getServiceDetails: SwarmReadHandler = (call) => {
-  const { view } = call;
+export const getServiceDetails: SwarmReadHandler = async (call) => {
+  const { view, context, taskCounts } = call;
   const service = findService(view, call.id);
+  const slices = new TimeSlicer(context.platform.clock);
+  const counts = await slices.drive(taskCounts.count(view));
   const { spec, updateStatus } = service;
   const { ContainerSpec: main, Resources: resources } = spec.TaskTemplate;
   return buildResponse(200, {
@@ -43,11 +47,11 @@ export const getServiceDetails: SwarmReadHandler = (call) => {
     Owner: describeOwner(spec),
     Image: getImage(spec),
     Command: [...(main?.Command ?? []), ...(main?.Args ?? [])],
-    ...getServiceStatus(call, service),
+    ...getServiceStatus(counts, service),
     Reservations: resources?.Reservations ?? {},
     Limits: main?.Limits ?? resources?.Limits ?? {},
     Update: updateStatus ? { State: updateStatus.state, Message: updateStatus.message } : null,
-    Routes: listRoutes(view, service),
+    Routes: await slices.drive(listRoutes(view, service)),
     Volumes: listVolumes(view, service),
     Versions: listVersions(service),
   });
@@ -64,7 +68,10 @@ function getImage({ TaskTemplate }: ServiceSpec): string {
   return TaskTemplate.ContainerSpec?.Image?.replace(/(?<=:[^/]+)@sha256:\w+$/, "") ?? "";
 }
 
-function listRoutes(view: SwarmStateView, { spec, endpoint }: ServiceRow): readonly ServiceRoute[] {
+function* listRoutes(
+  view: SwarmStateView,
+  { spec, endpoint }: ServiceRow,
+): Generator<void, readonly ServiceRoute[]> {
   const labeled = parseRoutesFromLabels(spec.Labels).map(({ host, path, port }) =>
     toHttpRoute(host, path, port),
   );
@@ -75,12 +82,12 @@ function listRoutes(view: SwarmStateView, { spec, endpoint }: ServiceRow): reado
       Target: String(TargetPort ?? ""),
     }),
   );
-  const selecting = listRows(view.endpoints).filter((row) => selectsService(row.spec, spec));
-  return [
-    ...labeled,
-    ...published,
-    ...selecting.flatMap((row) => listEndpointRoutes(view, row.spec)),
-  ];
+  const routes = [...labeled, ...published];
+  for (const [, row] of view.endpoints.entries()) {
+    if (selectsService(row.spec, spec)) routes.push(...(yield* listEndpointRoutes(view, row.spec)));
+    yield;
+  }
+  return routes;
 }
 
 function toHttpRoute(host: string, path: string, target: number | string): ServiceRoute {
@@ -99,13 +106,16 @@ function selectsService(
 }
 
 /** Lists an endpoint's DNS name, its published ports and the ingress rules that lead to it. */
-function listEndpointRoutes(
+function* listEndpointRoutes(
   view: SwarmStateView,
   spec: ServiceEndpointSpec,
-): readonly ServiceRoute[] {
-  const rules = listRows(view.routes)
-    .flatMap((route) => route.spec.Rules)
-    .filter(({ Backend }) => Backend.Kind === "endpoint" && Backend.Name === spec.Name);
+): Generator<void, readonly ServiceRoute[]> {
+  const rules: RouteRule[] = [];
+  for (const [, route] of view.routes.entries()) {
+    for (const rule of route.spec.Rules)
+      if (rule.Backend.Kind === "endpoint" && rule.Backend.Name === spec.Name) rules.push(rule);
+    yield;
+  }
   return spec.Ports.flatMap(({ Name, Port, TargetPort, Protocol, Published = [] }) => {
     const Target = String(TargetPort);
     return [

@@ -1,5 +1,6 @@
+import { TimeSlicer } from "../../../../lib/platform/index.ts";
 import type { ServiceRow, ServiceSpec } from "../../../../model/index.ts";
-import { findService, listRows } from "../../../../orchestrator/index.ts";
+import { findService } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import {
   matchesFilter,
@@ -8,35 +9,43 @@ import {
   parseFilters,
 } from "../filters.ts";
 import { serializeService, serializeServiceVersions } from "../json/service.ts";
-import { parseStrictBoolParam } from "../query.ts";
-import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../request-context.ts";
+import { iterateRows, respondWithList } from "../list.ts";
+import { parseLenientBoolParam, parseStrictBoolParam } from "../query.ts";
+import { buildResponse, type SwarmReadHandler } from "../request-context.ts";
 import { applyServiceDefaults } from "./defaults.ts";
+import { getTaskCounts, type TaskCountsByService } from "./task-counts.ts";
 
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
-/** `GET /services` */
-export const listServices: SwarmReadHandler = (call) => {
-  const { view, request } = call;
+/**
+ * Handles `GET /services`. The Kvorum-specific parameter `brief=1` reduces each service to its name
+ * and task counts.
+ */
+export const listServices: SwarmReadHandler = async (call) => {
+  const { view, request, context, taskCounts } = call;
   const filters = parseFilters(call, FILTERS, 400);
   const status =
     !isOlderApiVersion(request.version, "1.41") && parseStrictBoolParam(call, "status");
-  const services = listRows(view.services).filter(
-    ({ id, spec }) =>
-      matchesPrefixFilter(filters, "name", spec.Name) &&
-      matchesPrefixFilter(filters, "id", id) &&
-      matchesLabelFilter(filters, "label", spec.Labels) &&
-      matchesFilter(filters, "mode", getServiceModeName(spec)) &&
-      matchesFilter(filters, "runtime", "container"),
-  );
-  return buildResponse(
-    200,
-    services.map((service) =>
-      status
-        ? { ...serializeService(service), ServiceStatus: getServiceStatus(call, service) }
-        : serializeService(service),
-    ),
-  );
+  const serialize = parseLenientBoolParam(call, "brief") ? serializeBriefly : serializeService;
+  const matches = ({ id, spec }: ServiceRow): boolean =>
+    matchesPrefixFilter(filters, "name", spec.Name) &&
+    matchesPrefixFilter(filters, "id", id) &&
+    matchesLabelFilter(filters, "label", spec.Labels) &&
+    matchesFilter(filters, "mode", getServiceModeName(spec)) &&
+    matchesFilter(filters, "runtime", "container");
+  const counts = status
+    ? await new TimeSlicer(context.platform.clock).drive(taskCounts.count(view))
+    : undefined;
+  return respondWithList(call, iterateRows(view.services), (service) => {
+    if (!matches(service)) return undefined;
+    const ServiceStatus = counts && getServiceStatus(counts, service);
+    return { ...serialize(service), ...(ServiceStatus && { ServiceStatus }) };
+  });
 };
+
+function serializeBriefly({ id, spec, job }: ServiceRow): object {
+  return { ID: id, Spec: { Name: spec.Name }, ...(job && { JobStatus: {} }) };
+}
 
 /** `GET /services/{id}` */
 export const inspectService: SwarmReadHandler = (call) => {
@@ -65,10 +74,10 @@ export function getServiceModeName({ Mode }: ServiceSpec): string {
 
 /** Returns the running, desired and completed task counts that `docker service ls` shows. */
 export function getServiceStatus(
-  { view, taskCounts }: SwarmReadContext,
+  counts: TaskCountsByService,
   service: ServiceRow,
 ): Readonly<Record<string, number>> {
-  const { running, completed, wanted } = taskCounts.of(view, service);
+  const { running, completed, wanted } = getTaskCounts(counts, service);
   const { Replicated, ReplicatedJob } = service.spec.Mode;
   const isJob = service.job !== undefined;
   return {

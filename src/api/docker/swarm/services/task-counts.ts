@@ -1,5 +1,5 @@
 import { diffTrees } from "../../../../lib/util/cow-diff.ts";
-import { CowTree } from "../../../../lib/util/cow-tree.ts";
+import { CowTree, type FrozenTree, type TreeView } from "../../../../lib/util/cow-tree.ts";
 import {
   isTaskNodeUnreachable,
   isTaskReady,
@@ -10,84 +10,88 @@ import {
 import { shouldTaskRun } from "../../../../orchestrator/plan/index.ts";
 import type { SwarmStateView } from "../../../../server/state/index.ts";
 
-interface Counts {
-  running: number;
-  completed: number;
-  /**
-   * Maps each node ID to a global service's desired task count on that node. Finished tasks are not
-   * counted.
-   */
-  readonly wantedByNode: Map<string, number>;
+interface TaskCounts {
+  readonly running: number;
+  readonly completed: number;
+  /** The number of nodes on which a global service should have a task, or 0 for other services. */
+  readonly wanted: number;
+}
+
+/** The task counts of all services in one view of the store. Read them with `getTaskCounts`. */
+export type TaskCountsByService = TreeView<TaskCounts>;
+
+interface CountedView {
+  readonly view: SwarmStateView;
+  readonly counts: FrozenTree<TaskCounts>;
+  /** The number of unfinished tasks of a global service on a node, by counts key and node ID. */
+  readonly wanted: FrozenTree<number>;
+}
+
+const NO_TASKS: TaskCounts = { running: 0, completed: 0, wanted: 0 };
+
+/** Returns a service's task counts. For a job, only the latest run is counted. */
+export function getTaskCounts(
+  counts: TaskCountsByService,
+  { id, job }: Pick<ServiceRow, "id" | "job">,
+): TaskCounts {
+  return counts.get(countsKey(id, job?.iteration)) ?? NO_TASKS;
 }
 
 /**
  * Counts the tasks of each service. Tasks on lost nodes are excluded from the running and desired
- * counts. Updates are incremental, because recounting 100,000 tasks would block the event loop.
+ * counts. Each count starts from the previous result, because there may be 100,000 tasks.
  */
 export class ServiceTaskCounter {
-  readonly #counts = new Map<string, Counts>();
-  #lastView: SwarmStateView | undefined;
+  #latest: CountedView | undefined;
 
-  /**
-   * Returns a service's task counts. For a job, only the latest run is counted. `wanted`, the
-   * desired count, is 0 for replicated services.
-   */
-  of(
-    view: SwarmStateView,
-    { id, job }: Pick<ServiceRow, "id" | "job">,
-  ): { readonly running: number; readonly completed: number; readonly wanted: number } {
-    if (
-      view.tasks.root !== this.#lastView?.tasks.root ||
-      view.nodes.root !== this.#lastView.nodes.root
-    )
-      this.#advance(view);
-    const counts = this.#counts.get(countsKey(id, job?.iteration));
-    return {
-      running: counts?.running ?? 0,
-      completed: counts?.completed ?? 0,
-      wanted: counts?.wantedByNode.size ?? 0,
+  /** Counts the tasks in a view, yielding after each one. Several counts may be in progress. */
+  *count(view: SwarmStateView): Generator<void, TaskCountsByService> {
+    const base = this.#latest;
+    const tally = {
+      counts: base ? CowTree.from(base.counts) : new CowTree<TaskCounts>(),
+      wanted: base ? CowTree.from(base.wanted) : new CowTree<number>(),
     };
-  }
-
-  #advance(view: SwarmStateView): void {
-    const seen = this.#lastView;
-    this.#lastView = view;
-    for (const { key, before, after } of seen === undefined
-      ? []
-      : diffTrees(seen.nodes, view.nodes)) {
-      for (const task of seen?.tasksOfNode(key) ?? []) {
-        this.#count(task, before, -1);
-        this.#count(task, after, 1);
+    for (const { key, before, after } of diffTrees(base?.view.nodes ?? view.nodes, view.nodes)) {
+      for (const task of base?.view.tasksOfNode(key) ?? []) {
+        countTask(tally, task, before, -1);
+        countTask(tally, task, after, 1);
+        yield;
       }
     }
-    for (const { before, after } of diffTrees(
-      seen?.tasks ?? new CowTree<TaskRow>().freeze(),
-      view.tasks,
-    )) {
-      if (before !== undefined) this.#count(before, view.nodes.get(before.nodeId), -1);
-      if (after !== undefined) this.#count(after, view.nodes.get(after.nodeId), 1);
+    const oldTasks = base?.view.tasks ?? new CowTree<TaskRow>().freeze();
+    for (const { before, after } of diffTrees(oldTasks, view.tasks)) {
+      if (before !== undefined) countTask(tally, before, view.nodes.get(before.nodeId), -1);
+      if (after !== undefined) countTask(tally, after, view.nodes.get(after.nodeId), 1);
+      yield;
     }
+    this.#latest = { view, counts: tally.counts.freeze(), wanted: tally.wanted.freeze() };
+    return this.#latest.counts;
   }
+}
 
-  #count(task: TaskRow, node: NodeRow | undefined, by: 1 | -1): void {
-    const { serviceId, jobIteration, status, slot, nodeId } = task;
-    const key = countsKey(serviceId, jobIteration);
-    const counts = this.#counts.get(key) ?? {
-      running: 0,
-      completed: 0,
-      wantedByNode: new Map<string, number>(),
-    };
-    if (status.state === "complete") counts.completed += by;
-    else if (!isTaskNodeUnreachable(task, node)) {
-      if (isTaskReady(task)) counts.running += by;
-      if (slot === 0 && shouldTaskRun(task))
-        counts.wantedByNode.set(nodeId, (counts.wantedByNode.get(nodeId) ?? 0) + by);
-      if (counts.wantedByNode.get(nodeId) === 0) counts.wantedByNode.delete(nodeId);
+/** Adds a task to the counts, or removes it. */
+function countTask(
+  tally: { readonly counts: CowTree<TaskCounts>; readonly wanted: CowTree<number> },
+  task: TaskRow,
+  node: NodeRow | undefined,
+  by: 1 | -1,
+): void {
+  const { serviceId, jobIteration, status, slot, nodeId } = task;
+  const key = countsKey(serviceId, jobIteration);
+  let { running, completed, wanted } = tally.counts.get(key) ?? NO_TASKS;
+  if (status.state === "complete") completed += by;
+  else if (!isTaskNodeUnreachable(task, node)) {
+    if (isTaskReady(task)) running += by;
+    if (slot === 0 && shouldTaskRun(task)) {
+      const nodeKey = `${key}/${nodeId}`;
+      const before = tally.wanted.get(nodeKey) ?? 0;
+      if (before + by === 0) tally.wanted.delete(nodeKey);
+      else tally.wanted.set(nodeKey, before + by);
+      if (before === 0 || before + by === 0) wanted += by;
     }
-    if (counts.running + counts.completed + counts.wantedByNode.size === 0)
-      this.#counts.delete(key);
-    else this.#counts.set(key, counts);
   }
+  if (running + completed + wanted === 0) tally.counts.delete(key);
+  else tally.counts.set(key, { running, completed, wanted });
 }
 
 function countsKey(serviceId: string, iteration: number | undefined): string {

@@ -100,7 +100,11 @@ export class Applier {
       assert(entry !== undefined, "a committed entry is in the log until it is applied");
       let result: unknown;
       if (entry.kind === "command") {
-        result = machine.apply(index, entry.data);
+        result =
+          machine.applyPart === undefined
+            ? machine.apply(index, entry.data)
+            : machine.applyPart(index, entry.data);
+        if (machine.isApplying === true) break;
         bytes += entry.data.length;
       }
       this.#appliedIndex = index;

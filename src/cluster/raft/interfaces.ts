@@ -123,6 +123,13 @@ export interface StateMachine {
    */
   apply(index: LogIndex, data: Uint8Array): unknown;
   /**
+   * Like `apply`, but may stop after a few milliseconds and set `isApplying`. Raft then calls it
+   * again with the same entry, unless `restore` succeeds first. An unfinished command must have no
+   * effect on reads or snapshots.
+   */
+  applyPart?(index: LogIndex, data: Uint8Array): unknown;
+  readonly isApplying?: boolean;
+  /**
    * Called after each batch of `apply` calls and before proposals resolve, so that watches fire
    * once per batch.
    */

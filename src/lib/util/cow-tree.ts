@@ -14,6 +14,7 @@ import {
   updateMaxWeight,
   type WeightFunction,
 } from "./cow-node.ts";
+import { pruneByWeight } from "./cow-prune.ts";
 import {
   collectValuesInRange,
   findCeilingKey,
@@ -146,6 +147,26 @@ export class CowTree<V> {
     this.#root = collapse(root, this.#edition);
     this.#size -= removed;
     return removed;
+  }
+
+  /**
+   * Removes the entries whose weight is at most `weight`, dropping whole subtrees where possible.
+   * Stops after it has rewritten leaves with about `limit` entries. Returns false if it stopped
+   * early. Requires `weigh`.
+   */
+  deleteUpToWeight(weight: number, limit: number): boolean {
+    assert(this.#weigh !== undefined, "deleteUpToWeight requires a tree with weights");
+    const pruning = {
+      weight,
+      weigh: this.#weigh,
+      measure: this.#measure,
+      generation: this.#edition,
+      remaining: limit,
+      removed: 0,
+    };
+    this.#root = collapse(pruneByWeight(this.#root, pruning), this.#edition);
+    this.#size -= pruning.removed;
+    return pruning.remaining > 0;
   }
 
   /** Returns the maximum weight under a prefix, or 0 if no key matches. Requires `weigh`. */

@@ -24,7 +24,7 @@ export interface CommandDefinition<Body, Result> {
   readonly since: number;
   /**
    * Set if the command finishes all validation before it modifies any state, so that it never needs
-   * a rollback.
+   * a rollback. A command that calls `tx.defer` needs a save point, and must not set this.
    */
   readonly neverHalfDone?: true;
   /** Converts the body to a more compact form for the log. */

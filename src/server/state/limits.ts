@@ -65,3 +65,11 @@ export const SMALL_EDIT_BYTES = 1024;
 export const MAX_UPKEEP_SLOT = 128;
 /** Size up to which an object's `managedFields` do not make an edit count as adding data. */
 export const FREE_MANAGED_FIELDS_BYTES = 32 * 1024;
+/** Rows that a long command changes (3 to 20 µs each) in one call of `applyPart`. */
+export const ROWS_PER_APPLY_PART = 200;
+/** Events that a long command emits at once. */
+export const EVENTS_PER_APPLY_PART = 1_000;
+/** Changed keys and topics above which a command wakes all watchers instead of looking them up. */
+export const MAX_NOTIFICATIONS_PER_COMMAND = 20_000;
+/** Tombstones that one step of `kv.reap` rewrites. Subtrees that it drops whole do not count. */
+export const TOMBSTONES_PER_REAP_STEP = 50_000;

@@ -8,6 +8,7 @@ import {
   TASK_STATES,
 } from "../../model/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
+import type { Steps } from "./steps.ts";
 import type { StateTables } from "./tables/tables.ts";
 import { WATCH_TOPICS } from "./topics.ts";
 
@@ -29,13 +30,13 @@ export interface PreserveMembershipOptions {
  * the agents out. Every server runs this function when it applies the restore, so it must be
  * deterministic.
  */
-export function preserveMembershipOnRestore(transfer: PreserveMembershipOptions): void {
+export function* preserveMembershipOnRestore(transfer: PreserveMembershipOptions): Steps {
   const [cluster] = listRows(transfer.current, "clusters");
   if (cluster === undefined) return;
   keepCluster(transfer, cluster);
-  keepNodes(transfer);
-  keepTokens(transfer);
-  detachAbsentNodes(transfer);
+  yield* keepNodes(transfer);
+  yield* keepTokens(transfer);
+  yield* detachAbsentNodes(transfer);
 }
 
 /** Reports whether replacing the whole state would invalidate a node's certificate or token. */
@@ -71,7 +72,7 @@ function keepCluster(transfer: PreserveMembershipOptions, cluster: ClusterRow): 
  * Replaces the backup's nodes with the current nodes, but restores their labels and availability
  * from the backup. Nodes are matched by ID, or by name if the ID is not in the backup.
  */
-function keepNodes(transfer: PreserveMembershipOptions): void {
+function* keepNodes(transfer: PreserveMembershipOptions): Steps {
   const { current, restored, index } = transfer;
   const backupNodes = listRows(restored, "nodes");
   const byId = new Map(backupNodes.map((node) => [node.id, node]));
@@ -81,13 +82,17 @@ function keepNodes(transfer: PreserveMembershipOptions): void {
       .toSorted((a, b) => a.createIndex - b.createIndex)
       .map((node) => [node.agentName, node]),
   );
-  for (const { id } of backupNodes) restored.objects.remove("nodes", id);
+  for (const { id } of backupNodes) {
+    restored.objects.remove("nodes", id);
+    yield 1;
+  }
   for (const node of listRows(current, "nodes")) {
     putRow(transfer, "nodes", {
       ...node,
       spec: restoreNodeSpec(node, byId.get(node.id) ?? byName.get(node.agentName)),
     });
     restored.indexes.rows.set(WATCH_TOPICS.assignments(node.id), index);
+    yield 1;
   }
   restored.indexes.rows.set(WATCH_TOPICS.nodePlaces, index);
 }
@@ -104,11 +109,17 @@ function restoreNodeSpec(node: NodeRow, backup: NodeRow | undefined): NodeRow["s
  * requested the restore, because the operator may not know any token in the backup. In a cluster
  * without node tokens, a restore replaces every token, as in Consul.
  */
-function keepTokens(transfer: PreserveMembershipOptions): void {
+function* keepTokens(transfer: PreserveMembershipOptions): Steps {
   const { current, restored, index, callerTokenId } = transfer;
-  for (const { id } of listNodeTokens(restored)) restored.objects.remove("aclTokens", id);
+  for (const { id } of listNodeTokens(restored)) {
+    restored.objects.remove("aclTokens", id);
+    yield 1;
+  }
   const nodeTokens = listNodeTokens(current);
-  for (const token of nodeTokens) putRow(transfer, "aclTokens", token);
+  for (const token of nodeTokens) {
+    putRow(transfer, "aclTokens", token);
+    yield 1;
+  }
 
   const caller = current.objects.rows.aclTokens.get(callerTokenId);
   if (
@@ -131,16 +142,18 @@ function keepTokens(transfer: PreserveMembershipOptions): void {
  * completed jobs do not run again. The remaining rows get a new index to invalidate the agents'
  * caches.
  */
-function detachAbsentNodes(transfer: PreserveMembershipOptions): void {
+function* detachAbsentNodes(transfer: PreserveMembershipOptions): Steps {
   const { objects } = transfer.restored;
   const isMember = (nodeId: string): boolean => objects.rows.nodes.get(nodeId) !== undefined;
   for (const task of listRows(transfer.restored, "tasks")) {
+    yield 1;
     if (task.nodeId === "") continue;
     if (isMember(task.nodeId)) putRow(transfer, "tasks", task);
     else if (TASK_STATES.indexOf(task.status.state) <= TASK_STATES.indexOf("running"))
       objects.remove("tasks", task.id);
   }
   for (const network of listRows(transfer.restored, "networks")) {
+    yield 1;
     const containers = network.containers?.filter(({ nodeId }) => isMember(nodeId));
     putRow(transfer, "networks", containers === undefined ? network : { ...network, containers });
   }

@@ -1,5 +1,5 @@
 import { markActivity } from "../../lib/util/activity.ts";
-import { assert, assertNever } from "../../lib/util/assert.ts";
+import { assert } from "../../lib/util/assert.ts";
 import type { AutopilotConfig, TxnOp, TxnResponse } from "../../model/index.ts";
 import { getRequiredLogVersion } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
@@ -17,7 +17,7 @@ import { estimateGrowth } from "./growth/commands.ts";
 import type { Growth, WriteOrigin } from "./growth/growth.ts";
 import { estimateChangesGrowth } from "./growth/objects.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
-import { RESTORE_ROWS_PER_TICK } from "./limits.ts";
+import { EVENTS_PER_APPLY_PART, RESTORE_ROWS_PER_TICK, ROWS_PER_APPLY_PART } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import type { ObjectChange } from "./objects/write.ts";
 import {
@@ -37,6 +37,7 @@ import {
 } from "./snapshot.ts";
 import { SnapshotRecordReader } from "./snapshot-format.ts";
 import { StagedRestore } from "./staging.ts";
+import { runSomeSteps, type Steps } from "./steps.ts";
 import { AclReader } from "./tables/acl-reader.ts";
 import { readAutopilot } from "./tables/autopilot.ts";
 import { CatalogReader } from "./tables/catalog-reader.ts";
@@ -97,6 +98,8 @@ export class StateStore implements TableReadContext {
    */
   #indexOffset = 0;
   #staging: StagedRestore | undefined;
+  /** The remaining work of the command that `applyPart` has started. */
+  #unfinished: Steps<unknown> | undefined;
   #generation = 0;
   /**
    * The cluster version recorded by `version.raise`. It describes the running servers, so restoring
@@ -210,22 +213,47 @@ export class StateStore implements TableReadContext {
    * then stop applying the log.
    */
   apply(raftIndex: number, data: Uint8Array): unknown {
-    const index = raftIndex + this.#indexOffset;
-    assert(index > this.#lastIndex, "commands are applied once each, in order");
-    this.#lastIndex = index;
-    const command = decodeCommand(data);
-    if (command === undefined) return undefined;
-    markActivity("command", command.type);
-    this.#options.observer?.begin(command, this);
-    const result = this.#applyCommand(index, command);
-    this.#options.observer?.end();
+    let result = this.applyPart(raftIndex, data);
+    while (this.isApplying) result = this.applyPart(raftIndex, data);
     return result;
   }
 
-  #applyCommand(index: number, command: Command): unknown {
-    if (command.type === "version.raise") return this.#raiseVersion(command.body.version);
-    if (command.type !== "kv.write" && command.type !== "kv.reap") this.#catalogIndex = index;
-    return command.type === "restore" ? this.#restoreStep(command.body) : this.#run(index, command);
+  /**
+   * Like `apply`, but returns after a few milliseconds if the command is long. `isApplying` is then
+   * true, and the caller must call again with the same entry. Until the last call, readers and
+   * snapshots see the state from before the command.
+   */
+  applyPart(raftIndex: number, data: Uint8Array): unknown {
+    if (this.#unfinished !== undefined) {
+      markActivity("command", "long command");
+      const result = this.#continue(this.#unfinished);
+      if (!this.isApplying) this.#options.observer?.end();
+      return result;
+    }
+    const index = raftIndex + this.#indexOffset;
+    assert(index > this.#lastIndex, "commands are applied once each, in order");
+    const command = decodeCommand(data);
+    if (command === undefined) {
+      this.#lastIndex = index;
+      return undefined;
+    }
+    markActivity("command", command.type);
+    this.#options.observer?.begin(command, this);
+    const result = this.#startCommand(index, command);
+    if (!this.isApplying) this.#options.observer?.end();
+    return result;
+  }
+
+  /** Whether `applyPart` has left a command unfinished. */
+  get isApplying(): boolean {
+    return this.#unfinished !== undefined;
+  }
+
+  #startCommand(index: number, command: Command): unknown {
+    if (command.type === "restore") return this.#continue(this.#restoreStep(index, command.body));
+    if (command.type !== "version.raise") return this.#run(index, command);
+    this.#lastIndex = index;
+    return this.#raiseVersion(command.body.version);
   }
 
   /** Wakes each watcher of changed data once. */
@@ -267,10 +295,12 @@ export class StateStore implements TableReadContext {
       }
     }
     const { ahead, format } = loader.finish(reader.pendingBytes);
+    const staging = await this.#reloadStaging(loader);
+    this.#unfinished = undefined;
     this.#indexOffset = ahead;
     this.#recordedVersion = getClusterVersionFromFormat(format);
     this.#lastIndex = meta.index + this.#indexOffset;
-    this.#staging = await this.#reloadStaging(loader);
+    this.#staging = staging;
     this.#replace(tables);
     this.hub.flush();
   }
@@ -306,74 +336,134 @@ export class StateStore implements TableReadContext {
     this.#options.onEvents?.([{ kind: "restored" }]);
   }
 
-  #restoreStep(step: RestoreStep): CommandResults["restore"] {
-    if (step.step === "begin") {
-      this.#staging = new StagedRestore(step.id);
-      return COMMAND_RESULT_VOID;
-    }
+  /** Runs the next part of a command, and returns its result if that was the last. */
+  #continue(steps: Steps<unknown>): unknown {
+    const step = runSomeSteps(steps);
+    this.#unfinished = step.done === true ? undefined : steps;
+    return step.done === true ? step.value : undefined;
+  }
+
+  #advanceTo(index: number, type: CommandType): void {
+    this.#lastIndex = index;
+    if (type !== "kv.write" && type !== "kv.reap") this.#catalogIndex = index;
+  }
+
+  *#restoreStep(index: number, step: RestoreStep): Steps<CommandResults["restore"]> {
     const staging = this.#staging;
-    if (staging?.id !== step.id)
-      return step.step === "abort"
+    if (step.step === "begin") this.#staging = new StagedRestore(step.id);
+    if (step.step === "begin" || staging?.id !== step.id) {
+      this.#advanceTo(index, "restore");
+      return step.step === "begin" || step.step === "abort"
         ? COMMAND_RESULT_VOID
         : { kind: "refused", message: "Cannot restore: another restore has begun since" };
+    }
     try {
-      switch (step.step) {
-        case "chunk":
-          staging.take(step.number, step.bytes);
-          return COMMAND_RESULT_VOID;
-        case "commit":
-          this.#commitRestore(staging, step);
-          break;
-        case "abort":
-          break;
-        default:
-          assertNever(step);
+      if (step.step === "commit") {
+        yield* this.#commitRestore(index, staging, step);
+        return COMMAND_RESULT_VOID;
       }
-      this.#staging = undefined;
+      this.#advanceTo(index, "restore");
+      if (step.step === "chunk") staging.take(step.number, step.bytes);
+      else this.#staging = undefined;
       return COMMAND_RESULT_VOID;
     } catch (error) {
       if (!(error instanceof CommandRejectedError)) throw error;
+      this.#advanceTo(index, "restore");
       this.#staging = undefined;
       return toRejectedOutcome(error);
     }
   }
 
-  #commitRestore(
+  *#commitRestore(
+    commandIndex: number,
     staging: StagedRestore,
     { chunks, keep }: RestoreStep & { readonly step: "commit" },
-  ): void {
-    const { tables, index } = staging.finish(chunks);
-    markTombstonesRestored(tables);
-    if (index >= this.#lastIndex) {
-      this.#indexOffset += index + 1 - this.#lastIndex;
-      this.#lastIndex = index + 1;
-    }
+  ): Steps {
+    const { tables, index: snapshotIndex } = staging.finish(chunks);
+    const index = Math.max(commandIndex, snapshotIndex + 1);
+    yield* markTombstonesRestored(tables);
     if (keep !== undefined)
-      preserveMembershipOnRestore({
+      yield* preserveMembershipOnRestore({
         current: this.#tables,
         restored: tables,
-        index: this.#lastIndex,
+        index,
         callerTokenId: keep.tokenId,
       });
+    this.#indexOffset += index - commandIndex;
+    this.#advanceTo(index, "restore");
+    this.#staging = undefined;
     this.#replace(tables);
   }
 
-  #run<T extends TableCommandType>(
-    index: number,
-    command: Command<T>,
-  ): CommandResults[T] | RejectedOutcome {
+  #run<T extends TableCommandType>(index: number, command: Command<T>): unknown {
     const tx = new WriteTx(this.#tables, index, this.#recordedVersion);
-    const savePoint =
-      getCommandDefinition(command.type).neverHalfDone === true ? undefined : this.#tables.save();
+    const before = needsSavePoint(command as Command<TableCommandType>)
+      ? this.#tables.save()
+      : undefined;
     const result = tryApply(tx, command);
+    if (tx.hasDeferred) {
+      assert(before !== undefined, "a command that defers work has a save point");
+      const deferred = tx.runDeferred();
+      if (runSomeSteps(deferred).done !== true) {
+        const steps = this.#runLong(tx, deferred, { before, result, type: command.type });
+        return this.#continue(steps);
+      }
+    }
+    this.#advanceTo(index, command.type);
     if (isFailure(result)) {
-      if (savePoint !== undefined) this.#tables.rollBack(savePoint);
+      if (before !== undefined) this.#tables.rollBack(before);
       return result;
     }
     tx.commit(this.hub);
     if (tx.events.length > 0) this.#options.onEvents?.(tx.events);
     return result;
   }
+
+  /**
+   * Finishes a command whose deferred work takes several parts. The tables are rolled back at the
+   * end of each part and forward at the start of the next, so the command becomes visible at once.
+   */
+  *#runLong(
+    tx: WriteTx,
+    deferred: Steps,
+    { before, result, type }: LongCommand,
+  ): Steps<CommandResults[CommandType]> {
+    const { tables } = tx;
+    for (let isDone = false; !isDone; ) {
+      const working = tables.save();
+      tables.rollBack(before);
+      yield ROWS_PER_APPLY_PART;
+      tables.rollBack(working);
+      isDone = runSomeSteps(deferred).done === true;
+    }
+    const after = tables.save();
+    tables.rollBack(before);
+    if (!isFailure(result)) {
+      // Emit the events first, so that every lock delay is in force when its key becomes free.
+      for (let at = 0; at < tx.events.length; at += EVENTS_PER_APPLY_PART) {
+        yield ROWS_PER_APPLY_PART;
+        this.#options.onEvents?.(tx.events.slice(at, at + EVENTS_PER_APPLY_PART));
+      }
+      tables.rollBack(after);
+      tx.commit(this.hub);
+    }
+    this.#advanceTo(tx.index, type);
+    return result;
+  }
+}
+
+interface LongCommand {
+  readonly type: CommandType;
+  readonly result: CommandResults[CommandType];
+  /** The tables before the command. */
+  readonly before: ReturnType<StateTables["save"]>;
+}
+
+/** Reports whether a command may have to be rolled back, or may defer work. */
+function needsSavePoint(command: Command<TableCommandType>): boolean {
+  // A KV write is validated before it changes anything, and only `delete-tree` defers work.
+  if (command.type === "kv.write") return command.body.verb === "delete-tree";
+  return getCommandDefinition(command.type).neverHalfDone !== true;
 }
 
 function tryApply<T extends TableCommandType>(

@@ -1,4 +1,6 @@
 import type { StateEvent } from "./events.ts";
+import { MAX_NOTIFICATIONS_PER_COMMAND } from "./limits.ts";
+import type { Steps } from "./steps.ts";
 import type { StateTables, TableName } from "./tables/tables.ts";
 import type { WatchHub } from "./watch.ts";
 
@@ -19,6 +21,7 @@ export class WriteTx {
   readonly #keys: string[] = [];
   readonly #prefixes: string[] = [];
   readonly #topics = new Set<string>();
+  #deferred: Steps[] | undefined;
 
   constructor(tables: StateTables, index: number, recordedVersion: number) {
     this.recordedVersion = recordedVersion;
@@ -49,7 +52,36 @@ export class WriteTx {
     this.events.push(event);
   }
 
+  get hasDeferred(): boolean {
+    return this.#deferred !== undefined;
+  }
+
+  /**
+   * Queues work whose amount depends on the state, such as releasing a session's locks. It runs in
+   * order after the command's `apply` function, as part of the same transaction, and may be spread
+   * over several event-loop ticks. The rest of `apply` must not depend on it, and it cannot reject
+   * the command.
+   */
+  defer(steps: Steps): void {
+    this.#deferred ??= [];
+    this.#deferred.push(steps);
+  }
+
+  /** Runs the deferred work, including any that it defers in turn. */
+  *runDeferred(): Steps {
+    for (let queue = this.#deferred; queue !== undefined; queue = this.#deferred) {
+      this.#deferred = undefined;
+      for (const steps of queue) {
+        yield* steps;
+        yield 1;
+      }
+    }
+  }
+
   commit(hub: WatchHub): void {
+    // A woken query that finds its index unchanged waits again, so waking all of them is safe.
+    if (this.#keys.length + this.#topics.size > MAX_NOTIFICATIONS_PER_COMMAND)
+      return hub.invalidateAll();
     for (const key of this.#keys) hub.changedKey(key);
     for (const prefix of this.#prefixes) hub.changedUnder(prefix);
     for (const topic of this.#topics) hub.changedTopic(topic);

@@ -51,7 +51,7 @@ export function createTxnNodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTa
     find: () => wrap(find(), (node) => ({ kind: "node", node })),
     stored: () => findNode(tx.tables, input.node),
     put: () => ensureNode(tx, input),
-    remove: () => deleteNode(tx, input.node),
+    remove: () => tx.defer(deleteNode(tx, input.node)),
   };
 }
 
@@ -68,7 +68,7 @@ export function createTxnServiceTarget(
     stored: find,
     put: () => ensureService(tx, input),
     remove: () => {
-      if (removedAt === undefined) deleteService(tx, input.node, input.id);
+      if (removedAt === undefined) tx.defer(deleteService(tx, input.node, input.id));
       else
         applyDeregisterWithTombstone(tx, {
           node: input.node,

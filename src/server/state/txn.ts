@@ -15,6 +15,7 @@ import {
 } from "../../model/index.ts";
 import { defineCommand } from "./command.ts";
 import { CommandRejectedError } from "./outcome.ts";
+import type { Steps } from "./steps.ts";
 import { applyKvWrite } from "./tables/kv.ts";
 import type { WriteTx } from "./tx.ts";
 import {
@@ -50,22 +51,39 @@ export const TXN_COMMANDS = {
  * Runs the operations in order, each seeing the effects of earlier ones. Continues after a failure
  * so that all errors are reported, with Consul's messages. The caller rolls back if there are any.
  * If `removedAt` (Unix time in milliseconds) is set, deletions of services and checks are recorded
- * as removals.
+ * as removals. The response is complete only when the deferred work of `tx` has run.
  */
 export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): TxnResponse {
   const results: TxnResult[] = [];
   const errors: TxnError[] = [];
-  ops.forEach((op, opIndex) => {
+  const runOne = (op: TxnOp, opIndex: number): void => {
     try {
+      const found = runOp(tx, op, removedAt);
       // Push one result at a time. A `get-tree` can return so many that spreading them would
       // overflow the stack.
-      for (const result of runOp(tx, op, removedAt)) results.push(result);
+      if (errors.length === 0) for (const result of found) results.push(result);
     } catch (error) {
       if (!(error instanceof CommandRejectedError)) throw error;
       errors.push({ opIndex, what: error.message });
+      results.length = 0;
     }
-  });
-  return errors.length > 0 ? { results: [], errors } : { results, errors };
+  };
+  function* runAfterDeferred(start: number): Steps {
+    for (const [offset, op] of ops.slice(start).entries()) {
+      yield* tx.runDeferred();
+      runOne(op, start + offset);
+      yield 1;
+    }
+  }
+  for (const [opIndex, op] of ops.entries()) {
+    // An operation must see the deferred effects of the earlier ones.
+    if (tx.hasDeferred) {
+      tx.defer(runAfterDeferred(opIndex));
+      break;
+    }
+    runOne(op, opIndex);
+  }
+  return { results, errors };
 }
 
 /** Returns true if the operation is read-only. */

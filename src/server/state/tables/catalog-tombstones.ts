@@ -1,6 +1,7 @@
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { DeregistrationTombstone } from "../../../model/index.ts";
 import { CATALOG_TOMBSTONE_LOW_WATERMARK, MAX_CATALOG_TOMBSTONES } from "../limits.ts";
+import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { buildCatalogTombstoneKey } from "./definitions.ts";
 import type { StateTables } from "./tables.ts";
@@ -44,9 +45,12 @@ export function clearCatalogTombstone(
 }
 
 /** Deletes tombstones older than `before`. */
-export function reapCatalogTombstones(tx: WriteTx, { before }: { readonly before: number }): void {
-  for (const [key, { at }] of [...tx.tables.removals.rows.entries()])
-    if (at < before) tx.tables.removals.remove(key);
+export function* reapCatalogTombstones({ removals }: StateTables, before: number): Steps {
+  for (const [key, { at }] of removals.rows.freeze().entries()) {
+    if (at >= before) continue;
+    removals.remove(key);
+    yield 1;
+  }
 }
 
 /**
@@ -60,7 +64,9 @@ export function getOldestTombstoneTime(tables: StateTables): number | undefined 
 }
 
 /** Marks all removal records as restored from a snapshot. */
-export function markTombstonesRestored(tables: StateTables): void {
-  for (const [, removal] of [...tables.removals.rows.entries()])
-    tables.removals.put({ ...removal, restored: true });
+export function* markTombstonesRestored({ removals }: StateTables): Steps {
+  for (const removal of removals.rows.valuesUnder("")) {
+    removals.put({ ...removal, restored: true });
+    yield 1;
+  }
 }

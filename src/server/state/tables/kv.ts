@@ -1,11 +1,14 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import { type ByteString, bytesToByteString } from "../../../lib/util/byte-string.ts";
+import { getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
 import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { integerSchema, record } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWriteOp } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
+import { TOMBSTONES_PER_REAP_STEP } from "../limits.ts";
 import { COMMAND_RESULT_FALSE, COMMAND_RESULT_TRUE, CommandRejectedError } from "../outcome.ts";
+import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix } from "./keys.ts";
 import { packKvWrite, unpackKvWrite } from "./kv-write.ts";
@@ -16,7 +19,6 @@ export const KV_COMMANDS = {
   "kv.write": defineCommand({
     number: 1,
     since: 0,
-    neverHalfDone: true,
     body: unpackKvWrite,
     pack: packKvWrite,
     unchecked: true,
@@ -27,9 +29,8 @@ export const KV_COMMANDS = {
   "kv.reap": defineCommand({
     number: 2,
     since: 0,
-    neverHalfDone: true,
     body: record<{ readonly upTo: number }>({ upTo: integerSchema }),
-    apply: wrapVoidCommand((tx, { upTo }) => applyKvTombstoneReap(tx, upTo)),
+    apply: wrapVoidCommand((tx, { upTo }) => tx.defer(reapTombstones(tx.tables, upTo))),
   }),
 };
 
@@ -91,13 +92,9 @@ export function failsKvCondition({ kv, sessions }: StateTables, write: KvWriteOp
  * Deletes the tombstones whose index is at most `upTo`. Prefix reads then derive their index from
  * the remaining keys.
  */
-export function applyKvTombstoneReap(tx: WriteTx, upTo: number): void {
-  const old: string[] = [];
-  tx.tables.tombstones.rows.scan("", (key, index) => {
-    if (index <= upTo) old.push(key);
-    return true;
-  });
-  for (const key of old) tx.tables.tombstones.rows.delete(key);
+function* reapTombstones({ tombstones }: StateTables, upTo: number): Steps {
+  while (!tombstones.rows.deleteUpToWeight(upTo, TOMBSTONES_PER_REAP_STEP))
+    yield TOMBSTONES_PER_REAP_STEP;
 }
 
 /** Releases the lock on a key whose session has ended. */
@@ -179,9 +176,18 @@ function deleteCas(
  */
 function deleteTree(tx: WriteTx, prefix: ByteString): void {
   const { kv } = tx.tables;
-  const freed = findLocksUnder(kv, prefix);
-  if (kv.rows.deletePrefix(prefix) === 0) return;
-  for (const at of freed) kv.by.session.delete(at);
+  const locks = kv.by.session;
+  const before = locks.size === 0 ? undefined : kv.rows.freeze();
+  const deleted = kv.rows.deletePrefix(prefix);
+  if (deleted === 0) return;
+  if (before !== undefined) {
+    // Scan either the deleted entries or the locked ones, whichever are fewer.
+    const candidates =
+      deleted <= locks.size
+        ? before.entries(prefix, getPrefixRangeEnd(prefix))
+        : locks.freeze().entries();
+    tx.defer(unindexLocks(kv, candidates, prefix));
+  }
   if (prefix !== "") addTombstone(tx, prefix);
   tx.bump("kvs");
   tx.changedUnder(prefix);
@@ -198,27 +204,16 @@ function deleteTree(tx: WriteTx, prefix: ByteString): void {
   });
 }
 
-/**
- * Finds the locked entries under a prefix and returns their keys in the session index. Scans either
- * the entries or the session index, whichever is smaller.
- */
-function findLocksUnder({ rows, by }: StateTables["kv"], prefix: ByteString): readonly string[] {
-  const found: string[] = [];
-  let left = by.session.size;
-  if (left === 0) return found;
-  rows.scan(prefix, (at, { key, session }) => {
-    if (!at.startsWith(prefix)) return false;
-    if (session !== "") found.push(buildCompoundKey(session, key));
-    left -= 1;
-    return left >= 0;
-  });
-  if (left >= 0) return found;
-  found.length = 0;
-  by.session.scan("", (at, { key }) => {
-    if (key.startsWith(prefix)) found.push(at);
-    return true;
-  });
-  return found;
+/** Removes deleted entries from the session index. Skips those that are not under `prefix`. */
+function* unindexLocks(
+  { by }: StateTables["kv"],
+  entries: Iterable<readonly [string, KvEntry]>,
+  prefix: ByteString,
+): Steps {
+  for (const [, { key, session }] of entries) {
+    if (session !== "" && key.startsWith(prefix)) by.session.delete(buildCompoundKey(session, key));
+    yield 1;
+  }
 }
 
 function addTombstone(tx: WriteTx, key: ByteString): void {
@@ -278,7 +273,7 @@ function isSameEntry(a: KvEntry, b: KvEntry): boolean {
   );
 }
 
-/** Returns the keys that a session has locked. */
-export function listKeysLockedBySession(tx: WriteTx, session: string): readonly ByteString[] {
-  return tx.tables.kv.by.session.valuesUnder(buildCompoundKeyPrefix(session)).map(({ key }) => key);
+/** Returns the entries that a session has locked. */
+export function listEntriesLockedBySession(tx: WriteTx, session: string): readonly KvEntry[] {
+  return tx.tables.kv.by.session.valuesUnder(buildCompoundKeyPrefix(session));
 }

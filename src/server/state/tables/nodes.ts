@@ -4,6 +4,7 @@ import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { CatalogNode } from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
+import { runAllSteps, type Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { deleteCoordinates } from "./coordinates.ts";
@@ -46,13 +47,16 @@ export function ensureNode(tx: WriteTx, input: CatalogNodeInput): void {
 }
 
 /** Deletes a node, if it exists, with its services, checks, coordinates and sessions. */
-export function deleteNode(tx: WriteTx, name: string): void {
+export function* deleteNode(tx: WriteTx, name: string): Steps {
   const { tables } = tx;
   const node = findNode(tables, name);
   if (node === undefined) return;
   const prefix = buildCompoundKeyPrefix(normalizeNameCase(name));
-  for (const { id } of tables.services.rows.valuesUnder(prefix)) deleteService(tx, name, id);
-  for (const { checkId } of tables.checks.rows.valuesUnder(prefix)) deleteCheck(tx, name, checkId);
+  for (const { id } of tables.services.rows.valuesUnder(prefix)) yield* deleteService(tx, name, id);
+  for (const { checkId } of tables.checks.rows.valuesUnder(prefix)) {
+    deleteCheck(tx, name, checkId);
+    yield 1;
+  }
   deleteCoordinates(tx, name);
   tables.nodes.remove(normalizeNameCase(name));
   recordChange(tx, name);
@@ -91,7 +95,7 @@ function nodeToReplace(tx: WriteTx, input: CatalogNodeInput): CatalogNode | unde
       throw new CommandRejectedError(
         `Error while renaming Node ID: ${quoteGoString(input.id)} (${input.address}): ${conflict}`,
       );
-    deleteNode(tx, old.node);
+    runAllSteps(deleteNode(tx, old.node));
   }
   return old;
 }

@@ -74,7 +74,7 @@ export const CATALOG_COMMANDS = {
     number: 15,
     since: 0,
     body: record<{ readonly before: number }>({ before: integerSchema }),
-    apply: wrapVoidCommand(reapCatalogTombstones),
+    apply: wrapVoidCommand((tx, { before }) => tx.defer(reapCatalogTombstones(tx.tables, before))),
   }),
 };
 
@@ -177,9 +177,9 @@ export function applyDeregisterWithTombstone(
  * error.
  */
 export function applyDeregister(tx: WriteTx, { node, serviceId, checkId }: CatalogTarget): void {
-  if (serviceId !== "") deleteService(tx, node, serviceId);
+  if (serviceId !== "") tx.defer(deleteService(tx, node, serviceId));
   else if (checkId !== "") deleteCheck(tx, node, checkId);
-  else deleteNode(tx, node);
+  else tx.defer(deleteNode(tx, node));
 }
 
 function registerCheck(tx: WriteTx, node: string, check: CatalogCheckInput): void {

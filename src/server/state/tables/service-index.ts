@@ -1,5 +1,6 @@
 import type { ServiceInstance } from "../../../model/index.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
+import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { getConnectServiceName, type ServiceNameFields } from "./definitions.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
@@ -62,13 +63,18 @@ export function dropServiceIndexes(tx: WriteTx, instance: ServiceInstance): void
 
 /**
  * Advances the index of every service on a node, because their results include the node and its
- * checks.
+ * checks. This is deferred work. An instance that the command changes or deletes in the meantime
+ * advances its service's index by itself.
  */
 export function bumpNodeServiceIndexes(tx: WriteTx, node: string, part: Part = "instances"): void {
-  for (const instance of tx.tables.services.rows.valuesUnder(
-    buildCompoundKeyPrefix(normalizeNameCase(node)),
-  ))
+  tx.defer(bumpServiceIndexesUnder(tx, buildCompoundKeyPrefix(normalizeNameCase(node)), part));
+}
+
+function* bumpServiceIndexesUnder(tx: WriteTx, prefix: string, part: Part): Steps {
+  for (const instance of tx.tables.services.rows.valuesUnder(prefix)) {
     bumpServiceIndex(tx, instance, part);
+    yield 1;
+  }
 }
 
 /**

@@ -3,6 +3,7 @@ import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { getServiceMetaError, type ServiceInstance } from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
+import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { clearCatalogTombstone } from "./catalog-tombstones.ts";
 import { deleteCheck } from "./checks.ts";
@@ -63,19 +64,22 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
 }
 
 /** Deletes an instance, if it exists, and its checks. */
-export function deleteService(tx: WriteTx, node: string, id: string): void {
+export function* deleteService(tx: WriteTx, node: string, id: string): Steps {
   const { tables } = tx;
   const instance = findService(tables, node, id);
   if (instance === undefined) return;
   for (const check of tables.checks.by.instance.valuesUnder(
     buildCompoundKeyPrefix(normalizeNameCase(node), normalizeNameCase(id)),
-  ))
+  )) {
     deleteCheck(tx, node, check.checkId);
+    yield 1;
+  }
   tx.bump("checks");
   tables.services.remove(buildCompoundKey(normalizeNameCase(node), normalizeNameCase(id)));
   recordChange(tx, instance);
   bumpServiceListIndex(tx);
   onInstanceRemoved(tx, instance);
+  yield 1;
 }
 
 function onInstanceRemoved(tx: WriteTx, instance: ServiceInstance): void {

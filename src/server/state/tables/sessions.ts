@@ -1,3 +1,4 @@
+import type { CowTree } from "../../../lib/util/cow-tree.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { record, stringSchema } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
@@ -7,11 +8,12 @@ import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
+import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { getSessionCheckIds } from "./definitions.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
-import { deleteKey, listKeysLockedBySession, releaseKeyLock } from "./kv.ts";
+import { deleteKey, listEntriesLockedBySession, releaseKeyLock } from "./kv.ts";
 import { deleteQuery } from "./queries.ts";
 import { normalizeSessionId, validateSessionId } from "./session-id.ts";
 
@@ -35,7 +37,6 @@ export const SESSION_COMMANDS = {
   "session.destroy": defineCommand({
     number: 4,
     since: 0,
-    neverHalfDone: true,
     body: record<{ readonly id: string }>({ id: stringSchema }),
     apply: wrapVoidCommand((tx, { id }) => applySessionDestroy(tx, id)),
   }),
@@ -81,14 +82,14 @@ export function applySessionCreate(
 export function applySessionDestroy(tx: WriteTx, id: string): void {
   const problem = validateSessionId(id);
   if (problem !== undefined) throw new CommandRejectedError(problem);
-  invalidateSession(tx, id);
+  tx.defer(invalidateSession(tx, id));
 }
 
 /**
  * Invalidates a session and releases or deletes the keys it holds. Lock delays are emitted as
  * events, because the state machine has no clock.
  */
-export function invalidateSession(tx: WriteTx, id: string): void {
+function* invalidateSession(tx: WriteTx, id: string): Steps {
   const { tables } = tx;
   const session = tables.sessions.remove(normalizeSessionId(id));
   if (session === undefined) return;
@@ -96,31 +97,40 @@ export function invalidateSession(tx: WriteTx, id: string): void {
   tx.emit({ kind: "session-ended", id: session.id });
 
   const delayNs = Math.min(session.lockDelayNs, MAX_LOCK_DELAY_NS);
-  for (const key of listKeysLockedBySession(tx, session.id)) {
+  for (const { key } of listEntriesLockedBySession(tx, session.id)) {
     if (session.behavior === "delete") deleteKey(tx, key);
     else releaseKeyLock(tx, key);
     if (delayNs > 0) tx.emit({ kind: "lock-freed", key, delayNs });
+    yield 1;
   }
   for (const query of tables.queries.by.session.valuesUnder(buildCompoundKeyPrefix(session.id))) {
     // Before log version 2, a prepared query was deleted only if its session ID matched exactly,
     // including case. Keep that behavior for older logs.
     if (tx.recordedVersion >= 2 || query.session === session.id) deleteQuery(tx, query.id);
+    yield 1;
   }
+  yield 1;
 }
 
-/** Invalidates all sessions that are bound to a check. */
+/** Invalidates all sessions that are bound to a check, as deferred work. */
 export function invalidateCheckSessions(tx: WriteTx, node: string, checkId: string): void {
-  for (const { id } of tx.tables.sessions.by.check.valuesUnder(
-    buildCompoundKeyPrefix(normalizeNameCase(node), normalizeNameCase(checkId)),
-  ))
-    invalidateSession(tx, id);
+  const prefix = buildCompoundKeyPrefix(normalizeNameCase(node), normalizeNameCase(checkId));
+  invalidateIndexedSessions(tx, tx.tables.sessions.by.check, prefix);
 }
 
+/** Invalidates all sessions of a node, as deferred work. */
 export function invalidateNodeSessions(tx: WriteTx, node: string): void {
-  for (const { id } of tx.tables.sessions.by.node.valuesUnder(
-    buildCompoundKeyPrefix(normalizeNameCase(node)),
-  ))
-    invalidateSession(tx, id);
+  const prefix = buildCompoundKeyPrefix(normalizeNameCase(node));
+  invalidateIndexedSessions(tx, tx.tables.sessions.by.node, prefix);
+}
+
+function invalidateIndexedSessions(tx: WriteTx, index: CowTree<Session>, prefix: string): void {
+  const sessions = index.valuesUnder(prefix);
+  if (sessions.length > 0) tx.defer(invalidateSessions(tx, sessions));
+}
+
+function* invalidateSessions(tx: WriteTx, sessions: readonly Session[]): Steps {
+  for (const { id } of sessions) yield* invalidateSession(tx, id);
 }
 
 function recordChange(tx: WriteTx, session: Session): void {

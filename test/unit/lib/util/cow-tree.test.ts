@@ -15,8 +15,12 @@ class Model {
   }
 }
 
+const measure = (key: string, value: number): number => key.length + (value % 7);
+
 function assertMatchesModel(tree: CowTree<number>, model: Model): void {
   assert.equal(tree.size, model.map.size);
+  const bytes = [...model.map].reduce((sum, [key, value]) => sum + measure(key, value), 0);
+  assert.equal(tree.bytes, bytes);
   assert.deepEqual(
     [...tree.entries()].map(([key]) => key),
     model.keys(),
@@ -28,7 +32,7 @@ describe("CowTree", () => {
   for (let seed = 1; seed <= 20; seed++) {
     it(`behaves like a sorted map, seed=${seed}`, () => {
       const random = createSeededRandom(seed);
-      const tree = new CowTree<number>((weight) => weight);
+      const tree = new CowTree<number>((weight) => weight, measure);
       const model = new Model();
       const key = (): string =>
         `${random(6)}/${random(seed % 2 === 0 ? 30 : 400)}/${String.fromCharCode(random(256))}`;
@@ -47,6 +51,15 @@ describe("CowTree", () => {
           const gone = model.keys(prefix);
           for (const each of gone) model.map.delete(each);
           assert.equal(tree.deletePrefix(prefix), gone.length);
+        }
+        if (step % 1_100 === 0) {
+          const upTo = step - random(1_200);
+          const frozen = tree.freeze();
+          const before = [...frozen.entries()];
+          while (!tree.deleteUpToWeight(upTo, 100));
+          for (const [each, weight] of model.map) if (weight <= upTo) model.map.delete(each);
+          assertMatchesModel(tree, model);
+          assert.deepEqual([...frozen.entries()], before);
         }
         if (step % 500 === 0) assertMatchesModel(tree, model);
         if (step % 50 === 0) {

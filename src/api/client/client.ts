@@ -102,6 +102,27 @@ export class Client implements Disposable {
   }
 
   /**
+   * Sends a GET request and yields the response body as it arrives, or nothing if the status is
+   * 404. Throws `StatusError` for another status than 200, and `TransportError`.
+   */
+  async *stream(path: string, options: CallOptions = {}): AsyncGenerator<Buffer> {
+    const method = "GET";
+    const message = await this.open(method, path, options);
+    const status = message.statusCode ?? 0;
+    if (status !== 200) {
+      const body = await this.#body(message, { method, path, options });
+      if (status === 404) return;
+      throw createStatusError({ status, headers: message.headers, body });
+    }
+    try {
+      yield* message as AsyncIterable<Buffer>;
+    } catch (error) {
+      const url = this.#displayUrl(this.#url(path, options.query));
+      throw createTransportError(error, { method, url, endpoint: this.endpoint });
+    }
+  }
+
+  /**
    * Sends a request and returns the response stream as soon as the headers arrive. The caller must
    * consume or destroy the stream.
    */

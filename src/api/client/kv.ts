@@ -2,6 +2,7 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
+import { parseArrayInBatches } from "./split-array.ts";
 
 /**
  * A KV entry as returned by the API. `flags` is a full uint64. `session` is empty if the key is not
@@ -65,6 +66,19 @@ export class KvClient {
     return { value: value.filter((key) => typeof key === "string"), index };
   }
 
+  /** Like `list`, but yields the entries in batches as they arrive, so that any number fits. */
+  async *streamList(prefix: string): AsyncGenerator<readonly KvPair[]> {
+    for await (const batch of this.#stream(prefix, { recurse: true }))
+      yield batch.map(decodeKvPair);
+  }
+
+  /** Like `keys`, but yields the names in batches as they arrive. */
+  async *streamKeys(prefix: string, separator: string): AsyncGenerator<readonly string[]> {
+    const query = { keys: true, ...(separator === "" ? {} : { separator }) };
+    for await (const batch of this.#stream(prefix, query))
+      yield batch.filter((key) => typeof key === "string");
+  }
+
   /** Writes a key. Returns false if a condition (cas, acquire or release) was not met. */
   async put(key: string, value: Uint8Array | string, query: Query = {}): Promise<boolean> {
     if (key.startsWith("/"))
@@ -76,6 +90,11 @@ export class KvClient {
   async delete(key: string, query: Query = {}): Promise<boolean> {
     const response = await this.#client.ask("DELETE", buildKvUrlPath(key), { query });
     return response.body.toString().includes("true");
+  }
+
+  #stream(prefix: string, query: Query): AsyncGenerator<readonly JsonValue[]> {
+    const options = { query: { ...query, ...this.#client.readQuery } };
+    return parseArrayInBatches(this.#client.stream(buildKvUrlPath(prefix), options));
   }
 
   async #read(

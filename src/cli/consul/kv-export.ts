@@ -1,4 +1,4 @@
-import { KvClient } from "../../api/client/index.ts";
+import { KvClient, type KvPair } from "../../api/client/index.ts";
 import { indentJson, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
@@ -15,15 +15,24 @@ export const kvExportCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
-        const { value } = await new KvClient(client).list(prefix);
-        const entries = value.map((pair) => ({
-          key: pair.key,
-          flags: pair.flags,
-          value: pair.value.toString("base64"),
-        }));
-        terminal.print(indentJson(writeJson(entries), "\t"));
+        // The latest entry is held back until it is known whether a comma follows it.
+        let last: string | undefined;
+        for await (const pairs of new KvClient(client).streamList(prefix)) {
+          const lines: string[] = [];
+          for (const pair of pairs) {
+            lines.push(last === undefined ? "[" : `${last},`);
+            last = formatEntry(pair);
+          }
+          if (lines.length > 0) terminal.print(lines.join("\n"));
+        }
+        terminal.print(last === undefined ? "[]" : `${last}\n]`);
         return 0;
       },
     );
   },
 };
+
+function formatEntry({ key, flags, value }: KvPair): string {
+  const json = writeJson({ key, flags, value: value.toString("base64") });
+  return `\t${indentJson(json, "\t", { depth: 1 })}`;
+}

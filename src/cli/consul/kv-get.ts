@@ -41,12 +41,12 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
       async (client) => {
         const kv = new KvClient(client);
         if (flags.bool("keys")) {
-          for (const name of (await kv.keys(key, flags.string("separator", "/"))).value)
-            terminal.print(name);
+          for await (const names of kv.streamKeys(key, flags.string("separator", "/")))
+            for (const name of names) terminal.print(name);
           return 0;
         }
         if (flags.bool("recurse")) {
-          printAll((await kv.list(key)).value, flags, terminal);
+          await printAll(kv.streamList(key), flags, terminal);
           return 0;
         }
         const { value: pair } = await kv.get(key);
@@ -63,14 +63,20 @@ function printOne(pair: KvPair, flags: FlagSet, terminal: Terminal): void {
   else printValue("", pair, flags, terminal);
 }
 
-function printAll(pairs: readonly KvPair[], flags: FlagSet, terminal: Terminal): void {
-  for (const [at, pair] of pairs.entries()) {
-    if (!flags.bool("detailed")) printValue(`${pair.key}:`, pair, flags, terminal);
-    else {
-      if (at > 0) terminal.print("");
-      printDetails(pair, flags, terminal);
+async function printAll(
+  batches: AsyncIterable<readonly KvPair[]>,
+  flags: FlagSet,
+  terminal: Terminal,
+): Promise<void> {
+  let count = 0;
+  for await (const pairs of batches)
+    for (const pair of pairs) {
+      if (!flags.bool("detailed")) printValue(`${pair.key}:`, pair, flags, terminal);
+      else {
+        if (count++ > 0) terminal.print("");
+        printDetails(pair, flags, terminal);
+      }
     }
-  }
 }
 
 /** Writes the value as raw bytes, because it may be binary. */

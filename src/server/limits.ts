@@ -27,6 +27,8 @@ export const READ_STREAM_CONTENDED_IDLE_MS = 5_000;
 export const MAX_READ_STREAM_AGE_MS = 30 * 60_000;
 /** A prepared query with more instances than this is ordered in time slices and sent in pages. */
 export const MAX_WHOLE_QUERY_INSTANCES = 400;
+/** Maximum rows of a synchronous read for DNS. Joining this many takes a few milliseconds. */
+export const MAX_LOCAL_READ_ROWS = 2_048;
 /** How often the limits of large reads are checked. */
 export const READ_STREAM_SWEEP_INTERVAL_MS = 1_000;
 /**

@@ -2,7 +2,8 @@ import type { MethodRequest, ReadMeta } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { LocalQueryExecution, PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "./endpoints/reads.ts";
-import { type StateStore, WatchSet } from "./state/index.ts";
+import { MAX_LOCAL_READ_ROWS } from "./limits.ts";
+import { PageScan, type StateStore, WatchSet } from "./state/index.ts";
 
 /** The result of a read from local state. */
 export interface LocalReadResult<M extends ReadMethodName> {
@@ -20,11 +21,15 @@ export interface LocalReadResult<M extends ReadMethodName> {
  * and wait options.
  */
 export interface LocalStateReader {
-  read<M extends ReadMethodName>(method: M, request: MethodRequest<M>): LocalReadResult<M>;
+  /** Returns `undefined` if the result is too large to read at once. */
+  read<M extends ReadMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+  ): LocalReadResult<M> | undefined;
   contact(): Omit<ReadMeta, "index">;
   /**
-   * Executes a prepared query. Returns `undefined` if it needs to fail over to another datacenter.
-   * Throws an error with code `not-found`.
+   * Executes a prepared query. Returns `undefined` if it needs to fail over to another datacenter
+   * or has too many instances to read at once. Throws an error with code `not-found`.
    */
   execute(request: MethodRequest<"Query.Execute">): LocalQueryExecution | undefined;
   /**
@@ -51,10 +56,12 @@ export function createLocalStateReader(
   return {
     read(method, request) {
       const watch = new WatchSet();
+      const scan = PageScan.probeRows(MAX_LOCAL_READ_ROWS);
       const guarded = access.guard(method, request, (watchSet) =>
-        READ_HANDLERS[method](state, request, watchSet),
+        READ_HANDLERS[method](state, request, watchSet, scan),
       );
       const { value, index, shown } = guarded(watch);
+      if (scan.next !== undefined) return undefined;
       return {
         value,
         meta: { index: shown ?? index, ...contact() },

@@ -4,7 +4,7 @@ import { formatIpBytes } from "../../lib/util/ip.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { InstanceWithChecks } from "../../model/index.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";
-import { MAX_CNAME_DEPTH, MAX_NS_RECORDS } from "./limits.ts";
+import { MAX_CNAME_DEPTH, MAX_NS_RECORDS, MAX_SMALL_LOOKUP_ROWS } from "./limits.ts";
 import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import { getSubdomainLabels, type ParsedQueryName, parseQueryName } from "./names.ts";
 import { buildNodeMetaRecords, buildNodeRecords } from "./node-records.ts";
@@ -172,7 +172,8 @@ function* fillService(
     reply,
     question,
     {
-      instances: shuffleCopy(instances, context.randomInt),
+      instances,
+      needsShuffle: true,
       ttl: getServiceTtlSeconds(context.settings, service),
     },
     context,
@@ -203,7 +204,8 @@ function* fillQuery(
     reply,
     question,
     {
-      instances: found.needsShuffle ? shuffleCopy(instances, context.randomInt) : instances,
+      instances,
+      needsShuffle: found.needsShuffle,
       ttl: seconds,
     },
     context,
@@ -211,25 +213,41 @@ function* fillQuery(
 }
 
 interface Instances {
-  /** The instances, in the order in which they appear in the response. */
   readonly instances: readonly InstanceWithChecks[];
+  /** False if the instances are already in the order in which they appear in the response. */
+  readonly needsShuffle: boolean;
   readonly ttl: number;
 }
 
 function* fillInstances(
   reply: DnsReply,
   question: DnsQuestion,
-  { instances, ttl }: Instances,
+  { instances, needsShuffle, ttl }: Instances,
   context: CnameResolveContext,
 ): DnsLookupGenerator<void> {
   if (instances.length === 0) return setNegativeResponse(reply, RCODE.nameError, context);
-  const records = yield* buildServiceRecords(instances, question, ttl, context);
+  const shuffle = instances.length > MAX_SMALL_LOOKUP_ROWS ? shuffleOnDemand : shuffleCopy;
+  const ordered = needsShuffle ? shuffle(instances, context.randomInt) : instances;
+  const records = yield* buildServiceRecords(ordered, question, ttl, context);
   reply.answers = records.answers;
   reply.additionals = records.additionals;
   reply.randomized = instances.length > 1;
   truncateReply(reply, question, context);
   if (reply.answers.length === 0 && !reply.truncated)
     setNegativeResponse(reply, RCODE.noError, context);
+}
+
+/** Yields the items in random order. It shuffles only as many as a response has room for. */
+function* shuffleOnDemand<T>(
+  list: readonly T[],
+  randomInt: (below: number) => number,
+): Generator<T> {
+  const rest = list.slice();
+  for (let size = rest.length; size > 0; size--) {
+    const at = randomInt(size);
+    yield rest[at] as T;
+    rest[at] = rest[size - 1] as T;
+  }
 }
 
 /** Answers with the address encoded in the name itself, regardless of the query type. */

@@ -26,7 +26,11 @@ export interface DnsLocalReadResult<M extends DnsReadMethod> {
  * `node`.
  */
 export interface DnsLocalStateReader {
-  read<M extends DnsReadMethod>(method: M, request: MethodRequest<M>): DnsLocalReadResult<M>;
+  /** Returns `undefined` if the result is too large to read at once, so that it needs an RPC. */
+  read<M extends DnsReadMethod>(
+    method: M,
+    request: MethodRequest<M>,
+  ): DnsLocalReadResult<M> | undefined;
   /**
    * Returns whether this server knows a leader, and the time since its last contact with the
    * leader.

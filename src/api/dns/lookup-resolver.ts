@@ -1,6 +1,7 @@
-import type { Clock, Logger } from "../../lib/platform/index.ts";
+import { type Clock, type Logger, runPageSteps } from "../../lib/platform/index.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { finishSteps } from "../../lib/util/sort-steps.ts";
 import type {
   InstanceWithChecks,
   MethodRequest,
@@ -15,7 +16,7 @@ import type {
   DnsRpcBackend,
   LocalPreparedQueryResult,
 } from "./interfaces.ts";
-import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
+import { MAX_SMALL_LOOKUP_ROWS, SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
 import { LookupCache } from "./lookup-cache.ts";
 import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
@@ -23,6 +24,7 @@ import type { UpstreamDnsForwarder } from "./recursors.ts";
 import type { ResponseDependencyTracker } from "./response-dependencies.ts";
 import { buildReverseLookupIndex, type ReverseLookupIndex } from "./reverse-index.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
+import { SharedLookups } from "./shared-lookups.ts";
 
 export interface LookupResolverOptions {
   readonly identity: DnsIdentity;
@@ -47,16 +49,26 @@ interface CachedReverseIndex {
   readonly forget: () => void;
 }
 
+/** A reverse index that was built by RPC, and the number of rows that were read for it. */
+interface FetchedReverseIndex {
+  readonly index: ReverseLookupIndex;
+  readonly rows: number;
+}
+
 const FAILED: LookupResult = { kind: "failed" };
 
 /** Executes DNS lookups: synchronously from local state when allowed, otherwise by RPC. */
 export class LookupResolver {
   readonly #options: LookupResolverOptions;
   readonly #lookups = new LookupCache();
+  readonly #sharedInstances: SharedLookups<readonly InstanceWithChecks[]>;
+  readonly #sharedIndexes: SharedLookups<FetchedReverseIndex>;
   #reverse: CachedReverseIndex | undefined;
 
   constructor(options: LookupResolverOptions) {
     this.#options = options;
+    this.#sharedInstances = new SharedLookups(options.clock, ({ length }) => length);
+    this.#sharedIndexes = new SharedLookups(options.clock, ({ rows }) => rows);
   }
 
   /** Whether ACLs filter the results. Permissions can change without any change to the data. */
@@ -75,6 +87,8 @@ export class LookupResolver {
 
   clearCache(): void {
     this.#lookups.clear();
+    this.#sharedInstances.clear();
+    this.#sharedIndexes.clear();
     this.#reverse?.forget();
   }
 
@@ -90,7 +104,7 @@ export class LookupResolver {
 
   /**
    * Runs a lookup against local state. Returns `undefined` if the local state is unavailable or too
-   * stale, or if the lookup is for another datacenter.
+   * stale, or if the lookup is large or for another datacenter.
    */
   #findLocal(
     lookup: CatalogLookup,
@@ -167,7 +181,7 @@ export class LookupResolver {
     { maxStaleMs }: DnsSettings,
   ): DnsLocalReadResult<M> | undefined {
     const read = local.read(method, request);
-    if (read.meta.lastContactMs > maxStaleMs) return undefined;
+    if (read === undefined || read.meta.lastContactMs > maxStaleMs) return undefined;
     this.#countIfStale(read.meta.lastContactMs);
     return read;
   }
@@ -189,7 +203,9 @@ export class LookupResolver {
       this.#options.clock.now() - this.#reverse.createdAt > SHORT_CACHE_TTL_MS
     )
       this.#reverse.forget();
-    const { index, listeners } = this.#reverse ?? this.#buildReverseIndex(local, settings);
+    const reverse = this.#reverse ?? this.#buildReverseIndex(local, settings);
+    if (reverse === undefined) return undefined;
+    const { index, listeners } = reverse;
     sources.reads((changed) => {
       listeners.add(changed);
       return { [Symbol.dispose]: () => void listeners.delete(changed) };
@@ -197,10 +213,14 @@ export class LookupResolver {
     return { kind: "reverse", target: index.get(name) };
   }
 
-  #buildReverseIndex(local: DnsLocalStateReader, settings: DnsSettings): CachedReverseIndex {
+  #buildReverseIndex(
+    local: DnsLocalStateReader,
+    settings: DnsSettings,
+  ): CachedReverseIndex | undefined {
     const options = buildReadOptions(this.#options.identity.datacenter, settings);
     const nodes = local.read("Catalog.Nodes", { nodeMeta: {}, near: "", options });
-    const services = local.read("Internal.Services", { options });
+    const services = nodes && local.read("Internal.Services", { options });
+    if (nodes === undefined || services === undefined) return undefined;
     const listeners = new Set<() => void>();
     const forget = (): void => {
       this.#reverse = undefined;
@@ -209,7 +229,9 @@ export class LookupResolver {
     };
     const armed = [nodes.watch(forget), services.watch(forget)];
     this.#reverse = {
-      index: buildReverseLookupIndex(nodes.value, services.value, this.#options.identity),
+      index: finishSteps(
+        buildReverseLookupIndex(nodes.value, services.value, this.#options.identity),
+      ),
       createdAt: this.#options.clock.now(),
       listeners,
       forget,
@@ -266,17 +288,35 @@ export class LookupResolver {
   }
 
   async #findAddressOwner(name: string, settings: DnsSettings): Promise<LookupResult> {
-    const { identity, backend } = this.#options;
+    for (const table of ["nodes", "services"] as const) {
+      const load = (): Promise<FetchedReverseIndex> => this.#fetchReverseIndex(table, settings);
+      const { index } = await (settings.allowStale ? this.#sharedIndexes.get(table, load) : load());
+      const target = index.get(name);
+      if (target !== undefined) return { kind: "reverse", target };
+    }
+    return { kind: "reverse", target: undefined };
+  }
+
+  async #fetchReverseIndex(
+    table: "nodes" | "services",
+    settings: DnsSettings,
+  ): Promise<FetchedReverseIndex> {
+    const { identity, backend, clock } = this.#options;
     const options = buildReadOptions(identity.datacenter, settings);
-    const nodes = this.#trackStaleness(
-      await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options }),
-    ).value;
-    const target = buildReverseLookupIndex(nodes, [], identity).get(name);
-    if (target !== undefined) return { kind: "reverse", target };
-    const instances = this.#trackStaleness(
-      await backend.call("Internal.Services", { options }),
-    ).value;
-    return { kind: "reverse", target: buildReverseLookupIndex([], instances, identity).get(name) };
+    const nodes =
+      table === "nodes"
+        ? this.#trackStaleness(
+            await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options }),
+          ).value
+        : [];
+    const instances =
+      table === "services"
+        ? this.#trackStaleness(await backend.call("Internal.Services", { options })).value
+        : [];
+    const rows = nodes.length + instances.length;
+    const steps = buildReverseLookupIndex(nodes, instances, identity);
+    const isSmall = rows <= MAX_SMALL_LOOKUP_ROWS;
+    return { index: isSmall ? finishSteps(steps) : await runPageSteps(clock, steps), rows };
   }
 
   async #instances(
@@ -285,8 +325,12 @@ export class LookupResolver {
   ): Promise<readonly InstanceWithChecks[]> {
     const { backend, cache } = this.#options;
     const request = instancesRequest(lookup, settings);
-    if (!settings.useCache || cache === undefined)
-      return this.#trackStaleness(await backend.call("Health.ServiceNodes", request)).value;
+    if (!settings.useCache || cache === undefined) {
+      const load = async (): Promise<readonly InstanceWithChecks[]> =>
+        this.#trackStaleness(await backend.call("Health.ServiceNodes", request)).value;
+      const key = `${lookup.datacenter}\n${getCacheKey(lookup)}`;
+      return settings.allowStale ? this.#sharedInstances.get(key, load) : load();
+    }
     return (await cache.get("Health.ServiceNodes", request, buildCacheOptions(settings), () => {}))
       .response.value;
   }

@@ -1,5 +1,6 @@
 import type { CatalogNode, InstanceWithChecks } from "../../model/index.ts";
 import { toReverseLookupName } from "./ip.ts";
+import { REVERSE_INDEX_ROWS_PER_STEP } from "./limits.ts";
 import type { DnsIdentity } from "./settings.ts";
 
 /**
@@ -9,21 +10,26 @@ import type { DnsIdentity } from "./settings.ts";
  */
 export type ReverseLookupIndex = ReadonlyMap<string, string>;
 
-export function buildReverseLookupIndex(
+/** Builds the index, and yields after each bounded step. */
+export function* buildReverseLookupIndex(
   nodes: readonly CatalogNode[],
   instances: readonly InstanceWithChecks[],
   { domain }: DnsIdentity,
-): ReverseLookupIndex {
+): Generator<undefined, ReverseLookupIndex> {
+  let rows = 0;
   const index = new Map<string, string>();
   const note = (address: string, target: string): void => {
     const name = toReverseLookupName(address);
     if (name !== undefined && !index.has(name)) index.set(name, target);
   };
-  for (const { address, node, datacenter } of nodes)
+  for (const { address, node, datacenter } of nodes) {
+    if (++rows % REVERSE_INDEX_ROWS_PER_STEP === 0) yield;
     note(address, `${node}.node.${datacenter}.${domain}`);
+  }
   const nodeAddresses = new Set(index.keys());
   const owners = new Map<string, string>();
   for (const { node, service } of instances) {
+    if (++rows % REVERSE_INDEX_ROWS_PER_STEP === 0) yield;
     const name = toReverseLookupName(service.address);
     if (name === undefined || nodeAddresses.has(name)) continue;
     const owner = `${node.node}\0${service.id}`.toLowerCase();

@@ -3,7 +3,7 @@ import type { InstanceWithChecks } from "../../model/index.ts";
 import { selectNodeAddress, selectServiceAddress, selectServicePort } from "./addresses.ts";
 import { RECORD_TYPE } from "./codes.ts";
 import { parseIpToBytes } from "./ip.ts";
-import { MAX_CNAME_TARGET_RECORDS } from "./limits.ts";
+import { MAX_CNAME_TARGET_RECORDS, MAX_SMALL_LOOKUP_ROWS } from "./limits.ts";
 import { buildNodeMetaRecords, matchesQueryType, stripTrailingDot } from "./node-records.ts";
 import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
@@ -23,6 +23,12 @@ interface InstanceRecords {
 
 const NO_RECORDS: InstanceRecords = { answers: [], additionals: [] };
 
+/** The healthy instances of large lists, which many queries share. */
+const healthyInstances = new WeakMap<
+  readonly InstanceWithChecks[],
+  { readonly onlyPassing: boolean; readonly healthy: readonly InstanceWithChecks[] }
+>();
+
 /**
  * Returns the instances without critical checks. With `onlyPassing`, all checks must be passing.
  */
@@ -30,9 +36,14 @@ export function filterHealthyInstances(
   instances: readonly InstanceWithChecks[],
   onlyPassing: boolean,
 ): readonly InstanceWithChecks[] {
-  return instances.filter(({ checks }) =>
+  const known = healthyInstances.get(instances);
+  if (known?.onlyPassing === onlyPassing) return known.healthy;
+  const healthy = instances.filter(({ checks }) =>
     checks.every(({ status }) => status !== "critical" && (!onlyPassing || status === "passing")),
   );
+  if (instances.length > MAX_SMALL_LOOKUP_ROWS)
+    healthyInstances.set(instances, { onlyPassing, healthy });
+  return healthy;
 }
 
 /**
@@ -40,7 +51,7 @@ export function filterHealthyInstances(
  * has an IP address.
  */
 export function* buildServiceRecords(
-  instances: readonly InstanceWithChecks[],
+  instances: Iterable<InstanceWithChecks>,
   question: DnsQuestion,
   ttl: number,
   context: CnameResolveContext,
@@ -51,7 +62,7 @@ export function* buildServiceRecords(
 }
 
 function* buildAddressRecords(
-  instances: readonly InstanceWithChecks[],
+  instances: Iterable<InstanceWithChecks>,
   question: DnsQuestion,
   ttl: number,
   context: CnameResolveContext,
@@ -89,7 +100,7 @@ function getAddressKey({ data }: DnsRecord): string | number {
 }
 
 function* buildSrvRecords(
-  instances: readonly InstanceWithChecks[],
+  instances: Iterable<InstanceWithChecks>,
   question: DnsQuestion,
   ttl: number,
   context: CnameResolveContext,

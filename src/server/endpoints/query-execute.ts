@@ -14,9 +14,9 @@ import type {
 import type { CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
-import { MAX_WHOLE_QUERY_INSTANCES } from "../limits.ts";
+import { MAX_LOCAL_READ_ROWS, MAX_WHOLE_QUERY_INSTANCES } from "../limits.ts";
 import type { ReadRouter } from "../reads.ts";
-import { WatchSet } from "../state/index.ts";
+import { PageScan, WatchSet } from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
 import { orderQueryResults } from "./query-near.ts";
 import { resolveQuery } from "./query-resolve.ts";
@@ -114,15 +114,17 @@ export class PreparedQueryExecutor {
   }
 
   /**
-   * Executes against local, possibly stale state. Returns `undefined` if failover is needed. Throws
-   * an error with code `not-found`.
+   * Executes against local, possibly stale state. Returns `undefined` if failover is needed or the
+   * service is large. Throws an error with code `not-found`.
    */
   now(request: Request, contact: Omit<ReadMeta, "index">): LocalQueryExecution | undefined {
     const { state, platform, settings, access } = this.#context;
     const watch = new WatchSet();
+    const scan = PageScan.probeRows(MAX_LOCAL_READ_ROWS);
     const { index, value } = access.guard("Query.Resolve", request, (watchSet) =>
-      resolveQuery(state, request, watchSet),
+      resolveQuery(state, request, watchSet, scan),
     )(watch);
+    if (scan.next !== undefined) return undefined;
     const { query } = value;
     if (value.instances.length === 0 && this.#getFailoverDatacenters(query).length > 0)
       return undefined;

@@ -14,6 +14,8 @@ export class PageScan {
   /** The key at which the next page starts, or `undefined` if the list is complete. */
   next: string | undefined;
   remainingBytes: number;
+  /** False if every row is charged the minimum, whatever its size. */
+  measuresRows = true;
 
   private constructor(from: string, isProbe: boolean, bytes: number) {
     this.from = from;
@@ -24,6 +26,13 @@ export class PageScan {
   /** Creates a scan that reads a small list whole. For a large list, it only sets `next`. */
   static probe(bytes = MAX_WHOLE_READ_BYTES): PageScan {
     return new PageScan("", true, bytes);
+  }
+
+  /** Creates a probe for a caller that does not encode the rows, so that only their number counts. */
+  static probeRows(maxRows: number): PageScan {
+    const scan = PageScan.probe(maxRows * MIN_ROW_BYTES);
+    scan.measuresRows = false;
+    return scan;
   }
 
   static page(from: string, bytes = READ_PAGE_BYTES): PageScan {
@@ -90,7 +99,7 @@ export function selectRows<Row, Result>(
     if (!key.startsWith(prefix)) return false;
     const result = select(row);
     if (scan !== undefined) {
-      const bytes = result === undefined ? 0 : measure(result);
+      const bytes = result === undefined || !scan.measuresRows ? 0 : measure(result);
       if (!scan.admit(key, Math.max(minBytes, bytes))) return false;
     }
     if (result !== undefined) results.push(result);

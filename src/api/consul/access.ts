@@ -11,7 +11,7 @@ import { getRequiredPrivilege } from "./privileges.ts";
 import type { HttpApiRequest } from "./request.ts";
 import type { Route, RouteContext } from "./route.ts";
 import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./route-response.ts";
-import { rejectUnsupportedScope } from "./scope.ts";
+import { checkQueryOptions } from "./scope.ts";
 
 /** Allows everything. Used when ACLs are disabled. */
 export const ALLOW_ALL_ACL_SERVICE: AgentAclService = {
@@ -34,7 +34,7 @@ export function handleRoute(
   context: RouteContext,
 ): MaybeAsync<RouteResponse> {
   markActivity("route", route.path);
-  rejectUnsupportedScope(route, call);
+  checkQueryOptions(route, call, context);
   const privilege = getRequiredPrivilege(route, call);
   return privilege === undefined
     ? handleWithAcls(route, call, context)

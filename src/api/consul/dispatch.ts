@@ -107,7 +107,7 @@ function handleUnsupportedMethod(endpoint: HttpEndpoint, call: HttpApiRequest): 
 
 /**
  * Logs an error from handling a request or serializing its response, and returns the error
- * response.
+ * response. A client that leaves is no fault of the agent, and is logged at debug level.
  */
 export function handleRequestError(
   error: unknown,
@@ -115,6 +115,9 @@ export function handleRequestError(
   context: RouteContext,
 ): RouteResponse {
   crashOnBug(error);
+  const { request } = call.source;
+  const wasUploadCut = request !== undefined && request.errored !== null && !request.complete;
+  const level = wasUploadCut || isCancellation(error) ? "debug" : "error";
   if (error instanceof KvorumError) {
     const response = toErrorResponse(error);
     const path = byteStringToUtf8(call.path);
@@ -123,12 +126,10 @@ export function handleRequestError(
       path: redactUrlTokens(path),
       error: redactErrorTokens(error.message, path),
     };
-    if (response.status >= 500 && !isCancellation(error))
-      context.log.error("Request error", fields);
-    else context.log.debug("Request error", fields);
+    context.log[response.status >= 500 ? level : "debug"]("Request error", fields);
     return response;
   }
-  context.log.error("Request failed unexpectedly", {
+  context.log[level]("Request failed unexpectedly", {
     method: call.method,
     path: redactUrlTokens(call.path),
     error: getErrorMessage(error),

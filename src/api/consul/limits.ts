@@ -144,3 +144,5 @@ export const DEFAULT_TRACE_TIMEOUT_MS = 2_000;
 /** Default number of rows in a list response for the web UI. */
 export const DEFAULT_UI_LIST_ROWS = 100;
 export const MAX_UI_LIST_ROWS = 1_000;
+/** Minimum time between two warnings about ignored query parameters. */
+export const IGNORED_OPTION_LOG_INTERVAL_MS = 60_000;

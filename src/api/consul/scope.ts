@@ -1,6 +1,8 @@
+import type { Logger } from "../../lib/platform/index.ts";
 import { createBadRequestError } from "./errors.ts";
+import { IGNORED_OPTION_LOG_INTERVAL_MS } from "./limits.ts";
 import type { HttpApiRequest } from "./request.ts";
-import type { Route } from "./route.ts";
+import type { Route, RouteContext } from "./route.ts";
 
 /**
  * Query parameters for scopes that Kvorum does not support, such as namespaces, each with the
@@ -14,39 +16,57 @@ const UNSUPPORTED_SCOPES = Object.entries({
 });
 
 /**
- * Query parameters that filter a result. A route that does not support them must reject them,
- * because ignoring them would return too many rows.
+ * Query options that a route ignores unless it declares them, as in Consul. Client libraries pass
+ * one set of options to every call.
  */
-const FILTERS = ["filter", "node-meta"];
+const OPTIONAL_PARAMETERS = ["filter", "node-meta", "merge-central-config"];
 
 const CHECKED_PARAMETERS: ReadonlySet<string> = new Set([
   ...UNSUPPORTED_SCOPES.map(([name]) => name),
-  ...FILTERS,
-  "merge-central-config",
+  ...OPTIONAL_PARAMETERS,
 ]);
 
+/** When each server last logged an ignored option. */
+const lastLoggedAt = new WeakMap<Logger, number>();
+
 /**
- * Throws an error with code `bad-request` if the request selects a namespace, partition or peer,
- * asks for service mesh data, or uses a filter that the route does not support.
+ * Throws an error with code `bad-request` if the request selects a namespace, partition or peer.
+ * Logs options that the route ignores, at a limited rate.
  */
-export function rejectUnsupportedScope(route: Route, { query }: HttpApiRequest): void {
+export function checkQueryOptions(
+  route: Route,
+  { query }: HttpApiRequest,
+  context: RouteContext,
+): void {
   if (!query.hasAny(CHECKED_PARAMETERS)) return;
   // Skip Engine API routes, because they define their own query parameters.
   if (route.path.startsWith("/v1/engine/")) return;
-  for (const name of FILTERS) {
-    if (query.get(name) !== "" && !route.parameters.some((parameter) => parameter.name === name))
-      throw createBadRequestError(
-        `Invalid query parameter: "${name}" - This endpoint does not support it`,
-      );
-  }
-  if (query.has("merge-central-config"))
-    throw createBadRequestError(
-      'Invalid query parameter: "merge-central-config" - Kvorum has no service mesh, so config entries have no effect',
-    );
   for (const [name, reason] of UNSUPPORTED_SCOPES) {
     const value = query.get(name);
     const isDefault = value === "default" && (name === "ns" || name === "partition");
     if (value !== "" && !isDefault)
       throw createBadRequestError(`Invalid query parameter: "${name}" - ${reason}`);
   }
+  const ignored = OPTIONAL_PARAMETERS.filter(
+    (name) =>
+      (name === "merge-central-config" ? query.has(name) : query.get(name) !== "") &&
+      !route.parameters.some((parameter) => parameter.name === name),
+  );
+  if (ignored.length > 0) logIgnoredOptions(route, ignored, context);
+}
+
+function logIgnoredOptions(
+  route: Route,
+  names: readonly string[],
+  { log, platform }: RouteContext,
+): void {
+  const now = platform.clock.now();
+  const last = lastLoggedAt.get(log);
+  if (last !== undefined && now - last < IGNORED_OPTION_LOG_INTERVAL_MS) return;
+  lastLoggedAt.set(log, now);
+  log.warn("Ignored query parameters that this endpoint does not support", {
+    method: route.method,
+    path: route.path,
+    parameters: names.join(","),
+  });
 }

@@ -2,6 +2,7 @@ export { FilterError, FilterSyntaxError } from "./errors.ts";
 export { compileFilter, FilterCache } from "./filters.ts";
 export {
   checkFilterType,
+  memberFilterType,
   nodeDetailsFilterType,
   nodeFilterType,
   serviceFilterType,

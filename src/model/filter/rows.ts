@@ -1,3 +1,4 @@
+import type { AgentMember } from "../gossip.ts";
 import type {
   CatalogNode,
   Check,
@@ -126,4 +127,19 @@ export const nodeDetailsFilterType: FilterType<NodeDetails> = createStructFilter
   Meta: filterField(({ node }) => node.meta, createMapFilterType(stringFilterType)),
   Services: filterField((row) => row.services, createListFilterType(serviceFilterType)),
   Checks: filterField((row) => row.checks, createListFilterType(checkFilterType)),
+});
+
+/** Filterable fields of a member in an `agent/members` result. */
+export const memberFilterType: FilterType<AgentMember> = createStructFilterType({
+  Name: filterField((row) => row.name, stringFilterType),
+  Addr: filterField((row) => row.address, stringFilterType),
+  Tags: filterField((row) => row.tags, createMapFilterType(stringFilterType)),
+  Port: filterField((row) => row.port, integerFilterType),
+  Status: filterField((row) => row.status, integerFilterType),
+  ProtocolMin: filterField((row) => row.protocolMin, integerFilterType),
+  ProtocolMax: filterField((row) => row.protocolMax, integerFilterType),
+  ProtocolCur: filterField((row) => row.protocolCur, integerFilterType),
+  DelegateMin: filterField((row) => row.delegateMin, integerFilterType),
+  DelegateMax: filterField((row) => row.delegateMax, integerFilterType),
+  DelegateCur: filterField((row) => row.delegateCur, integerFilterType),
 });

@@ -6,12 +6,15 @@ import {
 } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../lib/util/json.ts";
-import { type AgentMember, writeJsonList } from "../../../model/index.ts";
+import { memberFilterType } from "../../../model/filter/index.ts";
+import type { AgentMember } from "../../../model/index.ts";
 import { requirePermission } from "../agent-acl.ts";
 import { combineErrors, createBadRequestError } from "../errors.ts";
+import { respondWithList } from "../list-response.ts";
 import { streamLog } from "../log-stream.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { bytesResponse, emptyResponse, jsonResponse } from "../route-response.ts";
+import { compileRowFilter } from "./catalog-filter.ts";
 
 export const agentRoutes: readonly Route[] = [
   {
@@ -46,6 +49,7 @@ export const agentRoutes: readonly Route[] = [
         "text",
         "The network segment. Only the default segment and _all are supported",
       ),
+      queryParam("filter", "text", "A filter expression that members must match"),
     ],
     body: NO_BODY,
     responses: { 200: "A list of members" },
@@ -58,8 +62,13 @@ export const agentRoutes: readonly Route[] = [
         );
       // Unlike the join endpoint, this one ignores a `wan` parameter that has no value.
       const wan = call.query.get("wan") !== "";
-      return jsonResponse(
-        writeJsonList(await context.agent.members({ wan, segment }), writeMember),
+      const matches = compileRowFilter(call.query.get("filter"), memberFilterType);
+      const members = await context.agent.members({ wan, segment });
+      return respondWithList(
+        context,
+        { value: members.filter(matches) },
+        { writeRow: writeMember },
+        [],
       );
     },
   },

@@ -1,8 +1,13 @@
 import { runPageSteps } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
-import { FilterCache, FilterError, serviceNodeFilterType } from "../../../model/filter/index.ts";
-import type { MethodRequest, ReadResponse, ServiceWithNode } from "../../../model/index.ts";
+import {
+  FilterCache,
+  FilterError,
+  type FilterType,
+  serviceNodeFilterType,
+} from "../../../model/filter/index.ts";
+import type { MethodRequest, ReadResponse } from "../../../model/index.ts";
 import { forEachPage } from "../list-response.ts";
 import { readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
@@ -22,7 +27,7 @@ export async function readFilteredServices(
   context: RouteContext,
   { nodeMeta, options }: MethodRequest<"Catalog.Services">,
 ): Promise<ReadResponse<readonly ServiceTagsEntry[]>> {
-  const matches = compileInstanceFilter(options.filter);
+  const matches = compileRowFilter(options.filter, serviceNodeFilterType);
   const read = await readListFromBackend(call, context, "Internal.Services", {
     options: { ...options, filter: "" },
   });
@@ -42,9 +47,13 @@ export async function readFilteredServices(
   return { value: await runPageSteps(context.platform.clock, steps), meta: read.meta };
 }
 
-function compileInstanceFilter(filter: string): (instance: ServiceWithNode) => boolean {
+/** Compiles a filter that this agent evaluates. Throws an error with Consul's message if invalid. */
+export function compileRowFilter<Row>(
+  filter: string,
+  type: FilterType<Row>,
+): (row: Row) => boolean {
   try {
-    return filters.get(filter, serviceNodeFilterType) ?? (() => true);
+    return filters.get(filter, type) ?? (() => true);
   } catch (error) {
     if (error instanceof FilterError)
       throw new KvorumError("internal", error.message, { cause: error });

@@ -1,8 +1,9 @@
 import { runPageSteps } from "../../../lib/platform/index.ts";
 import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
 import { ServiceSummaries, writeNodeDetails } from "../../../model/index.ts";
-import { forEachPage, respondWithList } from "../list-response.ts";
+import { forEachPage, respondWithList, selectListRows } from "../list-response.ts";
 import {
+  parseNodeMetaParams,
   parseReadOptions,
   READ_PARAMETERS,
   readFromBackend,
@@ -22,7 +23,11 @@ export const internalRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/internal/ui/nodes",
     description: "List the nodes with their services and checks",
-    parameters: [FILTER, ...READ_PARAMETERS],
+    parameters: [
+      queryParam("node-meta", "text", "Filter by node metadata, as name:value. Can be repeated"),
+      FILTER,
+      ...READ_PARAMETERS,
+    ],
     body: NO_BODY,
     responses: { 200: "A list of nodes with services and checks", 500: "The filter is invalid" },
     handle(call, context) {
@@ -30,9 +35,13 @@ export const internalRoutes: readonly Route[] = [
       rejectNamespaceParam(call);
       return withReadErrorHeaders(async () => {
         const read = await readListFromBackend(call, context, "Internal.Nodes", { options });
+        const wanted = Object.entries(parseNodeMetaParams(call));
+        const nodes = selectListRows(read, (page) =>
+          page.filter(({ node }) => wanted.every(([key, value]) => node.meta?.[key] === value)),
+        );
         return respondWithList(
           context,
-          read,
+          nodes,
           { writeRow: writeNodeDetails },
           buildQueryMetaHeaders(read.meta),
         );

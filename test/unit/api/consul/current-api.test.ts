@@ -104,25 +104,38 @@ describe("the API of current Consul", () => {
     assert.deepEqual(await json("GET catalog/services?filter=ServiceName==mq"), { mq: ["a"] });
   });
 
-  it("rejects other scopes and unsupported filters on every read route", async () => {
+  it("rejects other scopes on every read route", async () => {
     const reads = HTTP_API_ROUTES.filter(
       ({ method, path }) => method === "GET" && /^\/v1\/(?!engine)/.test(path),
     );
     for (const { path, parameters } of reads) {
-      for (const name of [
-        "ns",
-        "partition",
-        "peer",
-        "sameness-group",
-        "filter",
-        "node-meta",
-        "merge-central-config",
-      ]) {
+      for (const name of ["ns", "partition", "peer", "sameness-group"]) {
         if (parameters.some((parameter) => parameter.name === name)) continue;
         const { status, text } = await send(`GET ${path.slice(4).replace("*", "")}?${name}=x`);
         assert.deepEqual([path, status, text.includes(`"${name}"`)], [path, 400, true]);
       }
     }
+  });
+
+  it("ignores query options that a read route does not support", async () => {
+    const streams = /engine|watch|monitor|snapshot|trace/;
+    const reads = HTTP_API_ROUTES.filter(
+      ({ method, path }) => method === "GET" && path.startsWith("/v1/") && !streams.test(path),
+    );
+    for (const { path, parameters } of reads) {
+      const target = `GET ${path.slice(4).replace("*", "")}`;
+      const query = ["filter", "node-meta", "merge-central-config"]
+        .filter((name) => !parameters.some((parameter) => parameter.name === name))
+        .map((name) => `${name}=x`);
+      const { status } = await send(`${target}?${query.join("&")}`);
+      assert.deepEqual([path, status], [path, (await send(target)).status]);
+    }
+  });
+
+  it("filters members by expression, and the UI's nodes by metadata", async () => {
+    assert.equal((await json("GET agent/members?filter=Tags.role==consul")).length, 1);
+    assert.deepEqual(await json("GET agent/members?filter=Name==x"), []);
+    assert.deepEqual(await json("GET internal/ui/nodes?node-meta=a:b"), []);
   });
 
   it("deregisters a service whose token was deleted", async () => {

@@ -59,7 +59,11 @@ function readBytes({ req, request }: Context): Promise<Buffer> {
   const createError = (): StatusError => createRequestTooLargeError(`limit is ${MAX_BODY_BYTES}`);
   if (request.length > MAX_BODY_BYTES) throw createError();
   // Keep the connection open, so that the error response can be sent.
-  return collectBytes(req.iterator({ destroyOnReturn: false }), MAX_BODY_BYTES, createError);
+  const chunks = req.iterator({ destroyOnReturn: false });
+  return collectBytes(chunks, MAX_BODY_BYTES, createError).catch((error: unknown) => {
+    // A client that leaves is no fault of the server, and must not be logged as one.
+    throw req.errored === null ? error : createBadRequestError("the connection ended early");
+  });
 }
 
 async function parseDocument(bytes: Buffer, mediaType: string): Promise<unknown> {

@@ -8,6 +8,16 @@ export interface CatalogNodeDetails {
   readonly node: CatalogNode;
   readonly services: readonly ServiceInstance[];
   readonly checks: readonly Check[];
+  /**
+   * Set in the pages of a response if the node is too large for one page. Its services and then its
+   * checks are spread over consecutive parts.
+   */
+  readonly part?: {
+    readonly isFirst: boolean;
+    /** True for the part that has the last of the services and the first of the checks. */
+    readonly isMiddle: boolean;
+    readonly isLast: boolean;
+  };
 }
 
 /** Sort key for the list of all service instances. Ties are broken by service name, node and ID. */

@@ -1,5 +1,6 @@
 import { collectPages, type PageStream, prependPages } from "../lib/util/page-stream.ts";
 import type { AclQueryResult } from "./acl-calls.ts";
+import type { CatalogNodeDetails } from "./discovery.ts";
 import type { MethodName, MethodResponse } from "./methods.ts";
 
 /** The type of one page of a method's result, which is also the type of the whole result. */
@@ -38,6 +39,18 @@ function listIn<Name extends string>(name: Name) {
 const listAclRows = ({ rows }: AclQueryResult): readonly object[] =>
   concatRows<object>(Object.values(rows));
 
+function joinNodeParts(rows: readonly CatalogNodeDetails[]): CatalogNodeDetails[] {
+  let parts: CatalogNodeDetails[] = [];
+  return rows.flatMap((row) => {
+    if (row.part === undefined) return row;
+    if (row.part.isFirst) parts = [];
+    parts.push(row);
+    if (!row.part.isLast) return [];
+    const services = concatRows(parts.map((part) => part.services));
+    return { node: row.node, services, checks: concatRows(parts.map((part) => part.checks)) };
+  });
+}
+
 const FORMATS = {
   "KV.List": LIST,
   "KV.Keys": LIST,
@@ -56,7 +69,11 @@ const FORMATS = {
   "Health.State": LIST,
   "Health.ServiceNodes": LIST,
   "Health.Instances": listIn("instances"),
-  "Internal.Nodes": LIST,
+  "Internal.Nodes": { ...LIST, join: (pages) => joinNodeParts(concatRows(pages)) },
+  "Internal.Node": {
+    countRows: (page) => (page === undefined ? 0 : 1),
+    join: (pages) => joinNodeParts(pages.filter((page) => page !== undefined))[0],
+  },
   "Internal.Services": LIST,
   "Coordinate.ListNodes": LIST,
   "ConfigEntry.Read": LIST,
@@ -82,6 +99,11 @@ export const PAGED_METHODS: { readonly [M in PagedMethodName]: PageFormat<Method
 
 export function isPagedMethod(method: string): method is PagedMethodName {
   return Object.hasOwn(FORMATS, method);
+}
+
+/** Returns true if the method's result is the plain concatenation of its pages. */
+export function isPlainList(method: PagedMethodName): boolean {
+  return FORMATS[method] === LIST;
 }
 
 /** Returns the pages that follow a response, or `undefined` if the response is complete. */

@@ -1,4 +1,4 @@
-import { estimateSize } from "../lib/util/estimate-size.ts";
+import { estimateSizeBySampling } from "../lib/util/estimate-size.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import type { MethodName, ReadOptions } from "../model/index.ts";
 import { MAX_READ_CACHE_BYTES, MAX_READ_CACHE_ENTRIES } from "./limits.ts";
@@ -90,7 +90,7 @@ export class CatalogReadCache {
     const found = read(page === undefined ? watch : undefined, page);
     // Count the cache key toward the size limit, because it contains the filter expression, which
     // can be large.
-    const entry = { found, watch, bytes: 2 * key.length + estimateSize(found.value) };
+    const entry = { found, watch, bytes: 2 * key.length + estimateSizeBySampling(found.value) };
     if (entry.bytes > MAX_READ_CACHE_BYTES) return entry;
     this.#evict(entry.bytes);
     this.#entries.set(key, entry);

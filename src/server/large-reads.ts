@@ -8,6 +8,7 @@ import {
 } from "../model/index.ts";
 import type { CancelCallbackRegistrar } from "./cancel.ts";
 import { assemblePages, findPenultimateKey, type PagedReadName } from "./endpoints/assemble.ts";
+import { MIN_READ_STREAM_RETAINED_BYTES } from "./limits.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
 import type { IndexedResult, StateRead, StateStore } from "./state/index.ts";
 
@@ -19,7 +20,7 @@ export interface LargeRead<T> {
   readonly toResponse: (result: IndexedResult<T>) => ReadResponse<T>;
 }
 
-/** The parts of a response that must be known before its first page is sent. */
+/** What the producer of the pages finds out before the first page is sent. */
 interface Head<T> {
   /** The first page as it was read, with the list's index. */
   first?: IndexedResult<T>;
@@ -27,6 +28,7 @@ interface Head<T> {
   penultimateKey?: string | undefined;
   /** The value to return if no page has any rows. */
   empty?: T;
+  retainsTooMuch?: () => boolean;
 }
 
 /**
@@ -40,7 +42,11 @@ export async function readLargeList<T>(
   limiter: ReadStreamLimiter,
 ): Promise<ReadResponse<T>> {
   const head: Head<T> = { filteredByAcls: false };
-  const pages = limiter.open(call.method, () => producePages(call, state, head));
+  const pages = limiter.open(
+    call.method,
+    () => producePages(call, state, head),
+    () => head.retainsTooMuch?.() === true,
+  );
   call.onCancel?.(() => pages[Symbol.dispose]());
   const first = await pages.next();
   const second = first === undefined ? undefined : await pages.next();
@@ -53,6 +59,15 @@ export async function readLargeList<T>(
   return { value, meta: penultimateKey === undefined ? meta : { ...meta, penultimateKey }, more };
 }
 
+/** Returns a function that tells whether a view of the current state has become too costly. */
+export function watchRetainedMemory(state: StateStore): () => boolean {
+  const { generation, supersededBytes, sizeBytes } = state;
+  const maxBytes = Math.max(MIN_READ_STREAM_RETAINED_BYTES, sizeBytes / 2);
+  return () =>
+    sizeBytes > maxBytes &&
+    (state.generation !== generation || state.supersededBytes - supersededBytes > maxBytes);
+}
+
 /** Fills in `head`, and then yields the pages that have rows. */
 function* producePages<T>(
   { method, request, read }: LargeRead<T>,
@@ -60,6 +75,7 @@ function* producePages<T>(
   head: Head<T>,
 ): Generator<T | undefined> {
   const view = state.freeze();
+  head.retainsTooMuch = watchRetainedMemory(state);
   const first = read(undefined, { view, from: "" });
   head.first = first;
   function* readResults(): Generator<IndexedResult<T>> {

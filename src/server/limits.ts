@@ -29,6 +29,12 @@ export const MAX_READ_STREAM_AGE_MS = 30 * 60_000;
 export const MAX_WHOLE_QUERY_INSTANCES = 400;
 /** Maximum rows of a synchronous read for DNS. Joining this many takes a few milliseconds. */
 export const MAX_LOCAL_READ_ROWS = 2_048;
+/**
+ * A large read that has run for this long is ended once the old rows that it keeps in memory exceed
+ * both this size and half the size of the store.
+ */
+export const READ_STREAM_GRACE_MS = 10_000;
+export const MIN_READ_STREAM_RETAINED_BYTES = 32 * 1024 * 1024;
 /** How often the limits of large reads are checked. */
 export const READ_STREAM_SWEEP_INTERVAL_MS = 1_000;
 /**

@@ -8,6 +8,7 @@ import {
   MAX_READ_STREAMS,
   MAX_READ_STREAMS_PER_METHOD,
   READ_STREAM_CONTENDED_IDLE_MS,
+  READ_STREAM_GRACE_MS,
   READ_STREAM_IDLE_MS,
   READ_STREAM_QUEUE_MS,
   READ_STREAM_SWEEP_INTERVAL_MS,
@@ -20,6 +21,7 @@ interface Entry {
   since: number;
   /** When the consumer received its latest page, or `undefined` while it waits for one. */
   idleSince: number | undefined;
+  readonly retainsTooMuch: () => boolean;
   start(): void;
   stop(reason: KvorumError): void;
 }
@@ -48,8 +50,13 @@ export class ReadStreamLimiter {
   /**
    * Returns a stream of the pages that `produce` yields (see `streamPages`). The stream starts once
    * the limits allow it, and fails with code `too-many-requests` if that takes too long.
+   * `retainsTooMuch` reports whether the stream keeps too much old state in memory.
    */
-  open<Page>(method: string, produce: () => Iterable<Page | undefined>): PageStream<Page> {
+  open<Page>(
+    method: string,
+    produce: () => Iterable<Page | undefined>,
+    retainsTooMuch: () => boolean,
+  ): PageStream<Page> {
     const { clock } = this.#options;
     let pages: PageStream<Page> | undefined;
     let failure: KvorumError | undefined;
@@ -58,6 +65,7 @@ export class ReadStreamLimiter {
       method,
       since: clock.now(),
       idleSince: undefined,
+      retainsTooMuch,
       start: () => {
         pages = streamPages(clock, produce());
         wake?.();
@@ -162,12 +170,17 @@ export class ReadStreamLimiter {
   };
 
   /** Returns the reason to end a running read, if there is one. */
-  #findProblem({ method, since, idleSince }: Entry, now: number): string | undefined {
+  #findProblem(
+    { method, since, idleSince, retainsTooMuch }: Entry,
+    now: number,
+  ): string | undefined {
     const isContended =
       this.#queues.has(method) || (this.#queues.size > 0 && this.#running.size >= MAX_READ_STREAMS);
     const maxIdleMs = isContended ? READ_STREAM_CONTENDED_IDLE_MS : READ_STREAM_IDLE_MS;
     if (idleSince !== undefined && now - idleSince >= maxIdleMs)
       return `the client read nothing for ${maxIdleMs / 1000} s`;
+    if (now - since >= READ_STREAM_GRACE_MS && retainsTooMuch())
+      return "much of the data has been replaced since it began";
     if (now - since >= MAX_READ_STREAM_AGE_MS)
       return `it took more than ${MAX_READ_STREAM_AGE_MS / 60_000} minutes`;
     return undefined;

@@ -1,6 +1,6 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { estimateSize } from "../../lib/util/estimate-size.ts";
+import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { MethodRequest, MethodResponse, ReadOptions, RpcBackend } from "../../model/index.ts";
 import {
@@ -317,7 +317,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
  * response counts twice because its JSON is memoized.
  */
 function estimateEntryBytes(request: unknown, response: unknown): number {
-  return 2 * (estimateSize(request) + estimateSize(response));
+  return 2 * (estimateSizeBySampling(request) + estimateSizeBySampling(response));
 }
 
 /** Returns the response's index, or 0 if it has none. */

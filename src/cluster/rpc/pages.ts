@@ -2,7 +2,12 @@ import { type Clock, runPageStep } from "../../lib/platform/index.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { PageStream } from "../../lib/util/page-stream.ts";
-import { joinPages, type PagedMethodName, streamResponsePages } from "../../model/index.ts";
+import {
+  isPlainList,
+  joinPages,
+  type PagedMethodName,
+  streamResponsePages,
+} from "../../model/index.ts";
 import { encodeMessage, FRAME_KIND } from "./frames.ts";
 import { MAX_RPC_MESSAGE_BYTES, PAGE_WINDOW } from "./limits.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
@@ -119,7 +124,7 @@ export async function encodeWholeReply(
         "too-large",
         `Answer of more than ${bytes} bytes is too large. Upgrade the agent that asked for it`,
       );
-    if (Array.isArray(page)) {
+    if (isPlainList(call.method) && Array.isArray(page)) {
       rowCount += page.length;
       encodedRows.push(encoded.subarray(getArrayHeaderBytes(page.length)));
     } else pages.push(page);

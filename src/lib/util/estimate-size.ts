@@ -18,3 +18,21 @@ export function estimateSize(value: unknown): number {
   for (const child of children) bytes += POINTER_BYTES + estimateSize(child);
   return bytes;
 }
+
+/** A longer array is estimated from this many evenly spaced elements. */
+const MAX_SAMPLES = 512;
+
+/**
+ * Like `estimateSize`, but takes little time for long arrays, because it samples them. It does not
+ * look into maps and sets.
+ */
+export function estimateSizeBySampling(value: unknown): number {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value))
+    return estimateSize(value);
+  const children: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
+  const stride = Math.ceil(children.length / MAX_SAMPLES);
+  let bytes = HEADER_BYTES;
+  for (let at = 0; at < children.length; at += stride)
+    bytes += stride * (POINTER_BYTES + estimateSizeBySampling(children[at]));
+  return bytes;
+}

@@ -8,9 +8,19 @@ import { writeCheck } from "./check.ts";
 import { writePreparedQuery } from "./query.ts";
 import { writeJsonList, writeStringList, writeStringMap } from "./write.ts";
 
-/** Encodes the `internal/ui/node` response, in which unset tags are `null`. */
-export function writeNodeDetails({ node, services, checks }: CatalogNodeDetails): string {
-  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"Services":${writeJsonList(services, (service) => writeService(service, "null"))},"Checks":${writeJsonList(checks, (check) => writeCheck(check, "null"))}}`;
+/**
+ * Encodes the `internal/ui/node` response, in which unset tags are `null`. The texts of a node's
+ * parts form the response when they are joined with commas.
+ */
+export function writeNodeDetails({ node, services, checks, part }: CatalogNodeDetails): string {
+  const head = `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"Services":[`;
+  return [
+    part?.isFirst === false ? "" : head,
+    services.map((service) => writeService(service, "null")).join(","),
+    part?.isMiddle === false ? "" : '],"Checks":[',
+    checks.map((check) => writeCheck(check, "null")).join(","),
+    part?.isLast === false ? "" : "]}",
+  ].join("");
 }
 
 /** The summary of one service in the web UI. */

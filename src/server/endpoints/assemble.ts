@@ -1,6 +1,13 @@
 import { estimateSize } from "../../lib/util/estimate-size.ts";
+import { splitRows } from "../../lib/util/page-stream.ts";
 import { compareStrings, sortInSteps } from "../../lib/util/sort-steps.ts";
-import type { KeyRange, KvEntry, MethodRequest, PagedMethodName } from "../../model/index.ts";
+import type {
+  CatalogNodeDetails,
+  KeyRange,
+  KvEntry,
+  MethodRequest,
+  PagedMethodName,
+} from "../../model/index.ts";
 import { sortByNetworkDistanceInSteps } from "../near.ts";
 import { MIN_ROW_BYTES, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
 import { paginateInstancesInSteps } from "./instance-page.ts";
@@ -15,8 +22,8 @@ interface AssemblyContext<M extends PagedReadName> {
 
 /**
  * Turns the filtered pages of a table into the pages of a result. It yields after each input page
- * and each other bounded step: a page, or `undefined` if it has none yet. It yields at least one
- * page, which may be empty.
+ * and each other bounded step: a page, or `undefined` if it has none yet. Unless the result
+ * is `undefined`, it yields at least one page, which may be empty.
  */
 type Assembler<M extends PagedReadName> = (
   pages: Iterable<ReadMethodValue<M>>,
@@ -42,6 +49,15 @@ const ASSEMBLERS: { readonly [M in PagedReadName]?: Assembler<M> } = {
   *"Health.Instances"(pages, { request }) {
     const found = yield* paginateInstancesInSteps(pages, request);
     for (const instances of splitBySize(found.instances)) yield { ...found, instances };
+  },
+  *"Internal.Nodes"(pages) {
+    for (const page of pages) {
+      if (!page.some(isLargeNode)) yield page;
+      else for (const row of page) for (const part of splitNode(row)) yield [part];
+    }
+  },
+  *"Internal.Node"(pages) {
+    for (const row of pages) yield* row === undefined ? [] : splitNode(row);
   },
 };
 
@@ -116,6 +132,27 @@ function* sortIfNear<Row>(
     yield;
   }
   yield* splitBySize(yield* sortByNetworkDistanceInSteps(view, request.near, rows, getNodeName));
+}
+
+const ROWS_PER_NODE_PART = READ_PAGE_BYTES / MIN_ROW_BYTES;
+
+function isLargeNode({ services, checks }: CatalogNodeDetails): boolean {
+  return Math.max(services.length, checks.length) > ROWS_PER_NODE_PART;
+}
+
+/** Splits a large node into parts. See `CatalogNodeDetails.part`. */
+function splitNode(row: CatalogNodeDetails): readonly CatalogNodeDetails[] {
+  if (!isLargeNode(row)) return [row];
+  const services = [...splitRows(row.services, ROWS_PER_NODE_PART)];
+  const checks = [...splitRows(row.checks, ROWS_PER_NODE_PART)];
+  const middle = Math.max(0, services.length - 1);
+  const last = middle + Math.max(0, checks.length - 1);
+  return Array.from({ length: last + 1 }, (_, at) => ({
+    node: row.node,
+    services: services[at] ?? [],
+    checks: checks[at - middle] ?? [],
+    part: { isFirst: at === 0, isMiddle: at === middle, isLast: at === last },
+  }));
 }
 
 type ServiceTags = ReadMethodValue<"Catalog.Services">;

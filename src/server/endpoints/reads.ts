@@ -100,7 +100,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Health.Instances": (state, { nodeMeta }, watch, scan) =>
     allInstances(state.dump.instances(nodeMeta, watch, scan)),
   "Internal.Nodes": (state, _request, watch, scan) => state.dump.nodes(watch, scan),
-  "Internal.Node": (state, { node }, watch) => state.dump.node(node, watch),
+  "Internal.Node": (state, { node }, watch, scan) => state.dump.node(node, watch, scan),
   "Operator.Usage": (state, _request, watch) => readCatalogUsage(state, watch),
   "Internal.Services": (state, _request, watch, scan) => state.dump.instances({}, watch, scan),
   "Coordinate.ListNodes": (state, _request, watch, scan) => state.coordinates.list(watch, scan),

@@ -1,5 +1,5 @@
 import { type CowTree, getPrefixRangeEnd } from "../../lib/util/cow-tree.ts";
-import { estimateSize } from "../../lib/util/estimate-size.ts";
+import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import { MAX_WHOLE_READ_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
 
 /**
@@ -84,7 +84,7 @@ export function selectRows<Row, Result>(
   tree: CowTree<Row>,
   prefix: string,
   scan: PageScan | undefined,
-  { select, minBytes = MIN_ROW_BYTES, measure = estimateSize }: RowSelection<Row, Result>,
+  { select, minBytes = MIN_ROW_BYTES, measure = estimateSizeBySampling }: RowSelection<Row, Result>,
 ): Result[] {
   const results: Result[] = [];
   if (scan?.isProbe === true) {

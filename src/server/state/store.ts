@@ -92,6 +92,7 @@ export class StateStore implements TableReadContext {
   #tables = new StateTables();
   #lastIndex = 0;
   #catalogIndex = 0;
+  #appliedBytes = 0;
   /**
    * The offset that is added to Raft indexes to obtain state indexes. It keeps state indexes
    * monotonic after restoring a snapshot whose index is higher than the Raft log's.
@@ -176,6 +177,14 @@ export class StateStore implements TableReadContext {
   }
 
   /**
+   * Grows by about the size of each row that is replaced or deleted: it is the size of the applied
+   * commands less the size of the state. Only a difference between two readings has a meaning.
+   */
+  get supersededBytes(): number {
+    return this.#appliedBytes - this.sizeBytes;
+  }
+
+  /**
    * Returns a read-only copy of the tables in constant time. The copy keeps the rows that are later
    * replaced or deleted in memory. It has no change histories, and its watches never fire.
    */
@@ -232,6 +241,7 @@ export class StateStore implements TableReadContext {
     }
     const index = raftIndex + this.#indexOffset;
     assert(index > this.#lastIndex, "commands are applied once each, in order");
+    this.#appliedBytes += data.byteLength;
     const command = decodeCommand(data);
     if (command === undefined) {
       this.#lastIndex = index;

@@ -317,6 +317,14 @@ async function listServices(
   }
   const { read, source } = await readThroughCache(call, context, "Catalog.Services", request);
   const headers = [...source, ...buildConsistencyHeaders(read.meta, consistency)];
+  // The agent's cache returns a result of any size in one piece.
+  const names = source.length === 0 ? [] : Object.keys(read.value);
+  if (names.length > MAX_WHOLE_LIST_ROWS) {
+    const value = await runPageSteps(context.platform.clock, sortInSteps(names, compareStrings));
+    const writeRow = (name: string): string =>
+      SERVICE_TAGS_FORMAT.writeRow([name, read.value[name] ?? []]);
+    return respondWithList(context, { value }, { open: "{", close: "}", writeRow }, headers);
+  }
   if (read.more === undefined) return jsonResponse(writeServiceTags(read.value), headers);
   // The pages are in order, but an object lists names that look like numbers first.
   const services = selectListRows(read, (page) =>

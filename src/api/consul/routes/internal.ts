@@ -6,13 +6,12 @@ import {
   parseNodeMetaParams,
   parseReadOptions,
   READ_PARAMETERS,
-  readFromBackend,
   readListFromBackend,
   rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { buildQueryMetaHeaders, emptyResponse, jsonResponse } from "../route-response.ts";
+import { buildQueryMetaHeaders, emptyResponse } from "../route-response.ts";
 import { requirePathParam } from "./catalog.ts";
 
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
@@ -60,13 +59,14 @@ export const internalRoutes: readonly Route[] = [
       rejectNamespaceParam(call);
       const node = requirePathParam(call, "node name");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Internal.Node", {
+        const read = await readListFromBackend(call, context, "Internal.Node", {
           node,
           options,
         });
-        return value === undefined
-          ? emptyResponse(404)
-          : jsonResponse(writeNodeDetails(value), buildQueryMetaHeaders(meta));
+        if (read.value === undefined) return emptyResponse(404);
+        const parts = selectListRows(read, (part) => (part === undefined ? [] : [part]));
+        const format = { writeRow: writeNodeDetails, open: "", close: "" };
+        return respondWithList(context, parts, format, buildQueryMetaHeaders(read.meta));
       });
     },
   },

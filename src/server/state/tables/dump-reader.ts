@@ -1,3 +1,4 @@
+import { estimateSizeBySampling } from "../../../lib/util/estimate-size.ts";
 import type { CatalogNodeDetails, InstanceWithChecks } from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
 import { type PageScan, selectRows } from "../page-scan.ts";
@@ -32,7 +33,11 @@ export class CatalogDumpReader {
   }
 
   /** Returns a node with its services and checks, by name. */
-  node(name: string, watch?: WatchSet): IndexedResult<CatalogNodeDetails | undefined> {
+  node(
+    name: string,
+    watch?: WatchSet,
+    scan?: PageScan,
+  ): IndexedResult<CatalogNodeDetails | undefined> {
     const { tables } = this.#source;
     watchTopics(
       this.#source,
@@ -44,7 +49,15 @@ export class CatalogDumpReader {
       getNodeIndex(tables, "node", name, ["nodes", "services"]),
       getNodeIndex(tables, "node-checks", name, ["checks"]),
     );
-    return createResultWithTableIndex(index, tables.indexOf(...ALL_TABLES), dumpNode(tables, name));
+    const details = dumpNode(tables, name);
+    // A large node is read whole, and is split into pages after it has been filtered.
+    const isLarge = scan?.isProbe === true && estimateSizeBySampling(details) > scan.remainingBytes;
+    if (isLarge) scan.next = "";
+    return createResultWithTableIndex(
+      index,
+      tables.indexOf(...ALL_TABLES),
+      isLarge ? undefined : details,
+    );
   }
 
   /**

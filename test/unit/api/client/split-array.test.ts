@@ -8,10 +8,10 @@ const TEXT = JSON.stringify([{ a: [1, 2], b: 'é,"]\\' }, "x,y", [], { c: "\\" }
 
 async function parse(text: string, chunkBytes: number): Promise<readonly string[]> {
   const bytes = Buffer.from(text);
-  const chunks = [];
+  const chunks: Buffer[] = [];
   for (let at = 0; at < bytes.length; at += chunkBytes)
     chunks.push(bytes.subarray(at, at + chunkBytes));
-  const batches = [];
+  const batches: string[] = [];
   for await (const batch of parseArrayInBatches(Readable.from(chunks)))
     batches.push(writeJson(batch).slice(1, -1));
   return batches;

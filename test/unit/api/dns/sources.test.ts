@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { DnsLocalStateReader, DnsOptions } from "../../../../src/api/dns/index.ts";
+import { MAX_SMALL_LOOKUP_ROWS, SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
+import { SharedLookups } from "../../../../src/api/dns/shared-lookups.ts";
 import type { MethodRequest } from "../../../../src/model/index.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { queryDns } from "./client.ts";
 import { buildInstances, TestDns } from "./support.ts";
 
@@ -52,6 +55,24 @@ describe("DNS on a server", () => {
     assert.equal(await dns.getCounter("stale_queries"), 1);
   });
 
+  it("reads a large service by RPC, and answers with distinct instances of all of it", async () => {
+    const local = { ...state(0), read: () => undefined };
+    const web = buildInstances("web", MAX_SMALL_LOOKUP_ROWS + 1);
+    await using dns = await TestDns.start({ web }, {}, { local });
+    const seen = new Set<string>();
+    for (let round = 0; round < 10; round++) {
+      const response = await queryDns({
+        server: "127.0.0.1",
+        port: dns.port,
+        text: "A web.service.consul",
+      });
+      const records = new Set(response?.answer.map((record) => JSON.stringify(record)));
+      assert.equal(records.size, 3);
+      for (const record of records) seen.add(record);
+    }
+    assert.ok(seen.size > 3);
+  });
+
   it("queries the leader when local state exceeds max_stale or allow_stale is off", async () => {
     for (const settings of [{ maxStaleMs: 5_000 }, { allowStale: false }]) {
       await using dns = await TestDns.start({ web: REMOTE }, settings, { local: state(6_000) });
@@ -89,5 +110,27 @@ describe("DNS with use_cache", () => {
     dns.configure({});
     assert.equal(await countAnswers(dns), 1);
     assert.deepEqual(maxAges, [7_000, undefined]);
+  });
+});
+
+describe("SharedLookups", () => {
+  it("merges overlapping reads, and briefly reuses only large results", async () => {
+    const clock = new ManualClock();
+    const shared = new SharedLookups<number>(clock, (rows) => rows);
+    let reads = 0;
+    const read = (rows: number) =>
+      shared.get(String(rows), async () => {
+        reads += 1;
+        return rows;
+      });
+    await Promise.all([read(1), read(1)]);
+    await read(1);
+    assert.equal(reads, 2);
+    await read(MAX_SMALL_LOOKUP_ROWS + 1);
+    await read(MAX_SMALL_LOOKUP_ROWS + 1);
+    assert.equal(reads, 3);
+    clock.advanceTo(clock.now() + SHORT_CACHE_TTL_MS);
+    await read(MAX_SMALL_LOOKUP_ROWS + 1);
+    assert.equal(reads, 4);
   });
 });

@@ -67,7 +67,8 @@ export const STREAMED_ROUTES: Readonly<Record<string, readonly Sample[]>> = {
   "GET /v1/health/services": [
     list("Health.Instances", "health/services?sort=-node", OF_JOINED_ROWS),
   ],
-  "GET /v1/internal/ui/nodes": [list("Internal.Nodes", "internal/ui/nodes")],
+  "GET /v1/internal/ui/nodes": [list("Internal.Nodes", "internal/ui/nodes", OF_ALL_INSTANCES)],
+  "GET /v1/internal/ui/node/*node": [list("Internal.Node", "internal/ui/node/n", OF_ALL_INSTANCES)],
   "GET /v1/internal/ui/services": [
     list("Internal.Services", "internal/ui/services", { isSummary: true }),
   ],
@@ -91,7 +92,7 @@ const words = (text: string): readonly string[] => text.trim().split(/\s+/);
 /** The other GET routes, by the reason that they do not stream pages. */
 export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "returns one object": words(`
-    /v1/session/info/*session /v1/coordinate/node/*node /v1/internal/ui/node/*node
+    /v1/session/info/*session /v1/coordinate/node/*node
     /v1/acl/token/self /v1/acl/token/*id /v1/acl/policy/*id /v1/acl/policy/name/*name
     /v1/acl/role/name/*name /v1/acl/role/*id /v1/acl/binding-rule/*id /v1/acl/auth-method/*name
     /v1/acl/templated-policy/name/*name /v1/acl/info/*id /v1/acl/replication
@@ -126,7 +127,6 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   "returns one object": [
     "KV.Get",
     "Session.Get",
-    "Internal.Node",
     "Coordinate.Node",
     "Query.Get",
     "Acl.Self",

@@ -5,9 +5,8 @@ import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { type AclRows, type AclTable, getConfigEntryId } from "../../../../src/model/index.ts";
-import { until } from "../../../support/until.ts";
 import { TestLog, testOptions } from "../../api/consul/scripted-backend.ts";
-import { createServerConfig, TestCluster, WRITE } from "../cluster.ts";
+import { createServerConfig, TestCluster } from "../cluster.ts";
 import { KEYS, LARGE_NODE_SERVICES, ROWS } from "./classes.ts";
 
 export const ROOT = "11111111-2222-3333-4444-555555555555";
@@ -62,13 +61,16 @@ export class LargeCluster implements AsyncDisposable {
   readonly servers: TestCluster;
   readonly #scope = new Scope();
 
-  private constructor() {
-    this.servers = this.#scope.use(new TestCluster());
+  private constructor(servers: TestCluster) {
+    this.servers = this.#scope.use(servers);
   }
 
   static async start(): Promise<LargeCluster> {
-    const cluster = new LargeCluster();
-    await cluster.#startServers();
+    const defaults = createServerConfig(1).access;
+    const tokens = { ...defaults.tokens, master: ROOT, agent: ROOT };
+    const access = { ...defaults, enabled: true, tokens };
+    const cluster = new LargeCluster(await TestCluster.start(2, { access }));
+    await cluster.#startHttpServers();
     await cluster.#writeFirstRows();
     cluster.#copyRows();
     return cluster;
@@ -112,20 +114,8 @@ export class LargeCluster implements AsyncDisposable {
     await this.write("catalog/register", { Node: "last", Address: "127.0.0.2" });
   }
 
-  async #startServers(): Promise<void> {
-    const defaults = createServerConfig(1);
-    const tokens = { ...defaults.access.tokens, master: ROOT, agent: ROOT };
-    const access = { ...defaults.access, enabled: true, defaultPolicy: "deny", tokens } as const;
-    const leader = await this.servers.add(1, { access, bootstrap: true });
-    const follower = await this.servers.add(2, { access });
-    const request = { address: follower.rpcAddress, options: { ...WRITE, token: ROOT } };
-    await until("the follower is added", async () => {
-      try {
-        return await leader.backend.call("Operator.RaftAddPeer", request);
-      } catch {
-        return false;
-      }
-    });
+  async #startHttpServers(): Promise<void> {
+    const [leader, follower] = [this.servers.leader, this.follower];
     for (const [name, { backend }] of [
       ["leader", leader],
       ["follower", follower],

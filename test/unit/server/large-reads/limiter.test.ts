@@ -3,15 +3,19 @@ import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { MAX_PAGE_STEPS_PER_TURN } from "../../../../src/lib/platform/limits.ts";
+import { watchRetainedMemory } from "../../../../src/server/large-reads.ts";
 import {
   MAX_READ_STREAMS_PER_METHOD,
+  MIN_READ_STREAM_RETAINED_BYTES,
   READ_STREAM_CONTENDED_IDLE_MS,
+  READ_STREAM_GRACE_MS,
   READ_STREAM_IDLE_MS,
   READ_STREAM_QUEUE_MS,
 } from "../../../../src/server/limits.ts";
 import { ReadStreamLimiter } from "../../../../src/server/read-streams.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
+import { StoreHarness } from "../state/harness.ts";
 
 /** A clock whose timers are manual and whose event-loop turns are real. */
 class TurnClock extends ManualClock {
@@ -25,10 +29,14 @@ function setUp() {
   const counts = { running: 0, steps: 0 };
   const running = { set: (count: number) => void Object.assign(counts, { running: count }) };
   const limiter = new ReadStreamLimiter({ clock, logger: new TestLog().logger, running });
-  const open = (method = "a") =>
-    limiter.open(method, function* () {
-      for (;;) yield ++counts.steps;
-    });
+  const open = (method = "a", retainsTooMuch = () => false) =>
+    limiter.open(
+      method,
+      function* () {
+        for (;;) yield ++counts.steps;
+      },
+      retainsTooMuch,
+    );
   const fill = () => Array.from({ length: MAX_READ_STREAMS_PER_METHOD }, () => open());
   const wait = (ms: number) => clock.advanceTo(clock.now() + ms);
   return { counts, open, fill, wait };
@@ -69,6 +77,24 @@ describe("ReadStreamLimiter", () => {
     wait(READ_STREAM_CONTENDED_IDLE_MS);
     assert.ok(await queued);
     assert.equal(counts.running, MAX_READ_STREAMS_PER_METHOD);
+  });
+
+  it("ends a stream once most of its data has been replaced, but not if data is added", async () => {
+    const { open, wait } = setUp();
+    const state = new StoreHarness();
+    const value = "v".repeat(512 * 1024);
+    const write = (prefix: string): void => {
+      for (let at = 0; at < MIN_READ_STREAM_RETAINED_BYTES / value.length + 2; at++)
+        state.set(`${prefix}${at}`, value);
+    };
+    write("a");
+    const stream = open("a", watchRetainedMemory(state.store));
+    write("b");
+    wait(READ_STREAM_GRACE_MS);
+    assert.equal(await stream.next(), 1);
+    write("a");
+    wait(READ_STREAM_GRACE_MS);
+    await assert.rejects(stream.next(), /has been replaced/);
   });
 
   it("refuses a stream that has waited too long", async () => {

@@ -165,6 +165,22 @@ describe("a large read", () => {
       assert.equal(((await response.json()) as string[]).length, KEYS + 1);
   });
 
+  it("logs a client that leaves a forwarded blocking query at debug level", async (t) => {
+    const lines: LogLine[] = [];
+    using _ = cluster.log.listen("debug", (line) => lines.push(line));
+    const calls = t.mock.method(cluster.follower.backend, "call");
+    const socket = connect(cluster.ports.follower, "127.0.0.1");
+    socket.write(`GET /v1/kv/first?index=999999&token=${ROOT} HTTP/1.1\r\nHost: x\r\n\r\n`);
+    await until("the query is forwarded", () =>
+      calls.mock.calls.some((call) => call.arguments[0] === "KV.Get"),
+    );
+    socket.resetAndDestroy();
+    const { level } = await until("the query ends", () =>
+      lines.find(({ message }) => message === "Request error"),
+    );
+    assert.equal(level, "debug");
+  });
+
   it("reaches a peer of an earlier version in one reply", async (t) => {
     // An earlier version sends calls like those of a method that is not paged.
     const call = OutgoingCalls.prototype.call;

@@ -32,6 +32,7 @@ const MIN_QUOTA_BYTES = 256 * 2 ** 20;
 const QUIET_PERIOD_MS = 15_000;
 /** Long enough for the work of the setup to leave the metrics interval. */
 const SETTLE_MS = 20_000;
+const MAX_PRINTED_WARNINGS = 40;
 
 interface Site {
   readonly bench: BenchContext;
@@ -58,7 +59,7 @@ export async function benchPressure(bench: BenchContext): Promise<void> {
       await pressKeys(site);
       if (contestant.at === 0) await pressEverything(site);
     } finally {
-      for (const server of cluster.servers) printStalls(server);
+      for (const server of cluster.servers) printWarnings(server);
     }
   }
 }
@@ -181,8 +182,10 @@ function getPercentile(values: readonly number[], share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN;
 }
 
-function printStalls(server: ServerProcess): void {
+/** Prints the last log lines that explain a stall or a failure. */
+function printWarnings(server: ServerProcess): void {
   const lines = server.process.log().split("\n");
-  for (const line of lines.filter((each) => each.includes("Event loop stalled")))
+  const warnings = lines.filter((line) => /\[(WARN|ERROR)\]|stalled|eadership/.test(line));
+  for (const line of warnings.slice(-MAX_PRINTED_WARNINGS))
     console.error(`  ${server.name}: ${line.trim()}`);
 }

@@ -18,6 +18,7 @@ import { hashValue, toObjectOwner } from "./objects.ts";
 import { findOrphanedService, findService } from "./orphans.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
+import { restoreServiceLinks } from "./translate/service-links.ts";
 import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
 import { findFatalProblem, findRuleViolation } from "./validation.ts";
 
@@ -89,6 +90,7 @@ function* buildServiceSpec(
   // on the Kvorum version.
   if (row !== undefined && getTaskRevision(row.spec.TaskTemplate) === pod.revision) {
     const { TaskTemplate, EndpointSpec } = row.spec;
+    yield* restoreServiceLinks(pass, TaskTemplate);
     return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };
   }
   const translated = yield* translatePod(pass, pod);

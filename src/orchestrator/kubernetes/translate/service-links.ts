@@ -1,6 +1,11 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { type ContainerSpec, generateSwarmId } from "../../../model/index.ts";
-import { getOwnEntry, type PodSpec, type Service } from "../../../model/kubernetes/index.ts";
+import { type ContainerSpec, generateSwarmId, type TaskSpec } from "../../../model/index.ts";
+import {
+  getOwnEntry,
+  type Namespace,
+  type PodSpec,
+  type Service,
+} from "../../../model/kubernetes/index.ts";
 import { MAX_INLINE_SERVICE_LINKS } from "../limits.ts";
 import { qualifyName, toObjectOwner } from "../objects.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
@@ -29,11 +34,26 @@ interface Variables {
  * config, because a copy in each spec would take quadratic memory.
  */
 export function* translateServiceLinks(pass: ReconcileContext, pod: PodSpec): Steps<ServiceLinks> {
-  const key = INDEXES.kind("Service", pass.namespace);
-  const variables = yield* pass.index.summarize(key, () => collectVariables(pass, key));
+  const variables = yield* getVariables(pass);
   const namespace = pass.peek("Namespace", pass.namespace);
   if (variables.lines.length <= MAX_INLINE_SERVICE_LINKS || namespace === undefined)
     return { Env: variables.lines, EnvSources: [] };
+  syncConfig(pass, namespace, variables);
+  const name = qualifyName(pass.namespace, CONFIG_NAME);
+  const data = { Kind: "config", Name: name, Optional: true } as const;
+  return { Env: listReferencedLines(pod, variables), EnvSources: [{ Name: "", Data: data }] };
+}
+
+/** Recreates the config that a stored spec reads its links from. An older leader deletes it. */
+export function* restoreServiceLinks(pass: ReconcileContext, task: TaskSpec): Steps {
+  const name = qualifyName(pass.namespace, CONFIG_NAME);
+  const isUsed = task.ContainerSpec?.EnvSources?.some(({ Data }) => Data?.Name === name) === true;
+  if (!isUsed || pass.view.idOf("configs", name) !== undefined) return;
+  const namespace = pass.peek("Namespace", pass.namespace);
+  if (namespace !== undefined) syncConfig(pass, namespace, yield* getVariables(pass));
+}
+
+function syncConfig(pass: ReconcileContext, namespace: Namespace, variables: Variables): void {
   const spec = {
     Name: qualifyName(pass.namespace, CONFIG_NAME),
     Labels: {},
@@ -49,8 +69,11 @@ export function* translateServiceLinks(pass: ReconcileContext, pod: PodSpec): St
     // If the batch already writes the config, it writes the same entries.
     pass.batch.stageRow({ table: "configs", seen: row?.modifyIndex ?? 0, put });
   }
-  const data = { Kind: "config", Name: spec.Name, Optional: true } as const;
-  return { Env: listReferencedLines(pod, variables), EnvSources: [{ Name: "", Data: data }] };
+}
+
+function getVariables(pass: ReconcileContext): Steps<Variables> {
+  const key = INDEXES.kind("Service", pass.namespace);
+  return pass.index.summarize(key, () => collectVariables(pass, key));
 }
 
 /** Returns the variables that a pod names as `$(NAME)`, since probes cannot read a config. */

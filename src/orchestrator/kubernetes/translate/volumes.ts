@@ -42,7 +42,7 @@ export function translateVolumes(pod: PodContext): readonly TaskVolume[] {
 }
 
 export function translateMount(pod: PodContext, mount: VolumeMount): Mount {
-  const volume = pod.spec.volumes?.find(({ name }) => name === mount.name);
+  const volume = findVolume(pod.spec.volumes ?? [], mount.name);
   const isReadOnly = mount.readOnly === true || volume?.persistentVolumeClaim?.readOnly === true;
   const subpath = mount.subPathExpr ?? escapeVariables(mount.subPath ?? "");
   const targetPath = mount.mountPath.startsWith("/") ? mount.mountPath : `/${mount.mountPath}`;
@@ -66,6 +66,15 @@ export function translateMount(pod: PodContext, mount: VolumeMount): Mount {
       ...(propagation && { Propagation: propagation }),
     },
   };
+}
+
+const volumeCache = new WeakMap<readonly Volume[], ReadonlyMap<string, Volume>>();
+
+/** Looks a volume up in an index, because a pod can have thousands of volumes and mounts. */
+function findVolume(volumes: readonly Volume[], name: string): Volume | undefined {
+  const byName = volumeCache.get(volumes) ?? new Map(volumes.map((each) => [each.name, each]));
+  volumeCache.set(volumes, byName);
+  return byName.get(name);
 }
 
 /** Escapes a literal path, because the node expands `$(NAME)` in the paths of mounts. */

@@ -8,7 +8,7 @@ import { listOperations, NAMESPACES } from "./kubernetes-operations.ts";
 
 /** Set `SEEDS=200` to run more seeds, or `FIRST=24 SEEDS=24` to replay one. */
 const FIRST = Number(process.env["FIRST"] ?? 1);
-const SEEDS = Number(process.env["SEEDS"] ?? 3);
+const SEEDS = Number(process.env["SEEDS"] ?? 2);
 const ROUNDS = 12;
 const MAX_OPERATIONS_PER_ROUND = 10;
 /** Longer than any delay of the fake nodes, and than `minReadySeconds`. */

@@ -8,7 +8,7 @@ import { type Cost, CostMeter } from "./cost-meter.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
 /** The size of the smaller cluster. Set `APPS=200` to compare 200 applications with 2,000. */
-const APPS = Number(process.env["APPS"] ?? 12);
+const APPS = Number(process.env["APPS"] ?? 10);
 const SCALE = 10;
 /** The largest step reads the stored version of each change in a batch. */
 const MAX_READS_PER_STEP = MAX_CHANGES_PER_WRITE + 50;

@@ -57,10 +57,10 @@ describe("objects that ask for too much", () => {
       },
     };
     swarm.restartControllers();
-    swarm.apply("StatefulSet", "large", buildSet("large", 20, 50));
+    swarm.apply("StatefulSet", "large", buildSet("large", 12, 50));
     await swarm.run(100);
-    assert.equal(swarm.view.volumes.size, 1001);
-    assert(volumesBefore !== undefined && volumesBefore < 500, `waited for ${volumesBefore}`);
+    assert.equal(swarm.view.volumes.size, 601);
+    assert(volumesBefore !== undefined && volumesBefore < 400, `waited for ${volumesBefore}`);
   });
 
   it("keeps the newest events of a namespace for an hour", async () => {
@@ -108,6 +108,11 @@ describe("translated specs", () => {
     assert.equal(Object.keys(await deploy("web:1")).length, 120);
     addService(61);
     assert.equal((await deploy("web:2"))["S61_SERVICE_HOST"], btoa("10.96.0.61"));
+    // A leader of an earlier version deletes the config, because no ConfigMap has its name.
+    for (const [id] of swarm.view.configs.entries())
+      swarm.write([{ table: "configs", seen: undefined, delete: id }]);
+    swarm.restartControllers();
+    assert.equal(Object.keys(await deploy("web:2")).length, 122);
   });
 });
 

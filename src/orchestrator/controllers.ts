@@ -4,6 +4,7 @@ import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { SwarmStateView } from "../server/state/index.ts";
+import { spawnOnWallClock } from "./clock-restart.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { MAX_PLAN_CHANGES, PLANNER_RETRY_DELAY_MS, QUOTA_RETRY_DELAY_MS } from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
@@ -38,7 +39,8 @@ export class ControllerManager {
     const { platform, logger } = this.#context;
     const wake = new InterruptibleSleeper(platform.clock);
     term.defer(() => (this.#planner = undefined));
-    term.spawn("orchestrator", async (signal) => {
+    spawnOnWallClock(this.#context, term, "orchestrator", async (signal) => {
+      this.#planner = undefined;
       signal.addEventListener("abort", wake.call);
       using nodes = new NodeChangeTracker(this.#context, wake.call);
       const nodePlanner = new NodePlanner();

@@ -98,6 +98,11 @@ export const CATALOG_TOMBSTONE_GC_INTERVAL_MS = 3_600_000;
  */
 export const TOKEN_GC_INTERVAL_MS = 5_000;
 /**
+ * Longest time for which a leader, after its election or a jump of its clock, keeps tokens that
+ * look expired. A clock that is ahead and is corrected within this time deletes no valid token.
+ */
+export const TOKEN_EXPIRY_CONFIRMATION_MS = 24 * 3_600_000;
+/**
  * Maximum number of tokens whose authorizer is cached. An entry takes a few hundred bytes, and a
  * miss takes microseconds, because tokens share their compiled policies.
  */

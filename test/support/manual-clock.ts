@@ -12,6 +12,8 @@ interface Timer {
 export class ManualClock implements Clock {
   /** Total number of timers created. */
   timers = 0;
+  /** The error of the wall clock. */
+  wallOffsetMs = 0;
   readonly #timers = new Set<Timer>();
   #now = 0;
 
@@ -19,7 +21,7 @@ export class ManualClock implements Clock {
     return this.#now as MonotonicMs;
   }
   wall(): UnixMs {
-    return this.#now as UnixMs;
+    return (this.#now + this.wallOffsetMs) as UnixMs;
   }
   soon(run: () => void): void {
     run();

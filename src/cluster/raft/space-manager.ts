@@ -206,7 +206,7 @@ export class SpaceManager {
     const { expectedBytes } = snapshotter;
     const wasLow = this.isDiskLow;
     this.#space = space;
-    this.#level = space === undefined ? "ample" : getDiskLevel(space, expectedBytes);
+    this.#level = space === undefined ? "ample" : getDiskLevel(space, expectedBytes, wasLow);
     metrics.diskLow.set(this.isDiskLow ? 1 : 0);
     if (space === undefined) return;
     const neededBytes = expectedBytes + space.reserveBytes;
@@ -229,11 +229,12 @@ export class SpaceManager {
   }
 }
 
-function getDiskLevel(space: RaftDiskSpace, snapshotBytes: number): DiskLevel {
+function getDiskLevel(space: RaftDiskSpace, snapshotBytes: number, wasLow: boolean): DiskLevel {
   const { freeBytes, availableBytes, reserveBytes } = space;
   if (freeBytes < reserveBytes / 8) return "full";
   const spareBytes = availableBytes - snapshotBytes - reserveBytes;
-  if (spareBytes < 0) return "low";
+  // A low disk needs some spare room to recover, so that the level does not flap.
+  if (spareBytes < (wasLow ? reserveBytes / 16 : 0)) return "low";
   // The margin is for the entries that arrive while the snapshot is being written.
   return spareBytes < reserveBytes + snapshotBytes / 4 ? "tight" : "ample";
 }

@@ -1,4 +1,4 @@
-import { isInFuture } from "../util/wall-time.ts";
+import { isInFuture, MAX_CLOCK_SKEW_MS } from "../util/wall-time.ts";
 import type { Clock } from "./interfaces.ts";
 import { CLOCK_JUMP_CHECK_INTERVAL_MS, MAX_CLOCK_SLEW_RATIO, MIN_CLOCK_JUMP_MS } from "./limits.ts";
 
@@ -8,6 +8,8 @@ export class WallClockMonitor {
   #checkedAt: number;
   #offsetMs: number;
   #steadySince: number;
+  /** The monotonic time of the last jump that exceeded the tolerated skew. */
+  #largeJumpAt: number | undefined;
 
   constructor(clock: Pick<Clock, "now" | "wall">) {
     this.#clock = clock;
@@ -25,7 +27,14 @@ export class WallClockMonitor {
     this.#offsetMs += changeMs;
     if (Math.abs(changeMs) <= toleranceMs) return 0;
     this.#steadySince = now;
+    if (Math.abs(changeMs) > MAX_CLOCK_SKEW_MS) this.#largeJumpAt = now;
     return changeMs;
+  }
+
+  /** Returns the Unix time, on the current clock, of the last large jump. See `getPeriodStart`. */
+  findLastJumpTime(): number | undefined {
+    this.check();
+    return this.#largeJumpAt === undefined ? undefined : this.#largeJumpAt + this.#offsetMs;
   }
 
   /**

@@ -48,3 +48,11 @@ export function isWithinWindow(at: number, windowMs: number, now: number): boole
 export function getScheduleBaseTime(lastRunAt: number, now: number): number {
   return isInFuture(lastRunAt, now) ? now - UNKNOWN_LAST_RUN_LOOKBACK_MS : lastRunAt;
 }
+
+/**
+ * Returns the time from which to count a period whose end cannot be undone, such as a job's
+ * deadline. If the clock has jumped since the period began, the period starts again at the jump.
+ */
+export function getPeriodStart(since: number, now: number, jumpedAt: number | undefined): number {
+  return jumpedAt !== undefined && (since < jumpedAt || isInFuture(since, now)) ? jumpedAt : since;
+}

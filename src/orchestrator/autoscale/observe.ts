@@ -1,3 +1,4 @@
+import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import {
   getTaskReadyTime,
   isTaskNodeUnreachable,
@@ -71,5 +72,7 @@ export function findRolloutScalingConstraint(
 ): ScalingInput["obstacle"] {
   if (updateStatus === undefined || updateStatus.completedAt !== undefined) return undefined;
   if (updateStatus.state === "paused" || updateStatus.state === "rollback_paused") return "paused";
-  return now - updateStatus.startedAt < MAX_ROLLOUT_SCALE_DOWN_DELAY_MS ? "rollout" : undefined;
+  return isWithinWindow(updateStatus.startedAt, MAX_ROLLOUT_SCALE_DOWN_DELAY_MS, now)
+    ? "rollout"
+    : undefined;
 }

@@ -13,6 +13,8 @@ export interface ChangeBatchOptions {
   readonly view: SwarmStateView;
   /** Unix time in milliseconds. */
   readonly now: number;
+  /** Unix time of the last large jump of the wall clock, if any. */
+  readonly jumpedAt?: number | undefined;
   readonly random: RandomSource;
 }
 
@@ -23,6 +25,7 @@ export interface ChangeBatchOptions {
 export class ChangeBatch {
   readonly view: SwarmStateView;
   readonly now: number;
+  readonly jumpedAt: number | undefined;
   readonly random: RandomSource;
   /** Staged objects by row ID. `undefined` marks a deletion. */
   readonly #objects = new Map<string, AnyKubeObject | undefined>();
@@ -32,9 +35,10 @@ export class ChangeBatch {
   /** Reverts the changes of the current pass, when called in reverse order. */
   #undo: (() => void)[] = [];
 
-  constructor({ view, now, random }: ChangeBatchOptions) {
+  constructor({ view, now, jumpedAt, random }: ChangeBatchOptions) {
     this.view = view;
     this.now = now;
+    this.jumpedAt = jumpedAt;
     this.random = random;
   }
 

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { SWARM_TABLES } from "../../model/index.ts";
@@ -37,6 +37,7 @@ interface PassResult {
 /** Reconciles the objects that changes to the store affect, and commits the results in batches. */
 export class KubernetesController {
   readonly #context: OrchestratorContext;
+  readonly #wallClock: WallClockMonitor;
   readonly #index: StoreIndex;
   readonly #queue: WorkQueue;
   readonly #subscriptions = new Subscriptions();
@@ -49,7 +50,11 @@ export class KubernetesController {
   /** The monotonic time before which no further failure is logged. */
   #quietUntil = 0;
 
-  constructor(context: OrchestratorContext) {
+  constructor(
+    context: OrchestratorContext,
+    wallClock = new WallClockMonitor(context.platform.clock),
+  ) {
+    this.#wallClock = wallClock;
     this.#context = context;
     this.#view = context.view();
     this.#queue = new WorkQueue(context.platform.clock, (id) => getFlow(this.#view, id));
@@ -93,7 +98,8 @@ export class KubernetesController {
   async #runBatch(signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#context.platform;
     const startedAt = clock.now();
-    const batch = new ChangeBatch({ view: this.#view, now: clock.wall(), random });
+    const jumpedAt = this.#wallClock.findLastJumpTime();
+    const batch = new ChangeBatch({ view: this.#view, now: clock.wall(), jumpedAt, random });
     const results: PassResult[] = [];
     await this.#drive(this.#fillBatch(batch, results), signal);
     const elapsedMs = clock.now() - startedAt;

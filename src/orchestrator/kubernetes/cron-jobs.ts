@@ -1,3 +1,4 @@
+import { getScheduleBaseTime } from "../../lib/util/wall-time.ts";
 import { type CronJob, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
 import { withJobSelector } from "../../server/resource-store/index.ts";
@@ -74,7 +75,10 @@ function findDueTime(
     (spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000,
   );
   let low = Math.max(
-    parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp),
+    getScheduleBaseTime(
+      parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp),
+      pass.now,
+    ),
     pass.now - lookbackMs,
   );
   if (getNext(low) > pass.now) return undefined;

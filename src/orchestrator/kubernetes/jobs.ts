@@ -1,3 +1,4 @@
+import { getPeriodStart } from "../../lib/util/wall-time.ts";
 import {
   getReplicaOrdinal,
   getResourceId,
@@ -151,7 +152,8 @@ function decideOutcome(
   if (run.hasFailed)
     return fail("BackoffLimitExceeded", "Pods have failed more often than backoffLimit allows");
   if (run.startTime === undefined || spec.activeDeadlineSeconds === undefined) return undefined;
-  const deadline = parseTime(run.startTime) + spec.activeDeadlineSeconds * 1000;
+  const startedAt = getPeriodStart(parseTime(run.startTime), pass.now, pass.jumpedAt);
+  const deadline = startedAt + spec.activeDeadlineSeconds * 1000;
   if (deadline <= pass.now)
     return fail("DeadlineExceeded", "The job ran longer than activeDeadlineSeconds");
   pass.scheduleAt(deadline);
@@ -165,7 +167,8 @@ function expireJob(pass: ReconcileContext, job: Job): void {
   // Delete the Job only after its final status has been stored, so that waiting clients can observe
   // that status.
   const stored = pass.view.resources.get(getResourceId(job))?.object;
-  const expiresAt = parseTime(finishedAt) + ttlSeconds * 1000;
+  const expiresAt =
+    getPeriodStart(parseTime(finishedAt), pass.now, pass.jumpedAt) + ttlSeconds * 1000;
   if (expiresAt <= pass.now && stored?.kind === "Job" && findJobOutcome(stored) !== undefined)
     pass.delete(job);
   else pass.scheduleAt(expiresAt);

@@ -24,6 +24,8 @@ export class ObjectEditor {
   readonly namespace: string;
   /** Unix time in milliseconds. */
   readonly now: number;
+  /** Unix time of the last large jump of the wall clock, if any. */
+  readonly jumpedAt: number | undefined;
   readonly random: RandomSource;
 
   constructor(batch: ChangeBatch, namespace: string) {
@@ -31,6 +33,7 @@ export class ObjectEditor {
     this.view = batch.view;
     this.namespace = namespace;
     this.now = batch.now;
+    this.jumpedAt = batch.jumpedAt;
     this.random = batch.random;
   }
 

@@ -1,4 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import {
   getInstanceName,
   getTaskLabels,
@@ -106,7 +107,7 @@ export function countPods(
       ? undefined
       : getTaskReadyTime(task);
     if (since === undefined) return [];
-    return minReadySeconds === 0 ? 0 : since + minReadySeconds * 1000;
+    return minReadySeconds === 0 ? 0 : getDelayEnd(since, minReadySeconds * 1000, pass.now);
   });
   const pending = availableAt.filter((time) => time > pass.now);
   for (const time of pending) pass.scheduleAt(time);

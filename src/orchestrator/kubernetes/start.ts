@@ -1,5 +1,7 @@
+import { WallClockMonitor } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
+import { spawnOnWallClock } from "../clock-restart.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 
 /**
@@ -7,7 +9,9 @@ import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
  * the Kubernetes API is enabled.
  */
 export function startKubernetesControllers(context: OrchestratorContext, term: Scope): void {
-  term.spawn("kubernetes", async (signal) => {
+  const wallClock = new WallClockMonitor(context.platform.clock);
+  let loaded: typeof import("./controller.ts") | undefined;
+  spawnOnWallClock(context, term, "kubernetes", async (signal) => {
     const wake = new InterruptibleSleeper(context.platform.clock);
     signal.addEventListener("abort", wake.call);
     while (!signal.aborted && !isEnabled(context)) {
@@ -15,8 +19,8 @@ export function startKubernetesControllers(context: OrchestratorContext, term: S
       await wake.sleep(Number.POSITIVE_INFINITY);
     }
     if (signal.aborted) return;
-    const { KubernetesController } = await import("./controller.ts");
-    await new KubernetesController(context).run(signal);
+    loaded ??= await import("./controller.ts");
+    await new loaded.KubernetesController(context, wallClock).run(signal);
   });
 }
 

@@ -1,3 +1,4 @@
+import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import {
   type ClusterProblem,
   type ContainerStatus,
@@ -69,7 +70,7 @@ function listSlotFailures(state: ServiceState, slot: readonly TaskRow[]): readon
       return false;
     if (isOngoing || isExhausted) return true;
     const isResolved = hasStarted && isCreationFailure(cause);
-    return !isResolved && state.now - at < RECENT_FAILURE_WINDOW_MS;
+    return !isResolved && isWithinWindow(at, RECENT_FAILURE_WINDOW_MS, state.now);
   });
 }
 

@@ -1,3 +1,4 @@
+import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import {
   type ClusterProblem,
   findLatestFailure,
@@ -122,7 +123,7 @@ function findFailedUpdate(state: ServiceState): ClusterProblem | undefined {
     return buildServiceProblem(state, "rollback-paused", details);
   // Report a rollback only if the update failed, because users also roll back healthy versions.
   const hasFailed = failure !== undefined || service.versions[0]?.unhealthy === true;
-  return hasFailed && now - At < RECENT_ROLLBACK_WINDOW_MS
+  return hasFailed && isWithinWindow(At, RECENT_ROLLBACK_WINDOW_MS, now)
     ? buildServiceProblem(state, "update-rolled-back", details)
     : undefined;
 }

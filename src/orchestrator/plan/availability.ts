@@ -1,3 +1,4 @@
+import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { getTaskReadyTime, isTaskReady, type TaskRow } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
@@ -10,7 +11,8 @@ import { getUpdateConfig } from "./update-config.ts";
 export function getAvailableTime(draft: ServiceDraft, task: TaskRow): number | undefined {
   const readySince = getTaskReadyTime(task);
   if (readySince === undefined) return undefined;
-  return readySince + nanosToMs(getUpdateConfig(draft.service).MinReady ?? 0);
+  const minReadyMs = nanosToMs(getUpdateConfig(draft.service).MinReady ?? 0);
+  return getDelayEnd(readySince, minReadyMs, draft.context.now);
 }
 
 /**

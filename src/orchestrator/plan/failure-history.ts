@@ -1,3 +1,4 @@
+import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { NODE_FAILURE_THRESHOLD, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
 import { endedWithinMonitorPeriod } from "./restart-policy.ts";
@@ -19,8 +20,8 @@ export function buildNodeFailurePredicate(draft: ServiceDraft): NodeFailurePredi
     for (const task of tasks) {
       const { status, specIndex, nodeId, slot } = task;
       if (status.state !== "failed" && status.state !== "rejected") continue;
-      if (specIndex !== draft.service.specIndex || now - status.at > NODE_FAILURE_WINDOW_MS)
-        continue;
+      if (specIndex !== draft.service.specIndex) continue;
+      if (getDelayEnd(status.at, NODE_FAILURE_WINDOW_MS, now) < now) continue;
       byNode.set(nodeId, (byNode.get(nodeId) ?? 0) + 1);
       if (endedWithinMonitorPeriod(task, draft.service)) earlyFailures.add(`${slot}@${nodeId}`);
     }

@@ -1,3 +1,4 @@
+import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { isTaskReady, type TaskRow } from "../../model/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
@@ -6,6 +7,7 @@ import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { getPresumedRunningDeadline } from "./liveness.ts";
 import { isPendingTaskBlocked } from "./place.ts";
 import { splitByJobRun } from "./restart.ts";
+import { getRestartDelayEnd } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getTaskRequirements } from "./task-requirements.ts";
@@ -55,7 +57,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
  * since the node is unreachable anyway.
  */
 function isPostponed(draft: ServiceDraft, task: TaskRow, newest: TaskRow): boolean {
-  const latest = newest.createdAt + MAX_LOST_TASK_SHUTDOWN_DELAY_MS;
+  const latest = getDelayEnd(newest.createdAt, MAX_LOST_TASK_SHUTDOWN_DELAY_MS, draft.context.now);
   if (
     !draft.planState.isBusyRecovering ||
     !isRunning(newest) ||
@@ -102,7 +104,7 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
 
 /** Lets a prepared task start once its restart delay is over and no other task blocks it. */
 function release(draft: ServiceDraft, task: TaskRow): void {
-  const startAt = Math.max(task.notBefore ?? 0, blockedUntil(draft, task));
+  const startAt = Math.max(getRestartDelayEnd(task, draft.context.now), blockedUntil(draft, task));
   if (startAt <= draft.context.now)
     draft.put({ ...task, desiredState: task.jobIteration === undefined ? "running" : "complete" });
   else draft.scheduleReplan(startAt);

@@ -1,3 +1,4 @@
+import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { getServiceOptions, isTaskReady } from "../../model/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import type { ServiceDraft } from "./draft.ts";
@@ -48,6 +49,7 @@ function getStableTime(draft: ServiceDraft): number | undefined {
     UpdateConfig?.Monitor === undefined
       ? DEFAULT_UPDATE_MONITOR_MS
       : nanosToMs(UpdateConfig.Monitor);
+  const { now } = draft.context;
   let from = 0;
   for (const [, slot] of draft.slots()) {
     const wanted = slot.filter(shouldTaskRun);
@@ -58,11 +60,11 @@ function getStableTime(draft: ServiceDraft): number | undefined {
     )
       return undefined;
     if (task?.reason?.by === "rebalance")
-      from = Math.max(from, (task.status.startedAt ?? task.status.at) + monitorMs);
+      from = Math.max(from, getDelayEnd(task.status.startedAt ?? task.status.at, monitorMs, now));
     // After a recent failure, a replacement would probably fail too.
     for (const { status } of slot)
       if (status.state === "failed" || status.state === "rejected")
-        from = Math.max(from, status.at + NODE_FAILURE_WINDOW_MS);
+        from = Math.max(from, getDelayEnd(status.at, NODE_FAILURE_WINDOW_MS, now));
   }
   return from;
 }

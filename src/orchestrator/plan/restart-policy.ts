@@ -1,3 +1,4 @@
+import { getDelayEnd, isWithinWindow } from "../../lib/util/wall-time.ts";
 import type { ServiceRow, TaskRestartHistory, TaskRow } from "../../model/index.ts";
 import {
   DEFAULT_RESTART_DELAY_MS,
@@ -23,7 +24,7 @@ export function isRestartAllowed(task: TaskRow, now: number): boolean {
   // window down by the same ratio.
   const stored = Math.min(MaxAttempts, MAX_RESTART_TIMESTAMPS);
   const windowMs = (nanosToMs(Window) * stored) / MaxAttempts;
-  return times.filter((at) => now - at < windowMs).length < stored;
+  return times.filter((at) => isWithinWindow(at, windowMs, now)).length < stored;
 }
 
 /**
@@ -40,6 +41,11 @@ export function getRestartDelayMs(task: TaskRow): number {
     MAX_RESTART_DELAY_MS,
     DEFAULT_RESTART_DELAY_MS * 2 ** Math.max(0, inRow - RESTARTS_BEFORE_BACKOFF),
   );
+}
+
+/** Returns the time at which a task's restart delay ends, or 0 if it has none. */
+export function getRestartDelayEnd({ createdAt, notBefore = 0 }: TaskRow, now: number): number {
+  return getDelayEnd(createdAt, notBefore - createdAt, now);
 }
 
 /** Counts the consecutive tasks in a slot that ended soon after starting. */

@@ -4,7 +4,12 @@ import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
 import { addTask, mustKeepSpecVersion } from "./new-task.ts";
 import type { TaskPlacementStatus } from "./placement-checker.ts";
-import { buildRestartHistory, getRestartDelayMs, isRestartAllowed } from "./restart-policy.ts";
+import {
+  buildRestartHistory,
+  getRestartDelayEnd,
+  getRestartDelayMs,
+  isRestartAllowed,
+} from "./restart-policy.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { hasUpdateBudget } from "./update-config.ts";
@@ -53,8 +58,8 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
   const { now } = draft.context;
   // The task failed while it was being prepared for a delayed start. Do not replace it until the
   // delay has passed.
-  if (task.desiredState === "ready" && (task.notBefore ?? 0) > now)
-    return draft.scheduleReplan(task.notBefore ?? 0);
+  const delayEnd = getRestartDelayEnd(task, now);
+  if (task.desiredState === "ready" && delayEnd > now) return draft.scheduleReplan(delayEnd);
   const ended = `${task.status.state}${task.status.error === "" ? "" : `: ${task.status.error}`}`;
   if (!isRestartAllowed(task, now))
     return draft.stop(task, {

@@ -1,3 +1,4 @@
+import { getScheduleBaseTime } from "../../lib/util/wall-time.ts";
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import { getServiceOptions } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
@@ -25,7 +26,9 @@ export function planScheduledJobRun(draft: ServiceDraft): void {
   const { now } = draft.context;
   if (!schedule.scheduled) return;
   const job = draft.service.job ?? { iteration: 0, startedAt: draft.service.createdAt };
-  const due = draft.context.nextRun(schedule, Math.max(job.startedAt, job.skippedAt ?? 0));
+  const { startedAt, skippedAt = 0 } = job;
+  const lastAt = Math.max(getScheduleBaseTime(startedAt, now), getScheduleBaseTime(skippedAt, now));
+  const due = draft.context.nextRun(schedule, lastAt);
   if (due === undefined) return;
   if (due > now) return draft.scheduleReplan(due);
   // Do not count a global task on a lost node as active, because it would block all later runs.

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
+import type { AclTokenRow, MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 
 /**
@@ -10,7 +10,10 @@ import type { StateStore } from "../state/index.ts";
 export interface AuthorizationContext {
   readonly authorizer: Authorizer;
   /** Resolves the token stored in a prepared query. */
-  readonly tokens: { authorizer(secret: string): Authorizer };
+  readonly tokens: {
+    authorizer(secret: string): Authorizer;
+    isExpired(token: AclTokenRow): boolean;
+  };
   readonly state: StateStore;
   /** Whether listing keys requires `list` access (`acl.enable_key_list_policy`). */
   readonly needsKeyList: boolean;

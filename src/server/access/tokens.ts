@@ -89,13 +89,16 @@ export class TokenResolver {
     return this.#resolve(secret).token;
   }
 
+  isExpired({ expiresAt }: AclTokenRow): boolean {
+    return expiresAt !== undefined && expiresAt <= this.#wall();
+  }
+
   #resolve(secret: string): ResolvedToken {
     this.#invalidateStaleCache();
     const effectiveSecret = secret === "" ? ANONYMOUS_SECRET : secret;
     const resolved = this.#findCurrent(effectiveSecret) ?? this.#load(effectiveSecret);
     const { token } = resolved;
-    if (token?.expiresAt !== undefined && token.expiresAt <= this.#wall())
-      throw createUnknownTokenError();
+    if (token !== undefined && this.isExpired(token)) throw createUnknownTokenError();
     return resolved;
   }
 

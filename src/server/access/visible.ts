@@ -139,17 +139,20 @@ export function filterQueryResults(
   };
 }
 
-/** Redacts token secrets unless the caller has `acl:write`. */
+/**
+ * Redacts token secrets unless the caller has `acl:write`. Omits expired tokens, which the leader
+ * may keep for a while in case its clock is wrong.
+ */
 export function redactTokenSecrets(
-  { authorizer }: AuthorizationContext,
+  { authorizer, tokens }: AuthorizationContext,
   found: AclQueryResult,
 ): AclQueryResult {
-  const { aclTokens } = found.rows;
-  if (aclTokens === undefined || authorizer.allowsGlobal("acl", "write")) return found;
-  return {
-    ...found,
-    rows: { aclTokens: aclTokens.map((token) => ({ ...token, secretId: "<hidden>" })) },
-  };
+  const valid = found.rows.aclTokens?.filter((token) => !tokens.isExpired(token));
+  if (valid === undefined) return found;
+  const aclTokens = authorizer.allowsGlobal("acl", "write")
+    ? valid
+    : valid.map((token) => ({ ...token, secretId: "<hidden>" }));
+  return { ...found, rows: { aclTokens } };
 }
 
 /**

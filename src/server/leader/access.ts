@@ -1,4 +1,4 @@
-import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -8,7 +8,7 @@ import { buildManagementToken } from "../endpoints/acl/bootstrap.ts";
 import { listMissingBuiltInPolicies } from "../endpoints/acl/built-in-policies.ts";
 import { allocateTokenIds } from "../endpoints/acl/tokens.ts";
 import { writeAcl, writeAclInBatches } from "../endpoints/acl/write.ts";
-import { TOKEN_GC_INTERVAL_MS } from "../limits.ts";
+import { TOKEN_EXPIRY_CONFIRMATION_MS, TOKEN_GC_INTERVAL_MS } from "../limits.ts";
 import { StaleTokenFinder } from "./stale-tokens.ts";
 
 /**
@@ -23,10 +23,13 @@ export async function startAclMaintenance(
   if (!context.access.settings.enabled) return;
   await createBuiltins(context, isAfterRestore);
   const { clock } = context.platform;
+  const wallClock = new WallClockMonitor(clock);
   const finder = new StaleTokenFinder(context.state);
   const deleteStaleTokens = async (): Promise<void> => {
     const slices = new TimeSlicer(clock, { kind: "job", name: "token cleanup" });
-    await writeAclInBatches(context, await slices.drive(finder.find(clock.wall())), term.signal);
+    const isOver = wallClock.createExpiryTest(TOKEN_EXPIRY_CONFIRMATION_MS);
+    const changes = await slices.drive(finder.find(clock.wall(), isOver));
+    await writeAclInBatches(context, changes, term.signal);
   };
   term.spawn("token cleanup", async () => {
     while (!term.closed) {

@@ -1,5 +1,6 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
+import { isInFuture } from "../../lib/util/wall-time.ts";
 import type { AclChange, AclTokenRow } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 
@@ -14,20 +15,30 @@ export class StaleTokenFinder {
   #indexed: FrozenTree<AclTokenRow> = new CowTree<AclTokenRow>().freeze();
   /** No token expires before this Unix time in milliseconds. */
   #earliestExpiry = Number.POSITIVE_INFINITY;
+  /** No expiring token was created after this Unix time in milliseconds. */
+  #latestCreation = 0;
 
   constructor(state: StateStore) {
     this.#state = state;
   }
 
-  /** Returns the changes that delete the stale tokens. Yields after examining each token. */
-  *find(now: number): Generator<void, readonly AclChange[]> {
+  /**
+   * Returns the changes that delete the stale tokens. Yields after examining each token.
+   * `isOver` confirms that a token's lifetime has passed, in case a clock is or was wrong.
+   */
+  *find(
+    now: number,
+    isOver = (_createdAt: number, expiresAt: number): boolean => expiresAt <= now,
+  ): Generator<void, readonly AclChange[]> {
     yield* this.#indexChanges();
     const stale = new Set<AclTokenRow>();
-    if (this.#earliestExpiry <= now) {
+    if (this.#earliestExpiry <= now || isInFuture(this.#latestCreation, now)) {
       this.#earliestExpiry = Number.POSITIVE_INFINITY;
+      this.#latestCreation = 0;
       for (const token of this.#expiring.values()) {
         const { expiresAt = Number.POSITIVE_INFINITY } = token;
-        if (expiresAt <= now) stale.add(token);
+        if (isOver(token.createdAt, expiresAt)) stale.add(token);
+        this.#latestCreation = Math.max(this.#latestCreation, token.createdAt);
         this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
         yield;
       }
@@ -53,6 +64,7 @@ export class StaleTokenFinder {
       if (token?.expiresAt !== undefined) {
         this.#expiring.set(key, token);
         this.#earliestExpiry = Math.min(this.#earliestExpiry, token.expiresAt);
+        this.#latestCreation = Math.max(this.#latestCreation, token.createdAt);
       }
       yield;
     }

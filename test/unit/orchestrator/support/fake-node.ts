@@ -68,17 +68,17 @@ export class FakeNode {
   }
 
   /** Advances all tasks and returns a report, or `undefined` if nothing changed. */
-  step(tasks: readonly TaskRow[], now: number): NodeReport | undefined {
+  step(tasks: readonly TaskRow[], now: number, wall = now): NodeReport | undefined {
     const assigned = new Set(tasks.map(({ id }) => id));
     for (const id of this.#containers.keys()) if (!assigned.has(id)) this.#containers.delete(id);
     const statuses = tasks.flatMap((task) => {
-      const status = this.#advance(task, now);
+      const status = this.#advance(task, now, wall);
       return status === undefined ? [] : [{ taskId: task.id, status }];
     });
     return statuses.length === 0 ? undefined : { nodeId: this.id, statuses };
   }
 
-  #advance(task: TaskRow, now: number): TaskStatus | undefined {
+  #advance(task: TaskRow, now: number, wall: number): TaskStatus | undefined {
     const container = this.#containers.get(task.id) ?? { state: task.status.state, since: now };
     this.#containers.set(task.id, container);
     const next = this.#next(task, container, now);
@@ -105,7 +105,7 @@ export class FakeNode {
     return {
       ...task.status,
       state: container.state,
-      at: now,
+      at: wall,
       message: container.state,
       error,
       exitCode,

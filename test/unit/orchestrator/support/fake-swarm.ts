@@ -307,7 +307,8 @@ export class FakeSwarm implements AsyncDisposable {
 
   async #stepNode(node: FakeNode): Promise<void> {
     if (!node.alive || !node.connected) return;
-    const report = node.step(this.store.swarm.assignments(node.id).value.tasks, this.clock.wall());
+    const { tasks } = this.store.swarm.assignments(node.id).value;
+    const report = node.step(tasks, this.clock.now(), this.clock.wall());
     if (report !== undefined) await this.#reports.take(report);
   }
 

@@ -11,6 +11,7 @@ import {
 } from "../../../../src/model/index.ts";
 import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import type { ServerAclSettings } from "../../../../src/server/access/tokens.ts";
+import { redactTokenSecrets } from "../../../../src/server/access/visible.ts";
 import { StaleTokenFinder } from "../../../../src/server/leader/stale-tokens.ts";
 import {
   type CommandBodies,
@@ -263,6 +264,19 @@ describe("server ACL enforcement", () => {
     assert.throws(() => fixture.get("a", "secret"), denied);
     fixture.now = 2000;
     assert.throws(() => fixture.get("a", "secret"), unknown);
+  });
+
+  it("omits expired tokens from reads before they are deleted", () => {
+    const fixture = new Fixture();
+    fixture.token("secret", { expiresAt: 2000 });
+    const { tokens } = fixture.access;
+    const requester = { authorizer: tokens.authorizer("secret"), tokens };
+    const context = { ...requester, state: fixture.state, needsKeyList: false };
+    const found = { rows: { aclTokens: fixture.state.acl.list("aclTokens").value }, names: {} };
+    const count = (): number => redactTokenSecrets(context, found).rows.aclTokens?.length ?? 0;
+    const before = count();
+    fixture.now = 2000;
+    assert.equal(count(), before - 1);
   });
 
   it("ignores a policy that is scoped to another datacenter", () => {

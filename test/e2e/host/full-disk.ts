@@ -48,7 +48,7 @@ await assert.rejects(storage.log.write(batch(next)), {
 const sink = await storage.snapshots.create(metaAt(10));
 await assert.rejects(sink.write(Buffer.alloc(8 * 1024 * 1024)), {
   code: "disk",
-  message: /Cannot write ".*state\.bin": ENOSPC/,
+  message: /Not enough disk space in ".*snapshots"/,
 });
 await sink.abort();
 await storage[Symbol.asyncDispose]();

@@ -1,5 +1,6 @@
 import type {
   LogWriteBatch,
+  RaftDiskSpace,
   RaftLogEntry,
   RaftStorage,
   SnapshotMeta,
@@ -112,6 +113,7 @@ export class FakeDisk {
   snapshots: { readonly meta: SnapshotMeta; readonly content: Buffer }[] = [];
   writes: LogWriteBatch[] = [];
   compactions: LogIndex[] = [];
+  space: RaftDiskSpace | undefined;
   gate: () => Promise<void> = () => Promise.resolve();
   snapshotGate: () => Promise<void> = () => Promise.resolve();
 
@@ -149,6 +151,7 @@ export class FakeDisk {
         },
         [Symbol.asyncDispose]: async () => {},
       },
+      measureSpace: async () => this.space,
       snapshots: {
         create: async (meta) => {
           await this.snapshotGate();

@@ -54,6 +54,22 @@ tests:
           - { value: 1, labels: 'ALERTS{alertname="KvorumDiskFilling",alertstate="firing",severity="warning",node="filling"}' }
           - { value: 1, labels: 'ALERTS{alertname="KvorumDiskAlmostFull",alertstate="firing",severity="critical",node="full"}' }
 
+  # Servers whose next snapshot needs 10%, 80% and, for two minutes, all of the available space.
+  - interval: 1m
+    input_series:
+      - { series: 'consul_raft_disk_needed_bytes{instance="ample"}', values: 10+0x11 }
+      - { series: 'consul_raft_disk_available_bytes{instance="ample"}', values: 100+0x11 }
+      - { series: 'consul_raft_disk_low{instance="ample"}', values: 0+0x11 }
+      - { series: 'consul_raft_disk_needed_bytes{instance="tight"}', values: 80+0x11 }
+      - { series: 'consul_raft_disk_available_bytes{instance="tight"}', values: 100+0x11 }
+      - { series: 'consul_raft_disk_low{instance="low"}', values: 0+0x8 1+0x2 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumSnapshotSpaceLow",alertstate="firing",severity="warning",instance="tight"}' }
+          - { value: 1, labels: 'ALERTS{alertname="KvorumSnapshotSpaceExhausted",alertstate="firing",severity="critical",instance="low"}' }
+
   # One-year certificates with 7 and 60 days left, and one-day certificates with 13 and 2 hours left.
   - interval: 1m
     input_series:

@@ -46,7 +46,26 @@ groups:
           severity: critical
         annotations:
           summary: "The data disk of {{ $labels.node }} is {{ $value | humanizePercentage }} full"
-          description: "A server stops when its disk is full. Free space now."
+          description: "A server cannot write to a full disk. Free space now."
+
+      # The next snapshot needs as much space as the data, so these can fire on a half-empty disk.
+      - alert: KvorumSnapshotSpaceLow
+        expr: consul_raft_disk_needed_bytes / consul_raft_disk_available_bytes > 0.7
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The next snapshot of {{ $labels.instance }} needs {{ $value | humanizePercentage }} of the available disk space"
+          description: "Delete data, free disk space or enlarge the disk."
+
+      - alert: KvorumSnapshotSpaceExhausted
+        expr: consul_raft_disk_low == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has no room for the next snapshot"
+          description: "Writes that add data fail unless a majority of servers has room. Delete data, free disk space or enlarge the disk."
 
       # Certificates that the cluster issues can be short-lived, and are renewed at half their
       # lifetime. These rules therefore also require that less than a quarter of it is left.

@@ -65,6 +65,23 @@ export class TickBudget {
 /** The budget of each clock. A process has one clock, and each simulated node has its own. */
 const sharedBudgets = new WeakMap<SlicerClock, TickBudget>();
 
+function getSharedBudget(clock: SlicerClock): TickBudget {
+  const budget = sharedBudgets.get(clock) ?? new TickBudget(clock, TIME_SLICE_MS);
+  sharedBudgets.set(clock, budget);
+  return budget;
+}
+
+/** Resolves in a later tick, when it is the caller's turn to use the shared time slice. */
+export function waitForTimeSlice(clock: SlicerClock): Promise<void> {
+  const { kind, name } = getCurrentActivity();
+  return new Promise((resolve) =>
+    getSharedBudget(clock).defer(() => {
+      markActivity(kind, name);
+      resolve();
+    }),
+  );
+}
+
 /**
  * Splits long-running work into time slices, yielding to the event loop between them. All slicers
  * of a clock share one slice per tick, so concurrent jobs do not add up to a stall.
@@ -79,8 +96,7 @@ export class TimeSlicer {
   constructor(clock: SlicerClock, activity: Activity = getCurrentActivity()) {
     this.#clock = clock;
     this.#activity = activity;
-    this.#budget = sharedBudgets.get(clock) ?? new TickBudget(clock, TIME_SLICE_MS);
-    sharedBudgets.set(clock, this.#budget);
+    this.#budget = getSharedBudget(clock);
     this.#resumedAt = clock.now();
   }
 

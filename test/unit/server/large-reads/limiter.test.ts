@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { realClock } from "../../../../src/lib/platform/index.ts";
-import { MAX_PAGE_STEPS_PER_TURN } from "../../../../src/lib/platform/limits.ts";
+import { TIME_SLICE_MS } from "../../../../src/lib/platform/limits.ts";
 import { watchRetainedMemory } from "../../../../src/server/large-reads.ts";
 import {
   MAX_READ_STREAMS_PER_METHOD,
@@ -24,7 +24,7 @@ class TurnClock extends ManualClock {
   }
 }
 
-function setUp() {
+function setUp(stepMs = 0) {
   const clock = new TurnClock();
   const counts = { running: 0, steps: 0 };
   const running = { set: (count: number) => void Object.assign(counts, { running: count }) };
@@ -33,7 +33,10 @@ function setUp() {
     limiter.open(
       method,
       function* () {
-        for (;;) yield ++counts.steps;
+        for (;;) {
+          clock.advanceTo(clock.now() + stepMs);
+          yield ++counts.steps;
+        }
       },
       retainsTooMuch,
     );
@@ -43,11 +46,11 @@ function setUp() {
 }
 
 describe("ReadStreamLimiter", () => {
-  it("runs a bounded number of steps per turn, however many streams are reading", async () => {
-    const { counts, fill } = setUp();
+  it("runs one time slice of steps per turn, however many streams are reading", async () => {
+    const { counts, fill } = setUp(1);
     const pages = Promise.all(fill().map((stream) => stream.next()));
     await nextTurn();
-    assert.equal(counts.steps, MAX_PAGE_STEPS_PER_TURN);
+    assert.equal(counts.steps, TIME_SLICE_MS);
     assert.equal((await pages).length, MAX_READ_STREAMS_PER_METHOD);
   });
 

@@ -205,6 +205,10 @@ export const MAX_RESTORE_CHUNKS_IN_FLIGHT = 16;
  * most 253 characters.
  */
 export const MAX_TEMPLATE_NAME_LENGTH = 1024;
+/** Maximum number of characters by which rendering may lengthen all fields of a query together. */
+export const MAX_TEMPLATE_EXPANSION_LENGTH = 1024 * 1024;
+/** Maximum product of a name's length and the steps and groups of the template's pattern. */
+export const MAX_TEMPLATE_MATCH_WORK = 20_000_000;
 /** Maximum nesting of parentheses, calls and strings in a template, to prevent stack overflow. */
 export const MAX_TEMPLATE_DEPTH = 128;
 /**
@@ -247,3 +251,11 @@ export const MAX_OVERVIEW_MESSAGE_LENGTH = 500;
 export const FIRST_SAMPLE_TIMEOUT_MS = 5_000;
 /** Interval at which that request checks for samples. */
 export const FIRST_SAMPLE_POLL_INTERVAL_MS = 100;
+
+/**
+ * Maximum product of the tags and checks of one registration. Each check stores the tags of its
+ * service, so the product is the size of the write.
+ */
+export const MAX_REGISTRATION_CHECK_TAGS = 500_000;
+/** Maximum length of a login's bearer token. Tokens with many group claims reach tens of kB. */
+export const MAX_BEARER_TOKEN_LENGTH = 256 * 1024;

@@ -1,8 +1,9 @@
 import type { IncomingMessage } from "node:http";
-import { ByteCollector } from "../../lib/util/byte-collector.ts";
+import { readBoundedBody } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
+import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { JsonDecodeError } from "../../model/index.ts";
 import { MAX_BODY_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
 import type { RequestBodyRule } from "./route.ts";
@@ -27,6 +28,7 @@ export function decodeBody<T>(
   decode: (value: JsonValue) => T,
   errorPrefix: string,
 ): T {
+  checkJsonValueCount(body);
   try {
     return decode(parseJson(body.toString("utf8")));
   } catch (error) {
@@ -76,27 +78,13 @@ export function bufferRequestBody(
   rule: RequestBodyRule & { readonly kind: "collect" },
   limits: BodyLimits,
 ): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const body = new ByteCollector();
-    const announced = request.headers["content-length"] !== undefined;
-    request.on("data", (chunk: Buffer) => {
-      const size = body.size + chunk.length;
-      if (!announced && size > limits.collected) {
-        request.removeAllListeners("data");
-        drainRequestBody(request);
-        reject(new KvorumError("too-large", rule.tooLarge(size, limits.collected)));
-      } else {
-        body.add(chunk);
-      }
-    });
-    request.on("end", () => resolve(body.take()));
-    request.on("error", (error) =>
-      reject(
-        new KvorumError("bad-request", "Cannot read the request: the connection ended", {
-          cause: error,
-        }),
-      ),
-    );
+  const isAnnounced = request.headers["content-length"] !== undefined;
+  return readBoundedBody(request, {
+    maxBytes: isAnnounced ? limits.announced : limits.collected,
+    tooLarge: (size) => new KvorumError("too-large", rule.tooLarge(size, limits.collected)),
+  }).catch((error: unknown) => {
+    drainRequestBody(request);
+    throw error;
   });
 }
 

@@ -1,26 +1,29 @@
 import type { IncomingMessage } from "node:http";
-import { ByteCollector } from "../../lib/util/byte-collector.ts";
+import { finished } from "node:stream/promises";
+import { readBoundedBody } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
+import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { MAX_BODY_BYTES } from "./limits.ts";
 
 /** Reads the whole request body. Rejects with code `too-large` if it exceeds the limit. */
 export async function readRequestBody(request: IncomingMessage): Promise<Buffer> {
-  const body = new ByteCollector();
-  let size = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    // Read and discard the rest of the body instead of closing the connection, so that the client
-    // receives the response.
-    if (size <= MAX_BODY_BYTES) body.add(chunk);
+  try {
+    return await readBoundedBody(request, {
+      maxBytes: MAX_BODY_BYTES,
+      tooLarge: (size) =>
+        new KvorumError(
+          "too-large",
+          `Request body of ${request.headers["content-length"] ?? size} bytes exceeds the limit of ${MAX_BODY_BYTES} bytes`,
+        ),
+    });
+  } catch (error) {
+    // Discard the rest of the body instead of closing the connection, so that the client receives
+    // the response.
+    await finished(request.resume()).catch(() => undefined);
+    throw error;
   }
-  if (size > MAX_BODY_BYTES)
-    throw new KvorumError(
-      "too-large",
-      `Request body of ${size} bytes exceeds the limit of ${MAX_BODY_BYTES} bytes`,
-    );
-  return body.take();
 }
 
 /**
@@ -28,6 +31,7 @@ export async function readRequestBody(request: IncomingMessage): Promise<Buffer>
  * and throws an error with code `bad-request` for invalid JSON.
  */
 export function parseJsonBody(bytes: Buffer): JsonValue | undefined {
+  checkJsonValueCount(bytes);
   const text = bytes.toString("utf8");
   if (text.trim() === "") return undefined;
   try {

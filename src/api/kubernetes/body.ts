@@ -1,6 +1,7 @@
 import type { Context } from "koa";
-import { collectBytes } from "../../lib/util/byte-collector.ts";
+import { readBoundedBody } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
+import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import {
   createBadRequestError,
@@ -9,7 +10,7 @@ import {
   StatusError,
   type StructType,
 } from "../../model/kubernetes/schema/index.ts";
-import { MAX_BODY_BYTES, MAX_BODY_DEPTH, MAX_LIST_ITEMS, MAX_YAML_BYTES } from "./limits.ts";
+import { MAX_BODY_BYTES, MAX_BODY_DEPTH, MAX_LIST_ITEMS } from "./limits.ts";
 import { decodeProtobuf } from "./protobuf.ts";
 
 const PROTOBUF = "application/vnd.kubernetes.protobuf";
@@ -58,15 +59,11 @@ function hasLongList(value: unknown): boolean {
 function readBytes({ req, request }: Context): Promise<Buffer> {
   const createError = (): StatusError => createRequestTooLargeError(`limit is ${MAX_BODY_BYTES}`);
   if (request.length > MAX_BODY_BYTES) throw createError();
-  // Keep the connection open, so that the error response can be sent.
-  const chunks = req.iterator({ destroyOnReturn: false });
-  return collectBytes(chunks, MAX_BODY_BYTES, createError).catch((error: unknown) => {
-    // A client that leaves is no fault of the server, and must not be logged as one.
-    throw req.errored === null ? error : createBadRequestError("the connection ended early");
-  });
+  return readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError });
 }
 
 async function parseDocument(bytes: Buffer, mediaType: string): Promise<unknown> {
+  checkJsonValueCount(bytes);
   const text = decodeText(bytes, "the body");
   let value: unknown;
   try {
@@ -74,21 +71,7 @@ async function parseDocument(bytes: Buffer, mediaType: string): Promise<unknown>
   } catch (error) {
     if (!mediaType.endsWith("yaml"))
       throw createBadRequestError(`the body is not valid JSON: ${getErrorMessage(error)}`);
-    value = await parseYaml(text);
+    value = (await import("./yaml.ts")).parseYamlBody(text);
   }
   return checkDepthAndListLimits(value);
-}
-
-async function parseYaml(text: string): Promise<unknown> {
-  if (text.length > MAX_YAML_BYTES)
-    throw createRequestTooLargeError(`limit for YAML is ${MAX_YAML_BYTES}`);
-  const { parse } = await import("yaml");
-  try {
-    // Kubernetes parses YAML 1.1, in which `0400` is octal. Converting the result to JSON and back
-    // turns dates into strings.
-    const value: unknown = parse(text, { version: "1.1", logLevel: "error", uniqueKeys: false });
-    return JSON.parse(JSON.stringify(value));
-  } catch (error) {
-    throw createBadRequestError(`the body is not valid YAML: ${getErrorMessage(error)}`);
-  }
 }

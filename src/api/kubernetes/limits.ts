@@ -8,6 +8,13 @@ export const MAX_BODY_DEPTH = 40;
 /** Maximum number of items in any list in a request body. This limit bounds the cost of a merge. */
 export const MAX_LIST_ITEMS = 10_000;
 /**
+ * The size that a YAML node or a copied empty object counts for against `MAX_BODY_BYTES`. Aliases
+ * and patches then create about as many objects as a JSON body may have.
+ */
+export const JSON_CONTAINER_BYTES = 30;
+/** Maximum number of fields and list items in a protobuf body, at all levels together. */
+export const MAX_PROTOBUF_VALUES = 100_000;
+/**
  * Maximum size of a YAML body. The limit is lower than for JSON because YAML is much slower to
  * parse, and all known clients send JSON.
  */

@@ -1,5 +1,6 @@
 import { PbfReader } from "pbf";
 import { getErrorMessage } from "../../lib/util/errors.ts";
+import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { formatTime } from "../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
@@ -7,7 +8,7 @@ import {
   type UnstructuredObject,
   type ValueType,
 } from "../../model/kubernetes/schema/index.ts";
-import { MAX_LIST_ITEMS } from "./limits.ts";
+import { MAX_LIST_ITEMS, MAX_PROTOBUF_VALUES } from "./limits.ts";
 
 const MAGIC = Buffer.from("k8s\0");
 const VARINT = 0;
@@ -16,6 +17,11 @@ const LENGTH_DELIMITED = 2;
 type WireValue = number | Buffer;
 /** A parsed protobuf message, which maps each field number to all of that field's values. */
 type Message = ReadonlyMap<number, readonly WireValue[]>;
+
+/** The number of values decoded so far. An empty message takes two bytes, but becomes an object. */
+interface ValueCount {
+  values: number;
+}
 
 /**
  * Converts a body in Kubernetes' protobuf envelope to its JSON form. Unset fields arrive as zero
@@ -29,7 +35,7 @@ export function decodeProtobuf(body: Buffer, type: StructType): UnstructuredObje
     return {
       apiVersion: toText(getLast(typeMeta, 1)),
       kind: toText(getLast(typeMeta, 2)),
-      ...decodeStruct(parseMessage(getLast(envelope, 2)), type),
+      ...decodeStruct(parseMessage(getLast(envelope, 2)), type, { values: 0 }),
     };
   } catch (error) {
     throw createBadRequestError(`the body is not valid protobuf: ${getErrorMessage(error)}`);
@@ -60,29 +66,35 @@ function readWireValue(reader: PbfReader, bytes: Buffer, wireType: number): Wire
   return bytes.subarray(reader.pos - length, reader.pos);
 }
 
-function decodeStruct(message: Message, type: StructType): UnstructuredObject {
+function decodeStruct(message: Message, type: StructType, count: ValueCount): UnstructuredObject {
   const result: Record<string, unknown> = {};
   for (const [name, field] of type.fields) {
     const parent = field.protobuf
       .slice(0, -1)
       .reduce((outer, number) => parseMessage(getLast(outer, number)), message);
     const values = parent.get(field.protobuf.at(-1) ?? -1);
-    const value = values && decodeField(values, field.type);
+    const value = values && decodeField(values, field.type, count);
     if (value !== undefined) result[name] = value;
   }
   return result;
 }
 
-function decodeField(values: readonly WireValue[], type: ValueType): unknown {
-  if (type.kind === "list") return values.map((value) => decodeValue(value, type.item));
-  if (type.kind !== "map") return decodeValue(values.at(-1), type);
+function decodeField(values: readonly WireValue[], type: ValueType, count: ValueCount): unknown {
+  count.values += values.length;
+  if (count.values > MAX_PROTOBUF_VALUES)
+    throw new Error(`it has more than ${MAX_PROTOBUF_VALUES} values`);
+  if (type.kind === "list") return values.map((value) => decodeValue(value, type.item, count));
+  if (type.kind !== "map") return decodeValue(values.at(-1), type, count);
   const entries = values.map(parseMessage);
   return Object.fromEntries(
-    entries.map((entry) => [toText(getLast(entry, 1)), decodeValue(getLast(entry, 2), type.item)]),
+    entries.map((entry) => [
+      toText(getLast(entry, 1)),
+      decodeValue(getLast(entry, 2), type.item, count),
+    ]),
   );
 }
 
-function decodeValue(value: WireValue | undefined, type: ValueType): unknown {
+function decodeValue(value: WireValue | undefined, type: ValueType, count: ValueCount): unknown {
   switch (type.kind) {
     case "string":
       return toText(value);
@@ -94,7 +106,7 @@ function decodeValue(value: WireValue | undefined, type: ValueType): unknown {
     case "boolean":
       return toNumber(value) !== 0;
     case "struct":
-      return decodeStruct(parseMessage(value), type);
+      return decodeStruct(parseMessage(value), type, count);
     default:
       return decodeWrapper(parseMessage(value), type);
   }
@@ -109,7 +121,10 @@ function decodeWrapper(message: Message, { kind }: ValueType): unknown {
     return toNumber(first) === 0 ? toNumber(getLast(message, 2)) : toText(getLast(message, 3));
   if (first === undefined) return undefined;
   if (kind === "quantity") return toText(first);
-  if (kind === "opaque") return JSON.parse(toText(first));
+  if (kind === "opaque") {
+    checkJsonValueCount(toBytes(first));
+    return JSON.parse(toText(first));
+  }
   const nanos = String(toNumber(getLast(message, 2))).padStart(9, "0");
   return formatTime(toNumber(first) * 1000).replace("Z", `.${nanos}Z`);
 }

@@ -297,7 +297,7 @@ export class RpcConnection {
     else
       this.#onControlFrame(
         kind,
-        kind === FRAME_KIND.reply ? this.#replies.read(body) : decodeMsgpack(body),
+        kind === FRAME_KIND.reply ? this.#replies.read(body) : decodeMsgpack(body, true),
       );
   }
 
@@ -305,12 +305,12 @@ export class RpcConnection {
   #onRaftMessage(body: Buffer, from: NodeId): void {
     if (this.purpose !== "cluster")
       throw new KvorumError("corrupt", `Unexpected raft message on a ${this.purpose} connection`);
-    this.#host.raft(from, decodeMsgpack(body));
+    this.#host.raft(from, decodeMsgpack(body, true));
   }
 
   #handleHandshake(kind: number, body: Buffer): void {
     if (kind === FRAME_KIND.refuse) {
-      const [text] = expectFrameArray(decodeMsgpack(body));
+      const [text] = expectFrameArray(decodeMsgpack(body, true));
       const reason = `Refused by ${this.remote}: ${String(text).slice(0, 200)}`;
       this.#host.unreadable(this.remote, reason);
       this.fail(new KvorumError("unavailable", reason));

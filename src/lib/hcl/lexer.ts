@@ -26,6 +26,7 @@ export interface Token {
 
 const IDENTIFIER = /[\p{L}_][\p{L}\p{N}_.-]*/uy;
 const NUMBER = /-?(?:0x[0-9a-fA-F]+|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)/y;
+const PLAIN_STRING_TEXT = /[^"\\${}\n]+/y;
 const HEREDOC = /<<(-?)([\p{L}_][\p{L}\p{N}_]*)\r?\n/uy;
 const ESCAPES: Readonly<Record<string, string>> = {
   n: "\n",
@@ -41,7 +42,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 
 /** Tokenizes HCL version 1, skipping `#`, `//` and block comments. */
 export function tokenizeHcl(text: string): Token[] {
-  const lexer = new Lexer(text.startsWith("\ufeff") ? text.slice(1) : text);
+  const lexer = new Lexer(text);
   const out: Token[] = [];
   for (;;) {
     const token = lexer.next();
@@ -50,14 +51,15 @@ export function tokenizeHcl(text: string): Token[] {
   }
 }
 
-class Lexer {
+/** Produces one token at a time. At the end of the text, it keeps returning `end`. */
+export class Lexer {
   readonly #text: string;
   #at = 0;
   #line = 1;
   #lineStart = 0;
 
   constructor(text: string) {
-    this.#text = text;
+    this.#text = text.startsWith("\ufeff") ? text.slice(1) : text;
   }
 
   next(): Token {
@@ -68,7 +70,8 @@ class Lexer {
       kind,
       text,
       raw: this.#text.slice(start, this.#at),
-      ...position,
+      line: position.line,
+      column: position.column,
     });
     const first = this.#text[this.#at];
     if (first === undefined) return make("end", "");
@@ -106,8 +109,13 @@ class Lexer {
 
   #skipWhitespace(): void {
     for (;;) {
-      const whitespace = this.#match(/[ \t\r\n]+|(?:#|\/\/)[^\n]*/y);
-      if (whitespace !== undefined) continue;
+      const char = this.#text[this.#at];
+      if (char === " " || char === "\n" || char === "\t" || char === "\r") {
+        this.#advance(1);
+        continue;
+      }
+      if (char !== "#" && char !== "/") return;
+      if (this.#match(/(?:#|\/\/)[^\n]*/y) !== undefined) continue;
       if (!this.#text.startsWith("/*", this.#at)) return;
       const end = this.#text.indexOf("*/", this.#at + 2);
       if (end < 0)
@@ -125,6 +133,7 @@ class Lexer {
     let out = "";
     let braces = 0;
     for (;;) {
+      out += this.#match(PLAIN_STRING_TEXT)?.[0] ?? "";
       const char = this.#text[this.#at];
       if (char === undefined || (char === "\n" && braces === 0))
         throw new HclError(position, "literal not terminated");
@@ -173,11 +182,12 @@ class Lexer {
     }
     const indent =
       head[1] === "-"
-        ? Math.min(
-            ...lines
-              .filter((line) => line.trim() !== "")
-              .map((line) => line.length - line.trimStart().length),
-          )
+        ? lines
+            .filter((line) => line.trim() !== "")
+            .reduce(
+              (least, line) => Math.min(least, line.length - line.trimStart().length),
+              Infinity,
+            )
         : 0;
     return lines
       .map((line) => `${indent === 0 || indent === Infinity ? line : line.slice(indent)}\n`)

@@ -1,6 +1,6 @@
 import type { JsonValue } from "../util/json.ts";
 import { HclError } from "./error.ts";
-import { type Token, tokenizeHcl } from "./lexer.ts";
+import { Lexer, type Token } from "./lexer.ts";
 import { MAX_HCL_DEPTH } from "./limits.ts";
 
 type Tree = { [key: string]: JsonValue };
@@ -12,16 +12,17 @@ type Tree = { [key: string]: JsonValue };
  * with the line and column.
  */
 export function parseHcl(text: string): JsonValue {
-  const parser = new Parser(tokenizeHcl(text));
-  return parser.file();
+  return new Parser(new Lexer(text)).file();
 }
 
 class Parser {
-  readonly #tokens: readonly Token[];
-  #at = 0;
+  readonly #lexer: Lexer;
+  readonly #blockLists = new Set<unknown>();
+  #next: Token;
 
-  constructor(list: readonly Token[]) {
-    this.#tokens = list;
+  constructor(lexer: Lexer) {
+    this.#lexer = lexer;
+    this.#next = lexer.next();
   }
 
   file(): JsonValue {
@@ -34,12 +35,12 @@ class Parser {
   }
 
   #peek(): Token {
-    return this.#tokens[this.#at] ?? { kind: "end", text: "", raw: "", line: 0, column: 0 };
+    return this.#next;
   }
 
   #take(): Token {
     const token = this.#peek();
-    this.#at += 1;
+    this.#next = this.#lexer.next();
     return token;
   }
 
@@ -72,7 +73,7 @@ class Parser {
           (inner, name) => ({ [name.text]: [inner] }),
           this.#object(depth + 1),
         );
-      add(tree, first.text, [block]);
+      add(tree, first.text, [block], this.#blockLists);
       return;
     }
     if ((token.kind !== "=" && token.kind !== ":") || names.length > 1) {
@@ -83,7 +84,7 @@ class Parser {
       );
     }
     this.#take();
-    add(tree, first.text, this.#value(depth + 1));
+    add(tree, first.text, this.#value(depth + 1), this.#blockLists);
   }
 
   #names(): Token[] {
@@ -161,15 +162,21 @@ function asItems(value: JsonValue): readonly JsonValue[] {
     : [value];
 }
 
-function add(tree: Tree, name: string, value: JsonValue): void {
+/** Sets a member. `blockLists` remembers the lists that are known to hold only blocks. */
+function add(tree: Tree, name: string, value: JsonValue, blockLists: Set<unknown>): void {
   const before = Object.hasOwn(tree, name) ? tree[name] : undefined;
-  const joined = isBlocks(before) && isBlocks(value) ? [...before, ...value] : value;
-  Object.defineProperty(tree, name, {
-    value: joined,
-    enumerable: true,
-    writable: true,
-    configurable: true,
-  });
+  if (isBlocks(value) && (blockLists.has(before) || isBlocks(before))) {
+    blockLists.add(before);
+    // Append in place, because copying the list for each block would take quadratic time.
+    for (const block of value) (before as JsonValue[]).push(block);
+  } else if (name === "__proto__")
+    Object.defineProperty(tree, name, {
+      value,
+      enumerable: true,
+      writable: true,
+      configurable: true,
+    });
+  else tree[name] = value;
 }
 
 function isBlocks(value: JsonValue | undefined): value is readonly JsonValue[] {

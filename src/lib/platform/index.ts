@@ -58,6 +58,7 @@ export { getCurrentProcessInfo } from "./process-info.ts";
 export { startProcess } from "./processes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { RecurringTask, type RecurringTaskOptions } from "./recurring.ts";
+export { readBoundedBody } from "./request-bodies.ts";
 export { sleepUnlessAborted } from "./sleep.ts";
 export { ensureSocketRelay } from "./socket-relay.ts";
 export { createStallLogger } from "./stall-log.ts";

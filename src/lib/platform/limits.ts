@@ -135,18 +135,10 @@ export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;
 /** Maximum time that long work runs per event-loop tick. Requests and heartbeats wait meanwhile. */
 export const TIME_SLICE_MS = 5;
 
-/**
- * Maximum steps of streamed results in one event-loop turn. It also bounds the work that follows
- * each step outside the time slice, such as a socket write.
- */
-export const MAX_PAGE_STEPS_PER_TURN = 8;
 /** Time that a client has to accept one chunk of a streamed response before it is disconnected. */
 export const STREAM_WRITE_TIMEOUT_MS = 60_000;
 /** Maximum time-sliced jobs that resume in one tick. Each costs an immediate while it waits. */
 export const MAX_RESUMED_JOBS_PER_TICK = 64;
-
-/** Number of steps of time-sliced work between clock checks. */
-export const STEPS_PER_DEADLINE_CHECK = 16;
 
 /**
  * Disk space that is kept free for the Raft log. It covers one LevelDB compaction and the entries
@@ -165,3 +157,11 @@ export const MIN_CLOCK_JUMP_MS = 5_000;
 export const MAX_CLOCK_SLEW_RATIO = 0.1;
 /** Interval at which `onClockJump` compares the two clocks. */
 export const CLOCK_JUMP_CHECK_INTERVAL_MS = 5_000;
+
+/**
+ * Maximum total size of the large request bodies that a process buffers. It allows 256 concurrent
+ * writes of the largest default KV value.
+ */
+export const MAX_BUFFERED_BODY_BYTES = 128 * 1024 * 1024;
+/** Bodies up to this size are always accepted, so that large ones cannot lock out other clients. */
+export const SMALL_BODY_BYTES = 64 * 1024;

@@ -6,6 +6,14 @@
 const MAX_DEPTH = 1_100;
 
 /**
+ * Maximum weight of one row or request, in which a value counts 1 and a collection 3 more. One byte
+ * can encode an empty map, so a limit on bytes is not enough. The limit allows what the largest HTTP
+ * body can express.
+ */
+const MAX_VALUE_WEIGHT = 4_500_000;
+const COLLECTION_WEIGHT = 3;
+
+/**
  * `__proto__` is a valid MessagePack key, but is unsafe for a decoder that assigns it as an object
  * property.
  */
@@ -20,18 +28,21 @@ const PROTO = Buffer.from("__proto__");
 export function checkMsgpack(bytes: Uint8Array): {
   readonly error: string | undefined;
   readonly hasProto: boolean;
+  /** Whether the decoded value would take more memory than any legitimate row or request. */
+  readonly isOversized: boolean;
 } {
   const scanner = new MsgpackScanner(bytes);
   const error =
     scanner.value(0) ??
     (scanner.at === bytes.length ? undefined : `${bytes.length - scanner.at} trailing bytes`);
-  return { error, hasProto: scanner.hasProto };
+  return { error, hasProto: scanner.hasProto, isOversized: scanner.weight > MAX_VALUE_WEIGHT };
 }
 
 class MsgpackScanner {
   readonly #bytes: Uint8Array;
   at = 0;
   hasProto = false;
+  weight = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
@@ -96,6 +107,7 @@ class MsgpackScanner {
     const remainingBytes = this.#bytes.length - this.at;
     if ((pairs ? count * 2 : count) > remainingBytes)
       return "a collection length exceeds the remaining input";
+    this.weight += COLLECTION_WEIGHT + count;
     for (let i = 0; i < count; i++) {
       if (pairs && !this.#startsText()) return "an object key is not a string";
       if (pairs && this.#startsProto()) this.hasProto = true;

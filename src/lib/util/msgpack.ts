@@ -51,10 +51,14 @@ function encodeWide(value: unknown): Buffer {
  * Decodes the output of `encodeMsgpack`. Safe for untrusted input: lengths, depth and extension
  * types are validated before any value is created.
  *
+ * With `isBounded`, it also refuses millions of values, which only large responses have.
+ *
  * Binary values in the result are views into `bytes`. Throws `KvorumError` with code `corrupt`.
  */
-export function decodeMsgpack(bytes: Uint8Array): unknown {
-  const { error, hasProto } = checkMsgpack(bytes);
+export function decodeMsgpack(bytes: Uint8Array, isBounded = false): unknown {
+  const { error, hasProto, isOversized } = checkMsgpack(bytes);
+  if (isBounded && isOversized)
+    throw new KvorumError("corrupt", "Cannot decode message: it has too many values");
   if (error !== undefined) throw new KvorumError("corrupt", `Cannot decode message: ${error}`);
   try {
     return hasProto ? mapsToObjects(mapUnpackr.unpack(bytes)) : unpackr.unpack(bytes);

@@ -3,11 +3,50 @@ import { RE2JS, RE2JSException } from "re2js";
 const CLASS = /\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]/y;
 const REPEAT = /\{(\d+)(?:,(\d*))?\}/y;
 
+const QUOTED_TEXT = /\\Q(.*?)(?:\\E|$)|\\./gs;
+const CLASS_MEMBER = /(\\x\{\w*\}|\\.|.)(?:-(\\x\{\w*\}|\\.|.))?/gsu;
+/** The last code point that has another case. */
+const MAX_FOLDED_CODE_POINT = 0x1e943;
+/** Parsing costs in steps, from measurements of the library. */
+const UNICODE_CLASS_STEPS = 40;
+const FOLDED_CODE_POINTS_PER_STEP = 150;
+const CHARACTERS_PER_STEP = 10;
+
+/** Estimates the cost of compiling a regular expression, in steps. */
+function estimatePatternSteps(source: string): number {
+  const lengthSteps = Math.floor(source.length / CHARACTERS_PER_STEP);
+  if (lengthSteps > STEPS_MAX) return lengthSteps;
+  const pattern = source.replace(QUOTED_TEXT, (match, quoted?: string) =>
+    quoted === undefined ? match : "x".repeat(quoted.length),
+  );
+  return Math.max(lengthSteps, estimateProgramSize(pattern) + estimateClassSteps(pattern));
+}
+
+/**
+ * Estimates the cost of building character classes. The library copies a table for each Unicode
+ * class, and visits every code point of a case-insensitive range.
+ */
+function estimateClassSteps(pattern: string): number {
+  const ignoresCase = /\(\?[a-zA-Z]*i/.test(pattern);
+  let steps = 0;
+  for (const [, first, last] of pattern.matchAll(CLASS_MEMBER)) {
+    for (const member of [first, last])
+      if (member === "\\p" || member === "\\P") steps += UNICODE_CLASS_STEPS;
+    if (!ignoresCase || last === undefined) continue;
+    const codePoint = last.startsWith("\\x{")
+      ? Number.parseInt(last.slice(3), 16)
+      : last.codePointAt(0);
+    const foldedCodePoints = Math.min(codePoint || 0, MAX_FOLDED_CODE_POINT);
+    steps += Math.floor(foldedCodePoints / FOLDED_CODE_POINTS_PER_STEP);
+  }
+  return steps;
+}
+
 /**
  * Estimates the compiled size of a regular expression in steps. Counted repetitions are expanded,
  * so a short pattern can produce a huge program.
  */
-function estimatePatternSize(pattern: string): number {
+function estimateProgramSize(pattern: string): number {
   const outerSizes: number[] = [];
   let size = 0;
   /**
@@ -20,7 +59,7 @@ function estimatePatternSize(pattern: string): number {
     const repeat = char === "{" ? matchAt(REPEAT, pattern, at) : undefined;
     const chars = char === "[" ? matchAt(CLASS, pattern, at) : undefined;
     // An unterminated class makes the pattern invalid.
-    if (char === "[" && chars === undefined) return size;
+    if (char === "[" && chars === undefined) break;
     at += repeat?.[0].length ?? chars?.[0].length ?? (char === "\\" ? 2 : 1);
     if (repeat !== undefined) {
       const times = Math.max(1, Number(repeat[2] || repeat[1]));
@@ -34,7 +73,8 @@ function estimatePatternSize(pattern: string): number {
       size = char === ")" ? (outerSizes.pop() ?? 0) + last : size + 1;
     }
   }
-  return size;
+  // The library parses the whole pattern before it notices an unclosed group.
+  return outerSizes.reduce((sum, outer) => sum + outer + 1, size);
 }
 
 function matchAt(expression: RegExp, text: string, at: number): RegExpExecArray | undefined {
@@ -71,6 +111,15 @@ export class Re2Pattern {
     return typeof compiled === "string" ? compiled : undefined;
   }
 
+  /** The estimated cost of compiling the pattern, and an upper bound for matching one character. */
+  get steps(): number {
+    return estimatePatternSteps(this.#pattern.pattern());
+  }
+
+  get groupCount(): number {
+    return this.#pattern.groupCount();
+  }
+
   /** Reports whether the text contains a match. */
   test(text: string): boolean {
     return this.#pattern.test(text);
@@ -91,7 +140,7 @@ export class Re2Pattern {
 }
 
 function compile(pattern: string): RE2JS | string {
-  if (estimatePatternSize(pattern) > STEPS_MAX)
+  if (estimatePatternSteps(pattern) > STEPS_MAX)
     return `error parsing regexp: expression is too large: \`${STEPS_MAX} steps\``;
   try {
     return RE2JS.compile(pattern);

@@ -1,7 +1,9 @@
 import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
+import type { FilterBudget } from "./budget.ts";
 import { FilterError } from "./errors.ts";
 import type { FilterComparison, FilterOperator } from "./expression.ts";
+import { PATTERN_BASE_STEPS } from "./limits.ts";
 import { parseFilterBoolean, parseFilterInteger } from "./numbers.ts";
 
 /** Tests whether a value satisfies a comparison. */
@@ -13,7 +15,10 @@ export type FilterPredicate<T> = (value: T) => boolean;
  * number of selector segments that have already been consumed.
  */
 export interface FilterType<T> {
-  compile(match: FilterComparison, at: number): FilterPredicate<T>;
+  compile(
+    match: FilterComparison & { readonly budget: FilterBudget },
+    at: number,
+  ): FilterPredicate<T>;
 }
 
 /**
@@ -27,20 +32,26 @@ function matchesMissingKey(operator: FilterOperator): boolean {
 export const stringFilterType: FilterType<string> = {
   compile(match, at) {
     checkSelectorEnd(match, at);
-    const { operator, value } = match;
+    const { operator, value, budget } = match;
     if (operator === "Equal") return (actual) => actual === value;
     if (operator === "Not Equal") return (actual) => actual !== value;
-    if (operator === "In") return (actual) => actual.includes(value);
-    if (operator === "Not In") return (actual) => !actual.includes(value);
+    if (operator === "In" || operator === "Not In")
+      return (actual) => {
+        budget.spend(actual.length);
+        return actual.includes(value) === (operator === "In");
+      };
     if (operator !== "Matches" && operator !== "Not Matches") throw invalidOperatorError(match);
     const pattern = Re2Pattern.parse(value);
     if (pattern === undefined)
       throw new FilterError(
         `Failed to compile regular expression ${quoteGoString(value)}: ${Re2Pattern.validate(value) ?? "too large"}`,
       );
-    return operator === "Matches"
-      ? (actual) => pattern.test(actual)
-      : (actual) => !pattern.test(actual);
+    const { steps } = pattern;
+    budget.addPattern(steps);
+    return (actual) => {
+      budget.spend(actual.length * (PATTERN_BASE_STEPS + steps));
+      return pattern.test(actual) === (operator === "Matches");
+    };
   },
 };
 
@@ -73,9 +84,12 @@ function compileEquality<T extends number | boolean>(
 export const stringListFilterType: FilterType<readonly string[] | undefined> = {
   compile(match, at) {
     checkSelectorEnd(match, at);
-    const { operator, value } = match;
-    if (operator === "In") return (actual) => actual?.includes(value) === true;
-    if (operator === "Not In") return (actual) => actual?.includes(value) !== true;
+    const { operator, value, budget } = match;
+    if (operator === "In" || operator === "Not In")
+      return (actual = []) => {
+        budget.spend(actual.length);
+        return actual.includes(value) === (operator === "In");
+      };
     return compileEmptiness(match, (actual) => actual === undefined || actual.length === 0);
   },
 };

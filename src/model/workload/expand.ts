@@ -1,4 +1,5 @@
 import { joinWithLengthLimit, TemplateBudget } from "../../lib/template/budget.ts";
+import { TemplateError } from "../../lib/template/errors.ts";
 import { executeTemplate } from "../../lib/template/run.ts";
 import { parseTemplate } from "../../lib/template/syntax.ts";
 import type { TemplateFunction, TemplateValue } from "../../lib/template/values.ts";
@@ -11,6 +12,8 @@ import type { ContainerSpec, Labels, Mount } from "./spec.ts";
  * process's environment to about half of this.
  */
 const MAX_SPEC_EXPANSION_LENGTH = 4 * 1024 * 1024;
+/** Maximum `{{…}}` actions in a container's templates. No spec of a valid size has more. */
+const MAX_SPEC_TEMPLATE_ACTIONS = 64 * 1024;
 
 /** The values available to templates in a service spec, as documented by Docker. */
 export interface SpecTemplateContext {
@@ -56,15 +59,15 @@ export function expandContainerSpec(
   context: SpecTemplateContext,
 ): ContainerSpec {
   const budget = new TemplateBudget(MAX_SPEC_EXPANSION_LENGTH);
-  const expand = (text: string): string =>
-    text.includes("{{")
-      ? executeTemplate(
-          parseTemplate("expansion", text),
-          buildTemplateData(context),
-          FUNCTIONS,
-          budget,
-        )
-      : text;
+  let actions = 0;
+  const expand = (text: string): string => {
+    if (!text.includes("{{")) return text;
+    actions += text.split("{{", MAX_SPEC_TEMPLATE_ACTIONS + 2).length - 1;
+    if (actions > MAX_SPEC_TEMPLATE_ACTIONS)
+      throw new TemplateError(`template: more than ${MAX_SPEC_TEMPLATE_ACTIONS} actions`);
+    const template = parseTemplate("expansion", text);
+    return executeTemplate(template, buildTemplateData(context), FUNCTIONS, budget);
+  };
   const { Hostname: hostname, Env: env, Mounts: mounts } = spec;
   return {
     ...spec,

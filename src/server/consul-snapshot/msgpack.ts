@@ -1,6 +1,6 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { MAX_NESTING_DEPTH } from "./limits.ts";
+import { MAX_NESTING_DEPTH, MAX_RECORD_VALUES } from "./limits.ts";
 
 /** A decoded value. Strings hold raw bytes, and only integers beyond 2^53 are bigints. */
 export type MsgpackValue =
@@ -25,6 +25,8 @@ export class MsgpackReader {
   readonly #bytes: Buffer;
   /** Offset of the next value. */
   position = 0;
+  /** Number of values in the current top-level value. */
+  #values = 0;
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
@@ -36,6 +38,9 @@ export class MsgpackReader {
 
   readValue(depth = 0): MsgpackValue {
     if (depth > MAX_NESTING_DEPTH) throw new KvorumError("corrupt", "a value nests too deeply");
+    this.#values = depth === 0 ? 1 : this.#values + 1;
+    if (this.#values > MAX_RECORD_VALUES)
+      throw new KvorumError("corrupt", `a record has more than ${MAX_RECORD_VALUES} values`);
     const tag = this.readByte();
     if (tag < 0x80) return tag;
     if (tag < 0x90) return this.#readMap(tag - 0x80, depth);

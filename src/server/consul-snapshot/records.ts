@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { MAX_RECORD_BYTES } from "./limits.ts";
+import { MAX_RECORD_BYTES, RECORD_BATCH_BYTES } from "./limits.ts";
 import { IncompleteValueError, MsgpackReader, type MsgpackValue } from "./msgpack.ts";
 
 /** The record types by number, named as `consul snapshot inspect` prints them. */
@@ -51,15 +51,15 @@ export interface ConsulRecord {
 }
 
 /**
- * Splits Consul's `state.bin` into records, and yields one batch of complete records per input
- * chunk. The first record is the header. Throws `KvorumError` with code `corrupt`.
+ * Splits Consul's `state.bin` into records, and yields them in batches of bounded
+ * size. The first record is the header. Throws `KvorumError` with code `corrupt`.
  */
 export async function* readConsulRecords(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<readonly ConsulRecord[]> {
   const splitter = new RecordSplitter();
-  for await (const chunk of chunks) yield splitter.push(chunk);
-  yield splitter.finish();
+  for await (const chunk of chunks) yield* splitter.push(chunk);
+  yield* splitter.finish();
 }
 
 class RecordSplitter {
@@ -72,23 +72,23 @@ class RecordSplitter {
   #retryAtBytes = 0;
   #hasHeader = false;
 
-  push(chunk: Uint8Array): readonly ConsulRecord[] {
+  *push(chunk: Uint8Array): Generator<readonly ConsulRecord[]> {
     this.#pending.push(chunk);
     this.#pendingBytes += chunk.length;
-    return this.#pendingBytes < this.#retryAtBytes ? [] : this.#parsePending();
+    if (this.#pendingBytes >= this.#retryAtBytes) yield* this.#parsePending();
   }
 
-  finish(): readonly ConsulRecord[] {
-    const records = this.#parsePending();
+  *finish(): Generator<readonly ConsulRecord[]> {
+    yield* this.#parsePending();
     if (this.#pendingBytes > 0 || !this.#hasHeader) throw new IncompleteValueError();
-    return records;
   }
 
-  #parsePending(): readonly ConsulRecord[] {
+  *#parsePending(): Generator<readonly ConsulRecord[]> {
     const bytes = Buffer.concat(this.#pending);
     const reader = new MsgpackReader(bytes);
     const records: ConsulRecord[] = [];
     let end = 0;
+    let batchStart = 0;
     try {
       while (end < bytes.length) {
         const type = this.#hasHeader
@@ -97,6 +97,9 @@ class RecordSplitter {
         records.push({ type, value: reader.readValue(), sizeBytes: reader.position - end });
         end = reader.position;
         this.#hasHeader = true;
+        if (end - batchStart < RECORD_BATCH_BYTES) continue;
+        batchStart = end;
+        yield records.splice(0);
       }
     } catch (error) {
       if (!(error instanceof IncompleteValueError)) throw error;
@@ -106,7 +109,7 @@ class RecordSplitter {
     this.#retryAtBytes = 2 * this.#pendingBytes;
     if (this.#pendingBytes > MAX_RECORD_BYTES)
       throw new KvorumError("corrupt", `a record is larger than ${MAX_RECORD_BYTES} bytes`);
-    return records;
+    yield records;
   }
 }
 

@@ -1,7 +1,11 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
-import { MAX_TEMPLATE_NAME_LENGTH } from "../limits.ts";
+import {
+  MAX_TEMPLATE_EXPANSION_LENGTH,
+  MAX_TEMPLATE_MATCH_WORK,
+  MAX_TEMPLATE_NAME_LENGTH,
+} from "../limits.ts";
 import {
   evaluateQueryTemplate,
   formatTemplateValue,
@@ -26,9 +30,16 @@ const ERROR_PREFIX = "failed compiling template: ";
  */
 export function renderQueryTemplate<T extends QueryDefinition>(query: T, name: string): T {
   const variables = buildVariables(query, name);
-  const service = mapStringFields(query.service, (text, path) =>
-    renderField(text, path, variables),
-  );
+  let addedLength = 0;
+  const service = mapStringFields(query.service, (text, path) => {
+    const rendered = renderField(text, path, variables);
+    addedLength += rendered.length - text.length;
+    if (addedLength <= MAX_TEMPLATE_EXPANSION_LENGTH) return rendered;
+    throw new KvorumError(
+      "internal",
+      `${ERROR_PREFIX}the fields grow by more than ${MAX_TEMPLATE_EXPANSION_LENGTH} characters in total`,
+    );
+  });
   return {
     ...query,
     service: query.template.removeEmptyTags
@@ -102,6 +113,17 @@ function compilePattern(regexp: string): Re2Pattern {
   return pattern;
 }
 
+function matchName(regexp: string, name: string): readonly (string | undefined)[] {
+  const pattern = compilePattern(regexp);
+  // Each step of a match can copy the positions of all groups.
+  if (name.length * pattern.steps * (1 + pattern.groupCount) > MAX_TEMPLATE_MATCH_WORK)
+    throw new KvorumError(
+      "internal",
+      `${ERROR_PREFIX}Bad Regexp: too expensive for a name of ${name.length} characters; use fewer groups or repetitions`,
+    );
+  return pattern.exec(name) ?? [];
+}
+
 const NAMES: AllowedTemplateIdentifiers = {
   variables: new Set(["name.full", "name.prefix", "name.suffix", "agent.segment"]),
   functions: new Set(["match"]),
@@ -110,9 +132,7 @@ const NAMES: AllowedTemplateIdentifiers = {
 function buildVariables(query: QueryDefinition, name: string): TemplateVariables {
   const { regexp } = query.template;
   const groups =
-    regexp === "" || name.length > MAX_TEMPLATE_NAME_LENGTH
-      ? []
-      : (compilePattern(regexp).exec(name) ?? []);
+    regexp === "" || name.length > MAX_TEMPLATE_NAME_LENGTH ? [] : matchName(regexp, name);
   return {
     variables: new Map([
       ["name.full", name],

@@ -11,6 +11,7 @@ import {
   type TxnError,
   type TxnOp,
 } from "../../model/index.ts";
+import { MAX_REGISTRATION_CHECK_TAGS } from "../limits.ts";
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 
@@ -25,6 +26,11 @@ export function normalizeRegistration(input: CatalogRegistration): CatalogRegist
     throw new KvorumError("internal", "Must provide address if SkipNodeUpdate is not set");
   throwIfInvalid(getCatalogNodeError(node));
   const { service } = input;
+  if ((service?.tags?.length ?? 0) * input.checks.length > MAX_REGISTRATION_CHECK_TAGS)
+    throw new KvorumError(
+      "too-large",
+      `The number of tags times the number of checks exceeds ${MAX_REGISTRATION_CHECK_TAGS}; use fewer of either`,
+    );
   return {
     node,
     skipNodeUpdate,

@@ -1,3 +1,4 @@
+import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { MAX_SNAPSHOT_RECORD_BYTES } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
@@ -41,12 +42,16 @@ export interface SnapshotRecord {
  * Splits an arbitrarily chunked byte stream into records. Throws `KvorumError` with code `corrupt`.
  */
 export class SnapshotRecordReader {
-  #pending: Buffer = Buffer.alloc(0);
+  readonly #pending = new ByteCollector();
+  /** The size of the incomplete record. Waiting for it avoids copying it for every chunk. */
+  #neededBytes = 0;
 
   /** Consumes a chunk and yields the records that are now complete. */
   *push(chunk: Uint8Array): Generator<SnapshotRecord> {
-    const more = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-    let bytes = this.#pending.length === 0 ? more : Buffer.concat([this.#pending, more]);
+    this.#pending.add(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength));
+    if (this.#pending.size < this.#neededBytes) return;
+    this.#neededBytes = 0;
+    let bytes = this.#pending.take();
     while (bytes.length >= RECORD_HEADER_BYTES) {
       const length = bytes.readUInt32BE(1);
       if (length > MAX_SNAPSHOT_RECORD_BYTES)
@@ -55,7 +60,10 @@ export class SnapshotRecordReader {
           `Cannot read snapshot: a record of ${length} bytes exceeds the size limit`,
         );
       const size = RECORD_HEADER_BYTES + length;
-      if (bytes.length < size) break;
+      if (bytes.length < size) {
+        this.#neededBytes = size;
+        break;
+      }
       const number = bytes[0] ?? 0;
       const name = RECORD_NAMES.get(number);
       if (name === undefined)
@@ -63,11 +71,11 @@ export class SnapshotRecordReader {
       yield { number, name, body: bytes.subarray(RECORD_HEADER_BYTES, size) };
       bytes = bytes.subarray(size);
     }
-    this.#pending = bytes;
+    this.#pending.add(bytes);
   }
 
   /** Number of buffered bytes that do not yet form a complete record. */
   get pendingBytes(): number {
-    return this.#pending.length;
+    return this.#pending.size;
   }
 }

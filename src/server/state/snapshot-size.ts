@@ -1,5 +1,8 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { checkMsgpack } from "../../lib/util/msgpack-check.ts";
+import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
 import { SnapshotLoader } from "./snapshot.ts";
-import { SnapshotRecordReader } from "./snapshot-format.ts";
+import { type SnapshotRecord, SnapshotRecordReader } from "./snapshot-format.ts";
 import { StateTables } from "./tables/tables.ts";
 
 /**
@@ -17,7 +20,10 @@ export async function measureSnapshot(
   const reader = new SnapshotRecordReader();
   let bytes = 0;
   for await (const chunk of chunks) {
-    for (const record of reader.push(chunk)) loader.take(record);
+    for (const record of reader.push(chunk)) {
+      checkValueCount(record);
+      loader.take(record);
+    }
     bytes += tables.sizeBytes;
     for (const staged of loader.staged.splice(0)) bytes += staged.bytes.length;
     tables.rollBack(empty);
@@ -26,4 +32,12 @@ export async function measureSnapshot(
   }
   loader.finish(reader.pendingBytes);
   return bytes;
+}
+
+/** Refuses a record whose decoding would exhaust the heap before its size can be measured. */
+function checkValueCount({ name, body }: SnapshotRecord): void {
+  // KV records are not MessagePack, and a small record cannot hold enough values.
+  if (name === "kv" || body.length < SNAPSHOT_CHUNK_BYTES || !checkMsgpack(body).isOversized)
+    return;
+  throw new KvorumError("corrupt", `Cannot read snapshot: a ${name} record has too many values`);
 }

@@ -1,6 +1,7 @@
 import { posix } from "node:path";
 import { FileError } from "../../../lib/util/file-error.ts";
 import { decodeText } from "../../../lib/util/text-file.ts";
+import { exceedsYamlTokenLimit, MAX_YAML_TOKENS } from "../../../lib/util/yaml-size.ts";
 import { ExpansionBudget } from "../budget.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
 import {
@@ -113,6 +114,8 @@ export class ProjectFileReader {
     const name = this.getDisplayName(path);
     const limit = this.host.isUpload ? MAX_UPLOAD_TEXT_BYTES : MAX_TEXT_FILE_BYTES;
     if (bytes.length > limit) throw createComposeError(at, `${name} is larger than ${limit} bytes`);
+    if (this.host.isUpload && exceedsYamlTokenLimit(Buffer.from(bytes).toString()))
+      throw createComposeError(at, `${name} has more than ${MAX_YAML_TOKENS} tokens`);
     this.budget.spend(bytes.length / PARSED_BYTES_PER_VALUE, at);
     try {
       return decodeText(bytes, name);

@@ -13,6 +13,7 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
+import { parseWithoutStackTraces } from "../../../lib/util/yaml-size.ts";
 import {
   createComposeError,
   type DiagnosticCollector,
@@ -51,6 +52,7 @@ const TYPOS = [
 ];
 /** Maximum number of malformed lines to repair. Each repair requires parsing the file again. */
 const MAX_REPAIRS = 10;
+const MAX_REPARSED_LENGTH = 128 * 1024;
 
 /**
  * Parses the documents of a YAML or JSON file. Recoverable errors are added to `diagnostics`.
@@ -81,21 +83,24 @@ function parseWithRepairs(
   const source = text.split("\n");
   for (let repairs = 0; ; repairs++) {
     const lines = new LineCounter();
-    const documents = parseAllDocuments(source.join("\n"), {
-      schema: "failsafe",
-      lineCounter: lines,
-      prettyErrors: false,
-      // Disable the library's duplicate key check, which takes quadratic time and would reject a
-      // repeated `<<`.
-      uniqueKeys: false,
-    });
+    const documents = parseWithoutStackTraces(() =>
+      parseAllDocuments(source.join("\n"), {
+        schema: "failsafe",
+        lineCounter: lines,
+        prettyErrors: false,
+        // Disable the library's duplicate key check, which takes quadratic time and would reject a
+        // repeated `<<`.
+        uniqueKeys: false,
+      }),
+    );
     const [error] = documents.flatMap((document): readonly YAMLError[] => document.errors);
     if (error === undefined) return { documents, lines };
     if (error.code === "RESOURCE_EXHAUSTION") throw new RangeError(error.message);
     const at = { file, line: lines.linePos(error.pos[0]).line, path: "" };
     const line = source[at.line - 1] ?? "";
     const typo = TYPOS.find(({ pattern }) => pattern.test(line));
-    if (typo === undefined || repairs === MAX_REPAIRS) throw createComposeError(at, error.message);
+    const mayRepair = repairs < MAX_REPAIRS && (repairs + 1) * text.length <= MAX_REPARSED_LENGTH;
+    if (typo === undefined || !mayRepair) throw createComposeError(at, error.message);
     const repaired = line.replace(typo.pattern, typo.replacement);
     source[at.line - 1] = repaired;
     diagnostics.error(at, `${typo.problem}; did you mean ${JSON.stringify(repaired.trim())}?`);

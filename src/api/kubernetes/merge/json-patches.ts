@@ -8,7 +8,7 @@ import {
   StatusError,
   toObjectOrEmpty,
 } from "../../../model/kubernetes/schema/index.ts";
-import { MAX_BODY_BYTES, MAX_BODY_DEPTH } from "../limits.ts";
+import { JSON_CONTAINER_BYTES, MAX_BODY_BYTES, MAX_BODY_DEPTH } from "../limits.ts";
 
 /** Applies a JSON merge patch (RFC 7386) without modifying its arguments. */
 export function applyMergePatch(original: unknown, patch: unknown): unknown {
@@ -70,7 +70,10 @@ function isPointer(text: unknown): boolean {
 function measureCopy(root: object, from: string): number {
   const source: unknown = Pointer.fromJSON(from).get(root);
   if (exceedsDepth(source, MAX_BODY_DEPTH)) return Number.POSITIVE_INFINITY;
-  return JSON.stringify(source)?.length ?? 0;
+  const json = JSON.stringify(source) ?? "";
+  // An empty object takes far more memory than its two bytes.
+  const containers = json.match(/\{\}|\[\]/g)?.length ?? 0;
+  return json.length + containers * JSON_CONTAINER_BYTES;
 }
 
 /** Returns why the operation failed, or `undefined` if it succeeded. */

@@ -1,3 +1,4 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { isValidIdentityName } from "../../../model/acl/index.ts";
 import type {
   AclBindingRuleRow,
@@ -9,6 +10,7 @@ import { createUnknownTokenError, throwPermissionDenied } from "../../access/aut
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
+import { MAX_BEARER_TOKEN_LENGTH } from "../../limits.ts";
 import { checkTemplatedPolicies } from "./grants.ts";
 import { allocateTokenIds } from "./tokens.ts";
 import { deleteAclRow, rejectAclRequest, writeAclRow } from "./write.ts";
@@ -24,6 +26,11 @@ export async function login(
   const { acl } = context.state;
   const method = acl.get("aclAuthMethods", authMethod).value;
   if (method === undefined) throw createUnknownTokenError();
+  if (bearerToken.length > MAX_BEARER_TOKEN_LENGTH)
+    throw new KvorumError(
+      "too-large",
+      `The bearer token is longer than ${MAX_BEARER_TOKEN_LENGTH} characters`,
+    );
   const identity = await context.logins.authenticate(method, bearerToken);
   const rules = acl
     .linkedTo("aclBindingRules", "method", authMethod)

@@ -24,3 +24,24 @@ describe("a leader that removes itself", () => {
     assert.equal(leader?.node?.status().role, "follower");
   });
 });
+
+describe("a leader that removes the only other voter", () => {
+  it("confirms the reads that were waiting for that voter", async () => {
+    const world = new RaftWorld({ seed: 3, servers: 2, weather: NO_FAULTS });
+    await world.run(200);
+    const leader = world.servers.find((server) => server.node?.status().role === "leader");
+    const other = world.servers.find((server) => server !== leader) ?? assert.fail();
+    const node = leader?.node ?? assert.fail();
+    other.crash(true);
+    let isConfirmed = false;
+    void node.readBarrier().then(() => {
+      isConfirmed = true;
+    });
+    await world.scheduler.run(5);
+
+    void node.changeMembership({ kind: "remove", id: other.id });
+    await world.scheduler.run(2_000);
+
+    assert.ok(isConfirmed);
+  });
+});

@@ -158,9 +158,10 @@ function broadcastCommit(state: RaftCoreState, lead: LeaderState): void {
 
 /**
  * Steps down and hands off leadership once the leader's own removal is committed (thesis §4.2.2).
+ * Otherwise confirms pending reads, because no response will do so if the leader is now alone.
  */
 function configurationCommitted(state: RaftCoreState, lead: LeaderState): void {
-  if (state.isVoter) return;
+  if (state.isVoter) return releaseConfirmedReads(state);
   broadcastHeartbeat(state, lead);
   handOffLeadership(state, lead);
   becomeFollower(state, state.term, undefined);

@@ -20,7 +20,7 @@ import type { SwarmStateView } from "../server/state/index.ts";
 import { shouldTaskRun } from "./plan/index.ts";
 
 /** Reports whether a task's state allows it to be a backend of its service. */
-function isRoutable(task: TaskRow): boolean {
+export function isRoutable(task: TaskRow): boolean {
   return isTaskReady(task) && shouldTaskRun(task);
 }
 

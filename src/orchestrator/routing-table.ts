@@ -14,7 +14,12 @@ import {
 import type { SwarmStateView } from "../server/state/index.ts";
 import { IngressResolver } from "./ingress-resolver.ts";
 import { isTaskTerminal } from "./plan/index.ts";
-import { isSelectable, toEndpointBackend, toServiceBackend } from "./routing-backends.ts";
+import {
+  isRoutable,
+  isSelectable,
+  toEndpointBackend,
+  toServiceBackend,
+} from "./routing-backends.ts";
 import { RoutingChangeLog } from "./routing-change-log.ts";
 import { type NamespacedLabels, SelectorIndex } from "./selector-index.ts";
 
@@ -167,7 +172,8 @@ export class VersionedRoutingTable {
 
   *#applyTaskChanges(before: SwarmStateView, view: SwarmStateView): Generator<void, void> {
     for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
-      if (after === undefined || isTaskTerminal(after)) this.#leaving.delete(key);
+      if (after === undefined || isTaskTerminal(after) || hasStartedAgain(old, after))
+        this.#leaving.delete(key);
       if (after === undefined && old !== undefined) this.#removeTask(old);
       else if (after !== undefined && (isSelectable(old) || isSelectable(after)))
         this.#readTask(view, after, old);
@@ -392,4 +398,10 @@ function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: strin
       isSticky: Sticky,
     },
   };
+}
+
+/** Reports whether a task serves again, as it does if a restore brings it back while it stops. */
+function hasStartedAgain(before: TaskRow | undefined, after: TaskRow): boolean {
+  if (before === undefined || !isRoutable(after)) return false;
+  return !isRoutable(before) || before.status.pid !== after.status.pid;
 }

@@ -114,6 +114,19 @@ export class SimulatedAgent {
       getDriver: () => driver,
       createLifecycle: () => driver,
       records: { prune: async () => undefined },
+      outcomes: {
+        load: async () => undefined,
+        flush: async () => undefined,
+        get: () => undefined,
+        record: () => undefined,
+        recordRemoval: () => undefined,
+        forget: () => undefined,
+      },
+      host: {
+        load: async () => undefined,
+        assertRunning: () => undefined,
+        explain: async (exit) => exit,
+      },
       volumeRemover: { sweep: () => undefined },
     });
   }

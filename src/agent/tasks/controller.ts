@@ -4,6 +4,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/index.ts";
 import { formatExitError, isImageError, isTransient } from "./errors.ts";
+import type { HostShutdownTracker } from "./host-shutdown.ts";
 import { toTaskInstance } from "./instance.ts";
 import type {
   TaskAssignment,
@@ -31,6 +32,9 @@ export interface TaskControllerOptions {
    * than its recorded status shows.
    */
   readonly isInherited: boolean;
+  /** The status to start from, if the node knows that the stored status is out of date. */
+  readonly status?: TaskStatus | undefined;
+  readonly host?: Pick<HostShutdownTracker, "assertRunning" | "explain">;
   /** Resolves once all removed tasks that had the same slot as this task have stopped. */
   waitForSlot?(signal: AbortSignal): Promise<void>;
   /** Called on every status change. */
@@ -55,6 +59,8 @@ export class TaskController {
    */
   #mayBeInCatalog: boolean;
   #mayHaveStarted: boolean;
+  /** Whether an earlier run of the agent may have started the task, and this one has not seen it. */
+  #isInherited: boolean;
   #lostReason: string | undefined;
   #retryMs = RETRY_MIN_MS;
   #progress: TaskProgress | undefined;
@@ -62,8 +68,9 @@ export class TaskController {
   constructor(work: TaskAssignment, options: TaskControllerOptions) {
     this.#options = options;
     this.#work = work;
-    this.#status = work.task.status;
-    this.#mayBeInCatalog = this.#status.state === "running";
+    this.#status = options.status ?? work.task.status;
+    this.#mayBeInCatalog = work.task.status.state === "running";
+    this.#isInherited = options.isInherited;
     this.#mayHaveStarted = options.isInherited;
     options.driver.observe?.((progress) => this.#applyProgress(progress));
   }
@@ -178,15 +185,18 @@ export class TaskController {
   }
 
   async #executeStep(kind: DriverStep, signal: AbortSignal): Promise<void> {
-    const { driver } = this.#options;
+    const { driver, host } = this.#options;
     const work = this.#work;
     switch (kind) {
       case "prepare":
+        host?.assertRunning();
         await driver.prepare(work, signal);
+        this.#isInherited = false;
         this.#transition("ready", { message: "prepared" });
         return;
       case "start": {
         await this.#options.waitForSlot?.(signal);
+        host?.assertRunning();
         this.#mayHaveStarted = true;
         const info = await driver.start(work, signal);
         if (info === undefined) return this.#finish(await driver.ended(work, signal));
@@ -217,9 +227,11 @@ export class TaskController {
     }
   }
 
-  async #finish({ info, error, isUnhealthy }: TaskExit): Promise<void> {
+  async #finish(exit: TaskExit): Promise<void> {
     // Report the exit without waiting for deregistration, so that a replacement can start.
     const deregistered = this.#deregister();
+    const { info, error, isUnhealthy } =
+      (await this.#options.host?.explain(exit, this.#isInherited)) ?? exit;
     const exitCode = info.exitCode ?? 0;
     if (exitCode === 0 && error === "") this.#transition("complete", { message: "finished", info });
     else
@@ -241,6 +253,7 @@ export class TaskController {
       ...(this.#progress && { isReady: this.#progress.ready }),
     });
     this.#registered = true;
+    this.#isInherited = false;
     this.#mayBeInCatalog = true;
     this.#mayHaveStarted = true;
   }

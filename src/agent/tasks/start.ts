@@ -28,12 +28,14 @@ import { getDockerContainerName } from "./docker/names.ts";
 import { OrphanedContainerCleaner } from "./docker/orphan-cleaner.ts";
 import { TaskError } from "./errors.ts";
 import { FileVolumeWriter } from "./file-volumes.ts";
+import { createHostProbe, type HostProbe, HostShutdownTracker } from "./host-shutdown.ts";
 import type {
   OverlayNetworkProvider,
   TaskDispatcherClient,
   TaskDriver,
   TaskRegistrar,
 } from "./interfaces.ts";
+import { TaskOutcomeLog } from "./outcomes.ts";
 import { ProcessDriver } from "./process/driver.ts";
 import { TaskStatusReporter } from "./reporter.ts";
 import { serveTaskStream } from "./streams/serve.ts";
@@ -90,6 +92,8 @@ export interface TaskRunnerOptions {
    * available.
    */
   readonly directory: string;
+  /** Defaults to the probe for this machine. */
+  readonly hostProbe?: HostProbe | undefined;
   /** Number of spare network sandboxes to keep ready. Defaults to 0. */
   readonly spareSandboxes?: number;
   /** Options for process tasks, or `undefined` to disable them. */
@@ -281,21 +285,40 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
 
 /** Creates the task manager's dependencies for supervising containers and removing volumes. */
 function createTaskServices(
-  { platform, logger, port, nodeId, node, directory }: TaskRunnerOptions,
+  { platform, logger, port, nodeId, node, directory, hostProbe }: TaskRunnerOptions,
   drivers: Pick<TaskManagerOptions, "getDriver"> & {
     readonly taskFiles: TaskFileStore;
     readonly containers: DockerTaskDriver | undefined;
   },
-): Pick<TaskManagerOptions, "createLifecycle" | "records" | "volumeRemover"> {
-  const { clock, web, grpc } = platform;
+): Pick<TaskManagerOptions, "createLifecycle" | "records" | "outcomes" | "host" | "volumeRemover"> {
+  const { clock, web, grpc, files } = platform;
+  const probe = hostProbe ?? createHostProbe(files, platform.processes);
+  const hostShutdown = new HostShutdownTracker({
+    probe,
+    files,
+    clock,
+    path: `${directory}/boot-id`,
+  });
   const records = new TaskRecordStore(platform.files, `${directory}/supervised`);
   const fileVolumes = new FileVolumeWriter(drivers.taskFiles, platform.privateFiles);
   return {
     records,
+    outcomes: new TaskOutcomeLog(files, `${directory}/outcomes.json`, logger),
+    host: hostShutdown,
     createLifecycle: (work) => {
       const driver = drivers.getDriver(work.task);
       return needsContainerSupervisor(work.task.spec)
-        ? new TaskSupervisor(work, { clock, web, grpc, logger, driver, records, fileVolumes, node })
+        ? new TaskSupervisor(work, {
+            clock,
+            web,
+            grpc,
+            logger,
+            driver,
+            records,
+            fileVolumes,
+            node,
+            hostShutdown,
+          })
         : driver;
     },
     volumeRemover: new VolumeRemover({

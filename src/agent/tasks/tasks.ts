@@ -11,8 +11,9 @@ import {
   type TaskStatus,
   type VolumeRow,
 } from "../../model/index.ts";
-import { TaskController } from "./controller.ts";
+import { TaskController, type TaskControllerOptions } from "./controller.ts";
 import { isTransient } from "./errors.ts";
+import type { HostShutdownTracker } from "./host-shutdown.ts";
 import type {
   TaskAssignment,
   TaskDispatcherClient,
@@ -21,7 +22,14 @@ import type {
   TaskRegistrar,
 } from "./interfaces.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import type { TaskOutcomeLog } from "./outcomes.ts";
 import type { TaskStatusReporter } from "./reporter.ts";
+import {
+  buildEndedStatus,
+  buildRestartStatus,
+  isExpectedToRun,
+  RESTARTED_AFTER_RESTORE,
+} from "./restored.ts";
 import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
 import type { TaskRecordStore } from "./supervisor/record.ts";
 import type { VolumeRemover } from "./volume-remover.ts";
@@ -41,6 +49,8 @@ export interface TaskManagerOptions {
    */
   createLifecycle(work: TaskAssignment): TaskLifecycle;
   readonly records: Pick<TaskRecordStore, "prune">;
+  readonly outcomes: Pick<TaskOutcomeLog, keyof TaskOutcomeLog>;
+  readonly host: Pick<HostShutdownTracker, keyof HostShutdownTracker>;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
 }
 
@@ -59,6 +69,8 @@ export class TaskManager {
   readonly #running = new Map<string, Running>();
   /** Tasks that are no longer assigned and are being cleaned up. */
   readonly #removing = new Map<string, TaskController>();
+  /** Tasks that a restore has assigned again. They start once their last run is cleaned up. */
+  readonly #restored = new Map<string, TaskAssignment>();
   #usedNetworks: ReadonlySet<string> = new Set();
   /**
    * In-flight reconciliations, keyed by driver so that a hung driver does not block the other
@@ -90,6 +102,7 @@ export class TaskManager {
   async removeAll(): Promise<boolean> {
     this.#ending = true;
     this.#usedNetworks = new Set();
+    this.#restored.clear();
     await Promise.all([...this.#running.keys()].map((id) => this.#remove(id)));
     const results = await Promise.all(
       this.#options.drivers.map((driver) =>
@@ -125,6 +138,7 @@ export class TaskManager {
   get idle(): boolean {
     return (
       this.#hasAssignments &&
+      this.#restored.size === 0 &&
       [...this.#running.values()].every(({ controller }) =>
         isTerminalTaskState(controller.status.state),
       )
@@ -150,6 +164,7 @@ export class TaskManager {
 
   async #watchAssignments(signal: AbortSignal): Promise<void> {
     const { port, logger, clock } = this.#options;
+    await Promise.all([this.#options.outcomes.load(), this.#options.host.load()]);
     let index = 0;
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
@@ -187,26 +202,72 @@ export class TaskManager {
     delta: NodeAssignments["delta"],
   ): void {
     const assigned = { secrets, configs, networks, volumes };
-    for (const task of delta?.tasks ?? tasks) {
-      const known = this.#running.get(task.id);
-      if (known === undefined) this.#startTask({ task, assigned });
-      else {
-        known.controller.update({ task, assigned });
-        // Resend the status, since a report may have been lost in a leader change.
-        if (
-          isUnreported(known.controller.status, task.status) &&
-          !this.#options.reporter.hasPending(task.id)
-        )
-          this.#options.reporter.status(task.id, known.controller.status);
-      }
+    for (const task of delta?.tasks ?? tasks) this.#assign({ task, assigned }, delta === undefined);
+    for (const id of delta?.removed ?? this.#listUnassigned(tasks)) {
+      this.#restored.delete(id);
+      void this.#remove(id);
     }
-    for (const id of delta?.removed ?? this.#listUnassigned(tasks)) void this.#remove(id);
     this.#hasAssignments = true;
     if (delta === undefined || networks.length + this.#usedNetworks.size > 0)
       this.#usedNetworks = getTaskDependencyIds(tasks).networks;
     this.#keepNetworks();
     this.#volumes = volumes;
     this.#removeVolumes();
+  }
+
+  /** Starts or updates a task. A restore always arrives as a full list. */
+  #assign(work: TaskAssignment, isFullList: boolean): void {
+    const { task } = work;
+    const { outcomes, reporter } = this.#options;
+    if (this.#ending) return;
+    const known = this.#running.get(task.id);
+    const wasStopped =
+      known === undefined
+        ? outcomes.get(task.id)?.state === "shutdown"
+        : wasStoppedByRequest(known.controller);
+    const isCleaningUp = this.#removing.has(task.id) || this.#restored.has(task.id);
+    if (isCleaningUp || (wasStopped && isExpectedToRun(task))) return this.#restart(work);
+    if (known === undefined) return this.#startTask(work);
+    const { controller } = known;
+    const mayBeRestored = isFullList && task.modifyIndex !== controller.work.task.modifyIndex;
+    controller.update(work);
+    this.#recordOutcome(controller);
+    // Resend the status, since a report may have been lost in a leader change. A report that is
+    // still in flight may have been applied before a restore.
+    const status = toReportedStatus(controller);
+    if (isUnreported(status, task.status) && (mayBeRestored || !reporter.hasPending(task.id)))
+      reporter.status(task.id, { ...status });
+  }
+
+  /** Starts a restored task after removing whatever remains of its last run. */
+  #restart(work: TaskAssignment): void {
+    const { task } = work;
+    const isWaiting = this.#restored.has(task.id);
+    this.#restored.set(task.id, work);
+    this.#options.reporter.forget(task.id);
+    if (task.status.state === "running" && isExpectedToRun(task))
+      this.#options.reporter.status(task.id, {
+        ...task.status,
+        message: RESTARTED_AFTER_RESTORE,
+        ready: false,
+      });
+    if (isWaiting || this.#removing.has(task.id)) return;
+    // The driver may hold a stopped container that no controller knows of.
+    if (!this.#running.has(task.id))
+      this.#running.set(task.id, {
+        controller: this.#createController(work, { status: undefined, isInherited: true }),
+        ended: this.#reconciling.get(this.#options.getDriver(task)) ?? Promise.resolve(),
+      });
+    void this.#remove(task.id);
+  }
+
+  /** Records how a task ended, or that it is being stopped, for a restore that assigns it again. */
+  #recordOutcome({ work, status: { state, exitCode } }: TaskController): void {
+    const { outcomes } = this.#options;
+    const { id, desiredState } = work.task;
+    if (state === "complete" || state === "failed") outcomes.record(id, { state, exitCode });
+    else if (isShutdownDesired(desiredState)) outcomes.record(id, { state: "shutdown" });
+    else if (state === "running") outcomes.forget(id);
   }
 
   #removeVolumes(): void {
@@ -224,7 +285,7 @@ export class TaskManager {
 
   #listUnassigned(tasks: readonly TaskRow[]): readonly string[] {
     const wanted = new Set(tasks.map(({ id }) => id));
-    return [...this.#running.keys()].filter((id) => !wanted.has(id));
+    return [...this.#running.keys(), ...this.#restored.keys()].filter((id) => !wanted.has(id));
   }
 
   #keepNetworks(): void {
@@ -239,21 +300,15 @@ export class TaskManager {
 
   #startTask(work: TaskAssignment): void {
     const { id } = work.task;
-    if (this.#ending || this.#removing.has(id)) return;
-    const { clock, logger, registrations } = this.#options;
-    const driver = this.#options.getDriver(work.task);
-    const onStatus = (status: TaskStatus): void => this.#options.reporter.status(id, status);
-    const waitForSlot = (signal: AbortSignal): Promise<void> =>
-      this.#waitForSlot(work.task, driver, signal);
-    const controller = new TaskController(work, {
-      clock,
-      logger,
-      registrations,
-      driver: this.#options.createLifecycle(work),
-      onStatus,
-      waitForSlot,
-      isInherited: !this.#hasAssignments,
-    });
+    const { logger, reporter } = this.#options;
+    const status = this.#findNewerStatus(work.task);
+    const isInherited = !this.#hasAssignments && status === undefined;
+    const controller = this.#createController(work, { status, isInherited });
+    this.#recordOutcome(controller);
+    if (status !== undefined) {
+      logger.info("A restore has assigned a task again", { task: id, status: status.message });
+      reporter.status(id, toReportedStatus(controller));
+    }
     const ended = controller.run().catch((error: unknown) => {
       crashOnBug(error);
       logger.error("Stopped watching a task", { task: id, error: getErrorMessage(error) });
@@ -261,12 +316,52 @@ export class TaskManager {
     this.#running.set(id, { controller, ended });
   }
 
+  /** Returns the status from which to continue, if the stored one comes from a backup. */
+  #findNewerStatus(task: TaskRow): TaskStatus | undefined {
+    const { outcomes, clock } = this.#options;
+    if (isTerminalTaskState(task.status.state)) return undefined;
+    const outcome = outcomes.get(task.id);
+    // If the workload is still there, the usual steps find it, with the details of its exit.
+    if (outcome !== undefined && outcome.state !== "shutdown")
+      return outcome.isRemoved ? buildEndedStatus(task, outcome, clock.wall()) : undefined;
+    if (!isExpectedToRun(task)) return undefined;
+    const isForgotten = this.#hasAssignments && isLaterTaskState(task.status.state, "preparing");
+    return outcome !== undefined || isForgotten ? buildRestartStatus(clock.wall()) : undefined;
+  }
+
+  #createController(
+    work: TaskAssignment,
+    start: Pick<TaskControllerOptions, "status" | "isInherited">,
+  ): TaskController {
+    const { clock, logger, registrations, reporter, host } = this.#options;
+    const { task } = work;
+    const isRestored = start.status !== undefined;
+    const controller: TaskController = new TaskController(work, {
+      ...start,
+      clock,
+      logger,
+      registrations,
+      host,
+      driver: this.#options.createLifecycle(work),
+      waitForSlot: (signal) => this.#waitForSlot(task, isRestored, signal),
+      onStatus: () => {
+        this.#recordOutcome(controller);
+        // A restore may have assigned the task again, and its new run must not appear to end.
+        if (this.#removing.get(task.id) !== controller)
+          reporter.status(task.id, toReportedStatus(controller));
+      },
+    });
+    return controller;
+  }
+
   /**
    * Waits for old tasks in the same slot to stop. The planner does not know about these tasks if a
    * snapshot restore erased them, an earlier agent process left them, or their service was removed
-   * and recreated.
+   * and recreated. A restored task also waits for the other tasks that the restore erased, because
+   * they may have been given its addresses and ports.
    */
-  async #waitForSlot(task: TaskRow, driver: TaskDriver, signal: AbortSignal): Promise<void> {
+  async #waitForSlot(task: TaskRow, isRestored: boolean, signal: AbortSignal): Promise<void> {
+    const driver = this.#options.getDriver(task);
     // Let the caller finish applying the assignments that contain this task.
     await Promise.resolve();
     await raceWithAbortSignal(this.#reconciling.get(driver) ?? Promise.resolve(), signal);
@@ -276,8 +371,15 @@ export class TaskManager {
       controller.work.task.serviceId !== task.serviceId &&
       isShutdownDesired(controller.work.task.desiredState) &&
       occupiesSlot(controller);
+    const hasAddresses = task.networks.length + task.ports.length > 0;
+    const mayConflict = (other: TaskController): boolean =>
+      occupiesSlot(other) ||
+      (isRestored &&
+        hasAddresses &&
+        other.isLive &&
+        this.#options.getDriver(other.work.task) === driver);
     while (
-      [...this.#removing.values()].some(occupiesSlot) ||
+      [...this.#removing.values()].some(mayConflict) ||
       [...this.#running.values()].some(isOfRemovedService)
     ) {
       await sleepUnlessAborted(this.#options.clock, RETRY_MIN_MS, signal);
@@ -292,9 +394,14 @@ export class TaskManager {
     this.#removing.set(id, running.controller);
     running.controller.detach();
     await running.ended;
+    this.#options.outcomes.recordRemoval(id);
+    await this.#options.outcomes.flush();
     await this.#retry(`remove task ${id}`, () => running.controller.remove());
-    this.#options.reporter.forget(id);
     this.#removing.delete(id);
+    const restored = this.#restored.get(id);
+    this.#restored.delete(id);
+    if (restored === undefined) this.#options.reporter.forget(id);
+    else if (!this.#scope.closed) this.#startTask(restored);
     this.#keepNetworks(); // Remove any network that only this task used.
     this.#removeVolumes();
   }
@@ -318,6 +425,8 @@ export class TaskManager {
       this.#options.logger.info("Removing a task that is no longer assigned to this node", {
         task: id,
       });
+    for (const id of unassigned) this.#options.outcomes.recordRemoval(id);
+    await this.#options.outcomes.flush();
     await Promise.all(unassigned.map((id) => driver.remove(id)));
     await driver.keepNetworks(this.#usedNetworks);
   }
@@ -352,11 +461,32 @@ export class TaskManager {
     for (const { controller } of this.#running.values()) controller.detach();
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
     await Promise.all(this.#reconciling.values());
+    await this.#options.outcomes.flush();
   }
 }
 
-/** Reports whether the servers lack a task's latest state or container statuses. */
+/** Reports whether the agent has stopped a task, or is stopping it, as the servers asked. */
+function wasStoppedByRequest({ work, status }: TaskController): boolean {
+  return isTerminalTaskState(status.state)
+    ? status.state === "shutdown"
+    : isShutdownDesired(work.task.desiredState);
+}
+
+/**
+ * Returns the status to report. The stored state never moves back, so a restored task that starts
+ * again is reported as running but not ready, which keeps traffic away from it.
+ */
+function toReportedStatus({ work, status }: TaskController): TaskStatus {
+  const isBehind =
+    work.task.status.state === "running" && isLaterTaskState("running", status.state);
+  return isBehind
+    ? { ...status, state: "running", message: RESTARTED_AFTER_RESTORE, ready: false }
+    : status;
+}
+
+/** Reports whether the servers lack a task's latest state, process or container statuses. */
 function isUnreported(local: TaskStatus, stored: TaskStatus): boolean {
   if (local.state !== stored.state) return isLaterTaskState(local.state, stored.state);
+  if (local.pid !== stored.pid || local.containerId !== stored.containerId) return true;
   return local.ready !== stored.ready || !deepEqual(local.containers, stored.containers);
 }

@@ -54,6 +54,7 @@ export { runPageStep, runPageSteps, streamPages } from "./page-scheduler.ts";
 export { ProcessPauseTracker } from "./pause-tracker.ts";
 export { getDelayUntilNextPeriodMs } from "./period-delay.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
+export { readBootId } from "./process-identity.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
 export { startProcess } from "./processes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";

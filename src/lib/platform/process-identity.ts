@@ -6,11 +6,16 @@ import { readFile } from "node:fs/promises";
  */
 export async function getProcessIdentity(pid: number): Promise<string> {
   const status = await readText(`/proc/${pid}/stat`);
-  const boot = await readText("/proc/sys/kernel/random/boot_id");
+  const boot = await readBootId();
   // The second field is the command name in parentheses and can contain any character. The start
   // time is the 20th field after it.
   const start = status?.slice(status.lastIndexOf(")") + 2).split(" ")[19];
-  return `${pid} ${start ?? 0} ${boot?.trim() ?? 0}\n`;
+  return `${pid} ${start ?? 0} ${boot || 0}\n`;
+}
+
+/** Returns the ID of the current boot, or an empty string on systems without /proc. */
+export async function readBootId(): Promise<string> {
+  return (await readText("/proc/sys/kernel/random/boot_id"))?.trim() ?? "";
 }
 
 /** Reports whether the process with this identity is still running. */

@@ -30,7 +30,13 @@ const BLOCKING_REASONS: Readonly<Partial<Record<ContainerWaitReason, TaskFailure
   "invalid-config": "rejected",
 };
 
-/** Returns the failures that a task's status shows. A requested stop is not a failure. */
+/** Ends the error of a task, or is the exit message of a container, that stopped with its host. */
+export const NODE_SHUTDOWN_REASON = "the node shut down";
+
+/**
+ * Returns the failures that a task's status shows. A requested stop is not a failure, and neither
+ * is a shutdown of the node.
+ */
 export function listTaskFailures(task: TaskRow): readonly TaskFailure[] {
   const { state, at, error, exitCode, containers = [], outOfMemory, cause } = task.status;
   const failures = containers.flatMap((container) => [
@@ -38,6 +44,7 @@ export function listTaskFailures(task: TaskRow): readonly TaskFailure[] {
     ...listBlockedStart(task, container),
   ]);
   if (failures.length > 0 || (state !== "failed" && state !== "rejected")) return failures;
+  if (error.endsWith(NODE_SHUTDOWN_REASON)) return [];
   return [
     {
       task,
@@ -58,6 +65,7 @@ function isStopRequested({ desiredState }: TaskRow): boolean {
 function listFailedExit(task: TaskRow, { name, state, lastExit }: ContainerStatus): TaskFailure[] {
   if (lastExit === undefined || (lastExit.code === 0 && lastExit.message === undefined)) return [];
   const { code, finishedAt, outOfMemory = false, message } = lastExit;
+  if (message === NODE_SHUTDOWN_REASON) return [];
   // Ignore containers that were stopped because their task ended. They often exit with a non-zero
   // code.
   const isUnexpected =

@@ -61,7 +61,8 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
   const delayEnd = getRestartDelayEnd(task, now);
   if (task.desiredState === "ready" && delayEnd > now) return draft.scheduleReplan(delayEnd);
   const ended = `${task.status.state}${task.status.error === "" ? "" : `: ${task.status.error}`}`;
-  if (!isRestartAllowed(task, now))
+  // A task that should run was shut down only if a restore has undone the request to stop it.
+  if (task.status.state !== "shutdown" && !isRestartAllowed(task, now))
     return draft.stop(task, {
       by: "policy",
       message: `${ended}; the restart policy allows no other task`,

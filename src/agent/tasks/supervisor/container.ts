@@ -9,6 +9,7 @@ import {
   type TaskSpec,
 } from "../../../model/index.ts";
 import { isTransient } from "../errors.ts";
+import type { HostShutdownTracker } from "../host-shutdown.ts";
 import type { ContainerAssignment, ContainerAttempt, TaskDriver, TaskExit } from "../interfaces.ts";
 import {
   MIN_STOP_GRACE_MS,
@@ -32,6 +33,7 @@ export type ContainerRole = "init" | "background" | "regular";
 /** The operations and settings that the task supervisor provides to each container supervisor. */
 export interface ContainerSupervisorDeps extends ContainerActionDeps {
   readonly driver: TaskDriver;
+  readonly hostShutdown: Pick<HostShutdownTracker, "assertRunning" | "explain">;
   readonly restart: TaskSpec["ContainerRestart"];
   /** Builds the assignment for one run of a container from the task's latest assignment. */
   getWork(run: Pick<ContainerAttempt, "name" | "number" | "spec">): ContainerAssignment;
@@ -51,6 +53,8 @@ export class ContainerSupervisor {
   readonly #host: ContainerSupervisorDeps;
   #status: ContainerStatus;
   #shortRuns = 0;
+  /** Whether an earlier run of the agent started the current run. */
+  #isInherited = false;
 
   constructor(spec: ContainerSpec, role: ContainerRole, host: ContainerSupervisorDeps) {
     this.spec = spec;
@@ -86,6 +90,7 @@ export class ContainerSupervisor {
   restore({ status, shortRuns }: ContainerRecord): void {
     this.#status = status;
     this.#shortRuns = shortRuns;
+    this.#isInherited = status.state === "running";
   }
 
   /** Reports why the container is waiting. */
@@ -101,7 +106,8 @@ export class ContainerSupervisor {
     while (this.#status.state !== "exited") {
       signal.throwIfAborted();
       if (this.#status.state === "waiting") await this.#start(signal);
-      else this.#recordExit(await this.#waitForExit(signal), this.#host.restart);
+      else
+        this.#recordExit(await this.#explain(await this.#waitForExit(signal)), this.#host.restart);
       await this.#host.save();
     }
   }
@@ -116,14 +122,23 @@ export class ContainerSupervisor {
     const info = await this.#terminate(since);
     if (info === undefined && state === "waiting") return;
     if (state === "waiting") this.#setRunning(info?.containerId ?? "");
-    const exit = info && { info, error: "" };
-    this.#recordExit(exit ?? (await this.#host.driver.ended(this.work, NEVER_ABORTED)), restart);
+    const exit =
+      info === undefined
+        ? await this.#host.driver.ended(this.work, NEVER_ABORTED)
+        : { info, error: "" };
+    const mayBeShutdown = this.#isInherited || restart !== undefined;
+    this.#recordExit(mayBeShutdown ? await this.#explain(exit) : exit, restart);
+  }
+
+  #explain(exit: TaskExit): Promise<TaskExit> {
+    return this.#host.hostShutdown.explain(exit, this.#isInherited);
   }
 
   async #start(signal: AbortSignal): Promise<void> {
     const { driver, clock, restart } = this.#host;
     await sleepUnlessAborted(clock, this.#getBackoffLeftMs(), signal);
     signal.throwIfAborted();
+    this.#host.hostShutdown.assertRunning();
     await this.#host.create(this, signal);
     const { number } = this.work.run;
     // Keep the previous run, so that its logs remain readable.
@@ -144,6 +159,7 @@ export class ContainerSupervisor {
   }
 
   #setRunning(containerId: string): void {
+    this.#isInherited = false;
     this.#update({
       state: "running",
       reason: undefined,

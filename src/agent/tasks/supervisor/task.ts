@@ -33,6 +33,7 @@ import type { TaskOutcome, TaskRecord, TaskRecordStore } from "./record.ts";
 export interface TaskSupervisorOptions extends ContainerActionDeps {
   readonly logger: Logger;
   readonly driver: TaskDriver;
+  readonly hostShutdown: ContainerSupervisorDeps["hostShutdown"];
   readonly records: TaskRecordStore;
   readonly fileVolumes: FileVolumeWriter;
   readonly node: NodeIdentity;
@@ -188,6 +189,7 @@ export class TaskSupervisor implements TaskLifecycle {
       this.#refreshFiles();
     } else {
       if (this.#record.sandboxId !== "" && !(await this.#abandonSandbox())) return false;
+      this.#options.hostShutdown.assertRunning();
       const next = this.#containers.filter(({ status }) => status.state === "waiting").slice(0, 1);
       this.#sandbox = await this.#retry(next, signal, () => sandboxes.start(this.#work, signal));
       await this.#save({ sandboxId: this.#sandbox.id });

@@ -26,7 +26,7 @@ export class TestNode implements AsyncDisposable {
     port: FakeServers,
     options: Pick<
       TaskRunnerOptions,
-      "engine" | "directory" | "sharedNetworks" | "spareSandboxes"
+      "engine" | "directory" | "sharedNetworks" | "spareSandboxes" | "hostProbe"
     > & {
       readonly processes?: boolean;
       readonly clock?: Clock;
@@ -51,6 +51,7 @@ export class TestNode implements AsyncDisposable {
         retire: async ({ id }) => void this.retired.push(id),
       },
       engine: options.engine,
+      hostProbe: options.hostProbe,
       sharedNetworks: options.sharedNetworks,
       spareSandboxes: options.spareSandboxes ?? 0,
       directory: options.directory,

@@ -69,6 +69,13 @@ export class FakeServers implements TaskDispatcherClient {
     this.assign({ ...task, desiredState });
   }
 
+  /** Replaces all tasks with those of a backup, under a new index, as a snapshot restore does. */
+  restore(backup: readonly TaskRow[]): void {
+    this.tasks.clear();
+    for (const row of backup) this.tasks.set(row.id, { ...row, modifyIndex: 1e6 + this.#index });
+    this.#change();
+  }
+
   forget(id: string): void {
     this.tasks.delete(id);
     this.#change();

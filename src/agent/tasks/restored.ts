@@ -1,0 +1,40 @@
+// Decides what to do with a task that a snapshot restore has assigned again. The stored status is
+// the one from the backup, and the node knows what has happened to the task since.
+
+import type { TaskRow, TaskStatus } from "../../model/index.ts";
+import { formatExitError } from "./errors.ts";
+import type { TaskOutcome } from "./outcomes.ts";
+import { isShutdownDesired, isTerminalTaskState } from "./steps.ts";
+
+const ENDED_AFTER_BACKUP = "ended after the backup that was restored";
+export const RESTARTED_AFTER_RESTORE = "starting again after a restore";
+
+/** Returns whether the servers expect a task to run now or later. */
+export function isExpectedToRun({ desiredState, status }: TaskRow): boolean {
+  return !isShutdownDesired(desiredState) && !isTerminalTaskState(status.state);
+}
+
+/** Returns the status of a restored task that had ended by itself, and so must not run again. */
+export function buildEndedStatus(
+  { status }: TaskRow,
+  { state, exitCode = 0 }: TaskOutcome,
+  at: number,
+): TaskStatus {
+  const { containers: _containers, ready: _ready, address: _address, ...rest } = status;
+  const error = state === "failed" ? formatExitError(exitCode, ENDED_AFTER_BACKUP) : "";
+  return { ...rest, state, at, message: ENDED_AFTER_BACKUP, error, pid: 0, exitCode };
+}
+
+/** Returns the local status with which a restored task starts from the beginning. */
+export function buildRestartStatus(at: number): TaskStatus {
+  return {
+    state: "preparing",
+    at,
+    message: RESTARTED_AFTER_RESTORE,
+    error: "",
+    containerId: "",
+    pid: 0,
+    exitCode: undefined,
+    ports: [],
+  };
+}

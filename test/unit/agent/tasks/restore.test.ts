@@ -1,0 +1,224 @@
+import assert from "node:assert/strict";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { isShutdownDesired, isTerminalTaskState } from "../../../../src/agent/tasks/steps.ts";
+import { isTaskReady, listTaskFailures, type TaskRow } from "../../../../src/model/index.ts";
+import { SimRandom } from "../../../sim/engine/random.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { until } from "../../../support/until.ts";
+import { MockEngine } from "./mock-engine.ts";
+import { TestNode } from "./node.ts";
+import { FakeServers, task } from "./servers.ts";
+import { supervisedTask, untilStatus } from "./supervised.ts";
+
+/** Set this variable to run more random sequences. */
+const SEEDS = Number(process.env["KVORUM_TEST_SEEDS"] ?? 1);
+const STEPS = 25;
+const SLEEP = { Image: "process", Command: ["sleep", "1000"] };
+const KINDS = {
+  process: () => task(SLEEP),
+  container: () => task({ Image: "a" }),
+  "supervised process": () => supervisedTask({ ContainerSpec: SLEEP }),
+  "supervised container": () => supervisedTask({ ContainerSpec: { Image: "a" } }),
+} as const;
+
+let directory = "";
+let servers: FakeServers;
+let engine: MockEngine;
+let node: TestNode;
+const host = { bootId: "first", isShuttingDown: false };
+
+function startNode(): void {
+  const hostProbe = {
+    getBootId: async () => host.bootId,
+    isShuttingDown: async () => host.isShuttingDown,
+  };
+  node = new TestNode(servers, { engine: engine.url, directory, processes: true, hostProbe });
+}
+
+async function restartNode(whileDown: () => unknown = () => undefined): Promise<void> {
+  await node[Symbol.asyncDispose]();
+  await whileDown();
+  startNode();
+}
+
+async function run(row: TaskRow): Promise<TaskRow> {
+  servers.assign(row);
+  await untilStatus(servers, row, (status) => isTaskReady({ status }));
+  return servers.tasks.get(row.id) ?? assert.fail();
+}
+
+function listRunningContainers({ id }: TaskRow): readonly string[] {
+  return [...engine.containers].flatMap(([name, { state }]) =>
+    name.includes(id) && state === "running" ? [name] : [],
+  );
+}
+
+/** Checks the process or the mock engine, not the agent. */
+function isRunning(row: TaskRow): boolean {
+  if (row.spec.ContainerSpec?.Image !== "process") return listRunningContainers(row).length > 0;
+  try {
+    return readFileSync(`/proc/${row.status.pid}/environ`, "utf8").includes(row.id);
+  } catch {
+    return false;
+  }
+}
+
+function kill(row: TaskRow): void {
+  if (row.spec.ContainerSpec?.Image === "process") process.kill(row.status.pid, "SIGTERM");
+  for (const name of listRunningContainers(row)) engine.exit(name, 143);
+}
+
+function untilRemoved({ id }: TaskRow): Promise<unknown> {
+  return until("the task is removed", () => !existsSync(join(directory, "processes", id)));
+}
+
+/** Waits until exactly the tasks that should run are shown as running, run and are registered. */
+function untilSettled(ended: ReadonlySet<string> = new Set()): Promise<unknown> {
+  return until("the tasks match their status", () => {
+    for (const row of servers.tasks.values()) {
+      const shouldRun = !isShutdownDesired(row.desiredState) && !ended.has(row.id);
+      const facts = [
+        isTaskReady(row),
+        !isTerminalTaskState(row.status.state),
+        isRunning(row),
+        !shouldRun ? false : node.registered.has(row.id),
+      ];
+      assert.ok(
+        facts.every((fact) => fact === shouldRun),
+        `${facts} for ${JSON.stringify(row)}`,
+      );
+    }
+    return [...engine.containers].every(
+      ([name, { state }]) =>
+        state !== "running" || [...servers.tasks.keys()].some((id) => name.includes(id)),
+    );
+  });
+}
+
+beforeEach(async () => {
+  directory = createTempDirectory("restore");
+  Object.assign(host, { bootId: "first", isShuttingDown: false });
+  servers = new FakeServers();
+  engine = await MockEngine.start(directory);
+  startNode();
+});
+
+afterEach(async () => {
+  await node.runner.removeAll();
+  await node[Symbol.asyncDispose]();
+  await engine[Symbol.asyncDispose]();
+  removeDirectory(directory);
+});
+
+describe("tasks after a restore", { timeout: 600_000 }, () => {
+  it("starts a task again that is restored while the node is still removing it", async () => {
+    const row = await run(task(SLEEP));
+    let release: (() => void) | undefined;
+    node.onDeregister = () => new Promise((resolve) => (release = resolve));
+    servers.restore([]);
+    await until("the removal has begun", () => release !== undefined);
+    node.onDeregister = async () => undefined;
+    servers.restore([row]);
+    await untilStatus(servers, row, ({ ready }) => ready === false);
+    release?.();
+    await untilStatus(servers, row, ({ pid }) => pid > 0 && pid !== row.status.pid);
+    await untilSettled();
+  });
+
+  it("reports the end of a removed job instead of running it again, even after a restart", async () => {
+    const log = join(directory, "runs");
+    const job = task({ Image: "process", Command: ["sh", "-c", `echo run >> ${log}`] });
+    servers.assign(job);
+    await servers.reached(job.id, "complete");
+    servers.forget(job.id);
+    await untilRemoved(job);
+    await restartNode(() => servers.restore([job]));
+    const { message } = await servers.reached(job.id, "complete");
+    assert.match(message, /restored/);
+    assert.equal(readFileSync(log, "utf8"), "run\n");
+  });
+
+  for (let seed = 1; seed <= SEEDS; seed++)
+    it(`runs exactly the tasks that are shown as running, seed ${seed}`, async () => {
+      const random = new SimRandom(seed, "restores");
+      const backups: (readonly TaskRow[])[] = [[]];
+      const ended = new Set<string>();
+      const create = (): void =>
+        servers.assign({ ...random.pick(Object.values(KINDS))(), slot: 1 + random.int(1e6) });
+      const withTask = (act: (row: TaskRow) => unknown) => async () => {
+        if (servers.tasks.size > 0) await act(random.pick([...servers.tasks.values()]));
+      };
+      const restore = (): void => servers.restore(random.pick(backups.slice(-3)));
+      const save = (): unknown => backups.push([...servers.tasks.values()]);
+      const crash = async ({ id }: TaskRow): Promise<void> => {
+        await untilSettled(ended);
+        const row = servers.tasks.get(id) ?? assert.fail();
+        if (row.spec.ContainerRestart !== undefined || !isRunning(row)) return;
+        kill(row);
+        ended.add(id);
+        await servers.reached(id, "failed");
+      };
+      const actions: readonly (() => unknown)[] = [
+        ...[create, create, save, save, restore, restore, restore],
+        withTask(({ id }) => servers.forget(id)),
+        withTask(({ id }) => servers.setDesiredState(id, "shutdown")),
+        withTask(crash),
+        () => restartNode(random.chance(0.5) ? restore : undefined),
+      ];
+      for (const build of Object.values(KINDS)) await run({ ...build(), slot: random.int(1e6) });
+      save();
+      for (let step = 0; step < STEPS; step++) {
+        await random.pick(actions)();
+        // Otherwise the next action overlaps with the effects of this one.
+        if (random.chance(0.3)) await untilSettled(ended);
+        else await new Promise((resolve) => setTimeout(resolve, random.int(20)));
+      }
+      await untilSettled(ended);
+    });
+});
+
+describe("tasks of a host that reboots", { timeout: 120_000 }, () => {
+  const runAll = (): Promise<readonly TaskRow[]> =>
+    Promise.all(Object.values(KINDS).map((build, slot) => run({ ...build(), slot })));
+
+  /** Waits for each task's exit, and counts the failures that the overview would show. */
+  async function countFailures(rows: readonly TaskRow[]): Promise<number> {
+    for (const row of rows)
+      await untilStatus(servers, row, ({ state, containers }) =>
+        containers === undefined ? state === "failed" : containers[0]?.lastExit !== undefined,
+      );
+    return [...servers.tasks.values()].flatMap(listTaskFailures).length;
+  }
+
+  const killWhileDown = (rows: readonly TaskRow[], bootId: string): Promise<void> =>
+    restartNode(async () => {
+      rows.forEach(kill);
+      await until("the tasks have ended", () => !rows.some(isRunning));
+      host.bootId = bootId;
+    });
+
+  it("shows no failure for exits during the shutdown, and starts nothing more", async () => {
+    const rows = await runAll();
+    host.isShuttingDown = true;
+    rows.forEach(kill);
+    assert.equal(await countFailures(rows), 0);
+    assert.deepEqual(rows.flatMap(listRunningContainers), []);
+  });
+
+  it("shows no failure for tasks that are gone after the boot, but shows later ones", async () => {
+    const rows = await runAll();
+    await killWhileDown(rows, "second");
+    assert.equal(await countFailures(rows), 0);
+    const later = await run(task({ Image: "a" }));
+    kill(later);
+    assert.equal(await countFailures([later]), 1);
+  });
+
+  it("shows the failures of tasks that ended while only the agent was down", async () => {
+    const rows = await runAll();
+    await killWhileDown(rows, "first");
+    assert.equal(await countFailures(rows), rows.length);
+  });
+});

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, it } from "node:test";
 import { inNamespace } from "../../support/in-namespace.ts";
@@ -162,6 +162,22 @@ class Site {
     await Promise.all(this.#servers.map((server) => server.terminate()));
   }
 
+  /** Locks a key with a new session on a node, and returns the session's ID. */
+  lock(key: string, node: string): string {
+    const request = [
+      "-sf --cacert consul-agent-ca.pem -X PUT",
+      `-H X-Consul-Token:${ROOT_TOKEN} -d {"Node":"${node}"}`,
+      "https://127.0.0.1:8501/v1/session/create",
+    ];
+    const { ID } = JSON.parse(this.output("curl", request.join(" ")));
+    this.output(CONSUL, `kv put -acquire -session=${ID} ${key} held`);
+    return ID;
+  }
+
+  getLockHolder(key: string): string | undefined {
+    return /^Session +(\S+)/m.exec(this.output(CONSUL, `kv get -detailed ${key}`))?.[1];
+  }
+
   /** Creates the policies and a role, and returns the secrets of `TOKENS`. */
   createTokens(): readonly string[] {
     for (const [name, rules] of Object.entries(POLICIES)) {
@@ -198,7 +214,7 @@ inNamespace("moves a Consul cluster that holds Vault's storage, and back", optio
     removeDirectory(site.directory);
   });
 
-  it("keeps Vault's secrets and the permissions of every token", async () => {
+  it("keeps Vault's secrets, locks and the permissions of every token", async () => {
     site.writeServerConfigs();
     await site.startServers(CONSUL);
     const tokens = site.createTokens();
@@ -220,9 +236,13 @@ inNamespace("moves a Consul cluster that holds Vault's storage, and back", optio
     assert.deepEqual(permissions, ["+----", "-+---", "-----", "---+-", "-----", "-----", "+++++"]);
 
     await site.stopVault();
+    const sessions = SERVERS.map((number) => site.lock(`locks/${number}`, `s${number}`));
     site.output(CONSUL, "snapshot save consul.snap");
     await site.stopServers();
     renameSync(site.path("data"), site.path("data.consul"));
+    // The third server departs from the procedure, and gets a new node ID.
+    for (const name of ["s1", "s2"])
+      cpSync(site.path(`data.consul/${name}/node-id`), site.path(`data/${name}/node-id`));
     await site.startServers(PROGRAM);
     assert.match(site.output(PROGRAM, "snapshot restore consul.snap"), /Restored snapshot$/);
 
@@ -230,7 +250,7 @@ inNamespace("moves a Consul cluster that holds Vault's storage, and back", optio
     await unseal();
     assert.equal(site.output(VAULT, "read -field=password app/db", asRoot), "before");
     assert.deepEqual(site.probePermissions(tokens), permissions);
-    // The agents have new node IDs, and must take over their restored catalog entries.
+    // The agents must take over their restored catalog entries, whatever their node ID.
     for (const number of SERVERS)
       site.output(CONSUL, `services register -name=new-${number}`, {
         CONSUL_HTTP_ADDR: `https://127.0.0.${number}:8501`,
@@ -242,6 +262,10 @@ inNamespace("moves a Consul cluster that holds Vault's storage, and back", optio
       () => expected.test(site.output(CONSUL, "catalog services")),
       TIMEOUT_MS,
       500,
+    );
+    assert.deepEqual(
+      SERVERS.map((number) => site.getLockHolder(`locks/${number}`)),
+      [sessions[0], sessions[1], "-"],
     );
     site.output(VAULT, "write app/db password=after", asRoot);
 

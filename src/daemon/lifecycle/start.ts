@@ -5,7 +5,7 @@ import type { RealPlatform } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { NetInterface } from "../config/index.ts";
-import type { RunningAgent, StopReason } from "../roles/index.ts";
+import { disposeWithinTimeout, type RunningAgent, type StopReason } from "../roles/index.ts";
 import { startsAsNode, waitForActivation } from "./activation.ts";
 import { MembershipFile } from "./membership.ts";
 import type { NodeRuntime } from "./node-runtime.ts";
@@ -52,7 +52,10 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     platform.log.logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
   );
   // The overlay networks close after the agent, whenever they were opened.
-  const overlayScope = scope.use(new Scope());
+  const overlayScope = new Scope();
+  const stopPart = (name: string, part: AsyncDisposable | undefined): Promise<void> =>
+    disposeWithinTimeout(name, part, { clock: platform.clock, logger: platform.log.logger });
+  scope.defer(() => stopPart("overlay networks", overlayScope));
   let preparing: Promise<(agent: RestartableAgent) => NodeRuntime> | undefined;
   const prepare = (): NonNullable<typeof preparing> =>
     (preparing ??= import("./node-runtime.ts").then(({ prepareNodeRuntime }) =>
@@ -80,7 +83,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
       throw new KvorumError("unavailable", "The agent is stopping");
     if (runtime === undefined) {
       runtime = attach(agent);
-      scope.use(runtime.node);
+      scope.defer(() => stopPart("published ports", runtime?.node));
       asNode.abort();
     }
     return runtime;
@@ -132,14 +135,14 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
       stopped: running.stopped.then(async (reason) => {
         isStopping = true;
         await Promise.all([
-          runtime?.node[Symbol.asyncDispose](),
-          engineApi?.[Symbol.asyncDispose](),
+          stopPart("published ports", runtime?.node),
+          stopPart("Engine API", engineApi),
         ]);
         return reason;
       }),
       async [Symbol.asyncDispose]() {
         isStopping = true;
-        await engineApi?.[Symbol.asyncDispose]();
+        await stopPart("Engine API", engineApi);
         // Stop the tasks if there is no data directory, because the agent could not adopt them
         // after a restart.
         if (dataDir === "") await runtime?.node.endTasks();

@@ -29,7 +29,7 @@ export {
   recoverCluster,
 } from "./recovery.ts";
 export { runRenewalLoop } from "./renewal.ts";
-export { StartupAbortedError } from "./shutdown.ts";
+export { disposeWithinTimeout, StartupAbortedError } from "./shutdown.ts";
 export { startAgent, startServerAgent } from "./start.ts";
 export { openNodeStorage } from "./storage.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";

@@ -18,13 +18,15 @@ export const SERVER_REBALANCE_JITTER_MS = 60_000;
  * Consul's flood interval.
  */
 export const FLOOD_JOIN_INTERVAL_MS = 60_000;
+/** Timeout for closing each of the Engine API, the published ports and the overlay networks. */
+export const SHUTDOWN_STEP_TIMEOUT_MS = 10_000;
 /** Timeout for each step of a graceful leave: the leadership transfer and the removal from Raft. */
 export const LEAVE_STEP_TIMEOUT_MS = 5_000;
 /**
- * Interval at which an agent retries its join addresses after all other members of its pool have
- * disappeared.
+ * Minimum interval at which an agent retries its join addresses after all servers, or all other
+ * members of its pool, have disappeared.
  */
-export const REJOIN_INTERVAL_MS = 30_000;
+export const REJOIN_INTERVAL_MS = 5_000;
 /**
  * Interval at which a server looks for peers that are marked as failed in gossip but are still
  * connected over RPC.

@@ -1,8 +1,14 @@
-import type { Logger, OsSignalSource } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Logger,
+  type OsSignalSource,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
+import { SHUTDOWN_STEP_TIMEOUT_MS } from "./limits.ts";
 import type { NodeOptions, StopReason } from "./options.ts";
 
 /** Shuts down a node exactly once, on a signal or on request, and records the reason. */
@@ -120,6 +126,28 @@ export class ShutdownController {
       .catch(getErrorMessage);
     return "more";
   }
+}
+
+/**
+ * Closes a part of the agent that depends on the container engine or on system tools. If it hangs,
+ * logs its name and resolves, so that the remaining parts still stop.
+ */
+export async function disposeWithinTimeout(
+  name: string,
+  part: AsyncDisposable | undefined,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Promise<void> {
+  if (part === undefined) return;
+  const done = new AbortController();
+  const closed = Promise.resolve(part[Symbol.asyncDispose]()).finally(() => done.abort());
+  const expired = sleepUnlessAborted(clock, SHUTDOWN_STEP_TIMEOUT_MS, done.signal).then(() => {
+    if (done.signal.aborted) return closed;
+    return logger.warn("A part of the agent did not stop in time; continuing the shutdown", {
+      part: name,
+      timeoutMs: SHUTDOWN_STEP_TIMEOUT_MS,
+    });
+  });
+  await Promise.race([closed, expired]);
 }
 
 /** Thrown when a signal arrives during agent startup. */

@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ShutdownController, StartupAbortedError } from "../../../../src/daemon/roles/shutdown.ts";
+import {
+  disposeWithinTimeout,
+  ShutdownController,
+  StartupAbortedError,
+} from "../../../../src/daemon/roles/shutdown.ts";
 import type { Logger, StopSignal } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 const SILENT: Logger = {
   trace() {},
@@ -91,5 +96,19 @@ describe("agent signal handling", () => {
     await stopping.stopped;
     send("SIGTERM");
     assert.deepEqual(done, ["SIGTERM has the system's own effect"]);
+  });
+});
+
+describe("disposeWithinTimeout", () => {
+  it("names a part that hangs, and continues", async () => {
+    const clock = new ManualClock();
+    const parts: unknown[] = [];
+    const logger: Logger = { ...SILENT, warn: (_, fields) => void parts.push(fields?.["part"]) };
+    const hung = { [Symbol.asyncDispose]: () => new Promise<void>(() => undefined) };
+    await disposeWithinTimeout("quick", new Scope(), { clock, logger });
+    const stopped = disposeWithinTimeout("hung", hung, { clock, logger });
+    clock.advanceTo(60_000);
+    await stopped;
+    assert.deepEqual(parts, ["hung"]);
   });
 });

@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { type Logger, listenOnUnixSocket } from "../../../../lib/platform/index.ts";
+import { type Logger, listenOnUnixSocket, Timer } from "../../../../lib/platform/index.ts";
 import { collectBytes } from "../../../../lib/util/byte-collector.ts";
 import { BadRequestError, getErrorMessage } from "../../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
 import { parseJson } from "../../../../lib/util/json-parse.ts";
-import { MAX_REQUEST_BYTES } from "../limits.ts";
+import { MAX_REQUEST_BYTES, PLUGIN_SHUTDOWN_GRACE_MS } from "../limits.ts";
 
 /** Plugin handlers by method name. If a handler rejects, the user sees the error message. */
 export type PluginHandlers = Readonly<
@@ -49,7 +49,12 @@ export async function servePlugin(
   return {
     [Symbol.asyncDispose]: () =>
       new Promise((resolve) => {
-        server.close(() => resolve());
+        // An engine that hangs never finishes its request or closes its connection.
+        const grace = new Timer(PLUGIN_SHUTDOWN_GRACE_MS, () => server.closeAllConnections());
+        server.close(() => {
+          grace[Symbol.dispose]();
+          resolve();
+        });
         server.closeIdleConnections();
       }),
   };

@@ -46,6 +46,10 @@ export interface MemberSource {
   onSuspicion?(listener: () => void): Disposable;
   /** Registers a listener for membership events to record in the journal. */
   onNews?(listener: (news: JournalPayload) => void): Disposable;
+  /** Returns whether an agent that is not in the list recently left, or was pruned or reaped. */
+  hasDeparted?(name: string): boolean;
+  /** Asks the named agents to compare their services with the catalog. Best effort. */
+  requestSync?(names: readonly string[]): void;
   /** Forces a failed member into the left state in all pools. Ignores unknown names. */
   dismiss(name: string): Promise<void>;
 }

@@ -125,6 +125,11 @@ export const ACL_REPLICATION_DELAY_MS = 1_000;
 export const ACL_REPLICATION_RETRY_MS = 5_000;
 /** How often the leader fully reconciles members with the catalog. Matches Consul. */
 export const MEMBER_RECONCILE_INTERVAL_MS = 60_000;
+/**
+ * How long a catalog node can be missing from a leader's gossip pool before it is deregistered. A
+ * server that has restarted learns of all live members in its first push/pull.
+ */
+export const UNKNOWN_MEMBER_GRACE_MS = 10_000;
 /** The pause between back-to-back reconciliations, as a multiple of the previous run's duration. */
 export const RECONCILE_THROTTLE_MULTIPLIER = 4;
 /**

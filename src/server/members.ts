@@ -17,7 +17,7 @@ interface PoolMembers {
 
 /**
  * The cluster's member list: the agents in the LAN pool, plus any servers in the Raft configuration
- * that the pool does not know. The status of those servers comes from Raft.
+ * that the pool does not know. The status of those servers comes from Raft, unless they have left.
  */
 export class ClusterMemberList {
   readonly #raft: RaftNode;
@@ -64,7 +64,13 @@ export class ClusterMemberList {
       };
     }
     const { members, servers } = this.#cached;
-    const others = this.#raftMembers.members().filter(({ id }) => !servers.has(id));
+    const others = this.#raftMembers
+      .members()
+      .filter(({ id }) => !servers.has(id))
+      .map(
+        (server): Member =>
+          this.hasDeparted(server.name) ? { ...server, status: "left" } : server,
+      );
     return others.length === 0 ? members : [...members, ...others];
   }
 
@@ -86,6 +92,14 @@ export class ClusterMemberList {
         for (const subscription of subscriptions) subscription?.[Symbol.dispose]();
       },
     };
+  }
+
+  hasDeparted(name: string): boolean {
+    return this.#pool?.hasDeparted?.(name) ?? false;
+  }
+
+  requestSync(names: readonly string[]): void {
+    this.#pool?.requestSync?.(names);
   }
 
   async dismiss(name: string): Promise<void> {

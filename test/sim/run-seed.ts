@@ -3,7 +3,7 @@ import type { RaftInvariants } from "./checkers/raft-rules.ts";
 import type { Scheduler } from "./engine/scheduler.ts";
 import { RaftWorld } from "./raft/raft-world.ts";
 
-export const WORLD_KINDS = ["raft", "server"] as const;
+export const WORLD_KINDS = ["raft", "server", "membership"] as const;
 export type WorldKind = (typeof WORLD_KINDS)[number];
 
 export interface SeedRun {
@@ -21,9 +21,10 @@ export interface SeedResult {
   readonly traceHash: number;
   readonly virtualMs: number;
   readonly operations: number;
-  readonly acknowledged: number;
-  readonly terms: number;
-  readonly committed: number;
+  /** The remaining counts exist only in worlds that record a history. */
+  readonly acknowledged?: number;
+  readonly terms?: number;
+  readonly committed?: number;
 }
 
 interface World {
@@ -55,6 +56,13 @@ export async function runSeed({
       const { ServerWorld } = await import("./server/server-world.ts");
       const created = new ServerWorld({ seed, servers, onLine });
       return runWorld(created, created.client.history, stormMs);
+    }
+    case "membership": {
+      const { MembershipWorld } = await import("./membership/membership-world.ts");
+      const created = new MembershipWorld({ seed, servers, onLine });
+      await created.run(stormMs);
+      const { events, traceHash, now } = created.scheduler;
+      return { events, traceHash, virtualMs: now, operations: created.actions };
     }
   }
 }

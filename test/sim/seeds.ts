@@ -9,7 +9,7 @@ const STORM_MS = 4_000;
  * The number of seeds that each simulation runs. The full-server simulation runs fewer seeds
  * because it is several times slower than the Raft-only simulation.
  */
-const SEEDS: { readonly [W in WorldKind]: number } = { raft: 150, server: 20 };
+const SEEDS = { raft: 150, server: 20 } as const;
 /** The number of seeds that one test runs. Grouping seeds keeps the test report short. */
 const BATCH = 10;
 
@@ -17,7 +17,10 @@ const BATCH = 10;
  * Defines the tests of one simulation: a range of seeds plus regression seeds. Call it from
  * separate files so that simulations run in parallel.
  */
-export function seedTests(world: WorldKind, pinned: readonly Omit<SeedRun, "world">[] = []): void {
+export function seedTests(
+  world: keyof typeof SEEDS,
+  pinned: readonly Omit<SeedRun, "world">[] = [],
+): void {
   describe(`a cluster under random faults (${world})`, () => {
     seedRangeTests(world, 1, SEEDS[world]);
 
@@ -37,8 +40,9 @@ export function seedTests(world: WorldKind, pinned: readonly Omit<SeedRun, "worl
 /** Defines tests that run the seeds from `from` to `to`, inclusive. */
 export function seedRangeTests(world: WorldKind, from: number, to: number): void {
   for (let first = from; first <= to; first += BATCH) {
-    it(`maintains its invariants, seeds ${first} to ${first + BATCH - 1}`, async () => {
-      for (let seed = first; seed < first + BATCH; seed++)
+    const last = Math.min(to, first + BATCH - 1);
+    it(`maintains its invariants, seeds ${first} to ${last}`, async () => {
+      for (let seed = first; seed <= last; seed++)
         await runOrFail({ seed, world, servers: serversFor(seed), stormMs: STORM_MS });
     });
   }

@@ -303,6 +303,11 @@ export class LocalAgent implements AsyncDisposable {
     this.#sync.serverUp();
   }
 
+  /** Stops writing to the catalog, so that the node is not registered again after it has left. */
+  stopSync(): void {
+    this.#sync[Symbol.dispose]();
+  }
+
   /** Calls `run` once when the service is changed or removed. */
   onService(id: string, run: () => void): Disposable {
     return this.#local.onService(id, run);

@@ -54,6 +54,19 @@ import { decodeTags, encodeSerfMessage } from "./wire/serf.ts";
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
 const HOUR_MS = 3_600_000;
 
+/** The start of 2020, in Unix time. */
+const INCARNATION_EPOCH_MS = 1_577_836_800_000;
+
+/**
+ * Returns a number that grows by one each second, so that a restarted member outranks what its
+ * peers remember of its last run. Starting at 1, it could be declared gone again by any peer that
+ * missed its return. With a wrong clock, the member still refutes what it hears.
+ */
+function getInitialIncarnation(wallMs: number): number {
+  const seconds = Math.floor((wallMs - INCARNATION_EPOCH_MS) / 1000);
+  return Math.min(Math.max(1, seconds), 2 ** 31);
+}
+
 /** A gossip pool: connects the protocol cores to the transport, snapshot file and listeners. */
 export class GossipPool implements GossipService {
   readonly name: string;
@@ -139,6 +152,10 @@ export class GossipPool implements GossipService {
   member(name: string): PoolMember | undefined {
     const member = this.#engine.serf.member(name);
     return member === undefined ? undefined : toPoolMember(member);
+  }
+
+  hasDeparted(name: string): boolean {
+    return this.#engine.serf.hasDeparted(name);
   }
 
   localMember(): PoolMember {
@@ -313,6 +330,7 @@ export class GossipPool implements GossipService {
       gossip: {
         ...common,
         timing,
+        incarnation: getInitialIncarnation(platform.clock.wall()),
         meta: encodeNodeMeta(settings.tags),
         versions: VERSIONS,
         encode: encodeMessage,

@@ -247,6 +247,11 @@ export interface GossipService extends AsyncDisposable {
    */
   members(): readonly PoolMember[];
   member(name: string): PoolMember | undefined;
+  /**
+   * Returns whether a name that is not in the member list left or was reaped in the last five
+   * minutes. Any other unlisted member may just be unknown to this node.
+   */
+  hasDeparted(name: string): boolean;
   localMember(): PoolMember;
   /**
    * Returns the members that are suspected of having failed, each with the members that reported

@@ -1,11 +1,33 @@
 import {
   CLUSTER_ID_TAG,
   type GossipService,
+  type GossipUserEvent,
   NEW_LEADER_EVENT,
 } from "../../cluster/gossip/index.ts";
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { StateEventPublisher } from "../../server/index.ts";
 import { type StateStore, WatchSet } from "../../server/state/index.ts";
+
+/** Asks the agent that the payload names for a full sync. An empty payload asks every agent. */
+const SYNC_EVENT = "kvorum:sync";
+/** The most agents that get an event each. A single event then addresses the whole pool. */
+const MAX_SYNC_EVENTS = 16;
+/** The longest name that leaves room for the rest of an event of 512 bytes. */
+const MAX_SYNC_NAME_BYTES = 256;
+
+/** Asks agents to run a full sync, because the leader has deleted their catalog entries. */
+export function broadcastSyncRequest(lan: GossipService, names: readonly string[]): void {
+  if (lan.stopped) return;
+  const payloads = names.map((name) => Buffer.from(name));
+  const asksAll =
+    names.length > MAX_SYNC_EVENTS || payloads.some(({ length }) => length > MAX_SYNC_NAME_BYTES);
+  for (const payload of asksAll ? [Buffer.alloc(0)] : payloads) lan.fireEvent(SYNC_EVENT, payload);
+}
+
+/** Returns whether an event asks the agent with this name to run a full sync. */
+export function isSyncRequest({ name, payload }: GossipUserEvent, nodeName: string): boolean {
+  return name === SYNC_EVENT && ["", nodeName].includes(Buffer.from(payload).toString());
+}
 
 /**
  * Advertises this server's cluster ID in its gossip tags, so that the pools of different clusters

@@ -98,7 +98,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     });
     stopping.checkpoint();
     stopping.markStarted({
-      depart: () => leaveGossipPools(pools),
+      depart: () => client.depart(),
       reload: () => client.reload(),
       beforeStop: options.beforeStop,
     });
@@ -123,7 +123,10 @@ function trackServers(
     const agents = lan
       .members()
       .flatMap((member) => toLanPoolMember(member, config.datacenter, clock.now()) ?? []);
-    servers.update(agents.filter(({ server, status }) => server && status === "alive"));
+    // Include servers that are leaving, because no event follows if one refutes a `force-leave`.
+    servers.update(
+      agents.filter(({ server, status }) => server && (status === "alive" || status === "leaving")),
+    );
   };
   let timer: Disposable;
   const rebalance = (): void => {

@@ -4,6 +4,7 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
+import { isSyncRequest } from "./announcements.ts";
 import { loadCheckTlsIdentity } from "./https.ts";
 import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
 import { CatalogRemovalNotifier } from "./removal-notifier.ts";
@@ -45,7 +46,10 @@ export async function startLocalAgent(
   subscribeToServerAvailable(agent, scope, () => local.serverUp());
   if (pools !== undefined)
     scope.use(
-      pools.lan.onEvent((event) => CatalogRemovalNotifier.receive(event, config.nodeName, local)),
+      pools.lan.onEvent((event) => {
+        CatalogRemovalNotifier.receive(event, config.nodeName, local);
+        if (isSyncRequest(event, config.nodeName)) local.serverUp();
+      }),
     );
   return local;
 }

@@ -5,6 +5,7 @@ import { asNodeId } from "../../lib/util/ids.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
 import type { JournalPayload } from "../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../server/index.ts";
+import { broadcastSyncRequest } from "./announcements.ts";
 import { MEMBERS_CACHE_TTL_MS } from "./limits.ts";
 import type { GossipPools } from "./options.ts";
 
@@ -100,6 +101,14 @@ export class GossipMemberSource implements MemberSource {
         suspicions[Symbol.dispose]();
       },
     };
+  }
+
+  hasDeparted(name: string): boolean {
+    return this.#pools.lan.hasDeparted(name);
+  }
+
+  requestSync(names: readonly string[]): void {
+    broadcastSyncRequest(this.#pools.lan, names);
   }
 
   async dismiss(name: string): Promise<void> {

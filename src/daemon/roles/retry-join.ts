@@ -1,4 +1,9 @@
-import type { GossipService, JoinResult } from "../../cluster/gossip/index.ts";
+import {
+  type GossipService,
+  type JoinResult,
+  type PoolMember,
+  parseServerTags,
+} from "../../cluster/gossip/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { INITIAL_JOIN_BACKOFF_MS, REJOIN_INTERVAL_MS } from "./limits.ts";
@@ -34,7 +39,7 @@ export async function joinStartupPeers({
 
 /**
  * Tries the `retry_join` addresses until another member is found. Starts over whenever this agent
- * is the only member of the pool. Rejects with code `unavailable` after `retry_max` failed
+ * is the only member of the pool, or knows no live server. Rejects with code `unavailable` after `retry_max` failed
  * attempts.
  */
 export async function runRetryJoinLoop(
@@ -45,10 +50,11 @@ export async function runRetryJoinLoop(
   if (retry.length === 0) return;
   let hasJoined = false;
   for (let attempt = 1; !signal.aborted && !pool.stopped; attempt++) {
-    if (isAlone(pool)) {
+    const isCutOff = hasJoined ? lacksServer : isAlone;
+    if (isCutOff(pool)) {
       const { joined, errors } = await pool.join(retry);
       if (signal.aborted) return;
-      if (!isAlone(pool)) {
+      if (!isCutOff(pool)) {
         logger.info("Join completed", { pool: label, members: joined });
         hasJoined = true;
       } else if (!hasJoined && joined === 0 && most > 0 && attempt >= most) {
@@ -97,6 +103,13 @@ async function retryDuringFirstInterval(
 
 function isAlone(pool: GossipService): boolean {
   return !pool.members().some(({ name, status }) => name !== pool.name && status === "alive");
+}
+
+/** Servers that left do not remember their clients, so the clients must find them again. */
+function lacksServer(pool: GossipService): boolean {
+  const isLiveServer = (member: PoolMember): boolean =>
+    member.status === "alive" && parseServerTags(member) !== undefined;
+  return isAlone(pool) || !pool.members().some(isLiveServer);
 }
 
 function formatJoinErrors(errors: JoinResult["errors"]): string {

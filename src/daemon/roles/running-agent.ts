@@ -42,6 +42,8 @@ export interface AgentHandle
   extends Omit<RunningAgent, "backend" | "ownBackend" | "tokens" | "callers" | "pools"> {
   /** Attaches the HTTP, DNS and discovery components once they have started. */
   opened(components: AgentComponents): void;
+  /** Leaves the cluster without stopping the agent. */
+  depart(): Promise<void>;
 }
 
 /**
@@ -53,7 +55,12 @@ export function createAgentHandle(
   { id, live, security, requestLimiter, setStoreQuota, stopping, depart }: AgentHandleDeps,
 ): AgentHandle {
   let components: AgentComponents | undefined;
+  const stopSyncAndDepart = (): Promise<void> => {
+    components?.local.stopSync();
+    return depart();
+  };
   return {
+    depart: stopSyncAndDepart,
     id,
     name: options.config.nodeName,
     datacenter: options.config.datacenter,
@@ -94,7 +101,7 @@ export function createAgentHandle(
     },
     leave: async () => {
       await options.beforeStop?.("leave");
-      await depart();
+      await stopSyncAndDepart();
       stopping.begin("left");
     },
     reload: coalesceConcurrentCalls(() =>

@@ -414,10 +414,7 @@ async function handOver(server: Server, { platform }: NodeOptions): Promise<void
   }
 }
 
-interface AssembledNode extends RunningServer, AgentHandle {
-  /** Leaves the cluster without stopping the agent. */
-  depart(): Promise<void>;
-}
+type AssembledNode = RunningServer & AgentHandle;
 
 function createRunningNode(options: NodeOptions, components: ServerComponents): AssembledNode {
   const { config, platform } = options;
@@ -454,6 +451,5 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
     state: hub.state,
     rpcAddress: rpc.address,
     members: () => server.members(),
-    depart,
   });
 }

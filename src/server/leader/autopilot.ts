@@ -125,6 +125,7 @@ export class Autopilot {
   }
 
   async #fetchStats(member: Member): Promise<ServerStats | undefined> {
+    if (member.status === "left") return undefined;
     try {
       const { raft, rpc } = this.#context;
       const { heartbeatPostponedMs } = raft.status();

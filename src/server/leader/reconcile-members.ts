@@ -26,14 +26,19 @@ import {
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { areMemberListsEqual } from "./compare-members.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
+import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
 
-const SERF_CHECK_ID = "serfHealth";
+/** An agent that returns after more departures than this finds out at its next full sync. */
+const MAX_DEREGISTERED_NAMES = 10_000;
 
 /**
  * Reconciles the catalog with the cluster membership, as Consul's leader does. Each member is a
  * node with a `serfHealth` check, and servers also have the `consul` service. A failed member's
  * check becomes critical, which invalidates its sessions. Members that left or were reaped are
  * deregistered.
+ *
+ * Reconciliation is level-triggered: an agent's last write can reach the catalog after the agent
+ * has left or failed, so every poll compares the members that are not alive with the catalog.
  */
 export class MemberReconciler {
   readonly #context: ServerContext;
@@ -43,43 +48,37 @@ export class MemberReconciler {
   #registered = new WeakSet<Member>();
   #running = false;
   #rerun = false;
-  /**
-   * Names of the members seen during this term. If one of them disappears from the gossip pool,
-   * gossip has reaped it.
-   */
-  readonly #seenNames = new Set<string>();
-  /**
-   * When each catalog node was first found missing from the pool. After a partition, the pool may
-   * be temporarily incomplete.
-   */
-  readonly #unknownSinceMs = new Map<string, number>();
+  #unlisted: UnlistedNodeTracker;
+  /** Names that were deregistered in this term, oldest first. */
+  readonly #deregistered = new Set<string>();
+  /** Members that are alive again after being deregistered, and must register their services. */
+  #returned: string[] = [];
   readonly #limiter = new MemberFailureLimiter();
   /** Failed members that are not yet marked critical because of the rate limit. */
   #deferred: ReadonlySet<string> = new Set();
 
   constructor(context: ServerContext) {
     this.#context = context;
+    this.#unlisted = new UnlistedNodeTracker(context, false);
   }
 
-  start(term: Scope): void {
+  /** Runs until `term` closes. `isRestored` is true if a snapshot has just replaced the catalog. */
+  start(term: Scope, isRestored = false): void {
     const { clock } = this.#context.platform;
+    this.#unlisted = new UnlistedNodeTracker(this.#context, isRestored);
     let nextFullRun = 0;
     let removed = this.#removedAgents();
     const poll = (): void => {
       const removedBefore = removed;
       removed = this.#removedAgents();
       const isFullRun = clock.now() >= nextFullRun || removed !== removedBefore;
-      if (
-        !isFullRun &&
-        this.#deferred.size === 0 &&
-        areMemberListsEqual(this.#context.members.members(), this.#seen)
-      )
-        return;
+      if (this.#returned.length > 0) this.#context.members.requestSync(this.#returned.splice(0));
       if (isFullRun) {
         this.#resetCache();
+        this.#unlisted.scanCatalog();
         nextFullRun = clock.now() + MEMBER_RECONCILE_INTERVAL_MS;
       }
-      this.trigger(term);
+      if (isFullRun || this.#hasWork()) this.trigger(term);
     };
     const failed = (error: unknown): void =>
       this.#context.logger.warn("Failed to read the member list", {
@@ -98,8 +97,8 @@ export class MemberReconciler {
     term.use(this.#context.members.onChange(() => this.trigger(term)));
     term.defer(() => {
       this.#resetCache();
-      this.#seenNames.clear();
-      this.#unknownSinceMs.clear();
+      this.#deregistered.clear();
+      this.#returned = [];
       this.#limiter.clear();
       this.#deferred = new Set();
     });
@@ -140,6 +139,23 @@ export class MemberReconciler {
     });
   }
 
+  #hasWork(): boolean {
+    const members = this.#context.members.members();
+    return (
+      !areMemberListsEqual(members, this.#seen) ||
+      members.some((member) => this.#isDepartureUnrecorded(member)) ||
+      this.#unlisted.findDue().length > 0
+    );
+  }
+
+  /** Returns whether the catalog does not reflect that a member has left or failed. */
+  #isDepartureUnrecorded(member: Member): boolean {
+    if (member.status === "failed") return this.#findNonCriticalNode(member) !== undefined;
+    return (
+      member.status === "left" && this.#context.state.catalog.node(member.name).value !== undefined
+    );
+  }
+
   /** Clears the cache so that the next run checks every member. */
   #resetCache(): void {
     this.#seen = [];
@@ -151,6 +167,7 @@ export class MemberReconciler {
     const startedAt = clock.now();
     const members = this.#context.members.members();
     this.#seen = members;
+    this.#unlisted.observe(members);
     const waiting = this.#deferFailures(members);
     const pending = members.filter((member) => !this.#registered.has(member));
     for (let first = 0; first < pending.length; first += RECONCILE_BATCH_SIZE) {
@@ -164,7 +181,6 @@ export class MemberReconciler {
     }
     for (const name of this.#findFormerMembers(members))
       if (!term.closed) await this.#deregister(name);
-    for (const { name } of members) this.#seenNames.add(name.toLowerCase());
     this.#context.metrics.reconcile.observe(clock.now() - startedAt);
   }
 
@@ -199,6 +215,8 @@ export class MemberReconciler {
   async #handleAlive(member: Member): Promise<void> {
     const before = this.#context.state.catalog.node(member.name).value;
     const wanted = this.#buildRegistration(member, before);
+    // The agent may have synced before the deregistration, and then considers itself in sync.
+    if (this.#deregistered.delete(member.name)) this.#returned.push(member.name);
     if (this.#isRegistered(wanted)) return void this.#registered.add(member);
     const conflict = findNodeIdConflict(this.#context, wanted.node);
     if (conflict !== undefined)
@@ -228,11 +246,12 @@ export class MemberReconciler {
    * that node has failed or left.
    */
   async #replaceNode(member: Member, before: CatalogNode): Promise<void> {
-    this.#context.logger.info("Member takes over the name of another node", {
+    this.#context.logger.info("Member takes over the name of another node, whose sessions end", {
       member: member.name,
       id: member.id,
       before: before.id,
     });
+    this.#returned.push(member.name);
     unwrapWriteOutcome(
       await propose(this.#context, "catalog.deregister", {
         node: before.node,
@@ -304,6 +323,11 @@ export class MemberReconciler {
     )
       return;
     this.#context.logger.info("Member left, deregistering", { member: name });
+    this.#deregistered.add(name);
+    for (const oldest of this.#deregistered) {
+      if (this.#deregistered.size <= MAX_DEREGISTERED_NAMES) break;
+      this.#deregistered.delete(oldest);
+    }
     unwrapWriteOutcome(
       await propose(this.#context, "catalog.deregister", {
         node: name,
@@ -315,8 +339,8 @@ export class MemberReconciler {
 
   /** Returns the catalog nodes that are no longer cluster members. */
   #findFormerMembers(members: readonly Member[]): readonly string[] {
+    if (this.#context.members.pooled) return this.#unlisted.findDue();
     const known = new Set(members.map((member) => member.name.toLowerCase()));
-    if (this.#context.members.pooled) return this.#findReaped(known);
     const servers = this.#context.state.catalog.serviceNodes({
       service: "consul",
       connect: false,
@@ -326,21 +350,6 @@ export class MemberReconciler {
     return servers
       .filter(({ service, node }) => service.id === "consul" && !known.has(node.node.toLowerCase()))
       .map(({ node }) => node.node);
-  }
-
-  #findReaped(known: ReadonlySet<string>): readonly string[] {
-    const now = this.#context.platform.clock.now();
-    const checks = this.#context.state.health.state("any", {}).value;
-    const unknown = checks
-      .filter(({ checkId, node }) => checkId === SERF_CHECK_ID && !known.has(node.toLowerCase()))
-      .map(({ node }) => node);
-    for (const name of this.#unknownSinceMs.keys())
-      if (!unknown.includes(name)) this.#unknownSinceMs.delete(name);
-    return unknown.filter((name) => {
-      const since = this.#unknownSinceMs.get(name) ?? now;
-      this.#unknownSinceMs.set(name, since);
-      return this.#seenNames.has(name.toLowerCase()) || now - since >= MEMBER_RECONCILE_INTERVAL_MS;
-    });
   }
 
   #isRegistered(wanted: CatalogRegistration): boolean {

@@ -68,7 +68,10 @@ export function startLeaderTasks(
       { name: "addresses", start: (term) => addresses.start(term) },
       { name: "coordinates", start: (term) => coordinates.start(term) },
       { name: "usage", start: (term) => term.defer(() => context.usage.clear()) },
-      { name: "members", start: (term) => members.start(term) },
+      {
+        name: "members",
+        start: (term) => members.start(term, restoredInTerm === context.raft.status().term),
+      },
       { name: "autopilot", start: (term) => autopilot.start(term) },
       gateTaskOnLogVersion(context, 1, {
         name: "access control",

@@ -35,7 +35,7 @@ export class GossipCore {
       port: options.address.port,
       meta: options.meta,
       versions: options.versions,
-      incarnation: 1,
+      incarnation: options.incarnation ?? 1,
       state: "alive",
       sinceMs: nowMs,
       suspicion: undefined,

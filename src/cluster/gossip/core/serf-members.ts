@@ -19,6 +19,11 @@ const RECENT_FAILURE_SPEEDUP = 10;
  * propagation delay.
  */
 const PRUNE_LEAVING_MS = 8_000;
+/**
+ * How long a member can be leaving before this node asks it directly. A real leave is over sooner,
+ * so this node has probably missed the refutation of a forced leave.
+ */
+const LEAVING_CHECK_MS = 5_000;
 
 interface Row {
   readonly name: string;
@@ -54,6 +59,11 @@ export class SerfMemberTracker {
   readonly #context: Context;
   readonly #rows = new Map<string, Row>();
   readonly #early = new Map<string, Intent>();
+  /** When each name that has no row was last known to have left, or was reaped. */
+  readonly #departedAtMs = new Map<string, number>();
+  /** The members that were leaving at the last check. */
+  #wereLeaving = new Set<Row>();
+  #leavingCheckAtMs = Number.POSITIVE_INFINITY;
   #reapAtMs: number;
   #reconnectAtMs: number;
   #leaving = false;
@@ -65,7 +75,7 @@ export class SerfMemberTracker {
   }
 
   get dueMs(): number {
-    return Math.min(this.#reapAtMs, this.#reconnectAtMs);
+    return Math.min(this.#reapAtMs, this.#reconnectAtMs, this.#leavingCheckAtMs);
   }
 
   all(): readonly SerfMember[] {
@@ -75,6 +85,11 @@ export class SerfMemberTracker {
   get(name: string): SerfMember | undefined {
     const row = this.#rows.get(name);
     return row === undefined ? undefined : toSerfMember(row);
+  }
+
+  /** Returns whether an unlisted member recently left or was reaped. */
+  hasDeparted(name: string): boolean {
+    return this.#departedAtMs.has(name);
   }
 
   intents(): Pick<SerfState, "statusLTimes" | "leftMembers"> {
@@ -94,6 +109,7 @@ export class SerfMemberTracker {
       row.status = "alive";
       row.goneMs = 0;
       row.eraseAtMs = Number.POSITIVE_INFINITY;
+      this.#departedAtMs.delete(row.name);
       this.#applyEarly(row, nowMs);
     }
     this.#context.emit({ kind: "member", change, member: toSerfMember(row) });
@@ -108,7 +124,10 @@ export class SerfMemberTracker {
     if (message.ltime <= row.statusLTime) return false;
     if (message.kind === "join") {
       row.statusLTime = message.ltime;
-      if (row.status === "leaving") row.status = "alive";
+      if (row.status === "leaving") {
+        row.status = "alive";
+        row.eraseAtMs = Number.POSITIVE_INFINITY;
+      }
       return true;
     }
     if (message.node === this.#context.options.name && !this.#leaving) {
@@ -147,17 +166,50 @@ export class SerfMemberTracker {
   }
 
   merge(state: SerfState, nowMs: number): void {
+    const { intents, options } = this.#context;
     const left = new Set(state.leftMembers ?? []);
     for (const [node, ltime] of state.statusLTimes ?? []) {
-      if (left.has(node))
-        this.intent({ kind: "leave", ltime: ltime + 1n, node, prune: false }, nowMs);
-      else this.intent({ kind: "join", ltime, node }, nowMs);
+      if (left.has(node)) {
+        const leave = { kind: "leave", ltime: ltime + 1n, node, prune: false } as const;
+        // The peer may have missed the member's return. The member can refute only what it hears.
+        if (this.intent(leave, nowMs) && this.#rows.get(node)?.status === "leaving")
+          intents.add({ bytes: options.wrap(leave) });
+        continue;
+      }
+      const isNew = this.intent({ kind: "join", ltime, node }, nowMs);
+      // A push/pull does not say who is leaving, so an intent about this node that it has not seen
+      // may be a leave intent from before its restart.
+      if (isNew && node === options.name && !this.#leaving) this.announceJoin(nowMs);
     }
   }
 
   tick(nowMs: number): void {
     if (nowMs >= this.#reapAtMs) this.#reap(nowMs);
     if (nowMs >= this.#reconnectAtMs) this.#reconnect(nowMs);
+    if (nowMs >= this.#leavingCheckAtMs) this.#checkLeaving(nowMs);
+  }
+
+  #markLeaving(row: Row, nowMs: number): void {
+    row.status = "leaving";
+    this.#wereLeaving.delete(row);
+    this.#leavingCheckAtMs = Math.min(this.#leavingCheckAtMs, nowMs + LEAVING_CHECK_MS);
+  }
+
+  /** Starts a push/pull with one member that is still leaving, so that it can refute the intent. */
+  #checkLeaving(nowMs: number): void {
+    const { name, random } = this.#context.options;
+    const leaving = [...this.#rows.values()].filter(
+      (row) => row.status === "leaving" && row.name !== name,
+    );
+    const chosen = leaving.length === 0 ? undefined : leaving[random(leaving.length)];
+    if (chosen !== undefined) {
+      // The member ignores an intent that has the same Lamport time as its own.
+      if (this.#wereLeaving.has(chosen)) chosen.statusLTime += 1n;
+      this.#context.emit({ kind: "reconnect", member: toSerfMember(chosen) });
+    }
+    this.#wereLeaving = new Set(leaving);
+    this.#leavingCheckAtMs =
+      chosen === undefined ? Number.POSITIVE_INFINITY : nowMs + LEAVING_CHECK_MS;
   }
 
   #announce(message: JoinIntent | LeaveIntent, nowMs: number, reported?: () => void): void {
@@ -176,6 +228,7 @@ export class SerfMemberTracker {
     if (!left && row.status !== "alive") return;
     row.status = left ? "left" : "failed";
     row.goneMs = nowMs;
+    this.#reapAtMs = Math.min(this.#reapAtMs, row.eraseAtMs);
     if (!left)
       this.#reconnectAtMs = Math.min(
         this.#reconnectAtMs,
@@ -189,14 +242,14 @@ export class SerfMemberTracker {
   }
 
   #applyLeaveIntent(row: Row, message: LeaveIntent, nowMs: number): void {
-    if (row.status === "alive") row.status = "leaving";
+    if (row.status === "alive") this.#markLeaving(row, nowMs);
     else if (row.status === "failed") {
       row.status = "left";
       row.goneMs = nowMs;
       this.#context.emit({ kind: "member", change: "leave", member: toSerfMember(row) });
     }
     if (!message.prune) return;
-    if (row.status === "left") this.#erase(row);
+    if (row.status === "left") this.#erase(row, nowMs);
     // Delay the removal, because the member may still be broadcasting its leave intent.
     else if (row.status === "leaving") row.eraseAtMs = nowMs + PRUNE_LEAVING_MS;
   }
@@ -206,6 +259,8 @@ export class SerfMemberTracker {
     if (buffered !== undefined && buffered.message.ltime >= message.ltime) return false;
     if (buffered === undefined && this.#early.size >= MAX_BUFFERED_INTENTS) return false;
     this.#early.set(message.node, { message, atMs: nowMs });
+    if (message.kind === "leave") this.#recordDeparture(message.node, nowMs);
+    else this.#departedAtMs.delete(message.node);
     return true;
   }
 
@@ -216,7 +271,7 @@ export class SerfMemberTracker {
     this.#early.delete(row.name);
     if (nowMs - early.atMs > INTENT_TTL_MS || early.message.ltime <= row.statusLTime) return;
     row.statusLTime = early.message.ltime;
-    if (early.message.kind === "leave") row.status = "leaving";
+    if (early.message.kind === "leave") this.#markLeaving(row, nowMs);
   }
 
   #reap(nowMs: number): void {
@@ -224,18 +279,28 @@ export class SerfMemberTracker {
     this.#reapAtMs = nowMs + REAP_INTERVAL_MS;
     for (const [name, { atMs }] of this.#early)
       if (nowMs - atMs > INTENT_TTL_MS) this.#early.delete(name);
+    for (const [name, atMs] of this.#departedAtMs)
+      if (nowMs - atMs > INTENT_TTL_MS) this.#departedAtMs.delete(name);
     for (const row of this.#rows.values()) {
       const gone = nowMs - row.goneMs;
       const over =
         (row.status === "failed" &&
           gone > (getReconnectTimeoutMs?.(row.tags) ?? reconnectTimeoutMs)) ||
-        (row.status === "left" && gone > tombstoneTimeoutMs);
-      if (over || nowMs >= row.eraseAtMs) this.#erase(row);
+        (row.status === "left" && (gone > tombstoneTimeoutMs || nowMs >= row.eraseAtMs));
+      // A member that is still leaving keeps its row. The membership core considers it alive, and
+      // would never report it as joined again.
+      if (over) this.#erase(row, nowMs);
+      else if (row.status === "left") this.#reapAtMs = Math.min(this.#reapAtMs, row.eraseAtMs);
     }
   }
 
-  #erase(row: Row): void {
+  #recordDeparture(name: string, nowMs: number): void {
+    if (this.#departedAtMs.size < MAX_BUFFERED_INTENTS) this.#departedAtMs.set(name, nowMs);
+  }
+
+  #erase(row: Row, nowMs: number): void {
     this.#rows.delete(row.name);
+    this.#recordDeparture(row.name, nowMs);
     this.#context.emit({ kind: "member", change: "reap", member: toSerfMember(row) });
     this.#context.emit({ kind: "forget", name: row.name });
   }

@@ -87,6 +87,10 @@ export class SerfCore {
     return this.#members.get(name);
   }
 
+  hasDeparted(name: string): boolean {
+    return this.#members.hasDeparted(name);
+  }
+
   /**
    * Returns queued broadcasts that fit in `limitBytes`: intents first, then queries, then events.
    */

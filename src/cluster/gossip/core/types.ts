@@ -25,6 +25,8 @@ export interface Member extends GossipAddress {
 export interface GossipOptions {
   readonly name: string;
   readonly address: GossipAddress;
+  /** The initial incarnation number. Defaults to 1. */
+  readonly incarnation?: number;
   /** Node metadata, at most 512 bytes. */
   readonly meta: Uint8Array;
   /**

@@ -105,12 +105,41 @@ describe("SerfCore: members", () => {
     assert.equal(harness.status("a"), undefined);
   });
 
-  it("removes a pruned leaving member after a grace period", () => {
+  it("keeps a pruned member that is still alive, whether or not its refutation has arrived", () => {
+    const harness = new Harness();
+    for (const node of ["a", "b"]) {
+      harness.member("join", member(node));
+      harness.receive({ kind: "leave", ltime: 5n, node, prune: true });
+    }
+    harness.receive({ kind: "join", ltime: 6n, node: "a" });
+    const asked = harness.core
+      .step({ kind: "tick" }, 60_000)
+      .flatMap((effect) => (effect.kind === "reconnect" ? [effect.member.name] : []));
+    assert.deepEqual(
+      [harness.status("a"), harness.status("b"), asked],
+      ["alive", "leaving", ["b"]],
+    );
+  });
+
+  it("remembers the departure of a pruned or unknown member until it joins", () => {
+    const harness = new Harness();
+    harness.member("join", member("a"));
+    harness.member("leave", member("a", "dead"));
+    for (const node of ["a", "b"]) harness.receive({ kind: "leave", ltime: 5n, node, prune: true });
+    const departed = (): readonly string[] =>
+      ["a", "b", "c"].filter((name) => harness.core.hasDeparted(name));
+    assert.deepEqual(departed(), ["a", "b"]);
+    harness.member("join", member("a"));
+    assert.deepEqual(departed(), ["b"]);
+  });
+
+  it("removes a pruned leaving member once it is down and a grace period has passed", () => {
     const harness = new Harness();
     harness.member("join", member("a"));
     harness.core.step({ kind: "force-leave", node: "a", prune: true }, 0);
     assert.equal(harness.status("a"), "leaving");
-    harness.nowMs = 15_000;
+    harness.member("leave", member("a", "left"));
+    harness.nowMs = 8_000;
     harness.core.step({ kind: "tick" }, harness.nowMs);
     assert.equal(harness.status("a"), undefined);
   });

@@ -14,6 +14,8 @@ export class TickBudget {
   readonly #waiting: (() => void)[] = [];
   #startedAt: number | undefined;
   #scheduledResumes = 0;
+  /** Number of waiting jobs that were deferred before this tick, and so may resume in it. */
+  #resumable = 0;
 
   constructor(clock: SlicerClock, budgetMs: number) {
     this.#clock = clock;
@@ -38,6 +40,7 @@ export class TickBudget {
   readonly #startTick = (): void => {
     this.#startedAt = undefined;
     const run = this.#waiting.shift();
+    this.#resumable = this.#waiting.length;
     if (run === undefined) return;
     this.hasTime();
     run();
@@ -56,8 +59,10 @@ export class TickBudget {
 
   readonly #resumeIfTimeLeft = (): void => {
     this.#scheduledResumes -= 1;
-    if (this.#waiting.length === 0) return;
-    if (this.hasTime()) this.#waiting.shift()?.();
+    if (this.#resumable > 0 && this.hasTime()) {
+      this.#resumable -= 1;
+      this.#waiting.shift()?.();
+    }
     this.#scheduleResumes();
   };
 }

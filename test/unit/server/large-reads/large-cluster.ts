@@ -12,11 +12,12 @@ import { KEYS, LARGE_NODE_SERVICES, ROWS } from "./classes.ts";
 export const ROOT = "11111111-2222-3333-4444-555555555555";
 
 /** Counts the rows whose contents are read, in total and in the busiest event-loop turn. */
-export class RowCounter {
+export class RowCounter implements Disposable {
   total = 0;
   maxPerTurn = 0;
   #turn = 0;
   #inTurn = 0;
+  #nextTurn = this.#scheduleTurn();
 
   reset(): void {
     this.total = 0;
@@ -38,11 +39,19 @@ export class RowCounter {
   #count(): void {
     this.total += 1;
     this.maxPerTurn = Math.max(this.maxPerTurn, ++this.#inTurn);
-    if (this.#inTurn > 1) return;
-    setImmediate(() => {
+  }
+
+  /** An unreferenced immediate runs once in each turn, without keeping the loop busy. */
+  #scheduleTurn(): NodeJS.Immediate {
+    return setImmediate(() => {
       this.#turn += 1;
       this.#inTurn = 0;
-    });
+      this.#nextTurn = this.#scheduleTurn();
+    }).unref();
+  }
+
+  [Symbol.dispose](): void {
+    clearImmediate(this.#nextTurn);
   }
 }
 
@@ -62,6 +71,7 @@ export class LargeCluster implements AsyncDisposable {
   readonly #scope = new Scope();
 
   private constructor(servers: TestCluster) {
+    this.#scope.use(this.counter);
     this.servers = this.#scope.use(servers);
   }
 

@@ -5,7 +5,13 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { SyncFuture } from "../lib/util/maybe-async.ts";
 import type { ReadOptions } from "../model/index.ts";
 import { type CancelCallbackRegistrar, createCancelledError } from "./cancel.ts";
-import { MAX_BLOCKING_QUERIES, WAIT_JITTER_DIVISOR, WATCH_NOTIFY_TIME_SLICE_MS } from "./limits.ts";
+import {
+  MAX_BLOCKING_QUERIES,
+  WAIT_JITTER_DIVISOR,
+  WATCH_NOTIFY_MIN_COUNTED_ROWS,
+  WATCH_NOTIFY_ROWS_PER_SLICE,
+  WATCH_NOTIFY_TIME_SLICE_MS,
+} from "./limits.ts";
 import type { FairLockNotifier, LockWaiter } from "./lock-handover.ts";
 import { type IndexedResult, WatchSet } from "./state/index.ts";
 
@@ -77,6 +83,8 @@ export class BlockingQueryManager {
   readonly #waiters = new Set<Waiter<unknown>>();
   /** Waiters whose watch has fired, to be re-evaluated in a later event-loop tick. */
   #woken: Waiter<unknown>[] = [];
+  /** The rows of the results that the current slice has returned. */
+  #rowsInSlice = 0;
   #closed = false;
 
   constructor(options: BlockingQueryManagerOptions) {
@@ -185,11 +193,13 @@ export class BlockingQueryManager {
     const began = clock.now();
     markActivity("job", "blocking queries");
     const woken = this.#woken;
+    this.#rowsInSlice = 0;
     let at = from;
     while (at < woken.length) {
       const waiter = woken[at++] as Waiter<unknown>;
       if (this.#waiters.has(waiter)) this.#reevaluate(waiter);
-      if (clock.now() - began < WATCH_NOTIFY_TIME_SLICE_MS) continue;
+      const hasTime = clock.now() - began < WATCH_NOTIFY_TIME_SLICE_MS;
+      if (hasTime && this.#rowsInSlice < WATCH_NOTIFY_ROWS_PER_SLICE) continue;
       clock.soon(() => this.#processWoken(at));
       return;
     }
@@ -223,9 +233,20 @@ export class BlockingQueryManager {
     if (waiter.deadline !== undefined) this.#options.deadlines.cancel(waiter.deadline);
     if (waiter.lock !== undefined) this.#options.locks.end(waiter.lock);
     const outcome = known ?? tryRead(() => waiter.read());
-    if (outcome instanceof KvorumError) waiter.result.fail(outcome);
-    else waiter.result.settle(outcome);
+    if (outcome instanceof KvorumError) return waiter.result.fail(outcome);
+    const rows = countRows(outcome.value, 2);
+    if (rows >= WATCH_NOTIFY_MIN_COUNTED_ROWS) this.#rowsInSlice += rows;
+    waiter.result.settle(outcome);
   }
+}
+
+/** Counts the elements of the lists in a result, looking `depth` levels into objects. */
+function countRows(value: unknown, depth: number): number {
+  if (Array.isArray(value)) return value.length;
+  if (depth === 0 || typeof value !== "object" || value === null) return 0;
+  let rows = 0;
+  for (const member of Object.values(value)) rows += countRows(member, depth - 1);
+  return rows;
 }
 
 /**

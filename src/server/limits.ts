@@ -13,6 +13,12 @@ export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 /** Time slice for responding to woken blocking queries. */
 export const WATCH_NOTIFY_TIME_SLICE_MS = 5;
 /**
+ * A slice also ends once its results have this many rows, because most responses are encoded after
+ * the slice, where its clock does not see them. Shorter lists than the second limit do not count.
+ */
+export const WATCH_NOTIFY_ROWS_PER_SLICE = 512;
+export const WATCH_NOTIFY_MIN_COUNTED_ROWS = 16;
+/**
  * Maximum number of large reads that run at once, in total and for one method. A read holds about
  * 1 MiB of buffers on each agent that it passes through.
  */

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { KvEntry, TxnOp } from "../../model/index.ts";
+import type { TxnOp } from "../../model/index.ts";
 import { MAX_TXN_READ_BYTES } from "../limits.ts";
-import type { StateStore } from "../state/index.ts";
+import { PageScan, type StateStore } from "../state/index.ts";
 
 /** Approximate size of one result in the response, excluding its key and value. */
 const RESULT_OVERHEAD_BYTES = 128;
@@ -14,10 +14,9 @@ const RESULT_OVERHEAD_BYTES = 128;
 export function checkTxnReadSize(state: Pick<StateStore, "kv">, ops: readonly TxnOp[]): void {
   let bytes = 0;
   for (const op of ops) {
-    for (const { key, value } of entriesReadBy(state, op))
-      bytes += RESULT_OVERHEAD_BYTES + key.length + value.length;
+    bytes += measureRead(state, op, MAX_TXN_READ_BYTES - bytes);
     if (bytes <= MAX_TXN_READ_BYTES) continue;
-    const advice = "Split it, or read the keys in pages with ?recurse&limit";
+    const advice = "Read the keys in a transaction without writes, or with ?recurse";
     throw new KvorumError(
       "too-large",
       `Transaction reads more than ${MAX_TXN_READ_BYTES / 2 ** 20} MiB and was not applied. ${advice}`,
@@ -25,10 +24,15 @@ export function checkTxnReadSize(state: Pick<StateStore, "kv">, ops: readonly Tx
   }
 }
 
-function entriesReadBy({ kv }: Pick<StateStore, "kv">, op: TxnOp): readonly KvEntry[] {
-  if (op.kind !== "kv") return [];
-  if (op.op.verb === "get-tree") return kv.list(op.op.prefix).value;
-  if (op.op.verb !== "get" && op.op.verb !== "get-or-empty") return [];
+/** Returns the size of an operation's results. It stops counting once that exceeds `maxBytes`. */
+function measureRead({ kv }: Pick<StateStore, "kv">, op: TxnOp, maxBytes: number): number {
+  if (op.kind !== "kv") return 0;
+  if (op.op.verb === "get-tree") {
+    const scan = PageScan.probe(maxBytes + 1);
+    kv.list(op.op.prefix, undefined, undefined, scan);
+    return maxBytes + 1 - scan.remainingBytes;
+  }
+  if (op.op.verb !== "get" && op.op.verb !== "get-or-empty") return 0;
   const entry = kv.get(op.op.key).value;
-  return entry === undefined ? [] : [entry];
+  return entry === undefined ? 0 : RESULT_OVERHEAD_BYTES + entry.key.length + entry.value.length;
 }

@@ -9,11 +9,13 @@ export type MethodPage<M extends MethodName> =
     ? Page
     : MethodResponse<M> extends { readonly found: infer Page }
       ? Page
-      : never;
+      : MethodResponse<M> extends { readonly results: infer Page }
+        ? Page
+        : never;
 
 interface PageFormat<Page> {
   /** The member of the response that holds the first page. The default is `value`. */
-  readonly field?: "found";
+  readonly field?: "found" | "results";
   countRows(page: Page): number;
   /** Combines one or more pages into the whole result. */
   join(pages: readonly Page[]): Page;
@@ -55,6 +57,7 @@ const FORMATS = {
   "KV.List": LIST,
   "KV.Keys": LIST,
   "Txn.Read": listIn("results"),
+  "Txn.Apply": { ...LIST, field: "results" },
   "Session.List": LIST,
   "Session.Node": LIST,
   "Catalog.Nodes": LIST,

@@ -1,3 +1,4 @@
+import type { PageStream } from "../lib/util/page-stream.ts";
 import type { CatalogNode, Check, ServiceInstance } from "./catalog.ts";
 import type { KvEntry, KvReadOp, KvWriteOp } from "./kv.ts";
 
@@ -48,4 +49,6 @@ export interface TxnError {
 export interface TxnResponse {
   readonly results: readonly TxnResult[];
   readonly errors: readonly TxnError[];
+  /** The pages that follow `results` in the response to a write. See `ReadResponse.more`. */
+  readonly more?: PageStream<readonly TxnResult[]>;
 }

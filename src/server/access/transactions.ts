@@ -1,5 +1,6 @@
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { mapPages } from "../../lib/util/page-stream.ts";
 import type {
   CatalogVerb,
   Check,
@@ -48,7 +49,11 @@ export function filterTxnResults(
   requester: AuthorizationContext,
   response: TxnResponse,
 ): TxnResponse {
-  const results = filterVisibleRows(response.results, (result) => canReadResult(requester, result));
+  const filter = (page: readonly TxnResult[]): readonly TxnResult[] =>
+    filterVisibleRows(page, (result) => canReadResult(requester, result));
+  const results = filter(response.results);
+  if (response.more !== undefined)
+    return { ...response, results, more: mapPages(response.more, filter) };
   return results === response.results ? response : { ...response, results };
 }
 

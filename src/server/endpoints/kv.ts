@@ -1,5 +1,7 @@
+import { streamPages } from "../../lib/platform/index.ts";
 import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import type {
   KvEntry,
   KvWriteOp,
@@ -8,8 +10,11 @@ import type {
   TxnOp,
   TxnResponse,
 } from "../../model/index.ts";
+import { acceptsPages } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
+import { isReadOnlyOp, READ_PAGE_BYTES } from "../state/index.ts";
+import { splitBySize } from "./assemble.ts";
 import { normalizeTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
 
@@ -53,8 +58,9 @@ export async function applyKv(
  */
 export async function applyTxn(
   context: ServerContext,
-  { ops }: MethodRequest<"Txn.Apply">,
+  request: MethodRequest<"Txn.Apply">,
 ): Promise<TxnResponse> {
+  const { ops } = request;
   const normalized = normalizeTxn(ops);
   const errors = [
     ...normalized.errors,
@@ -76,7 +82,10 @@ export async function applyTxn(
     ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() })
     : propose(context, "txn", { ops: normalized.ops }));
   context.metrics.txnApply.observe(clock.now() - startedAt);
-  return response;
+  const isLarge =
+    ops.some(isReadOnlyOp) && estimateSizeBySampling(response.results) > READ_PAGE_BYTES;
+  if (!isLarge || !acceptsPages(request)) return response;
+  return { ...response, results: [], more: streamPages(clock, splitBySize(response.results)) };
 }
 
 function nodeIdError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {

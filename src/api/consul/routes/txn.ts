@@ -61,13 +61,14 @@ export const txnRoutes: readonly Route[] = [
       if (feature !== undefined) await requireUpgradedServers(call, context, feature);
       if (request.writes) {
         const options = parseWriteOptions(call, context);
-        const { results, errors } = await context.backend.call("Txn.Apply", {
+        const paged = { datacenter: options.datacenter, token: options.token, acceptsPages: true };
+        const { results, errors, more } = await context.backend.call("Txn.Apply", {
           ops: request.ops,
-          options,
+          options: paged,
         });
         if (errors.length > 0) return jsonResponse(formatTxnErrors(errors, ""), [], 409);
         return addLiveAgentWarning(
-          respondWithList(context, { value: results }, createResultsFormat(""), []),
+          respondWithList(context, { value: results, more }, createResultsFormat(""), []),
           context,
           writtenNodes(request.ops),
           options,

@@ -84,8 +84,12 @@ export const STREAMED_ROUTES: Readonly<Record<string, readonly Sample[]>> = {
   "GET /v1/acl/binding-rules": [list("Acl.Read", "acl/binding-rules?authmethod=jwt")],
 };
 
-/** Paged methods that no route calls directly. `Query.Execute` calls them. */
-export const INDIRECT_METHODS: readonly PagedMethodName[] = ["Query.Resolve", "Query.Instances"];
+/** Paged methods without a sample: `Query.Execute` calls two, and the write has its own test. */
+export const UNSAMPLED_METHODS: readonly PagedMethodName[] = [
+  "Query.Resolve",
+  "Query.Instances",
+  "Txn.Apply",
+];
 
 const words = (text: string): readonly string[] => text.trim().split(/\s+/);
 

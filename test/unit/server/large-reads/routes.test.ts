@@ -20,12 +20,12 @@ import { isReadMethod, READ_HANDLERS } from "../../../../src/server/endpoints/re
 import { until } from "../../../support/until.ts";
 import { READ } from "../cluster.ts";
 import {
-  INDIRECT_METHODS,
   KEYS,
   OTHER_METHODS,
   OTHER_ROUTES,
   type Sample,
   STREAMED_ROUTES,
+  UNSAMPLED_METHODS,
 } from "./classes.ts";
 import { keyName, LargeCluster, ROOT } from "./large-cluster.ts";
 
@@ -51,10 +51,10 @@ describe("the classification of reads", () => {
     const reads = Object.entries(RPC_METHODS).filter(([, { isReadOnly }]) => isReadOnly);
     const paged = Object.keys(PAGED_METHODS).sort();
     assert.deepEqual(
-      reads.map(([name]) => name).sort(),
+      [...reads.map(([name]) => name), "Txn.Apply"].sort(),
       [...paged, ...Object.values(OTHER_METHODS).flat()].sort(),
     );
-    const sampled = new Set([...SAMPLES.map(({ method }) => method), ...INDIRECT_METHODS]);
+    const sampled = new Set([...SAMPLES.map(({ method }) => method), ...UNSAMPLED_METHODS]);
     assert.deepEqual([...sampled].sort(), paged);
   });
 });
@@ -98,7 +98,7 @@ describe("a large read", () => {
     // These results are reordered after they are read, which other tests check.
     if (!isReadMethod(method) || method === "Health.Instances") return;
     const whole = READ_HANDLERS[method](servers.leader.state, request as never);
-    assert.equal(first.meta.index, whole.shown ?? whole.index);
+    assert.equal(Reflect.get(first, "meta").index, whole.shown ?? whole.index);
     const joined = PAGED_METHODS[method].join(pages as never);
     if (method === "Catalog.Services") assert.deepEqual(joined, whole.value);
     else assert.ok(stringify(joined) === stringify(whole.value), "the pages differ from the list");
@@ -128,8 +128,8 @@ describe("a large read", () => {
     assert.equal(text.split(`"Body":${plain}}\n\n`).length - 1, 3);
   });
 
-  it("reports hidden rows on its last page in a header, and stops at a limit", async () => {
-    const Rules = `key_prefix "" { policy = "read" } key "${keyName(KEYS - 1)}" { policy = "deny" }`;
+  it("hides a row on its last page and says so in a header, and stops at a limit", async () => {
+    const Rules = `key_prefix "" { policy = "write" } key "${keyName(KEYS - 1)}" { policy = "deny" }`;
     await cluster.write("acl/policy", { Name: "most", Rules });
     const { SecretID } = JSON.parse(
       await cluster.write("acl/token", { Policies: [{ Name: "most" }] }),
@@ -143,6 +143,17 @@ describe("a large read", () => {
       return [keys.length, keys.at(-1), ...names.map((name) => response.headers.get(name))];
     };
     assert.deepEqual(await read("", SecretID), [KEYS - 1, keyName(KEYS - 2), "true", null]);
+    // A transaction that writes is paged after it has been applied.
+    const set = { KV: { Verb: "set", Key: "written" } };
+    const tree = { KV: { Verb: "get-tree", Key: "k/1" } };
+    const body = JSON.stringify([set, tree]);
+    const txn = await cluster.fetch("txn", {
+      method: "PUT",
+      body,
+      headers: { "X-Consul-Token": SecretID },
+    });
+    assert.equal(txn.headers.has("content-length"), false);
+    assert.equal(JSON.parse(await txn.text()).Results.length, 1 + 9_999);
     assert.deepEqual(await read("&limit=9000", ROOT), [9000, keyName(8999), null, keyName(8999)]);
     assert.deepEqual(await read(`&limit=${KEYS}`, ROOT), [KEYS, keyName(KEYS - 1), null, null]);
   });

@@ -164,8 +164,9 @@ export class ReadRouter {
   ): RoutedRead<M>["read"] {
     const { state } = this.#deps;
     const handler = READ_HANDLERS[method];
+    const isPaged = isPagedMethod(method);
     const found: UnguardedRead<ReadMethodValue<M>> = (watch, page, requester) => {
-      if (!isPagedMethod(method)) return handler(state, request, watch, undefined, requester);
+      if (!isPaged) return handler(state, request, watch, undefined, requester);
       const scan = page === undefined ? PageScan.probe() : PageScan.page(page.from);
       const result = handler(page?.view ?? state, request, watch, scan, requester);
       if (scan.next === undefined) return result;

@@ -2,7 +2,6 @@ import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
-import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type {
   ConsistencyMode,
   MethodName,
@@ -149,7 +148,8 @@ export function readFromBackendSyncOrAsync<M extends MethodName>(
 
 /**
  * Reads a list that may be large. The response then has `more`, which the caller must pass on to
- * `respondWithList` or read to its end.
+ * `respondWithList` or read to its end. Sets `acceptsPages` in the request's options, so they must
+ * not be used for another read.
  */
 export function readListFromBackend<M extends PagedMethodName>(
   call: HttpApiRequest,
@@ -157,8 +157,9 @@ export function readListFromBackend<M extends PagedMethodName>(
   method: M,
   request: MethodRequest<M> & { readonly options: ReadOptions },
 ): MaybeAsync<MethodResponse<M>> {
-  const options = { ...V8_SPREAD_WORKAROUND, ...request.options, acceptsPages: true };
-  return backend.call(method, { ...V8_SPREAD_WORKAROUND, ...request, options }, call.onGone);
+  // Copying the request would cost a tenth of a small cached read.
+  (request.options as { acceptsPages?: boolean }).acceptsPages = true;
+  return backend.call(method, request, call.onGone);
 }
 
 /**

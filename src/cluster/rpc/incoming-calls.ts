@@ -11,7 +11,6 @@ import {
   getMorePages,
   isPagedMethod,
   type PagedMethodName,
-  type ReadOptions,
   type RpcBackend,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
@@ -87,9 +86,9 @@ export class IncomingCalls {
       if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
     };
     if (isPagedMethod(method)) {
-      const { options } = decoded as { readonly options: ReadOptions };
+      const { options } = decoded as { readonly options: { acceptsPages?: boolean } };
       // The decoded request belongs to this call, so it need not be copied.
-      Object.assign(options, { acceptsPages: true });
+      options.acceptsPages = true;
     }
     asPromise(() => handler.call(method, decoded, onCancel)).then(
       (value) => {

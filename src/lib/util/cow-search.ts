@@ -2,6 +2,8 @@ import {
   createTreeNode,
   findChildIndex,
   findLowerBound,
+  type MeasureFunction,
+  measureRange,
   type TreeNode,
   type WeightFunction,
 } from "./cow-node.ts";
@@ -45,6 +47,27 @@ export function findMaxWeightInRange<V>(
     );
   }
   return max;
+}
+
+/** Returns the total size of the entries with `from <= key < to`. */
+export function measureKeyRange<V>(
+  node: TreeNode<V>,
+  from: string,
+  to: string | undefined,
+  measure: MeasureFunction<V> | undefined,
+): number {
+  if (node.leaf) {
+    const end = to === undefined ? node.keys.length : findLowerBound(node.keys, to);
+    return measureRange(node, findLowerBound(node.keys, from), end, measure);
+  }
+  const first = findChildIndex(node.keys, from);
+  const last = to === undefined ? node.keys.length - 1 : findChildIndex(node.keys, to);
+  let bytes = 0;
+  for (let at = first; at <= last; at++) {
+    const child = node.children[at] as TreeNode<V>;
+    bytes += at === first || at === last ? measureKeyRange(child, from, to, measure) : child.bytes;
+  }
+  return bytes;
 }
 
 /** Returns the smallest key that is greater than or equal to `key`. */

@@ -22,6 +22,7 @@ import {
   findMaxWeightInRange,
   findTreeValue,
   iterateRange,
+  measureKeyRange,
   scanTreeFromKey,
 } from "./cow-search.ts";
 
@@ -175,6 +176,11 @@ export class CowTree<V> {
     return prefix === ""
       ? this.#root.max
       : findMaxWeightInRange(this.#root, prefix, getPrefixRangeEnd(prefix), this.#weigh);
+  }
+
+  /** Returns the total size of the entries under a prefix according to `measure`, in O(log n). */
+  bytesUnder(prefix: string): number {
+    return measureKeyRange(this.#root, prefix, getPrefixRangeEnd(prefix), this.#measure);
   }
 
   /** Returns the smallest key that is greater than or equal to `key`. */

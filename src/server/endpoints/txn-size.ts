@@ -28,7 +28,7 @@ export function checkTxnReadSize(state: Pick<StateStore, "kv">, ops: readonly Tx
 function measureRead({ kv }: Pick<StateStore, "kv">, op: TxnOp, maxBytes: number): number {
   if (op.kind !== "kv") return 0;
   if (op.op.verb === "get-tree") {
-    const scan = PageScan.probe(maxBytes + 1);
+    const scan = PageScan.page("", maxBytes + 1);
     kv.list(op.op.prefix, undefined, undefined, scan);
     return maxBytes + 1 - scan.remainingBytes;
   }

@@ -84,8 +84,12 @@ export class KvReader {
     measure: (entry: KvEntry) => number,
   ): KvEntry[] {
     const { rows } = this.#source.tables.kv;
-    if (range === undefined)
-      return scan === undefined ? rows.valuesUnder(prefix) : this.#page(prefix, scan, measure);
+    if (range === undefined) {
+      // Lists of keys are frequent, so a small one is recognized without visiting its entries.
+      const isSmall =
+        scan === undefined || (scan.isProbe && rows.bytesUnder(prefix) <= scan.remainingBytes);
+      return isSmall ? rows.valuesUnder(prefix) : this.#page(prefix, scan, measure);
+    }
     const entries: KvEntry[] = [];
     const start = getScanStart(prefix, range);
     rows.scan(scan?.resume(start) ?? start, (key, entry) => {
@@ -95,16 +99,12 @@ export class KvReader {
     return scan?.finish(entries) ?? entries;
   }
 
-  /** Reads one page without comparing keys, because lists of keys are frequent. */
   #page(prefix: ByteString, scan: PageScan, measure: (entry: KvEntry) => number): KvEntry[] {
     const { rows } = this.#source.tables.kv;
     const maxRows = Math.max(0, Math.ceil(scan.remainingBytes / MIN_LIGHT_ROW_BYTES));
     const entries = rows.valuesInRange(scan.resume(prefix), getPrefixRangeEnd(prefix), maxRows + 1);
-    for (let at = 0; at < entries.length; at++) {
-      const entry = entries[at] as KvEntry;
-      if (!scan.admit(entry.key, measure(entry))) return scan.finish(entries.slice(0, at));
-    }
-    return entries;
+    const end = entries.findIndex((entry) => !scan.admit(entry.key, measure(entry)));
+    return end === -1 ? entries : scan.finish(entries.slice(0, end));
   }
 
   /**

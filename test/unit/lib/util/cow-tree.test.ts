@@ -65,6 +65,13 @@ describe("CowTree", () => {
         if (step % 50 === 0) {
           const prefix = k.slice(0, random(5));
           assert.equal(tree.maxUnder(prefix), model.max(prefix));
+          const under = model.keys(prefix).map((each) => [each, model.map.get(each) ?? 0] as const);
+          const bytes = under.reduce((sum, [each, value]) => sum + measure(each, value), 0);
+          assert.equal(tree.bytesUnder(prefix), bytes);
+          assert.deepEqual(
+            tree.valuesInRange(prefix, getPrefixRangeEnd(prefix), 70),
+            under.slice(0, 70).map(([, value]) => value),
+          );
           assert.equal(
             tree.ceiling(k),
             model.keys().find((each) => each >= k),

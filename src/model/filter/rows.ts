@@ -1,5 +1,5 @@
-import type { AgentMember } from "../gossip.ts";
 import type {
+  AgentMember,
   CatalogNode,
   Check,
   InstanceWithChecks,

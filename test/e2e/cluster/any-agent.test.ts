@@ -53,7 +53,7 @@ const REQUESTS: readonly (readonly [
   [200, "GET", `session/info/${UNKNOWN_ID}`],
   [500, "GET", "session/info/x"],
   [200, "GET", "session/node/nobody"],
-  [400, "GET", "session/list?filter=ID+==+x"],
+  [200, "GET", "session/node/nobody?filter=ID+==+x"],
   [
     200,
     "PUT",

@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statfsSync,
   statSync,
   truncateSync,
   writeFileSync,
@@ -53,6 +54,36 @@ describe("a full disk", { timeout: 400_000 }, () => {
     server.start();
     await cluster.leader();
     await assertWritesPresent(server, acked);
+  });
+
+  it("is never caused by data: the server refuses writes, and frees the space of deletions", async (t) => {
+    if (!isKvorum) return t.diagnostic("skipped: only Kvorum reserves space for its log");
+    using disk = mountSmallDisk(96);
+    if (disk === undefined) return cannotRun(t, "root, for a small file system (disk full)");
+    await using cluster = await Cluster.form({ servers: 1, directory: join(disk.path, "c") });
+    const server = await cluster.leader();
+    const body = "v".repeat(256 * 1024);
+    let stored = 0;
+    // Early refusals end when the log has been compacted, so continue well beyond the first.
+    for (let refusals = 0; refusals < 200; ) {
+      const { status } = await server.api.request("PUT", `/v1/kv/big/${stored}`, { body });
+      assert(status === 200 || status === 507, `status ${status}\n${server.logTail()}`);
+      if (status === 200) stored++;
+      else refusals++;
+    }
+    assert(stored * body.length > 16 * 2 ** 20, `only ${stored} values were stored`);
+
+    assert.equal((await server.api.request("DELETE", "/v1/kv/big/?recurse")).status, 200);
+
+    await until(
+      "the space is freed",
+      () => {
+        const { blocks, bfree, bsize } = statfsSync(disk.path);
+        return (blocks - bfree) * bsize < 12 * 2 ** 20;
+      },
+      60_000,
+    );
+    assert.equal((await server.api.request("PUT", "/v1/kv/big/0", { body })).status, 200);
   });
 
   it("does not affect the cluster when only one of three servers runs out of space", async (t) => {

@@ -1,3 +1,4 @@
+import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { asTerm } from "../../lib/util/ids.ts";
 import type {
   RaftStorage,
@@ -6,6 +7,7 @@ import type {
   SnapshotSource,
   SnapshotStore,
 } from "../raft/index.ts";
+import { SNAPSHOT_BLOCK_BYTES } from "./limits.ts";
 
 /**
  * Opens in-memory storage for `agent -dev`. Log writes are discarded because Raft already holds the
@@ -28,28 +30,44 @@ export function openInMemoryStorage(): RaftStorage {
   };
 }
 
+/** Holds a snapshot in blocks of equal size, so that no step copies the whole of it. */
 class MemorySnapshotStore implements SnapshotStore {
-  #newest: { readonly meta: SnapshotMeta; readonly content: Buffer } | undefined;
+  #newest: SnapshotSource | undefined;
 
   async create(meta: SnapshotMeta): Promise<SnapshotSink> {
-    const chunks: Uint8Array[] = [];
+    const blocks: Uint8Array[] = [];
+    const collector = new ByteCollector();
     return {
-      write: async (chunk) => void chunks.push(Uint8Array.from(chunk)),
+      write: async (chunk) => {
+        for (let at = 0; at < chunk.length; ) {
+          const part = chunk.subarray(at, at + SNAPSHOT_BLOCK_BYTES - collector.size);
+          collector.add(Buffer.from(part));
+          at += part.length;
+          if (collector.size === SNAPSHOT_BLOCK_BYTES) blocks.push(collector.take());
+        }
+      },
       commit: async () => {
-        this.#newest = { meta, content: Buffer.concat(chunks) };
+        const sizeBytes = blocks.length * SNAPSHOT_BLOCK_BYTES + collector.size;
+        if (collector.size > 0) blocks.push(collector.take());
+        this.#newest = {
+          meta,
+          sizeBytes,
+          readAt: async (offset, length) => readBlocks(blocks, offset, length),
+          close: async () => {},
+        };
       },
       abort: async () => {},
     };
   }
 
   async latest(): Promise<SnapshotSource | undefined> {
-    if (this.#newest === undefined) return undefined;
-    const { meta, content } = this.#newest;
-    return {
-      meta,
-      sizeBytes: content.length,
-      readAt: async (offset, length) => content.subarray(offset, offset + length),
-      close: async () => {},
-    };
+    return this.#newest;
   }
+}
+
+function readBlocks(blocks: readonly Uint8Array[], offset: number, length: number): Buffer {
+  const first = Math.floor(offset / SNAPSHOT_BLOCK_BYTES);
+  const end = Math.ceil((offset + length) / SNAPSHOT_BLOCK_BYTES);
+  const start = offset - first * SNAPSHOT_BLOCK_BYTES;
+  return Buffer.concat(blocks.slice(first, end)).subarray(start, start + length);
 }

@@ -127,7 +127,7 @@ describe("a damaged snapshot", () => {
         code: "corrupt",
         message: /compacted up to index 15, but there is no snapshot/,
       });
-      assert.deepEqual(await listSnapshotDirs(bench), ["1-10-1", "1-20-2"]);
+      assert.deepEqual(await listSnapshotDirs(bench), ["1-20-2"]);
     });
   }
 });
@@ -148,7 +148,9 @@ describe("in-memory storage", () => {
     const source = await newest(storage);
 
     assert.deepEqual(source.meta, metaAt(2));
-    assert.ok(Buffer.from(await source.readAt(7, 1000)).equals(STATE.subarray(7, 1007)));
+    assert.equal(source.sizeBytes, STATE.length);
+    for (const offset of [7, 262_000, 700_000, 700_001])
+      assert.ok(STATE.subarray(offset, offset + 1000).equals(await source.readAt(offset, 1000)));
   });
 });
 

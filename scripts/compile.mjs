@@ -5,13 +5,37 @@
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { load } from "../dist/load.cjs";
+import { openChunks } from "../dist/load-chunks.cjs";
 import { putFile } from "./put-file.mjs";
 
 const [name, ...commands] = process.argv.slice(2);
-const { exports: cli, script } = load(name);
-const terminal = { env: {}, write() {}, print() {}, error() {} };
-for (const command of commands) await cli.runCli([command, "-help"], terminal);
+const createCache = name.endsWith(".chunks") ? await runChunks() : await runCommands();
 // V8 accepts a cache only under the flags that were set when it was created.
 for (const flag of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"])
   setFlagsFromString(flag);
-putFile(join(import.meta.dirname, "..", "dist", `${name}.v8`), script.createCachedData());
+putFile(join(import.meta.dirname, "..", "dist", `${name}.v8`), createCache());
+
+async function runCommands() {
+  const { exports: cli, script } = load(name);
+  const terminal = { env: {}, write() {}, print() {}, error() {} };
+  for (const command of commands) await cli.runCli([command, "-help"], terminal);
+  return () => script.createCachedData();
+}
+
+/** Runs every chunk of the agent's bundle. Its cache has the same layout as the bundle. */
+async function runChunks() {
+  const scripts = [];
+  const { importChunk, count } = openChunks(name, (id, script) => {
+    scripts[id] = script;
+  });
+  for (let id = 0; id < count; id++) await importChunk(id);
+  return () => {
+    const parts = scripts.map((script) => script.createCachedData());
+    let end = 0;
+    const index = parts.map(({ length }) => {
+      end += length;
+      return { offset: end - length, length };
+    });
+    return Buffer.concat([Buffer.from(`//${JSON.stringify(index)}\n`), ...parts]);
+  };
+}

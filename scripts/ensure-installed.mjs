@@ -110,9 +110,15 @@ function buildIsFresh() {
     "package.json",
     "package-lock.json",
     "bin/kvorum",
-    ...["build.mjs", "external-packages.mjs", "compile.mjs", "load.cjs"].map(
-      (name) => `scripts/${name}`,
-    ),
+    ...[
+      "build.mjs",
+      "external-packages.mjs",
+      "compile.mjs",
+      "load.cjs",
+      "load-chunks.cjs",
+      "agent-bundle.mjs",
+      "direct-imports.mjs",
+    ].map((name) => `scripts/${name}`),
   ].map((name) => join(root, name));
   return [...inputs, ...sourcesBelow(join(root, "src"))].every(
     (path) => statSync(path).mtimeMs <= built,

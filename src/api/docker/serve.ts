@@ -23,7 +23,8 @@ import {
 } from "./host-access.ts";
 import type { LocalSwarmStatus } from "./interfaces.ts";
 import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
-import { isLogsRequest, serveLogs } from "./logs/serve.ts";
+import { isLogsRequest } from "./logs/path.ts";
+import { serveLogs } from "./logs/serve.ts";
 import { handleNetworkRequest, isNetworkRequest } from "./networks.ts";
 import type { ApiServerInfo, LocalDockerEngine } from "./node-engine.ts";
 import { proxyToEngine } from "./proxy.ts";

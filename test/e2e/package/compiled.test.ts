@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { COMMANDS } from "../../../src/cli/commands.ts";
 import { ROOT } from "../../architecture/files.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 
 /** Runs `bin/kvorum`, and prints whether V8 rejected the code cache. */
 const RUN = `
@@ -15,6 +17,19 @@ loader.load = (name) => {
   return bundle;
 };
 require(process.argv[1]);
+`;
+
+/** Opens the agent's bundle, deletes it, and then imports all chunks. */
+const LOAD_CHUNKS = `
+const name = process.argv[1];
+let accepted = 0;
+const { importChunk, count } = require("./load-chunks.cjs").openChunks(name, (id, script) => {
+  if (script.cachedDataRejected === false) accepted += 1;
+});
+for (const file of [name, name + ".v8"]) require("node:fs").rmSync(file);
+Promise.all(Array.from({ length: count }, (_, id) => importChunk(id))).then(() =>
+  console.log(JSON.stringify({ count, accepted })),
+);
 `;
 
 describe("the code cache of the command line", () => {
@@ -50,3 +65,25 @@ function runProgram(flags: readonly string[], args: readonly string[]): string {
     encoding: "utf8",
   });
 }
+
+describe("the bundle of the agent", () => {
+  it("loads every chunk from a valid code cache, even after its files have been deleted", () => {
+    const directory = createTempDirectory("chunks");
+    try {
+      const built = readFileSync(join(ROOT, "dist/.built"), "utf8").split("\n");
+      const files = built.filter((name) => name.includes("chunks"));
+      for (const name of files) copyFileSync(join(ROOT, "dist", name), join(directory, name));
+      const bundle = files.find((name) => name.endsWith(".chunks")) ?? "";
+      const output = execFileSync(process.execPath, ["-e", LOAD_CHUNKS, bundle], {
+        cwd: directory,
+        env: { ...process.env, NODE_PATH: join(ROOT, "node_modules") },
+        encoding: "utf8",
+      });
+      const { count, accepted } = JSON.parse(output);
+      assert.ok(count > 1);
+      assert.equal(accepted, count);
+    } finally {
+      removeDirectory(directory);
+    }
+  });
+});

@@ -1,7 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { ANONYMOUS_SECRET, type EngineRequest, type EngineResponse } from "../../../model/index.ts";
-import { sendSwarmRequest } from "../../docker/swarm/index.ts";
 import { requirePermission } from "../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { getEngineApiPath } from "../privileges.ts";
@@ -120,6 +119,7 @@ async function handleEngineRequest(
             })
           ).meta,
         );
+  const { sendSwarmRequest } = await import("../../docker/swarm/index.ts");
   const response = await sendSwarmRequest(
     context.backend,
     request,

@@ -11,6 +11,7 @@ import type { ApiServerInfo } from "../node-engine.ts";
 import { buildEngineApiHeaders, createEngineApiError } from "../response.ts";
 import type { EngineApiContext } from "../system-routes.ts";
 import { type LogOptions, parseLogOptions } from "./options.ts";
+import { LOGS_PATH } from "./path.ts";
 
 const STREAMS = { stdout: 1, stderr: 2 } as const;
 /**
@@ -18,16 +19,10 @@ const STREAMS = { stdout: 1, stderr: 2 } as const;
  */
 const ERROR_STREAM = 3;
 
-const LOGS = /^\/(services|tasks)\/([^/]+)\/logs$/;
-
 export interface DockerLogsRequest {
   readonly path: string;
   readonly query: string;
   readonly version: string;
-}
-
-export function isLogsRequest(method: string, path: string): boolean {
-  return method === "GET" && LOGS.test(path);
 }
 
 /**
@@ -66,7 +61,7 @@ export async function readLogs(
   const why = getNotManagerReason(port.state());
   if (why !== undefined) return createEngineApiError(503, why);
   const options = parseLogOptions(new URLSearchParams(call.query));
-  const [, table = "", id = ""] = LOGS.exec(call.path) ?? [];
+  const [, table = "", id = ""] = LOGS_PATH.exec(call.path) ?? [];
   const get = (path: string, query = ""): Promise<EngineResponse> =>
     port.request({
       method: "GET",

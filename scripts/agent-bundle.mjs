@@ -1,0 +1,128 @@
+// Builds the bundle of `kvorum agent`, which is split at dynamic imports so that an agent holds in
+// memory only the code that it uses. esbuild splits only ES modules, and Node 20 has no code cache
+// for those, so each chunk is converted to a function that `load.cjs` compiles on demand.
+//
+// The first line of the bundle is a JSON index of the chunks, in a comment. The chunks follow.
+import { createHash } from "node:crypto";
+import { createRequire } from "node:module";
+import { basename, join, relative } from "node:path";
+import { build, transform } from "esbuild";
+import { directImports } from "./direct-imports.mjs";
+
+/**
+ * Modules that are costly to load, that most agents never call, and whose callers cannot wait for a
+ * dynamic import. They are loaded synchronously when one of their exports is first read.
+ */
+const DEFERRED =
+  /^(croner|mime-types|re2js|tar-stream|node:(child_process|http2|inspector\/promises|readline))$/;
+
+const CHUNK_IMPORT = /^import (?:\{([^}]*)\} from )?"\.\/([\w.-]+)";\n/;
+const EXPORTS = /(?:^|\n)export (?:\{([^}]*)\}|default (\w+\(\)));\n$/;
+
+/** Replaces each deferred module with getters. A package becomes a chunk of its own. */
+const deferLoading = {
+  name: "defer-loading",
+  setup(builder) {
+    const root = builder.initialOptions.absWorkingDir;
+    builder.onResolve({ filter: DEFERRED }, async ({ path, namespace, resolveDir, pluginData }) => {
+      if (namespace === "getters" || pluginData !== undefined) return undefined;
+      if (path.startsWith("node:")) return { path, namespace: "getters" };
+      const options = { kind: "require-call", resolveDir, pluginData: "resolving" };
+      return {
+        path: relative(root, (await builder.resolve(path, options)).path),
+        namespace: "getters",
+      };
+    });
+    builder.onLoad({ filter: /./, namespace: "getters" }, ({ path }) => {
+      const isBuiltIn = path.startsWith("node:");
+      const names = Object.keys(
+        createRequire(import.meta.url)(isBuiltIn ? path : join(root, path)),
+      );
+      const load = isBuiltIn ? `require("${path}")` : `__now(import("package:${path}")).value`;
+      const getters = names.map((name) => `get ${name}() { return load().${name}; }`);
+      return {
+        contents: `const load = () => ${load}; module.exports = { ${getters.join(", ")} };`,
+      };
+    });
+    builder.onResolve({ filter: /^package:/ }, ({ path }) => ({
+      path: path.slice("package:".length),
+      namespace: "package",
+    }));
+    builder.onLoad({ filter: /./, namespace: "package" }, ({ path }) => ({
+      contents: `export const value = require("./${path}");`,
+      resolveDir: root,
+    }));
+  },
+};
+
+/** Returns the bundle's file name and contents. `options` are those of the other bundles. */
+export async function buildAgentBundle(options) {
+  const { outputFiles, metafile } = await build({
+    ...options,
+    entryPoints: { main: "src/cli/main.ts" },
+    format: "esm",
+    splitting: true,
+    sourcemap: false,
+    legalComments: "none",
+    define: { "import.meta.url": "__url" },
+    plugins: [...options.plugins, deferLoading, directImports()],
+  });
+  // The entry point is chunk 0.
+  const files = outputFiles.toSorted((a, b) => isEntry(b) - isEntry(a));
+  const ids = new Map(files.map(({ path }, id) => [basename(path), id]));
+  const chunks = await Promise.all(files.map(({ text }) => convertChunk(text, ids)));
+  let [offset, line] = [0, 1];
+  const index = chunks.map(({ code, imports }) => {
+    const entry = { offset, length: Buffer.byteLength(code), line, imports };
+    offset += entry.length;
+    line += code.split("\n").length - 1;
+    return entry;
+  });
+  const contents = `//${JSON.stringify(index)}\n${chunks.map(({ code }) => code).join("")}`;
+  const hash = createHash("sha256").update(contents).digest("hex").slice(0, 8).toUpperCase();
+  return { name: `agent-${hash}.chunks`, contents, metafile };
+}
+
+function isEntry({ path }) {
+  return Number(basename(path) === "main.js");
+}
+
+/**
+ * Converts an ES module to a function that returns its exports. Imported values are copied, which
+ * is correct because no module has mutable exports or import cycles.
+ */
+async function convertChunk(text, ids) {
+  const imports = [];
+  let head = "";
+  let body = text;
+  for (let match = CHUNK_IMPORT.exec(body); match !== null; match = CHUNK_IMPORT.exec(body)) {
+    const [statement, names, file] = match;
+    imports.push(ids.get(file));
+    if (names !== undefined)
+      head += `const {${names.replaceAll(" as ", ": ")}} = __importNow(${ids.get(file)});\n`;
+    body = body.slice(statement.length);
+  }
+  body = body
+    .replace(EXPORTS, (_, names, value) => {
+      const fields = names?.replace(/([\w$]+) as ([\w$]+)/g, "$2: $1") ?? `default: ${value}`;
+      return `\n__exports = {${fields}};\n`;
+    })
+    .replace(/\b__now\(import\("\.\/([\w.-]+)"\)\)/g, (_, file) => `__importNow(${ids.get(file)})`)
+    .replace(/\bimport\("\.\/([\w.-]+)"\)/g, (call, file) =>
+      ids.has(file) ? `__import(${ids.get(file)})` : call,
+    );
+  const { code } = await transform(head + body, {
+    sourcefile: "chunk.mjs",
+    format: "cjs",
+    platform: "node",
+    target: "node20",
+    minifyWhitespace: true,
+    lineLimit: 120,
+    supported: { "dynamic-import": false },
+  });
+  if (/require\("\.\/chunk-|__now\(|module\.exports=__toCommonJS/.test(code))
+    throw new Error(`Cannot convert the imports or exports of this chunk:\n${text.slice(0, 500)}`);
+  const start =
+    '(function (require, __url, __import, __importNow) { "use strict"; let __exports = {};';
+  return { code: `${start}\n${code}return __exports; });\n`, imports };
+}

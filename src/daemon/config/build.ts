@@ -17,6 +17,7 @@ import { joinHostPort } from "./ip.ts";
 import { mergeSettings } from "./merge.ts";
 import { removeCloudAutoJoin, validateNewerConsulSettings } from "./newer-consul-rules.ts";
 import { ConfigReader } from "./reader.ts";
+import { readResponseHeaders } from "./response-headers.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
 import type { SettingsTree } from "./settings.ts";
 import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
@@ -194,6 +195,7 @@ function httpSettings(
 ): HttpSettings {
   return {
     ...readSettings(reader, HTTP_SETTINGS),
+    responseHeaders: readResponseHeaders(reader),
     connectionLimits: readSettings(reader, HTTP_CONNECTION_SETTINGS),
     listen: httpListen,
     secureListen: httpsListen,

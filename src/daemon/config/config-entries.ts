@@ -10,7 +10,7 @@ import type { SettingsTree } from "./settings.ts";
 
 const KEY = "config_entries.bootstrap";
 
-/** Reads `config_entries.bootstrap`, and records an error for each entry that the API rejects. */
+/** Reads `config_entries.bootstrap`, and skips with a warning each entry that the API rejects. */
 export function readBootstrapConfigEntries(reader: ConfigReader): readonly ConfigEntryInput[] {
   const trees = reader.trees(KEY);
   if (trees.length > 0)
@@ -18,7 +18,7 @@ export function readBootstrapConfigEntries(reader: ConfigReader): readonly Confi
   return trees.flatMap((tree, index) => {
     const entry = parseEntry(tree);
     if (typeof entry !== "string") return [entry];
-    reader.errors.push(`${KEY}[${index}]: ${entry}`);
+    reader.warn(`${KEY}[${index}] is skipped and has no effect: ${entry}`);
     return [];
   });
 }

@@ -71,7 +71,6 @@ export function validateSettings(
     if (parseCidr(cidr) === undefined)
       reader.errors.push(`allow_write_http_from: invalid cidr: ${cidr}`);
   }
-  checkResponseHeaders(reader);
   checkKey(reader.string("encrypt"));
   validateConfigSections(reader);
   validateServiceAndCheckDefinitions(reader);
@@ -267,23 +266,4 @@ function findBase64Error(text: string): number | undefined {
   if (padding === "" || (/^={1,2}$/.test(padding) && text.length % 4 === 0))
     return text.length % 4 === 0 ? undefined : validLength - (validLength % 4);
   return validLength;
-}
-
-/**
- * Records an error for each header name in `http_config.response_headers` that would make HTTP
- * responses invalid.
- */
-function checkResponseHeaders(reader: ConfigReader): void {
-  const setting = "http_config.response_headers";
-  for (const name of Object.keys(reader.stringMap(setting))) {
-    if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(name)) {
-      reader.errors.push(
-        `${setting}: ${JSON.stringify(name)} is not a valid header name: use ASCII letters, digits and hyphens`,
-      );
-    } else if (/^(content-length|transfer-encoding|trailer)$/i.test(name)) {
-      reader.errors.push(
-        `${setting}: ${name} cannot be configured, because it depends on the response body`,
-      );
-    }
-  }
 }

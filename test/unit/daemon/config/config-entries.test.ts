@@ -10,21 +10,25 @@ const load = (...bootstrap: SettingsTree[]) =>
 describe("config_entries.bootstrap", () => {
   const defaults = { kind: "service-defaults", name: "web" };
 
-  it("rejects an invalid entry and reports its index and the reason", async () => {
+  it("skips an invalid entry, and warns with its index and the reason", async () => {
     for (const [entry, reason] of [
       [{ Kind: "service-intentions", Name: "db" }, "service-intentions is not supported"],
       [{ ...defaults, mutual_tls_mode: "strict" }, "MutualTLSMode is not supported"],
       [{ ...defaults, rate_limits: [{ per_second: 1 }] }, "RateLimits is not supported"],
       [{ ...defaults, namespace: "team" }, "Namespace is not supported"],
       [{ kind: "service-default", name: "web" }, "invalid config entry kind"],
-    ] as const)
-      await assert.rejects(load(defaults, entry), {
-        message: new RegExp(`config_entries.bootstrap\\[1\\]: ${reason}`),
-      });
+    ] as const) {
+      const { warnings } = await load(defaults, entry);
+      assert.match(warnings.join(), new RegExp(`bootstrap\\[1\\] is skipped.*: ${reason}`));
+    }
   });
 
   it("stores valid entries and warns that they have no effect", async () => {
-    const config = await load({ ...defaults, protocol: "http" }, { ...defaults, protocol: "tcp" });
+    const config = await load(
+      { kind: "service-intentions", name: "db" },
+      { ...defaults, protocol: "http" },
+      { ...defaults, protocol: "tcp" },
+    );
     assert.match(config.warnings.join(), /config_entries.bootstrap: .*no effect/);
     await using agent = await startAgent({ config });
     const stored = await until("the entry is stored", async () => {

@@ -123,13 +123,12 @@ describe("loadConfig", () => {
     assert.ok(Object.isFrozen(config.merged));
   });
 
-  it("rejects response headers that would make every response invalid", async () => {
+  it("skips with a warning a response header that would make every response invalid", async () => {
     for (const name of ["X Site", "X-Łódź", "X-Site:", "content-length", "Transfer-Encoding"]) {
-      await assert.rejects(
-        loadServerConfig({ http_config: { response_headers: { [name]: "1" } } }),
-        /http_config\.response_headers: /,
-        name,
-      );
+      const response_headers = { [name]: "1", "X-Site": "a" };
+      const { http, warnings } = await loadServerConfig({ http_config: { response_headers } });
+      assert.deepEqual(http.responseHeaders, { "X-Site": "a" });
+      assert.match(warnings.join(), /http_config\.response_headers: .* is skipped/, name);
     }
   });
 

@@ -31,6 +31,16 @@ export interface ForwardedCall<T> {
   readonly cancel: CallCancellation;
 }
 
+/** A call that is waiting for the response of a remote leader. */
+interface RemoteAttempt {
+  readonly leaderId: NodeId;
+  readonly graceMs: number;
+  readonly cancel: CallCancellation;
+  /** Set once another server is the leader. */
+  grace: Deadline | undefined;
+  isAbandoned: boolean;
+}
+
 /**
  * Routes calls to the leader. Waits for a leader for up to the hold timeout (Consul's
  * `rpc_hold_timeout`), then fails with code `no-leader`. Retries calls interrupted by a leader
@@ -44,6 +54,8 @@ export class LeaderForwarder {
   readonly #random: RandomSource;
   readonly #holdMs: number;
   readonly #forwarded: Counter;
+  readonly #attempts = new Set<RemoteAttempt>();
+  #subscription: Disposable | undefined;
   #closed = false;
 
   constructor(options: {
@@ -95,18 +107,21 @@ export class LeaderForwarder {
     const { leader } = this.#leadership.view;
     if (leader === undefined) throw new NoLeaderError();
     this.#forwarded.add(1);
-    const attempt = new CallCancellation();
-    call.cancel.onCancel(attempt.fire);
-    using moved = this.#watchLeaderChange(
-      leader.id,
-      call.reads ? 0 : LEADER_CHANGE_GRACE_MS,
-      attempt.fire,
-    );
+    const attempt: RemoteAttempt = {
+      leaderId: leader.id,
+      graceMs: call.reads ? 0 : LEADER_CHANGE_GRACE_MS,
+      cancel: new CallCancellation(),
+      grace: undefined,
+      isAbandoned: false,
+    };
+    call.cancel.onCancel(attempt.cancel.fire);
+    this.#attempts.add(attempt);
+    this.#watchLeader();
     try {
-      return await call.runOnLeader(leader, attempt.onCancel);
+      return await call.runOnLeader(leader, attempt.cancel.onCancel);
     } catch (error) {
       if (!(error instanceof KvorumError) || call.plain === true) throw error;
-      if (moved.fired && !call.reads)
+      if (attempt.isAbandoned && !call.reads)
         throw new KvorumError(
           "leadership-lost",
           "rpc error making call: leadership lost during the call",
@@ -116,49 +131,33 @@ export class LeaderForwarder {
         cause: error,
         detail: error.detail,
       });
+    } finally {
+      this.#attempts.delete(attempt);
+      if (attempt.grace !== undefined) this.#deadlines.cancel(attempt.grace);
     }
   }
 
   /**
    * Abandons a forwarded call when its target loses leadership, because the old leader may be
    * unreachable. A read is abandoned immediately and retried on the new leader. A write cannot be
-   * retried safely, so it first waits `graceMs` for a response.
+   * retried safely, so it first waits `graceMs` for a response. All calls share one subscription.
    */
-  #watchLeaderChange(
-    from: NodeId,
-    graceMs: number,
-    abandon: () => void,
-  ): Disposable & { readonly fired: boolean } {
-    let fired = false;
-    let grace: Deadline | undefined;
-    const watch = this.#onceLeaderChanged(from, () => {
-      grace = this.#deadlines.add(graceMs, () => {
-        fired = true;
-        abandon();
-      });
-    });
-    return {
-      get fired() {
-        return fired;
-      },
-      [Symbol.dispose]: () => {
-        watch[Symbol.dispose]();
-        if (grace !== undefined) this.#deadlines.cancel(grace);
-      },
-    };
+  #watchLeader(): void {
+    this.#subscription ??= this.#leadership.onceChanged(this.#onLeadershipChange);
   }
 
-  /** Calls `moved` once, when a server other than `from` becomes the leader. */
-  #onceLeaderChanged(from: NodeId, moved: () => void): Disposable {
-    let subscription: Disposable;
-    const check = (): void => {
-      const { leader } = this.#leadership.view;
-      if (leader !== undefined && leader.id !== from) moved();
-      else subscription = this.#leadership.onceChanged(check);
-    };
-    subscription = this.#leadership.onceChanged(check);
-    return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
-  }
+  readonly #onLeadershipChange = (): void => {
+    this.#subscription = undefined;
+    const { leader } = this.#leadership.view;
+    for (const attempt of this.#attempts) {
+      if (leader === undefined || leader.id === attempt.leaderId) continue;
+      attempt.grace ??= this.#deadlines.add(attempt.graceMs, () => {
+        attempt.isAbandoned = true;
+        attempt.cancel.fire();
+      });
+    }
+    if (this.#attempts.size > 0) this.#watchLeader();
+  };
 
   #mayRetry(
     error: unknown,

@@ -93,17 +93,18 @@ export class ReadRouter {
     request: MethodRequest<M>,
     onCancel: CancelCallbackRegistrar,
   ): MaybeAsync<MethodResponse<M>> | undefined {
-    const call = this.#prepareRead(method, request, onCancel, false);
-    const { consistency, minIndex } = call.options;
+    const { options } = request as { readonly options: ReadOptions };
+    const { consistency } = options;
     if (
       consistency === "consistent" ||
-      (consistency === "stale" ? !this.#freshEnough(call.options) : !this.#holdsLease())
+      (consistency === "stale" ? !this.#freshEnough(options) : !this.#holdsLease())
     )
       return undefined;
+    const call = this.#prepareRead(method, request, onCancel, false);
     const { blocking, metrics } = this.#deps;
     metrics.query.add(1);
     const toResponse = consistency === "stale" ? this.#toStaleResponse : this.#toLeaderResponse;
-    const result = blocking.now(minIndex, call.read);
+    const result = blocking.now(call.options.minIndex, call.read);
     // The cast is safe because the value comes from this method's own handler.
     return (
       result === undefined

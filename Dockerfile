@@ -10,7 +10,7 @@ FROM node:24-slim AS build
 WORKDIR /kvorum
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
-COPY scripts/*.mjs scripts/load.cjs ./scripts/
+COPY scripts/*.mjs scripts/*.cjs ./scripts/
 COPY bin ./bin
 COPY src ./src
 RUN npm run build && node scripts/image-packages.mjs /image

@@ -1,6 +1,6 @@
 // Builds the bundle of `kvorum agent`, which is split at dynamic imports so that an agent holds in
 // memory only the code that it uses. esbuild splits only ES modules, and Node 20 has no code cache
-// for those, so each chunk is converted to a function that `load.cjs` compiles on demand.
+// for those, so each chunk is converted to a function that `load-chunks.cjs` compiles.
 //
 // The first line of the bundle is a JSON index of the chunks, in a comment. The chunks follow.
 import { createHash } from "node:crypto";

@@ -80,6 +80,7 @@ function defineTests(): void {
   });
 
   it("uses nothing but the store's ports and files, until `node ls` activates every agent", async () => {
+    const runFiles = readdirSync("/run");
     const server = start(["-bootstrap"], { telemetry: { prometheus_retention_time: "1m" } });
     await server.waitForHttp();
     const client = start([`-join=${server.address}`], { server: false, leave_on_terminate: false });
@@ -93,7 +94,7 @@ function defineTests(): void {
     assert.deepEqual(listPorts(server), [8300, 8301, 8302, 8500, 8600]);
     assert.deepEqual(listPorts(client), [8301, 8500, 8600]);
     assert.deepEqual(listPorts(dev), [8300, 8301, 8302, 8500, 8600]);
-    assert.deepEqual(readdirSync("/run"), ["docker.sock"]);
+    assert.deepEqual(readdirSync("/run"), runFiles);
     assert.equal(engineConnections, 0);
     assert.doesNotMatch(shell("iptables-save"), /^-A/m);
     const parents = shell("ps -eo ppid=").split(/\s+/).map(Number);

@@ -162,7 +162,9 @@ export function listOperations(swarm: KubeSwarm, random: Random): Record<string,
       const node = swarm.nodes.get("n3");
       if (node === undefined) return;
       node.connected = !node.connected;
-      swarm.setMemberStatus("n3", node.connected ? "alive" : "failed");
+      swarm.setMemberStatus("n3", node.connected ? "alive" : "failed", {
+        address: "10.0.0.3:8301",
+      });
     },
   };
 }

@@ -257,3 +257,46 @@ describe("standalone pods and nodes", () => {
     );
   });
 });
+
+describe("objects that depend on nodes and ports", () => {
+  it("updates an Ingress's addresses when a node joins, and removes its route when it is deleted", async () => {
+    await using swarm = await KubeSwarm.start();
+    const defaultBackend = { service: { name: "web", port: { number: 80 } } };
+    swarm.apply("Ingress", "web", { spec: { defaultBackend } });
+    await swarm.run(200);
+    swarm.addNode("n3");
+    swarm.setMemberStatus("n3", "alive", { address: "10.0.0.3:8301" });
+    await swarm.run(500);
+    assert.deepEqual(swarm.get("Ingress", "web")?.status?.loadBalancer?.ingress, [
+      { ip: "10.0.0.1" },
+      { ip: "10.0.0.3" },
+    ]);
+    assert.equal(swarm.view.routes.size, 1);
+    swarm.delete("Ingress", "web");
+    await swarm.run(200);
+    assert.equal(swarm.view.routes.size, 0);
+  });
+
+  it("warns a load balancer once the first Ingress takes its port", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Service", "web", { spec: { type: "LoadBalancer", ports: [{ port: 80 }] } });
+    await swarm.run(200);
+    assert.deepEqual(swarm.names("Event"), []);
+    swarm.apply("Ingress", "web", { spec: {} });
+    await swarm.run(200);
+    assert.match(swarm.list("Event")[0]?.message ?? "", /used by the ingress proxy/);
+  });
+
+  it("counts a node for a DaemonSet without tasks once the node has the selected label", async () => {
+    await using swarm = await KubeSwarm.start();
+    // The template is too large to run, so no task is created that would also queue the set.
+    const containers = [{ name: "main", image: "agent:1", args: ["x".repeat(300_000)] }];
+    const template = buildTemplate("agent:1", { nodeSelector: { disk: "ssd" }, containers });
+    swarm.apply("DaemonSet", "agent", buildWorkload("agent:1", { template }));
+    await swarm.run(200);
+    swarm.setNode("n1", { Labels: { disk: "ssd" } });
+    await swarm.run(200);
+    assert.equal(swarm.view.tasks.size, 0);
+    assert.equal(swarm.get("DaemonSet", "agent")?.status?.desiredNumberScheduled, 1);
+  });
+});

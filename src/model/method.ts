@@ -71,6 +71,7 @@ export const readOptionsSchema = record<ReadOptions>({
 export const writeOptionsSchema = record<WriteOptions>({
   datacenter: stringSchema,
   token: stringSchema,
+  acceptsPages: optional(booleanSchema),
 });
 
 /**

@@ -31,6 +31,8 @@ export interface ReadOptions {
 }
 
 export interface WriteOptions {
+  /** As in `ReadOptions`. Only `Swarm.Request` responds in pages. */
+  readonly acceptsPages?: boolean;
   readonly datacenter: string;
   readonly token: string;
 }

@@ -1,7 +1,9 @@
-import { collectPages, type PageStream, prependPages } from "../lib/util/page-stream.ts";
+import { collectPages, mapPages, type PageStream, prependPages } from "../lib/util/page-stream.ts";
 import type { AclQueryResult } from "./acl-calls.ts";
 import type { CatalogNodeDetails } from "./discovery.ts";
 import type { MethodName, MethodResponse } from "./methods.ts";
+import { NAMESPACE_TABLES, type NamespaceContents } from "./workload/apply.ts";
+import type { EngineResponse } from "./workload/calls.ts";
 
 /** The type of one page of a method's result, which is also the type of the whole result. */
 export type MethodPage<M extends MethodName> =
@@ -11,11 +13,13 @@ export type MethodPage<M extends MethodName> =
       ? Page
       : MethodResponse<M> extends { readonly results: infer Page }
         ? Page
-        : never;
+        : M extends "Swarm.Request"
+          ? Uint8Array
+          : never;
 
 interface PageFormat<Page> {
   /** The member of the response that holds the first page. The default is `value`. */
-  readonly field?: "found" | "results";
+  readonly field?: "found" | "results" | "body";
   countRows(page: Page): number;
   /** Combines one or more pages into the whole result. */
   join(pages: readonly Page[]): Page;
@@ -92,6 +96,24 @@ const FORMATS = {
       names: Object.fromEntries(pages.flatMap(({ names }) => Object.entries(names))),
     }),
   },
+  "Kubernetes.List": listIn("rows"),
+  "Swarm.Services": LIST,
+  "Swarm.Tasks": LIST,
+  "Swarm.Nodes": LIST,
+  "Workload.List": {
+    countRows: (page) => Object.values(page).reduce((sum, rows) => sum + rows.length, 0),
+    join: (pages) => {
+      const joinTable = (table: keyof NamespaceContents) =>
+        [table, concatRows<object>(pages.map((page) => page[table]))] as const;
+      return Object.fromEntries(NAMESPACE_TABLES.map(joinTable)) as unknown as NamespaceContents;
+    },
+  },
+  // The pages are the chunks of a list that the leader has encoded as JSON.
+  "Swarm.Request": {
+    field: "body",
+    countRows: (chunk) => chunk.length,
+    join: (chunks) => Buffer.concat(chunks),
+  },
 } satisfies { readonly [M in MethodName]?: PageFormat<MethodPage<M>> };
 
 /** The methods whose result grows with the store, and is therefore sent in pages when large. */
@@ -147,4 +169,12 @@ export async function gatherPages<Response extends object>(
 ): Promise<Response> {
   if (getMorePages(response) === undefined) return response;
   return joinPages(method, response, await collectPages(streamResponsePages(method, response)));
+}
+
+/** Returns all chunks of an Engine API response that has several, and otherwise `undefined`. */
+export function streamResponseBody({ body, more }: EngineResponse): PageStream<Buffer> | undefined {
+  if (more === undefined || !(body instanceof Uint8Array)) return undefined;
+  return mapPages(prependPages([body], more), (chunk) =>
+    Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength),
+  );
 }

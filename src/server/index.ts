@@ -14,6 +14,7 @@ export type {
 export { DEAD_SERVER_TIMEOUT_MS, MAX_QUERY_WAIT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 export type { LocalReadResult, LocalStateReader } from "./local-reads.ts";
 export type {
+  ChunkStreamOpener,
   OrchestratorContext,
   OrchestratorFactory,
   OrchestratorService,

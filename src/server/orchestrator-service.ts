@@ -1,4 +1,5 @@
 import type { Logger, Platform } from "../lib/platform/index.ts";
+import type { PageStream } from "../lib/util/page-stream.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type {
   ClusterProblem,
@@ -30,6 +31,11 @@ import type {
 import type { Member } from "./member.ts";
 import type { SwarmStateView, WriteOrigin } from "./state/index.ts";
 
+/** Streams the chunks that `produce` yields, within the server's limits for large reads. */
+export type ChunkStreamOpener = (
+  produce: () => Iterable<Uint8Array | undefined>,
+) => PageStream<Uint8Array>;
+
 /**
  * The orchestrator's interface to the server, which calls it only on the leader. Provided by the
  * `node` module.
@@ -45,8 +51,15 @@ export interface OrchestratorService {
    * workloads are always active.
    */
   activate?(): Promise<void>;
-  /** `checkHost` is called before a write that grants host privileges, and throws to deny it. */
-  request(request: EngineRequest, checkHost?: () => void): Promise<EngineResponse>;
+  /**
+   * `checkHost` is called before a write that grants host privileges, and throws to deny it. With
+   * `openChunks`, the response to a request that accepts bytes may have `more`.
+   */
+  request(
+    request: EngineRequest,
+    checkHost?: () => void,
+    openChunks?: ChunkStreamOpener,
+  ): Promise<EngineResponse>;
   control<M extends ControlMethod>(
     method: M,
     request: ControlRequest<M>,

@@ -114,7 +114,7 @@ export function createServer(options: ServerOptions): Server {
   );
   scope.use(watchLeaderContactLoss(raft, platform.clock, () => blocking.failWaiters("contact")));
   scope.use(recordJournalEvents(context, options));
-  const leaderDeps = startLeaderTasks(context, options, scope);
+  const leaderDeps = { ...startLeaderTasks(context, options, scope), streams };
   scope.use(registerHealthMetrics(context, leaderDeps.orchestrator));
   const reads = new ReadRouter({
     state: context.state,

@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import { type Clock, type JsonStream, sendJsonStream } from "../../lib/platform/index.ts";
 import { type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import type { ApiServerInfo } from "./node-engine.ts";
@@ -47,6 +48,24 @@ export function sendEngineResponse(
     status === 204 || status === 304 ? {} : { "Content-Length": Buffer.byteLength(text) };
   response.writeHead(status, { ...api, ...type, ...length });
   response.end(text);
+}
+
+/** Sends a long list, at the pace of the client. Rejects if the client leaves or stops reading. */
+export async function sendEngineList(
+  response: ServerResponse,
+  list: JsonStream,
+  { serverInfo, clock }: { serverInfo: ApiServerInfo; clock: Clock },
+): Promise<void> {
+  const headers = { ...buildEngineApiHeaders(serverInfo), "Content-Type": "application/json" };
+  response.writeHead(200, headers);
+  let hasEnded = false;
+  const next = async (): Promise<Buffer | undefined> => {
+    if (hasEnded) return undefined;
+    const chunk = await list.next();
+    hasEnded = chunk === undefined;
+    return chunk ?? Buffer.from("\n");
+  };
+  await sendJsonStream(clock, { next, [Symbol.dispose]: () => list[Symbol.dispose]() }, response);
 }
 
 function jsonLine(body: unknown): string | Buffer {

@@ -3,6 +3,7 @@ import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
+import { streamResponseBody } from "../../model/index.ts";
 import { waitForIndex } from "./blocking-query.ts";
 import { parseJsonBody, readRequestBody } from "./body.ts";
 import {
@@ -28,7 +29,12 @@ import { serveLogs } from "./logs/serve.ts";
 import { handleNetworkRequest, isNetworkRequest } from "./networks.ts";
 import type { ApiServerInfo, LocalDockerEngine } from "./node-engine.ts";
 import { proxyToEngine } from "./proxy.ts";
-import { buildEngineApiHeaders, createEngineApiError, sendEngineResponse } from "./response.ts";
+import {
+  buildEngineApiHeaders,
+  createEngineApiError,
+  sendEngineList,
+  sendEngineResponse,
+} from "./response.ts";
 import { isContainerStartRequest, startContainer } from "./start-container.ts";
 import { isOlderApiVersion } from "./swarm/index.ts";
 import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
@@ -70,7 +76,10 @@ export async function serveEngineRequest(
         versionError ??
         (await handleInAgent(context, { ...target, serverInfo: info, request, response }));
       markActivity("route", target.path);
-      if (result !== undefined)
+      const list = result && streamResponseBody(result);
+      const { clock } = context.platform;
+      if (list !== undefined) await sendEngineList(response, list, { serverInfo: info, clock });
+      else if (result !== undefined)
         sendEngineResponse(
           response,
           result,

@@ -1,6 +1,6 @@
 import { type Clock, streamPages } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { mapPages, type PageStream } from "../../lib/util/page-stream.ts";
+import { mapPages, type PageStream, prependPages } from "../../lib/util/page-stream.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type {
   MethodRequest,
@@ -69,10 +69,19 @@ export class ResourceClient {
 
   /** Lists the matching objects from one view of the store. The caller must dispose of `pages`. */
   async list({ target, matches }: ObjectSelector, clock: Clock): Promise<ObjectList> {
-    const { value } = await explainDenial(target, "read", async () =>
-      this.#backend.call("Kubernetes.List", { target, options: this.#options }),
+    const options = { ...this.#options, acceptsPages: true };
+    const { value, more } = await explainDenial(target, "read", async () =>
+      this.#backend.call("Kubernetes.List", { target, options }),
     );
-    const pages = mapPages(streamPages(clock, splitBySize(value.rows)), (rows) =>
+    // An older leader sends even a large list in one piece.
+    const stored =
+      more === undefined
+        ? streamPages(clock, splitBySize(value.rows))
+        : prependPages(
+            [value.rows],
+            mapPages(more, ({ rows }) => rows),
+          );
+    const pages = mapPages(stored, (rows) =>
       rows
         .filter(({ object }) => matches(object))
         .map(({ object, modifyIndex }) => withResourceVersion(object, modifyIndex)),

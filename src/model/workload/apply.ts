@@ -80,3 +80,14 @@ export interface ApplyResult {
 export type NamespaceContents = {
   readonly [Table in `${ObjectKind}s` | "tasks"]: readonly SwarmRows[Table][];
 };
+
+/** The members of `NamespaceContents`, in the order in which pages and responses contain them. */
+export const NAMESPACE_TABLES = [
+  "networks",
+  "secrets",
+  "configs",
+  "volumes",
+  "routes",
+  "services",
+  "tasks",
+] as const satisfies readonly (keyof NamespaceContents)[];

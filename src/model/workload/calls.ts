@@ -1,3 +1,4 @@
+import type { PageStream } from "../../lib/util/page-stream.ts";
 import type {
   ClusterRow,
   ConfigRow,
@@ -25,13 +26,15 @@ export interface EngineRequest {
   readonly node: string;
   /** `X-Registry-Auth`, if any. */
   readonly registryAuth: string;
-  /** Allows the leader to return a long list as pre-encoded JSON bytes. */
+  /** Allows the leader to return a long list as pre-encoded JSON, in chunks. */
   readonly acceptsBytes?: boolean | undefined;
 }
 export interface EngineResponse {
   readonly status: number;
   /** The response body, or `undefined` for none. A `Uint8Array` holds pre-encoded JSON. */
   readonly body: unknown;
+  /** The chunks that follow `body` in a long list. The receiver must read or dispose of them. */
+  readonly more?: PageStream<Uint8Array>;
 }
 
 export interface AssignedNode {

@@ -1,38 +1,76 @@
+import { estimateSize } from "../../lib/util/estimate-size.ts";
 import {
+  NAMESPACE_TABLES,
   type NamespaceContents,
-  OBJECT_KINDS,
-  type OwnershipMetadata,
   omitCredentials,
   type SecretRow,
   type ServiceRow,
   type ServiceSpec,
 } from "../../model/index.ts";
-import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
+import {
+  type IndexedResult,
+  MIN_LIGHT_ROW_BYTES,
+  type PageScan,
+  type StateStore,
+  type SwarmStateView,
+  type WatchSet,
+} from "../state/index.ts";
+
+type Table = keyof NamespaceContents;
+
+/** A row that was visited, and the form in which the result has it if it is in the namespace. */
+type VisitedRow = readonly [key: string, shown: object | undefined];
 
 /** Reads the objects of a namespace, without secret values and registry credentials. */
 export function readNamespace(
   { swarm }: StateStore,
   namespace: string,
   watch?: WatchSet,
+  scan?: PageScan,
 ): IndexedResult<NamespaceContents> {
-  const tables = [...OBJECT_KINDS.map((kind) => `${kind}s` as const), "tasks" as const];
-  const index = Math.max(...tables.map((table) => swarm.list(table, watch, true).index));
-  const select = <Row extends { readonly spec: OwnershipMetadata }>(
-    all: IndexedResult<readonly Row[]>,
-  ): Row[] => all.value.filter(({ spec }) => spec.Namespace === namespace);
-  const services = select(swarm.list("services"));
+  const index = Math.max(...NAMESPACE_TABLES.map((table) => swarm.list(table, watch, true).index));
   const view = swarm.view();
-  const tasks = services.flatMap(({ id }) => view.tasksOfService(id));
-  const value = {
-    networks: select(swarm.list("networks")),
-    secrets: select(swarm.list("secrets")).map(redactSecret),
-    configs: select(swarm.list("configs")),
-    volumes: select(swarm.list("volumes")),
-    routes: select(swarm.list("routes")),
-    services: services.map(redactService),
-    tasks: tasks.map((task) => ({ ...task, spec: omitCredentials(task.spec) })),
+  const readTable = (table: Table, position: number): readonly [Table, readonly object[]] => {
+    // A page starts at a key that consists of the table's position, a slash and the row's key.
+    const prefix = `${position}/`;
+    const start = scan?.resume(prefix) ?? prefix;
+    const rows: object[] = [];
+    if (scan?.next !== undefined || !start.startsWith(prefix)) return [table, rows];
+    for (const [key, shown] of visitRows(view, table, namespace, start.slice(prefix.length))) {
+      if (scan?.admit(prefix + key, MIN_LIGHT_ROW_BYTES + estimateSize(shown)) === false) break;
+      if (shown !== undefined) rows.push(shown);
+    }
+    return [table, rows];
   };
+  // The cast is safe because each table holds its own rows.
+  const value = Object.fromEntries(NAMESPACE_TABLES.map(readTable)) as unknown as NamespaceContents;
   return { index, value };
+}
+
+function* visitRows(
+  view: SwarmStateView,
+  table: Table,
+  namespace: string,
+  from: string,
+): Generator<VisitedRow> {
+  if (table === "tasks") return yield* visitTasks(view, namespace, from);
+  for (const [id, row] of view[table].entries(from)) {
+    if (row.spec.Namespace !== namespace) yield [id, undefined];
+    else if (table === "secrets") yield [id, redactSecret(row as SecretRow)];
+    else yield [id, table === "services" ? redactService(row as ServiceRow) : row];
+  }
+}
+
+/** Visits tasks by service. A key is the service ID, followed by a slash and a task ID if any. */
+function* visitTasks(view: SwarmStateView, namespace: string, from: string): Generator<VisitedRow> {
+  const [firstService = "", firstTask = ""] = from.split("/");
+  for (const [id, { spec }] of view.services.entries(firstService)) {
+    if (spec.Namespace !== namespace) yield [id, undefined];
+    else
+      for (const task of view.tasksOfService(id))
+        if (id !== firstService || task.id >= firstTask)
+          yield [`${id}/${task.id}`, { ...task, spec: omitCredentials(task.spec) }];
+  }
 }
 
 function redactSecret(row: SecretRow): SecretRow {

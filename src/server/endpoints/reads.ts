@@ -126,7 +126,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     return { index, value: cluster === undefined ? [] : getTrustedCaCertificates(cluster) };
   },
   "Kubernetes.Allowed": () => ({ index: 1, value: true }),
-  "Kubernetes.List": (state, { target }) => readResources(state, target),
+  "Kubernetes.List": (state, { target }, _watch, scan) => readResources(state, target, scan),
   "Kubernetes.Changes": readResourceChanges,
   "Swarm.Active": (state, _request, watch) => readWorkloadsActive(state, watch),
   "Swarm.Restricted": (state, _request, watch) => {
@@ -137,10 +137,14 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   },
   "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinTokenVersion(state, nodeId, watch),
   "Swarm.Networks": (state, { nodeId }, watch) => state.swarm.nodeNetworks(nodeId, watch),
-  "Workload.List": (state, { namespace }, watch) => readNamespace(state, namespace, watch),
-  "Swarm.Services": (state, { indexOnly }, watch) => state.swarm.list("services", watch, indexOnly),
-  "Swarm.Tasks": (state, { indexOnly }, watch) => state.swarm.list("tasks", watch, indexOnly),
-  "Swarm.Nodes": (state, { indexOnly }, watch) => state.swarm.list("nodes", watch, indexOnly),
+  "Workload.List": (state, { namespace }, watch, scan) =>
+    readNamespace(state, namespace, watch, scan),
+  "Swarm.Services": (state, { indexOnly }, watch, scan) =>
+    state.swarm.list("services", watch, indexOnly, scan),
+  "Swarm.Tasks": (state, { indexOnly }, watch, scan) =>
+    state.swarm.list("tasks", watch, indexOnly, scan),
+  "Swarm.Nodes": (state, { indexOnly }, watch, scan) =>
+    state.swarm.list("nodes", watch, indexOnly, scan),
   "Query.Get": (state, { id }, watch) => {
     checkQueryId(id);
     const { index, value } = state.queries.get(id, watch);

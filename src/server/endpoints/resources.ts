@@ -4,7 +4,6 @@ import {
   buildResourcePrefix,
   type ClusterRow,
   getResource,
-  listResources,
   type MethodRequest,
   type MethodResponse,
   type ResourceTarget,
@@ -16,7 +15,7 @@ import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import { canRunHostAccessPods } from "../access/resources.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { ResourceStoreContext } from "../resource-store/index.ts";
-import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
+import type { IndexedResult, PageScan, StateStore, WatchSet } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
 
 const TOKEN_BYTES = 32;
@@ -26,15 +25,14 @@ const CLUSTER_POLL_MS = 50;
 export function readResources(
   state: StateStore,
   { kind, namespace, name }: ResourceTarget,
+  scan?: PageScan,
 ): IndexedResult<MethodResponse<"Kubernetes.List">["value"]> {
-  const { rows } = state.resources;
   const isExact = name !== "" && (namespace !== "" || !RESOURCE_KINDS[kind].namespaced);
-  const candidates = isExact
-    ? [getResource(rows, kind, namespace, name) ?? []].flat()
-    : listResources(rows, kind, namespace || undefined);
+  const rows = isExact
+    ? [getResource(state.resources.rows, kind, namespace, name) ?? []].flat()
+    : state.resources.list(buildResourcePrefix(kind, namespace || undefined), name, scan);
   const index = Math.max(1, state.lastIndex);
-  const selected = candidates.filter(({ object }) => name === "" || object.metadata.name === name);
-  return { index, value: { rows: selected, index } };
+  return { index, value: { rows, index } };
 }
 
 export function readResourceChanges(

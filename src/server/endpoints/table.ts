@@ -10,6 +10,7 @@ import {
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
+import { watchRetainedMemory } from "../large-reads.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
@@ -17,6 +18,7 @@ import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { readClusterOverview } from "../overview.ts";
+import type { ReadStreamLimiter } from "../read-streams.ts";
 import { createUpgradeRequiredError } from "../state/index.ts";
 import { readNodeUsageHistory, readServiceUsageHistory } from "../usage/history.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
@@ -61,6 +63,7 @@ export interface LeaderDeps {
   readonly autopilot: Autopilot;
   readonly coordinates: CoordinateUpdateBatcher;
   readonly replicator: AclReplicator;
+  readonly streams: ReadStreamLimiter;
   /** Undefined if the server was started without an orchestrator. */
   readonly orchestrator: OrchestratorService | undefined;
 }
@@ -146,7 +149,14 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Acl.Logout": ({ context }, request) => logout(context, request),
   ...CONTROL_HANDLERS,
   "Swarm.Request": (deps, { request, options }) =>
-    requireOrchestrator(deps).request(request, () => deps.context.access.checkHost(options.token)),
+    requireOrchestrator(deps).request(
+      request,
+      () => deps.context.access.checkHost(options.token),
+      options.acceptsPages === true
+        ? (produce) =>
+            deps.streams.open("Swarm.Request", produce, watchRetainedMemory(deps.context.state))
+        : undefined,
+    ),
   "Swarm.Report": (deps, { report }) =>
     requireOrchestrator(deps).report(validateNodeReport(report)),
   "Swarm.Admit": async (deps, { admission }) => {

@@ -28,7 +28,7 @@ export function startLeaderTasks(
   context: ServerContext,
   { hub, rpc, members: pool, orchestrator: createOrchestrator, datacenters }: ServerOptions,
   scope: Scope,
-): LeaderDeps {
+): Omit<LeaderDeps, "streams"> {
   const orchestrator = createOrchestrator?.(createOrchestratorContext(context, pool));
   const replicator = new AclReplicator(context, datacenters);
   const timers = new SessionTimers(context, rpc.deadlines);

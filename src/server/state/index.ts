@@ -5,7 +5,7 @@ export { createUpgradeRequiredError } from "./downgrade.ts";
 export type { StateEvent } from "./events.ts";
 export { type Growth, sumGrowth, type WriteOrigin } from "./growth/growth.ts";
 export type { IndexedResult } from "./indexed.ts";
-export { MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
+export { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
 export { LOG_VERSION } from "./log-version.ts";
 export type { CommandOutcome } from "./outcome.ts";
 export { collectRows, PageScan, selectRows } from "./page-scan.ts";

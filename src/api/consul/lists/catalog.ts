@@ -1,13 +1,19 @@
+import { TimeSlicer } from "../../../lib/platform/index.ts";
 import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
-import type { CatalogNodeDetails, InstanceWithChecks, ReadOptions } from "../../../model/index.ts";
-import { parseReadOptions, readFromBackend } from "../reads.ts";
+import type {
+  CatalogNodeDetails,
+  InstanceWithChecks,
+  ReadMeta,
+  ReadOptions,
+} from "../../../model/index.ts";
+import { parseReadOptions, readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 import {
   findWorstCheck,
+  forEachRow,
   formatCheckReason,
   type UiListHandler,
-  type UiListResult,
   type UiListRow,
 } from "./row.ts";
 
@@ -15,17 +21,22 @@ import {
 export async function readCatalogServiceRows(
   call: HttpApiRequest,
   context: RouteContext,
-  options: ReadOptions,
-): Promise<UiListResult> {
-  const { value, meta } = await readFromBackend(call, context, "Internal.Services", { options });
+  { options, add }: { readonly options: ReadOptions; readonly add: (row: UiListRow) => void },
+): Promise<ReadMeta> {
+  const all = await readListFromBackend(call, context, "Internal.Services", { options });
   const byName = new Map<string, InstanceWithChecks[]>();
-  for (const instance of value) {
+  await forEachRow(context, all, (instance) => {
     const { service } = instance.service;
     const known = byName.get(service);
     if (known === undefined) byName.set(service, [instance]);
     else known.push(instance);
+  });
+  const slices = new TimeSlicer(context.platform.clock);
+  for (const [name, instances] of byName) {
+    add(serviceRow(name, instances));
+    await slices.next();
   }
-  return { rows: [...byName].map(([name, instances]) => serviceRow(name, instances)), meta };
+  return all.meta;
 }
 
 function serviceRow(name: string, instances: readonly InstanceWithChecks[]): UiListRow {
@@ -59,11 +70,13 @@ function serviceRow(name: string, instances: readonly InstanceWithChecks[]): UiL
   };
 }
 
-export const listNodeRows: UiListHandler = async (call, context) => {
+export const listNodeRows: UiListHandler = async (call, context, add) => {
   const options = parseReadOptions(call, context);
-  const { value, meta } = await readFromBackend(call, context, "Internal.Nodes", { options });
+  const nodes = await readListFromBackend(call, context, "Internal.Nodes", { options });
+  using _ = nodes.more;
   const leader = await context.backend.call("Status.Leader", { datacenter: options.datacenter });
-  return { rows: value.map((node) => nodeRow(node, leader)), meta };
+  await forEachRow(context, nodes, (node) => add(nodeRow(node, leader)));
+  return nodes.meta;
 };
 
 /**

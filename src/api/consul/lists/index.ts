@@ -5,9 +5,9 @@ import { listDeploymentRows, listTaskRows } from "./orchestrator.ts";
 import type { UiListHandler } from "./row.ts";
 import { listServiceRows } from "./services.ts";
 
-export type { UiListResult, UiListRow } from "./row.ts";
+export { UiPageBuilder, type UiPageOptions } from "./page.ts";
 
-const LISTS: Readonly<Record<string, UiListHandler>> = {
+export const UI_LISTS: Readonly<Record<string, UiListHandler>> = {
   services: listServiceRows,
   instances: listInstanceRows,
   nodes: listNodeRows,
@@ -17,5 +17,5 @@ const LISTS: Readonly<Record<string, UiListHandler>> = {
 };
 
 export function findUiListHandler(name: string): UiListHandler | undefined {
-  return Object.hasOwn(LISTS, name) ? LISTS[name] : undefined;
+  return Object.hasOwn(UI_LISTS, name) ? UI_LISTS[name] : undefined;
 }

@@ -1,11 +1,17 @@
 import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
 import type { InstanceWithChecks } from "../../../model/index.ts";
-import { parseReadOptions, readFromBackend } from "../reads.ts";
-import { findWorstCheck, formatCheckReason, type UiListHandler, type UiListRow } from "./row.ts";
+import { parseReadOptions, readListFromBackend } from "../reads.ts";
+import {
+  findWorstCheck,
+  forEachRow,
+  formatCheckReason,
+  type UiListHandler,
+  type UiListRow,
+} from "./row.ts";
 
 /** Lists the instances of the service named in the `under` query parameter. */
-export const listInstanceRows: UiListHandler = async (call, context) => {
-  const { value, meta } = await readFromBackend(call, context, "Health.ServiceNodes", {
+export const listInstanceRows: UiListHandler = async (call, context, add) => {
+  const instances = await readListFromBackend(call, context, "Health.ServiceNodes", {
     service: call.query.get("under"),
     connect: false,
     tags: [],
@@ -13,7 +19,8 @@ export const listInstanceRows: UiListHandler = async (call, context) => {
     near: "",
     options: parseReadOptions(call, context),
   });
-  return { rows: value.map(buildInstanceRow), meta };
+  await forEachRow(context, instances, (instance) => add(buildInstanceRow(instance)));
+  return instances.meta;
 };
 
 function buildInstanceRow({ node, service, checks }: InstanceWithChecks): UiListRow {

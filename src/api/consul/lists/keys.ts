@@ -1,6 +1,7 @@
 import { byteStringToUtf8, EMPTY_BYTES, utf8ToByteString } from "../../../lib/util/byte-string.ts";
-import { parseReadOptions, readFromBackend } from "../reads.ts";
-import type { UiListHandler } from "./row.ts";
+import type { JsonValue } from "../../../lib/util/json.ts";
+import { parseReadOptions, readListFromBackend } from "../reads.ts";
+import { forEachRow, type UiListHandler, type UiListRow } from "./row.ts";
 
 const SEPARATOR = utf8ToByteString("/");
 
@@ -8,28 +9,45 @@ const SEPARATOR = utf8ToByteString("/");
  * Lists the keys and subdirectories directly under a prefix. A search covers all keys below the
  * prefix.
  */
-export const listKeyRows: UiListHandler = async (call, context) => {
+export const listKeyRows: UiListHandler = async (call, context, add) => {
   const under = call.query.get("under");
   const separator = call.query.get("search") === "" ? SEPARATOR : EMPTY_BYTES;
-  const { value, meta } = await readFromBackend(call, context, "KV.Keys", {
+  const keys = await readListFromBackend(call, context, "KV.Keys", {
     prefix: utf8ToByteString(under),
     separator,
     options: parseReadOptions(call, context),
   });
-  const names = value.map(byteStringToUtf8).filter((key) => key !== under);
-  // Directories come first. Each group keeps the store's order.
-  const ordered = [
-    ...names.filter((key) => key.endsWith("/")),
-    ...names.filter((key) => !key.endsWith("/")),
-  ];
-  return {
-    meta,
-    isSorted: true,
-    rows: ordered.map((key) => ({
-      order: key,
-      status: "none",
-      search: () => key.slice(under.length),
-      toJson: () => ({ Key: key, Name: key.slice(under.length) }),
-    })),
-  };
+  await forEachRow(context, keys, (bytes) => {
+    const key = byteStringToUtf8(bytes);
+    if (key !== under) add(new KeyRow(key, under));
+  });
+  return keys.meta;
 };
+
+/** A class, because closures would take several times the memory for each of a million keys. */
+class KeyRow implements UiListRow {
+  readonly order: string;
+  readonly #under: string;
+
+  constructor(key: string, under: string) {
+    this.order = key;
+    this.#under = under;
+  }
+
+  get status(): "none" {
+    return "none";
+  }
+
+  /** Directories come first. */
+  get section(): 0 | 1 {
+    return this.order.endsWith("/") ? 0 : 1;
+  }
+
+  search(): string {
+    return this.order.slice(this.#under.length);
+  }
+
+  toJson(): JsonValue {
+    return { Key: this.order, Name: this.search() };
+  }
+}

@@ -1,11 +1,14 @@
 import {
   isTaskNodeUnreachable,
   type NodeRow,
+  type ReadMeta,
   type ServiceRow,
   type TaskRow,
 } from "../../../model/index.ts";
-import { parseReadOptions, readFromBackend } from "../reads.ts";
-import type { UiListHandler, UiListRow, UiRowHealthStatus } from "./row.ts";
+import { parseReadOptions, readFromBackend, readListFromBackend } from "../reads.ts";
+import type { HttpApiRequest } from "../request.ts";
+import type { RouteContext } from "../route.ts";
+import { forEachRow, type UiListHandler, type UiListRow, type UiRowHealthStatus } from "./row.ts";
 
 const TERMINAL_STATES: ReadonlySet<string> = new Set([
   "complete",
@@ -17,29 +20,37 @@ const TERMINAL_STATES: ReadonlySet<string> = new Set([
 ]);
 
 /** Lists orchestrator services with their number of running tasks. */
-export const listDeploymentRows: UiListHandler = async (call, context) => {
-  const options = parseReadOptions(call, context);
-  const listTaskRows = await readFromBackend(call, context, "Swarm.Tasks", { options });
-  const services = await readFromBackend(call, context, "Swarm.Services", {
-    options: { ...options, minIndex: 0 },
-  });
+export const listDeploymentRows: UiListHandler = async (call, context, add) => {
   const running = new Map<string, number>();
+  const meta = await forEachTask(call, context, (task, node) => {
+    const isUp =
+      task.status.state === "running" &&
+      task.desiredState === "running" &&
+      !isTaskNodeUnreachable(task, node);
+    if (isUp) running.set(task.serviceId, (running.get(task.serviceId) ?? 0) + 1);
+  });
+  const options = { ...parseReadOptions(call, context), minIndex: 0 };
+  const services = await readListFromBackend(call, context, "Swarm.Services", { options });
+  await forEachRow(context, services, (row) => add(deploymentRow(row, running.get(row.id) ?? 0)));
+  return meta;
+};
+
+/** Calls `visit` for each task and its node. A blocking query waits for tasks to change. */
+async function forEachTask(
+  call: HttpApiRequest,
+  context: RouteContext,
+  visit: (task: TaskRow, node: NodeRow | undefined) => void,
+): Promise<ReadMeta> {
+  const options = parseReadOptions(call, context);
+  const tasks = await readListFromBackend(call, context, "Swarm.Tasks", { options });
+  using _ = tasks.more;
   const nodes = await readFromBackend(call, context, "Swarm.Nodes", {
     options: { ...options, minIndex: 0 },
   });
   const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
-  for (const task of listTaskRows.value) {
-    const isUp =
-      task.status.state === "running" &&
-      task.desiredState === "running" &&
-      !isTaskNodeUnreachable(task, nodesById.get(task.nodeId));
-    if (isUp) running.set(task.serviceId, (running.get(task.serviceId) ?? 0) + 1);
-  }
-  return {
-    rows: services.value.map((service) => deploymentRow(service, running.get(service.id) ?? 0)),
-    meta: listTaskRows.meta,
-  };
-};
+  await forEachRow(context, tasks, (task) => visit(task, nodesById.get(task.nodeId)));
+  return tasks.meta;
+}
 
 function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): UiListRow {
   const { Mode, TaskTemplate, Name, Labels } = spec;
@@ -77,20 +88,11 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): UiL
 }
 
 /** Lists tasks with their node and failure reason. Finished tasks sort last. */
-export const listTaskRows: UiListHandler = async (call, context) => {
-  const options = parseReadOptions(call, context);
-  const { value, meta } = await readFromBackend(call, context, "Swarm.Tasks", { options });
-  const nodes = await readFromBackend(call, context, "Swarm.Nodes", {
-    options: { ...options, minIndex: 0 },
-  });
-  const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
+export const listTaskRows: UiListHandler = (call, context, add) => {
   const under = call.query.get("under");
-  return {
-    rows: value
-      .filter(({ serviceName }) => under === "" || serviceName === under)
-      .map((task) => taskRow(task, nodesById.get(task.nodeId))),
-    meta,
-  };
+  return forEachTask(call, context, (task, node) => {
+    if (under === "" || task.serviceName === under) add(taskRow(task, node));
+  });
 };
 
 function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): UiListRow {

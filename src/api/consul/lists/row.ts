@@ -1,5 +1,6 @@
 import type { JsonValue } from "../../../lib/util/json.ts";
 import type { Check, ReadMeta } from "../../../model/index.ts";
+import { forEachPage, type ListRows } from "../list-response.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 
@@ -11,17 +12,33 @@ export type UiRowHealthStatus = "critical" | "warning" | "passing" | "none";
 export interface UiListRow {
   /** Sort key among rows with the same status. */
   readonly order: string;
+  /**
+   * Set if rows arrive in their order and the client cannot select another. All rows of a lower
+   * section are shown first.
+   */
+  readonly section?: 0 | 1;
   readonly status: UiRowHealthStatus;
   readonly search: () => string;
   readonly toJson: () => JsonValue;
 }
-export interface UiListResult {
-  readonly rows: readonly UiListRow[];
-  readonly meta: ReadMeta;
-  /** True if the rows are already sorted and the client cannot select another sort order. */
-  readonly isSorted?: boolean;
+
+/** Passes each row of a list to `add`, in time slices, and returns the read's metadata. */
+export type UiListHandler = (
+  call: HttpApiRequest,
+  context: RouteContext,
+  add: (row: UiListRow) => void,
+) => Promise<ReadMeta>;
+
+/** Calls `visit` for each row of a read, in time slices. */
+export function forEachRow<Row>(
+  context: RouteContext,
+  rows: ListRows<Row>,
+  visit: (row: Row) => void,
+): Promise<void> {
+  return forEachPage(context, rows, (page) => {
+    for (const row of page) visit(row);
+  });
 }
-export type UiListHandler = (call: HttpApiRequest, context: RouteContext) => Promise<UiListResult>;
 
 /** Returns the worst status and the check that has it. An unknown status counts as critical. */
 export function findWorstCheck(checks: readonly Check[]): {

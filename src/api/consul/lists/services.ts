@@ -6,7 +6,7 @@ import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 import { withWorkloadAccess } from "../workload-access.ts";
 import { readCatalogServiceRows } from "./catalog.ts";
-import type { UiListHandler, UiListRow, UiRowHealthStatus } from "./row.ts";
+import { forEachRow, type UiListHandler, type UiListRow, type UiRowHealthStatus } from "./row.ts";
 
 /**
  * Maximum wait time of a blocking query when there are workloads. The query watches only the
@@ -34,16 +34,21 @@ interface EngineService {
  * Lists the services of both the catalog and the orchestrator. The catalog alone is not enough,
  * because it omits services that have no running task.
  */
-export const listServiceRows: UiListHandler = async (call, context) => {
+export const listServiceRows: UiListHandler = async (call, context, add) => {
   const options = parseReadOptions(call, context);
-  const workloads = await readWorkloads(call, context);
-  if (workloads.length === 0) return readCatalogServiceRows(call, context, options);
-  const maxWaitMs = Math.min(options.maxWaitMs, WORKLOAD_WAIT_MS);
-  const { rows, meta } = await readCatalogServiceRows(call, context, { ...options, maxWaitMs });
-  const byName = new Map(rows.map((row) => [row.order, row]));
-  for (const workload of workloads)
-    byName.set(workload.name, addWorkload(byName.get(workload.name), workload));
-  return { rows: [...byName.values()], meta };
+  const workloads = new Map((await readWorkloads(call, context)).map((each) => [each.name, each]));
+  if (workloads.size === 0) return readCatalogServiceRows(call, context, { options, add });
+  const meta = await readCatalogServiceRows(call, context, {
+    options: { ...options, maxWaitMs: Math.min(options.maxWaitMs, WORKLOAD_WAIT_MS) },
+    add: (row) => {
+      const workload = workloads.get(row.order);
+      workloads.delete(row.order);
+      add(workload === undefined ? row : addWorkload(row, workload));
+    },
+  });
+  const unregistered = { value: [...workloads.values()] };
+  await forEachRow(context, unregistered, (workload) => add(addWorkload(undefined, workload)));
+  return meta;
 };
 
 /** Returns no workloads if the caller may not read them or the servers cannot provide them. */

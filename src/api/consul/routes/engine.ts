@@ -1,6 +1,11 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { ANONYMOUS_SECRET, type EngineRequest, type EngineResponse } from "../../../model/index.ts";
+import {
+  ANONYMOUS_SECRET,
+  type EngineRequest,
+  type EngineResponse,
+  streamResponseBody,
+} from "../../../model/index.ts";
 import { requirePermission } from "../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { getEngineApiPath } from "../privileges.ts";
@@ -166,7 +171,10 @@ async function authorizeEngineRequest(
   }
 }
 
-function toRouteResponse({ status, body }: EngineResponse, headers: string[] = []): RouteResponse {
+function toRouteResponse(response: EngineResponse, headers: string[] = []): RouteResponse {
+  const { status, body } = response;
+  const list = streamResponseBody(response);
+  if (list !== undefined) return jsonResponse(list, headers, status);
   if (body instanceof Uint8Array) return jsonResponse(body, headers, status);
   return body === undefined
     ? emptyResponse(status)

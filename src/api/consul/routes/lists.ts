@@ -1,8 +1,9 @@
+import { runPageSteps } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import { writeJson } from "../../../lib/util/json.ts";
 import { createBadRequestError } from "../errors.ts";
 import { DEFAULT_UI_LIST_ROWS, MAX_UI_LIST_ROWS } from "../limits.ts";
-import { findUiListHandler, type UiListResult, type UiListRow } from "../lists/index.ts";
+import { findUiListHandler, UiPageBuilder, type UiPageOptions } from "../lists/index.ts";
 import { parseUint } from "../numbers.ts";
 import { READ_PARAMETERS, withReadErrorHeaders } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
@@ -50,24 +51,17 @@ export const uiListRoutes: readonly Route[] = [
     handle(call, context) {
       const list = findUiListHandler(call.name);
       if (list === undefined) throw new KvorumError("not-found", `No such list: "${call.name}"`);
-      const page = parsePageOptions(call);
+      const page = new UiPageBuilder(parsePageOptions(call));
       return withReadErrorHeaders(async () => {
-        const listed = await list(call, context);
-        return jsonResponse(writeJson(paginate(listed, page)), buildQueryMetaHeaders(listed.meta));
+        const meta = await list(call, context, page.add);
+        const body = await runPageSteps(context.platform.clock, page.finish());
+        return jsonResponse(writeJson(body), buildQueryMetaHeaders(meta));
       });
     },
   },
 ];
 
-interface PageOptions {
-  readonly words: readonly string[];
-  readonly status: string;
-  readonly byName: boolean;
-  readonly offset: number;
-  readonly limit: number;
-}
-
-function parsePageOptions({ query }: HttpApiRequest): PageOptions {
+function parsePageOptions({ query }: HttpApiRequest): UiPageOptions {
   const sort = query.get("sort") || "status";
   if (sort !== "status" && sort !== "name")
     throw createBadRequestError(`Invalid sort: "${sort}" is neither status nor name`);
@@ -85,36 +79,4 @@ function parseCount(text: string, fallback: number): number {
   const number = parseUint(text);
   if (typeof number === "string") throw createBadRequestError(`Invalid number: ${number}`);
   return Number(number);
-}
-
-const ORDER = ["critical", "warning", "passing", "none"] as const;
-
-function paginate(
-  { rows, isSorted }: UiListResult,
-  { words, status, byName, offset, limit }: PageOptions,
-): JsonValue {
-  const matching = words.length === 0 ? rows : rows.filter(({ search }) => hasAll(search(), words));
-  const counts = Object.fromEntries(ORDER.map((each) => [each, 0]));
-  for (const row of matching) counts[row.status] = (counts[row.status] ?? 0) + 1;
-  const found = status === "" ? matching : matching.filter((row) => row.status === status);
-  const ordered = isSorted
-    ? found
-    : found.toSorted(
-        (a, b) => (byName ? 0 : ORDER.indexOf(a.status) - ORDER.indexOf(b.status)) || compare(a, b),
-      );
-  return {
-    Total: rows.length,
-    Found: found.length,
-    Counts: counts,
-    Rows: ordered.slice(offset, offset + limit).map((row) => row.toJson()),
-  };
-}
-
-function hasAll(text: string, words: readonly string[]): boolean {
-  const folded = text.toLowerCase();
-  return words.every((word) => folded.includes(word));
-}
-
-function compare({ order: a }: UiListRow, { order: b }: UiListRow): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

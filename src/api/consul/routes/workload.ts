@@ -1,14 +1,22 @@
+import { type Clock, type JsonStream, runPageStep } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import { type PageStream, prependPages } from "../../../lib/util/page-stream.ts";
 import { SchemaError } from "../../../lib/util/schema.ts";
-import { type ApplyRequest, applyRequestSchema, ControlError } from "../../../model/index.ts";
+import {
+  type ApplyRequest,
+  applyRequestSchema,
+  ControlError,
+  NAMESPACE_TABLES,
+  type NamespaceContents,
+} from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { HTTP_STATUS_BY_ERROR_CODE } from "../errors.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
-  readFromBackend,
+  readListFromBackend,
   WRITE_PARAMETERS,
 } from "../reads.ts";
 import { NO_BODY, pathParam, type Route } from "../route.ts";
@@ -47,11 +55,13 @@ export const workloadRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list of rows for each kind of object" },
     async handle(call, context) {
-      const { value, meta } = await readFromBackend(call, context, "Workload.List", {
+      const { value, more, meta } = await readListFromBackend(call, context, "Workload.List", {
         namespace: call.name,
         options: parseReadOptions(call, context),
       });
-      return jsonResponse(toJson(value), buildQueryMetaHeaders(meta));
+      const pages = more && prependPages([value], more);
+      const body = pages ? encodeNamespace(context.platform.clock, pages) : toJson(value);
+      return jsonResponse(body, buildQueryMetaHeaders(meta));
     },
   },
 ];
@@ -63,6 +73,33 @@ export function decodeApplyRequest(body: unknown): ApplyRequest {
   } catch (error) {
     throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
   }
+}
+
+/** Encodes the pages of a namespace as one object. Pages have their tables in a fixed order. */
+function encodeNamespace(clock: Clock, pages: PageStream<NamespaceContents>): JsonStream {
+  /** The number of tables whose lists have been opened. */
+  let opened = 0;
+  let hasEnded = false;
+  const openUpTo = (count: number): string => {
+    let text = "";
+    for (; opened < count; opened++)
+      text += `${opened === 0 ? "{" : "],"}"${NAMESPACE_TABLES[opened]}":[`;
+    return text;
+  };
+  const encodePage = (page: NamespaceContents): string =>
+    NAMESPACE_TABLES.map((table, at) =>
+      page[table].length === 0 ? "" : (openUpTo(at + 1) || ",") + toJson(page[table]).slice(1, -1),
+    ).join("");
+  return {
+    async next() {
+      if (hasEnded) return undefined;
+      const page = await pages.next();
+      hasEnded = page === undefined;
+      if (page === undefined) return Buffer.from(`${openUpTo(NAMESPACE_TABLES.length)}]}`);
+      return runPageStep(clock, () => Buffer.from(encodePage(page)));
+    },
+    [Symbol.dispose]: () => pages[Symbol.dispose](),
+  };
 }
 
 function toJson(value: object): string {

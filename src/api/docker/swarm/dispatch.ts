@@ -29,7 +29,10 @@ export async function sendSwarmRequest(
   request: EngineRequest,
   options: WriteOptions,
 ): Promise<EngineResponse> {
-  if (request.method === "GET") return backend.call("Swarm.Request", { request, options });
+  if (request.method === "GET") {
+    const acceptsPages = request.acceptsBytes === true;
+    return backend.call("Swarm.Request", { request, options: { ...options, acceptsPages } });
+  }
   // The casts are needed because TypeScript cannot match the control method types to the RPC method
   // types when the method name is generic.
   const call: ControlRpcClient = async (method, fields) =>
@@ -52,12 +55,18 @@ export async function sendSwarmRequest(
  */
 export const createEngineAdapter: EngineAdapterFactory = ({ control, ...leader }) => {
   const taskCounts = new ServiceTaskCounter();
-  return async (request, checkHost) => {
+  return async (request, checkHost, openChunks) => {
     if (request.method !== "GET")
       return handleWrite(request, (method, fields) => control(method, fields, checkHost));
     try {
       const { handler, ...route } = findRoute(READ_ROUTES, request);
-      return await handler({ ...route, ...leader, taskCounts, view: leader.context.view() });
+      return await handler({
+        ...route,
+        ...leader,
+        taskCounts,
+        openChunks,
+        view: leader.context.view(),
+      });
     } catch (error) {
       return toDockerErrorResponse(error);
     }

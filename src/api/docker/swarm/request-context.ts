@@ -8,7 +8,7 @@ import type {
 } from "../../../model/index.ts";
 import type { Autoscaler, PublishedPortStatusSource } from "../../../orchestrator/index.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
-import type { OrchestratorContext } from "../../../server/index.ts";
+import type { ChunkStreamOpener, OrchestratorContext } from "../../../server/index.ts";
 import type { SwarmStateView } from "../../../server/state/index.ts";
 import { MAX_UNKNOWN_FIELD_WARNINGS } from "./limits.ts";
 import { decodeGoJson, type GoSchema } from "./schemas/go-schema.ts";
@@ -30,6 +30,8 @@ export interface SwarmReadContext extends RoutedRequest {
   readonly ports: PublishedPortStatusSource;
   readonly autoscaler?: Pick<Autoscaler, "explain">;
   readonly taskCounts: ServiceTaskCounter;
+  /** Set if the caller can receive a long list in chunks. */
+  readonly openChunks?: ChunkStreamOpener | undefined;
 }
 
 /** The context of a write, which can run on any agent. */

@@ -1,6 +1,7 @@
 import type { TreeView } from "../../../lib/util/cow-tree.ts";
 import type { ResourceChange, ResourceRow } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { type PageScan, selectRows } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 
@@ -15,6 +16,13 @@ export class ResourceReader {
   /** The live table. It changes with the next applied command. */
   get rows(): TreeView<ResourceRow> {
     return this.#source.tables.objects.rows.resources;
+  }
+
+  /** Returns the rows under an ID prefix, or only those with this name if it is not empty. */
+  list(prefix: string, name: string, scan?: PageScan): readonly ResourceRow[] {
+    return selectRows(this.#source.tables.objects.rows.resources, prefix, scan, {
+      select: (row) => (name === "" || row.object.metadata.name === name ? row : undefined),
+    });
   }
 
   /**

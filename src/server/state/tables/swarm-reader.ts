@@ -1,4 +1,4 @@
-import { type FrozenTree, getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
+import { type CowTree, type FrozenTree, getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
 import {
   type AssignedNode,
   type ClusterRow,
@@ -22,6 +22,7 @@ import {
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { isTaskAssigned, isTaskNetworkReachable } from "../objects/swarm.ts";
 import { buildNameIndexKey, listRowsByIndexGroup } from "../objects/trees.ts";
+import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import type { StateTables } from "./tables.ts";
@@ -145,13 +146,14 @@ export class SwarmReader {
     table: T,
     watch?: WatchSet,
     indexOnly = false,
+    scan?: PageScan,
   ): IndexedResult<readonly SwarmRows[T][]> {
     return this.#indexed(
       WATCH_TOPICS.objects(table),
       watch,
       indexOnly
         ? []
-        : (this.#source.tables.objects.rows[table].valuesUnder("") as readonly SwarmRows[T][]),
+        : collectRows(this.#source.tables.objects.rows[table] as CowTree<SwarmRows[T]>, "", scan),
     );
   }
 

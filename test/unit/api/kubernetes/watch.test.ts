@@ -22,4 +22,15 @@ describe("watch events", () => {
   it("report the deletion of an object that is replaced in one write", () => {
     assert.deepEqual(listEvents("a", "b"), ["DELETED a", "ADDED b"]);
   });
+
+  it("give that deletion an earlier version than the addition", () => {
+    const [before, after] = ["a", "b"].map((uid) => ({ object: { metadata: { uid } } }));
+    const events = toWatchEvents({ before, after, index: 7 } as ResourceChange, {
+      matches: () => true,
+    });
+    assert.deepEqual(
+      events.map(({ object }) => object.metadata.resourceVersion),
+      ["6", "7"],
+    );
+  });
 });

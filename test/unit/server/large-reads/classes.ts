@@ -1,9 +1,21 @@
 import type { MethodName, PagedMethodName } from "../../../../src/model/index.ts";
 
+/** The paged methods that `workloads.test.ts` covers. */
+export const WORKLOAD_METHODS = [
+  "Kubernetes.List",
+  "Workload.List",
+  "Swarm.Services",
+  "Swarm.Tasks",
+  "Swarm.Nodes",
+  "Swarm.Request",
+] as const satisfies readonly PagedMethodName[];
+
+export type SampledMethod = Exclude<PagedMethodName, (typeof WORKLOAD_METHODS)[number]>;
+
 /** A request whose result is large in the test cluster. */
 export interface Sample {
   /** The RPC method that the request calls. */
-  readonly method: PagedMethodName;
+  readonly method: SampledMethod;
   readonly target: string;
   /** The least number of rows that the request visits. */
   readonly rows: number;
@@ -18,7 +30,7 @@ export const KEYS = 20_000;
 export const ROWS = 1_100;
 export const LARGE_NODE_SERVICES = 3_100;
 
-const list = (method: PagedMethodName, target: string, more: Partial<Sample> = {}): Sample => ({
+const list = (method: SampledMethod, target: string, more: Partial<Sample> = {}): Sample => ({
   method,
   target,
   rows: ROWS,
@@ -158,12 +170,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   ],
   "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
   "describes the work of one node": ["Swarm.Assignments", "Swarm.Networks"],
-  "lists the orchestrator's objects": [
-    "Kubernetes.List",
-    "Workload.List",
-    "Swarm.Services",
-    "Swarm.Tasks",
-    "Swarm.Nodes",
+  "is computed in time slices, and has short rows": [
     "Internal.Overview",
     "Usage.Nodes",
     "Usage.Services",

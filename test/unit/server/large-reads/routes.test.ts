@@ -13,7 +13,6 @@ import {
   getMorePages,
   type MethodRequest,
   PAGED_METHODS,
-  type PagedMethodName,
   RPC_METHODS,
 } from "../../../../src/model/index.ts";
 import { isReadMethod, READ_HANDLERS } from "../../../../src/server/endpoints/reads.ts";
@@ -24,8 +23,10 @@ import {
   OTHER_METHODS,
   OTHER_ROUTES,
   type Sample,
+  type SampledMethod,
   STREAMED_ROUTES,
   UNSAMPLED_METHODS,
+  WORKLOAD_METHODS,
 } from "./classes.ts";
 import { keyName, LargeCluster, ROOT } from "./large-cluster.ts";
 
@@ -48,13 +49,19 @@ describe("the classification of reads", () => {
   });
 
   it("covers every read-only RPC method, and has a sample of each paged one", () => {
-    const reads = Object.entries(RPC_METHODS).filter(([, { isReadOnly }]) => isReadOnly);
+    const reads = Object.entries(RPC_METHODS).filter(
+      ([name, { isReadOnly }]) => isReadOnly || name === "Swarm.Request",
+    );
     const paged = Object.keys(PAGED_METHODS).sort();
     assert.deepEqual(
       [...reads.map(([name]) => name), "Txn.Apply"].sort(),
       [...paged, ...Object.values(OTHER_METHODS).flat()].sort(),
     );
-    const sampled = new Set([...SAMPLES.map(({ method }) => method), ...UNSAMPLED_METHODS]);
+    const sampled = new Set([
+      ...SAMPLES.map(({ method }) => method),
+      ...UNSAMPLED_METHODS,
+      ...WORKLOAD_METHODS,
+    ]);
     assert.deepEqual([...sampled].sort(), paged);
   });
 });
@@ -89,7 +96,7 @@ describe("a large read", () => {
     assert.ok(counter.maxPerTurn < 0.8 * rows, `${counter.maxPerTurn} rows in one turn`);
 
     // The leader produces no page that its caller has not asked for.
-    const request = sent as MethodRequest<PagedMethodName>;
+    const request = sent as MethodRequest<SampledMethod>;
     const first = await servers.leader.backend.call(method, { ...request, options: PAGES });
     const more = getMorePages(first) ?? assert.fail("the result has no pages");
     counter.reset();

@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it, mock } from "node:test";
+import { startHttpServer } from "../../../../src/api/consul/index.ts";
+import { UI_LISTS } from "../../../../src/api/consul/lists/index.ts";
+import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
+import { READ_ROUTES } from "../../../../src/api/docker/swarm/routes.ts";
+import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
+import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
+import { collectPages } from "../../../../src/lib/util/page-stream.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { buildResourceId, getMorePages } from "../../../../src/model/index.ts";
+import { getNestedField, toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
+import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { readNamespace } from "../../../../src/server/endpoints/namespace.ts";
+import { CORE, TestApi } from "../../../support/kubernetes-api.ts";
+import { testOptions } from "../../api/consul/scripted-backend.ts";
+import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
+import { READ, TestCluster, WRITE } from "../cluster.ts";
+import { WORKLOAD_METHODS } from "./classes.ts";
+import { RowCounter } from "./large-cluster.ts";
+
+const ROWS = 1_500;
+const KEYS = 12_000;
+const pad = (at: number): string => String(at).padStart(5, "0");
+
+/** A request to each UI list, and the total that it reports. */
+const UI_SAMPLES: Readonly<Record<string, readonly [query: string, total: number]>> = {
+  keys: ["search=k/0", KEYS],
+  tasks: ["sort=name", ROWS],
+  deployments: ["search=web", ROWS],
+  // These two lists read the catalog, whose pages `routes.test.ts` covers.
+  instances: ["under=web", 0],
+  nodes: ["search=none", 2],
+  services: ["status=none", 1],
+};
+
+describe("a large list of workloads, read through a follower", () => {
+  const scope = new Scope();
+  const counter = new RowCounter();
+  let cluster: TestCluster;
+  let follower: RunningServer;
+  let api: TestApi;
+  let address = "";
+  const get = async (path: string): Promise<unknown> => {
+    const response = await fetch(`http://${address}/v1/${path}`);
+    const text = await response.text();
+    assert.equal(response.status, 200, text.slice(0, 200));
+    return JSON.parse(text);
+  };
+  /** Runs a request, and checks that no turn of the event loop reads most of the rows. */
+  const assertYields = async <T>(rows: number, request: () => Promise<T>): Promise<T> => {
+    counter.reset();
+    const result = await request();
+    assert.ok(counter.total >= rows, `only ${counter.total} rows were read`);
+    assert.ok(counter.maxPerTurn < 0.8 * rows, `${counter.maxPerTurn} rows in one turn`);
+    return result;
+  };
+
+  before(async () => {
+    // The leader serves requests, but runs no controller that would change the rows.
+    cluster = await TestCluster.start(2, undefined, {
+      orchestrator: (context) => {
+        const leader = createOrchestrator(context);
+        const ports = { getPortError: () => "" };
+        const request = createEngineAdapter({ context, ports, control: leader.control });
+        return { ...leader, request, start: async () => undefined };
+      },
+    });
+    scope.use(cluster);
+    follower = cluster.followers[0] ?? assert.fail("no follower");
+    api = scope.use(await TestApi.start(follower));
+    const options = { ...testOptions(follower.backend), listenAddresses: ["127.0.0.1:0"] };
+    address = scope.use(await startHttpServer(options)).addresses[0] ?? "";
+    await api.create(`${CORE}/configmaps`, { metadata: { name: "first" } });
+    await fetch(`http://${address}/v1/kv/k/00000`, { method: "PUT" });
+    await copyRows(cluster.leader, counter);
+  });
+  after(() => scope[Symbol.asyncDispose]());
+
+  for (const [kind, field] of [
+    ["", "items"],
+    [";as=Table;v=v1;g=meta.k8s.io", "rows"],
+    [";as=PartialObjectMetadataList;v=v1;g=meta.k8s.io", "items"],
+  ] as const)
+    it(`is complete in the Kubernetes API as application/json${kind}`, async () => {
+      const headers = { accept: `application/json${kind}` };
+      const { at } = await assertYields(ROWS, () =>
+        api.send("GET", `${CORE}/configmaps`, undefined, headers),
+      );
+      assert.equal(toArrayOrEmpty(at(field)).length, ROWS + 1);
+    });
+
+  it("is complete at the start of a watch", async () => {
+    const next = await api.watch(`${CORE}/configmaps`, "sendInitialEvents=true");
+    await assertYields(ROWS - 500, async () => {
+      for (let at = 0; at < ROWS; at++) assert.equal(await next(), `ADDED c${pad(at)}`);
+    });
+    assert.deepEqual([await next(), await next()], ["ADDED first", "BOOKMARK"]);
+  });
+
+  for (const route of Object.keys(READ_ROUTES).filter((name) => /^GET \/\w+s$/.test(name)))
+    it(`is complete in the Engine API for ${route}`, async () => {
+      const rows = await assertYields(ROWS, () => get(`engine${route.slice("GET ".length)}`));
+      assert.equal(toArrayOrEmpty(rows).length, ROWS);
+    });
+
+  it("has the same contents in a namespace as when it is read whole", async () => {
+    const listed = await assertYields(ROWS, () => get("workload/namespace/shop"));
+    const { value } = readNamespace(cluster.leader.state, "shop");
+    assert.equal(value.tasks.length, ROWS);
+    assert.ok(JSON.stringify(listed) === JSON.stringify(value));
+  });
+
+  for (const name of Object.keys(UI_LISTS))
+    it(`is counted in the UI list of ${name}`, async () => {
+      const [query, total] = UI_SAMPLES[name] ?? assert.fail("the list has no sample");
+      const calls = mock.method(follower.backend, "call");
+      const request = () => get(`internal/ui/list/${name}?${query}`);
+      const page = await (total < ROWS ? request() : assertYields(total, request));
+      const isPaged = calls.mock.calls.some((call) =>
+        getNestedField(call.arguments[1], "options.acceptsPages"),
+      );
+      calls.mock.restore();
+      assert.ok(isPaged);
+      assert.ok(total < ROWS || getNestedField(page, "Total") === total);
+    });
+
+  it("shows a page of keys that spans directories and files", async () => {
+    await fetch(`http://${address}/v1/kv/k/zz/a`, { method: "PUT" });
+    const names = async (offset: number): Promise<readonly unknown[]> => {
+      const page = await get(`internal/ui/list/keys?under=k/&limit=2&offset=${offset}`);
+      return toArrayOrEmpty(getNestedField(page, "Rows")).map((row) => getNestedField(row, "Name"));
+    };
+    assert.deepEqual(await names(0), ["zz/", "00000"]);
+    assert.deepEqual(await names(KEYS), [pad(KEYS - 1)]);
+  });
+
+  for (const method of WORKLOAD_METHODS)
+    it(`is produced by ${method} only when the caller asks for the next page`, async () => {
+      const request = {
+        target: { kind: "ConfigMap", namespace: "", name: "" },
+        namespace: "shop",
+        request: { method: "GET", path: "/tasks", query: "", version: "1.41", acceptsBytes: true },
+        options: { ...READ, ...WRITE, acceptsPages: true },
+      };
+      counter.reset();
+      const more = getMorePages(await cluster.leader.backend.call(method, request as never));
+      const readAhead = counter.total;
+      for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+      assert.equal(counter.total, readAhead);
+      await collectPages(more ?? assert.fail("the result has no pages"));
+      assert.ok(counter.total > readAhead);
+    });
+});
+
+/** Fills the leader's tables directly with copies of one row of each. */
+async function copyRows({ state }: RunningServer, counter: RowCounter): Promise<void> {
+  await using swarm = new FakeSwarm();
+  swarm.addNode("n1");
+  swarm.addService("web", { Namespace: "shop" });
+  await swarm.run(500);
+  const { objects, kv } = state.tables;
+  const service = swarm.service("web");
+  const task = swarm.tasks("web")[0] ?? assert.fail("no task");
+  const node = swarm.view.nodes.get("n1") ?? assert.fail("no node");
+  const [map = assert.fail("no object")] = objects.rows.resources.valuesUnder("ConfigMap/");
+  for (let at = 0; at < ROWS; at++) {
+    const id = `c${pad(at)}`;
+    const spec = { Name: id, Labels: { filler: "x".repeat(200) }, Namespace: "shop" };
+    const object = { ...map.object, metadata: { ...map.object.metadata, name: id } };
+    const rows = {
+      services: { ...service, id, spec: { ...service.spec, Name: `web${at}` } },
+      tasks: { ...task, id, serviceId: `c${pad(at % 3)}` },
+      nodes: { ...node, id },
+      secrets: { ...map, id, spec },
+      configs: { ...map, id, spec },
+      networks: {
+        ...map,
+        id,
+        spec: { ...spec, Driver: "overlay", Options: {} },
+        driverOptions: {},
+        ipam: { Config: [], Options: {} },
+      },
+      resources: { ...map, id: buildResourceId("ConfigMap", "default", id), object },
+    };
+    for (const [table, row] of Object.entries(rows))
+      objects.put(table as keyof typeof rows, counter.observe(row, "createdAt") as never);
+  }
+  const entry = kv.rows.get("k/00000") ?? assert.fail("no key");
+  for (let at = 0; at < KEYS; at++)
+    kv.put(counter.observe({ ...entry, key: `k/${pad(at)}` as ByteString }, "key"));
+}

@@ -103,6 +103,10 @@ export class KvReader {
     const { rows } = this.#source.tables.kv;
     const maxRows = Math.max(0, Math.ceil(scan.remainingBytes / MIN_LIGHT_ROW_BYTES));
     const entries = rows.valuesInRange(scan.resume(prefix), getPrefixRangeEnd(prefix), maxRows + 1);
+    if (scan.isProbe && entries.length > maxRows) {
+      scan.next = prefix;
+      return [];
+    }
     const end = entries.findIndex((entry) => !scan.admit(entry.key, measure(entry)));
     return end === -1 ? entries : scan.finish(entries.slice(0, end));
   }

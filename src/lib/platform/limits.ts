@@ -52,8 +52,14 @@ export const MIN_ATTRIBUTED_ACTIVITY_MS = 1;
 /** Window of the gauges of the longest stall. It covers Prometheus's default scrape interval. */
 export const LONGEST_STALL_WINDOW_MS = 60_000;
 /** After this many ticks within one interval, the next sample is taken by a timer. */
-export const MAX_TICK_SAMPLES_PER_INTERVAL = 12;
-export const BUSY_LOOP_SAMPLE_INTERVAL_MS = 5;
+export const MAX_TICK_SAMPLES_PER_INTERVAL = 8;
+export const BUSY_LOOP_SAMPLE_INTERVAL_MS = 10;
+/** The timer keeps taking the samples while each of its intervals has this much work. */
+export const MIN_BUSY_MS_PER_INTERVAL = 0.5;
+/** Ticks are sampled for this long after the last marked activity, which covers its continuations. */
+export const SAMPLER_PARK_DELAY_MS = 250;
+/** With more ticks than this between two polls, their total time is not taken for a stall. */
+export const MAX_PARKED_TICKS = 64;
 /** Number of distinct causes of stalls that are logged per interval. */
 export const STALL_LOG_LINES_PER_INTERVAL = 5;
 export const STALL_LOG_INTERVAL_MS = 10_000;

@@ -93,6 +93,7 @@ export class EventLoopLagProbe implements EventLoopLagMonitor, Disposable {
     const now = performance.now();
     this.#lag.observe(Math.max(0, now - this.#dueAt));
     this.#wait(now);
+    sampler?.poll();
   }
 }
 

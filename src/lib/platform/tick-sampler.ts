@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync } from "node:fs";
-import { PerformanceObserver } from "node:perf_hooks";
+import { PerformanceObserver, performance } from "node:perf_hooks";
 import {
   type ActivityKind,
   getCurrentActivity,
@@ -9,9 +9,12 @@ import {
 import type { EventLoopStall } from "./interfaces.ts";
 import {
   BUSY_LOOP_SAMPLE_INTERVAL_MS,
+  MAX_PARKED_TICKS,
   MAX_TICK_SAMPLES_PER_INTERVAL,
   MIN_ATTRIBUTED_ACTIVITY_MS,
+  MIN_BUSY_MS_PER_INTERVAL,
   MIN_RECORDED_STALL_MS,
+  SAMPLER_PARK_DELAY_MS,
 } from "./limits.ts";
 
 /** Node delivers a collection's entry up to two ticks after the tick in which it happened. */
@@ -28,11 +31,14 @@ interface LongTick extends Span, Pick<EventLoopStall, "totalMs" | "cause" | "cau
 }
 
 /**
- * Measures every event-loop tick, and reports the long ones. A process has at most one sampler.
+ * Measures event-loop ticks, and reports the long ones. A process has at most one sampler.
  *
- * It never wakes an idle process: an unreferenced immediate lets the loop sleep, and runs at the
- * end of the next tick. When ticks are frequent, a timer replaces it, so that requests do not each
- * pay for a sample. A stall is then overestimated by at most the timer's interval.
+ * A sample costs microseconds, so the sampler has three modes:
+ * - `tick`: an unreferenced immediate samples every tick, without keeping the loop from sleeping.
+ * - `timer`: ticks are frequent, and a timer samples many of them together.
+ * - `parked`: no activity was marked lately, so only `poll` or the next mark takes a sample.
+ *
+ * A sample of several ticks overestimates a stall by the work of the other ticks.
  */
 export class TickSampler implements Disposable {
   readonly #report: (stall: EventLoopStall) => void;
@@ -43,6 +49,9 @@ export class TickSampler implements Disposable {
   readonly #activityMs = new Map<string, number>();
   #gcPauses: Span[] = [];
   #isDisposed = false;
+  #mode: "tick" | "timer" | "parked" = "tick";
+  #activeAt = performance.now();
+  #tickCountWhenParked = 0;
   #sampledAt = performance.now();
   #idleAtSampleMs = readIdleMs();
   #markedAt = this.#sampledAt;
@@ -62,8 +71,17 @@ export class TickSampler implements Disposable {
       this.#gcPauses = [...this.#gcPauses, ...pauses].filter(({ end }) => end > neededFrom);
     });
     this.#gcObserver.observe({ entryTypes: ["gc"] });
-    setActivityEndListener((kind, name) => this.#endActivity(kind, name, performance.now()));
+    setActivityEndListener((kind, name) => {
+      this.#activeAt = performance.now();
+      if (this.#mode === "parked") this.#sample();
+      else this.#endActivity(kind, name, this.#activeAt);
+    });
     setImmediate(this.#sample).unref();
+  }
+
+  /** Call this about once per second, to detect stalls in unmarked work while the process idles. */
+  poll(): void {
+    if (this.#mode === "parked") this.#sample();
   }
 
   [Symbol.dispose](): void {
@@ -90,29 +108,45 @@ export class TickSampler implements Disposable {
     const now = performance.now();
     const idleMs = readIdleMs();
     const busyMs = now - this.#sampledAt - (idleMs - this.#idleAtSampleMs);
-    if (busyMs >= MIN_RECORDED_STALL_MS) this.#recordLongTick(now, busyMs);
+    // A parked sampler cannot tell a stall from many short ticks, so it resumes sampling.
+    const isCrowded =
+      this.#mode === "parked" && readTickCount() - this.#tickCountWhenParked > MAX_PARKED_TICKS;
+    if (isCrowded) this.#activeAt = now;
+    const otherTicksMs = this.#mode === "tick" ? 0 : BUSY_LOOP_SAMPLE_INTERVAL_MS;
+    if (!isCrowded && busyMs >= MIN_RECORDED_STALL_MS + otherTicksMs)
+      this.#recordLongTick(now, busyMs);
     else this.#updateCpuBaseline(busyMs);
     this.#sampledAt = this.#markedAt = now;
     this.#idleAtSampleMs = this.#idleAtMarkMs = idleMs;
     markActivity("unknown", "");
     if (this.#activityMs.size > 0) this.#activityMs.clear();
-    this.#scheduleSample(now);
+    this.#scheduleSample(now, busyMs);
   };
 
-  #scheduleSample(now: number): void {
+  #scheduleSample(now: number, busyMs: number): void {
     if (now - this.#intervalStart >= BUSY_LOOP_SAMPLE_INTERVAL_MS) {
       this.#intervalStart = now;
       this.#samplesInInterval = 0;
     }
-    if (++this.#samplesInInterval < MAX_TICK_SAMPLES_PER_INTERVAL)
+    const isBusy =
+      ++this.#samplesInInterval >= MAX_TICK_SAMPLES_PER_INTERVAL ||
+      (this.#mode === "timer" && busyMs >= MIN_BUSY_MS_PER_INTERVAL);
+    if (isBusy) {
+      this.#mode = "timer";
+      setTimeout(this.#sample, BUSY_LOOP_SAMPLE_INTERVAL_MS).unref();
+    } else if (now - this.#activeAt < SAMPLER_PARK_DELAY_MS) {
+      this.#mode = "tick";
       setImmediate(this.#sample).unref();
-    else setTimeout(this.#sample, BUSY_LOOP_SAMPLE_INTERVAL_MS).unref();
+    } else {
+      this.#mode = "parked";
+      this.#tickCountWhenParked = readTickCount();
+    }
   }
 
   /** Reads the CPU clock only after several milliseconds of work, because it is a system call. */
   #updateCpuBaseline(busyMs: number): void {
     this.#busySinceBaselineMs += busyMs;
-    if (this.#busySinceBaselineMs < BUSY_LOOP_SAMPLE_INTERVAL_MS) return;
+    if (this.#busySinceBaselineMs < MIN_RECORDED_STALL_MS / 2) return;
     this.#cpuBaselineMs = this.#cpu.readMs();
     this.#busySinceBaselineMs = 0;
   }
@@ -149,6 +183,10 @@ export class TickSampler implements Disposable {
 /** Returns the total time that the event loop has waited for events. */
 function readIdleMs(): number {
   return performance.nodeTiming.idleTime;
+}
+
+function readTickCount(): number {
+  return performance.nodeTiming.uvMetricsInfo.loopCount;
 }
 
 /** The CPU time of the main thread on Linux, and of the whole process elsewhere. */

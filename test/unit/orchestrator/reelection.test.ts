@@ -64,7 +64,8 @@ describe("A leader that steps down while its planner is loading the tasks", () =
     let slices = 0;
     while (await runSlice()) slices++;
     await ended;
-    assert.deepEqual({ slices, index: swarm.view.index }, { slices: 1, index });
+    // One callback resumes the planner, and one more ends the time slice that it resumed in.
+    assert.deepEqual({ slices, index: swarm.view.index }, { slices: 2, index });
   });
 
   it("accepts reports and schedules tasks when it is elected again", async () => {

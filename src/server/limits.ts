@@ -216,6 +216,8 @@ export const MAX_RESTORE_CHUNKS_IN_FLIGHT = 16;
  * most 253 characters.
  */
 export const MAX_TEMPLATE_NAME_LENGTH = 1024;
+/** Maximum total length of the templates in a new query, which every execution parses. */
+export const MAX_TEMPLATE_SOURCE_LENGTH = 256 * 1024;
 /** Maximum number of characters by which rendering may lengthen all fields of a query together. */
 export const MAX_TEMPLATE_EXPANSION_LENGTH = 1024 * 1024;
 /** Maximum product of a name's length and the steps and groups of the template's pattern. */

@@ -5,6 +5,7 @@ import {
   MAX_TEMPLATE_EXPANSION_LENGTH,
   MAX_TEMPLATE_MATCH_WORK,
   MAX_TEMPLATE_NAME_LENGTH,
+  MAX_TEMPLATE_SOURCE_LENGTH,
 } from "../limits.ts";
 import {
   evaluateQueryTemplate,
@@ -94,8 +95,16 @@ export function validateQueryTemplate(query: QueryDefinition): void {
   if (type === "") return;
   if (type !== "name_prefix_match")
     throw new KvorumError("internal", `${ERROR_PREFIX}Bad Template.Type '${type}'`);
+  let sourceLength = 0;
   mapStringFields(query.service, (text, path) => {
-    if (text.includes("$")) checkFormat(text, path);
+    if (!text.includes("$")) return text;
+    sourceLength += text.length;
+    if (sourceLength > MAX_TEMPLATE_SOURCE_LENGTH)
+      throw new KvorumError(
+        "internal",
+        `${ERROR_PREFIX}the fields with "$" have more than ${MAX_TEMPLATE_SOURCE_LENGTH} characters in total`,
+      );
+    checkFormat(text, path);
     return text;
   });
   const error = Re2Pattern.validate(regexp);

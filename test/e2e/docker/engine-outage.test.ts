@@ -120,6 +120,21 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
     },
   );
 
+  engineTest("stops cleanly while the engine hangs, and adopts its containers again", async () => {
+    const survivors = await containers(worker, "all");
+    worker.signalEngine("SIGSTOP");
+    isFrozen = true;
+    assert.equal(await worker.stopAgentWithStatus(), 0);
+    worker.signalEngine("SIGCONT");
+    isFrozen = false;
+    await worker.startAgent();
+    await until(
+      "the worker's task is in the catalog",
+      async () => (await catalogNodes("all")) === "h1,h2",
+    );
+    assert.deepEqual(await containers(worker, "all"), survivors);
+  });
+
   engineTest("removes its former containers after its data directory was emptied", async () => {
     const [former = ""] = await containers(worker, "all");
     await worker.stopAgent();

@@ -190,6 +190,12 @@ export class Host implements AsyncDisposable {
     return terminate(this.#agent);
   }
 
+  /** Stops the agent and returns its exit status. */
+  async stopAgentWithStatus(): Promise<number | null | undefined> {
+    await this.stopAgent();
+    return (await this.#agent?.exited)?.code;
+  }
+
   /** Runs the docker CLI against the agent. */
   docker(...args: readonly string[]): Promise<string> {
     return docker(`unix://${this.agentSocket}`, args);

@@ -38,6 +38,24 @@ tests:
         exp_samples:
           - { value: 1, labels: 'ALERTS{alertname="KvorumNoFailureTolerance",alertstate="firing",severity="warning",job="degraded"}' }
 
+  # A half-full store, one that is nearly full on its smallest server, and one that just filled up.
+  - interval: 1m
+    input_series:
+      - { series: 'consul_store_size_bytes{job="half",instance="a"}', values: 50+0x6 }
+      - { series: 'consul_store_quota_bytes{job="half",instance="a"}', values: 100+0x6 }
+      - { series: 'consul_store_quota_alarm{job="half",instance="a"}', values: 0+0x6 }
+      - { series: 'consul_store_size_bytes{job="near",instance="a"}', values: 90+0x6 }
+      - { series: 'consul_store_quota_bytes{job="near",instance="a"}', values: 1000+0x6 }
+      - { series: 'consul_store_size_bytes{job="near",instance="b"}', values: 90+0x6 }
+      - { series: 'consul_store_quota_bytes{job="near",instance="b"}', values: 100+0x6 }
+      - { series: 'consul_store_quota_alarm{job="full",instance="a"}', values: 0+0x5 1 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumStoreNearQuota",alertstate="firing",severity="warning",job="near"}' }
+          - { value: 1, labels: 'ALERTS{alertname="KvorumStoreQuotaReached",alertstate="firing",severity="critical",job="full"}' }
+
   # Disks that are 50%, 90% and, for two minutes, 97% full.
   - interval: 1m
     input_series:

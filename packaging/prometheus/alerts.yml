@@ -28,6 +28,26 @@ groups:
           summary: "Cluster {{ $labels.job }} loses its quorum if another server fails"
           description: "Repair the unhealthy server or add one. See: kvorum operator raft list-peers"
 
+  # The fullest server counts, because the lowest quota applies to the whole cluster.
+  - name: kvorum-store
+    rules:
+      - alert: KvorumStoreNearQuota
+        expr: max by (job) (consul_store_size_bytes / consul_store_quota_bytes) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The store of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its quota"
+          description: "Delete data, or give the servers more memory or a higher limits.store_quota_bytes."
+
+      - alert: KvorumStoreQuotaReached
+        expr: max by (job) (consul_store_quota_alarm) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The store of {{ $labels.job }} refuses writes that add data"
+          description: "Delete data, or give the servers more memory or a higher limits.store_quota_bytes."
+
   - name: kvorum-nodes
     rules:
       - alert: KvorumDiskFilling

@@ -44,6 +44,8 @@ export interface OverviewQuorum {
 export type ProblemCode =
   | "no-leader"
   | "server-unhealthy"
+  | "store-full"
+  | "store-nearly-full"
   | "node-down"
   | "node-draining"
   | "engine-down"

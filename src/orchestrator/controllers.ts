@@ -15,7 +15,7 @@ import {
   NodePlanner,
   Planner,
 } from "./plan/index.ts";
-import { splitPlan } from "./plan-batches.ts";
+import { omitServicesWithBindings, type PlanBatch, splitPlan } from "./plan-batches.ts";
 import { TaskIdGenerator } from "./task-ids.ts";
 
 /**
@@ -57,7 +57,9 @@ export class ControllerManager {
           await this.#reconcile(planner, nodePlanner, nodes, signal);
         } catch (error) {
           if (signal.aborted || !(error instanceof KvorumError)) throw error;
-          logger.warn("Failed to write the plan; retrying", { error: getErrorMessage(error) });
+          // The quota has its own alarm, and can refuse every retry for a long time.
+          const level = isQuotaError(error) ? "debug" : "warn";
+          logger[level]("Failed to write the plan; retrying", { error: getErrorMessage(error) });
           await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
           wake.call();
         }
@@ -161,8 +163,27 @@ export class ControllerManager {
         planner.requeue(conflicts.flatMap(({ at }) => changes[at] ?? []));
         written += 1;
       }
+    } catch (error) {
+      if (isQuotaError(error)) await this.#writeAfterRefusal(batches.slice(written), signal);
+      throw error;
     } finally {
       for (const { changes } of batches.slice(written)) planner.requeue(changes);
+    }
+  }
+
+  /**
+   * Writes what it can of a plan whose first batch exceeded the quota, so that a growing service
+   * does not prevent the others from being maintained.
+   */
+  async #writeAfterRefusal(batches: readonly PlanBatch[], signal: AbortSignal): Promise<void> {
+    const remaining = batches[0]?.isAtomic
+      ? splitPlan(omitServicesWithBindings(batches.flatMap(({ changes }) => changes)))
+      : batches.slice(1);
+    for (const { changes } of remaining) {
+      if (signal.aborted) return;
+      await this.#context.write(changes, { whole: false }).catch((error: unknown) => {
+        if (!isQuotaError(error)) throw error;
+      });
     }
   }
 }

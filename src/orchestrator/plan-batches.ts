@@ -21,6 +21,20 @@ export function splitPlan(changes: readonly SwarmChange[]): readonly PlanBatch[]
   return [{ changes: changes.filter(isPartOfBinding), isAtomic: true }, ...others];
 }
 
+/** Returns the changes of the services that can be written without the plan's volume bindings. */
+export function omitServicesWithBindings(changes: readonly SwarmChange[]): readonly SwarmChange[] {
+  const getServiceId = (change: SwarmChange): string | undefined => {
+    if (!("put" in change)) return undefined;
+    return change.table === "tasks" ? change.put.serviceId : change.put.id;
+  };
+  const bound = new Set(
+    changes.filter(isPartOfBinding).flatMap((each) => getServiceId(each) ?? []),
+  );
+  return changes.filter(
+    (change) => !isPartOfBinding(change) && !bound.has(getServiceId(change) ?? ""),
+  );
+}
+
 function isPartOfBinding(change: SwarmChange): boolean {
   if (change.table !== "tasks") return change.table === "volumes";
   return (

@@ -15,6 +15,7 @@ import {
   MAX_OVERVIEW_TASK_GROUPS,
 } from "./limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "./orchestrator-service.ts";
+import { describeQuotaUsage } from "./quota/messages.ts";
 
 const NO_WORKLOADS: WorkloadSummary = {
   problems: [],
@@ -41,7 +42,8 @@ export async function readClusterOverview(
   const { access, platform } = context;
   const authorizer = access.settings.enabled ? access.tokens.authorizer(options.token) : undefined;
   const canRead: CanRead = (resource, name) => authorizer?.allows(resource, name, "read") ?? true;
-  const showsWorkloads = workloads && (authorizer?.allowsGlobal("operator", "read") ?? true);
+  const canReadOperator = authorizer?.allowsGlobal("operator", "read") ?? true;
+  const showsWorkloads = workloads && canReadOperator;
   const summary = showsWorkloads ? await orchestrator?.summarize() : undefined;
   const { rollouts, services, runningTasks, ...scheduled } = summary ?? NO_WORKLOADS;
 
@@ -55,6 +57,7 @@ export async function readClusterOverview(
     service === "" || Service.toLowerCase() === service.toLowerCase();
   const problems = [
     ...listQuorumProblems(Quorum, nodes),
+    ...(canReadOperator ? listQuotaProblems(context) : []),
     ...agents.filter(isDown).map(({ Name }) => buildNodeProblem("node-down", Name)),
     ...scheduled.problems,
     // Omit the failing checks of tasks, because the orchestrator already reports those failures in
@@ -113,6 +116,15 @@ function listQuorumProblems(
     ...(quorum.Leader === "" ? [buildNodeProblem("no-leader", "")] : []),
     ...unhealthy.map(({ Name }) => buildNodeProblem("server-unhealthy", Name)),
   ];
+}
+
+function listQuotaProblems({ quota }: ServerContext): readonly ClusterProblem[] {
+  const status = quota.getStatus();
+  if (status.level === "ok") return [];
+  const Message = `The ${describeQuotaUsage(status)}`;
+  return status.level === "full"
+    ? [{ ...buildNodeProblem("store-full", ""), Message }]
+    : [{ ...buildNodeProblem("store-nearly-full", ""), Severity: "warning", Message }];
 }
 
 function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterProblem {

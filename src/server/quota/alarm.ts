@@ -45,10 +45,10 @@ export class QuotaAlarm {
     const fields = { size: usage.sizeBytes, quota: usage.quotaBytes };
     if (level === "full")
       this.#logger.warn(
-        `Store quota reached; refusing writes that add data: ${describeQuotaUsage(usage)}`,
+        `Store quota reached; refusing writes that add data: the ${describeQuotaUsage(usage)}`,
       );
     else if (this.#level === "full") this.#logger.info("Store quota alarm cleared", fields);
     else if (level === "ok") this.#logger.info("Store is no longer near its quota", fields);
-    else this.#logger.warn(`Store is nearing its quota: ${describeQuotaUsage(usage)}`);
+    else this.#logger.warn(`Store is nearing its quota: the ${describeQuotaUsage(usage)}`);
   }
 }

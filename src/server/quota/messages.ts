@@ -9,17 +9,17 @@ export interface QuotaUsage {
   readonly server: string;
 }
 
-/** Describes the usage and how to reduce it. */
+/** Describes the usage and how to reduce it, in a sentence that lacks its first word, "the". */
 export function describeQuotaUsage({ sizeBytes, quotaBytes, server }: QuotaUsage): string {
   return (
-    `the store holds ${formatMebibytes(sizeBytes)}, and the quota of server "${server}" is ` +
+    `store holds ${formatMebibytes(sizeBytes)}, and the quota of server "${server}" is ` +
     `${formatMebibytes(quotaBytes)}. Delete data, or give the servers more memory or a higher ` +
     "limits.store_quota_bytes"
   );
 }
 
 export function createQuotaError(usage: QuotaUsage): KvorumError {
-  return new KvorumError("quota", `Store quota exceeded: ${describeQuotaUsage(usage)}`);
+  return new KvorumError("quota", `Store quota exceeded: the ${describeQuotaUsage(usage)}`);
 }
 
 /** Wraps the reason that `RaftNode.getDiskShortage` gives. */
@@ -27,15 +27,11 @@ export function createDiskShortageError(shortage: string): KvorumError {
   return new KvorumError("quota", `Not enough disk space: ${shortage}`);
 }
 
-export function createRestoreTooLargeError(
-  neededBytes: number,
-  roomBytes: number,
-  server: string,
-): KvorumError {
+export function createRestoreTooLargeError(roomBytes: number, server: string): KvorumError {
   return new KvorumError(
     "quota",
-    `Cannot restore: the snapshot needs at least ${formatMebibytes(neededBytes)} of memory, and ` +
-      `server "${server}" has room for ${formatMebibytes(roomBytes)} beside the current data. ` +
+    `Cannot restore: the snapshot needs more than the ${formatMebibytes(roomBytes)} of memory ` +
+      `that server "${server}" has room for beside the current data. ` +
       "Nothing was changed. Delete data first, or give the servers more memory",
   );
 }

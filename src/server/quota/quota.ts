@@ -186,7 +186,7 @@ export class StoreQuota implements Disposable {
     const roomBytes = this.restoreRoomBytes;
     if (bytes > roomBytes) {
       this.#refusals.add(1);
-      throw createRestoreTooLargeError(bytes, roomBytes, this.#restoreLimit.server);
+      throw createRestoreTooLargeError(roomBytes, this.#restoreLimit.server);
     }
     this.#restoringBytes += bytes;
     return {

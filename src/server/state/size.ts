@@ -76,6 +76,8 @@ function measureObject(fields: object, cachedField?: string): number {
   let count = 0;
   for (const name in fields) {
     const value: unknown = fields[name as keyof object];
+    // Decoding drops undefined fields, and a request must measure the same as its stored row.
+    if (value === undefined) continue;
     bytes += ++count > MAX_FAST_PROPERTIES ? HASH_TABLE_ENTRY_BYTES : SLOT_BYTES;
     bytes += name.length + (name === cachedField ? measureShared(value) : measureValue(value));
   }

@@ -4,6 +4,12 @@ import type { LocalizedMessage } from "./text.ts";
 export const PROBLEM_MESSAGES = {
   "no-leader": { en: "No leader", ru: "Нет лидера", zh: "没有领导者" },
   "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
+  "store-full": { en: "Store quota reached", ru: "Квота хранилища исчерпана", zh: "存储配额已满" },
+  "store-nearly-full": {
+    en: "Store nearly full",
+    ru: "Хранилище почти заполнено",
+    zh: "存储即将用尽",
+  },
   "node-down": { en: "Node down", ru: "Узел недоступен", zh: "节点宕机" },
   "node-draining": { en: "Node draining", ru: "Узел освобождается", zh: "节点排空中" },
   "engine-down": {

@@ -50,6 +50,7 @@ describe("the overview of a cluster without the orchestrator", () => {
     const context = {
       access: { settings: { enabled: false } },
       platform: { clock: realClock },
+      quota: { getStatus: () => ({ level: "ok" }) },
       raft: { status: () => ({ ...status, configuration: { servers } }) },
       members: { servers: () => [{ id: self.id, status: "alive" }] },
       state: new StateStore({ pause: async () => undefined }),

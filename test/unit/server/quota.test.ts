@@ -1,0 +1,380 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { createRealPlatform } from "../../../src/lib/platform/index.ts";
+import { isQuotaError } from "../../../src/lib/util/errors.ts";
+import { asNodeId } from "../../../src/lib/util/ids.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import type { ServerStats, SwarmChange } from "../../../src/model/index.ts";
+import { TASK_ID_ANNOTATION } from "../../../src/model/kubernetes/index.ts";
+import { getDefaultQuotaBytes } from "../../../src/server/quota/capacity.ts";
+import { StoreQuota, type StoreQuotaOptions } from "../../../src/server/quota/quota.ts";
+import {
+  type CommandBodies,
+  type CommandType,
+  measureSnapshot,
+  type WriteOrigin,
+} from "../../../src/server/state/index.ts";
+import { until } from "../../support/until.ts";
+import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
+import {
+  bytes,
+  check,
+  key,
+  node,
+  OTHER,
+  SESSION,
+  StoreHarness,
+  service,
+  session,
+} from "./state/harness.ts";
+import { PLACED, pause, secret, task } from "./state/swarm-fixture.ts";
+
+const MIB = 2 ** 20;
+const QUOTA_BYTES = 4 * MIB;
+const RESERVE_BYTES = QUOTA_BYTES / 10;
+
+/** A leader's quota and store, without Raft. */
+class Bench implements AsyncDisposable {
+  readonly #scope = new Scope();
+  readonly harness = new StoreHarness();
+  readonly lines: string[] = [];
+  readonly servers = [{ id: "self" }, { id: "small" }];
+  readonly quota: StoreQuota;
+
+  constructor(memory = { heapBytes: 1024 * MIB, totalBytes: 2048 * MIB }) {
+    const { harness } = this;
+    const write = (text: string): void => void this.lines.push(text);
+    const platform = createRealPlatform(this.#scope, { log: { level: "info", write } });
+    const raft = {
+      status: () => ({ configuration: { servers: this.servers } }),
+      getDiskShortage: () => undefined,
+      propose: async (entry: Uint8Array) => harness.store.apply(++harness.index, entry),
+    };
+    this.quota = new StoreQuota({
+      settings: { id: asNodeId("self"), nodeName: "s1", storeQuotaBytes: QUOTA_BYTES },
+      platform: { ...platform, memory },
+      raft: raft as unknown as StoreQuotaOptions["raft"],
+      state: harness.store,
+    });
+    this.startTerm();
+  }
+
+  startTerm(): void {
+    this.quota.start(this.#scope);
+  }
+
+  /** Reports whether the quota admits a command, without applying it. */
+  admits<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin = "client") {
+    try {
+      this.quota.release(this.quota.reserve(type, body, origin));
+      return true;
+    } catch (error) {
+      if (isQuotaError(error)) return false;
+      throw error;
+    }
+  }
+
+  /** Applies a command if the quota admits it. */
+  submit<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin = "client") {
+    if (!this.admits(type, body, origin)) return false;
+    this.harness.run(type, body);
+    this.quota.release(0);
+    return true;
+  }
+
+  /** Grows the store to `sizeBytes`, bypassing the quota. */
+  fill(sizeBytes: number): void {
+    this.harness.set("filler");
+    this.harness.set("filler", "x".repeat(Math.ceil(sizeBytes - this.harness.store.sizeBytes)));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#scope[Symbol.asyncDispose]();
+  }
+}
+
+const set = (name: string, value: string) =>
+  ({ verb: "set", key: key(name), value: bytes(value), flags: 0n }) as const;
+const batch = <C>(...changes: C[]) => ({ changes, whole: true, at: 1_700_000_000_000 });
+const register = (more: Partial<CommandBodies["catalog.register"]>) => ({
+  node: node("n1"),
+  skipNodeUpdate: false,
+  service: undefined,
+  checks: [],
+  ...more,
+});
+const sync = (more: Partial<CommandBodies["catalog.register"]>) => ({
+  registration: register(more),
+  heeds: { service: 0, checks: [0] },
+});
+const scale = (Replicas: number, more: object = {}): SwarmChange =>
+  ({
+    table: "services",
+    seen: undefined,
+    put: { id: "s1", spec: { Name: "web", Mode: { Replicated: { Replicas } } }, ...more },
+  }) as SwarmChange;
+const resource = (kind: string, name: string, more: object = {}): SwarmChange =>
+  ({
+    table: "resources",
+    seen: undefined,
+    put: { id: `${kind}/default/${name}`, object: { kind, metadata: { name }, ...more } },
+  }) as SwarmChange;
+const coordinate = (segment: string) => ({
+  node: "n1",
+  segment,
+  coord: { vec: [0], error: 0, adjustment: 0, height: 0 },
+});
+const FAILING = check("alive", { status: "critical", output: "connection refused" });
+const DELETED = { metadata: { name: "old", deletionTimestamp: "2030-01-01T00:00:00Z" } };
+
+/** The bodies that a store without any room admits and refuses, for each command. */
+const AT_QUOTA: {
+  readonly [T in CommandType]: {
+    readonly admitted?: readonly CommandBodies[T][];
+    readonly refused?: readonly CommandBodies[T][];
+  };
+} = {
+  "kv.write": {
+    admitted: [
+      set("old", "other"),
+      set("old", ""),
+      { ...set("old", "value"), verb: "lock", session: SESSION },
+      { ...set("old", "value"), verb: "unlock", session: SESSION },
+      { verb: "delete", key: key("old") },
+      { verb: "delete-cas", key: key("old"), index: 1 },
+      { verb: "delete-tree", prefix: key("") },
+    ],
+    refused: [
+      set("new", ""),
+      set("old", "longer"),
+      { ...set("new", ""), verb: "cas", index: 0 },
+      { ...set("new", ""), verb: "lock", session: SESSION },
+      { ...set("old", "longer"), verb: "unlock", session: SESSION },
+    ],
+  },
+  "kv.reap": { admitted: [{ upTo: 1 }] },
+  txn: {
+    admitted: [
+      { ops: [{ kind: "kv", op: set("old", "other") }] },
+      { ops: [{ kind: "check", verb: "set", index: 0, check: FAILING }] },
+      { ops: [{ kind: "node", verb: "get", index: 0, node: node("n2") }] },
+    ],
+    refused: [
+      { ops: [{ kind: "kv", op: set("new", "") }] },
+      { ops: [{ kind: "node", verb: "set", index: 0, node: node("n2") }] },
+      { ops: [{ kind: "service", verb: "cas", index: 0, service: service("new") }] },
+      { ops: [{ kind: "check", verb: "set", index: 0, check: check("new") }] },
+    ],
+  },
+  "txn.remove": {
+    admitted: [
+      { ops: [{ kind: "service", verb: "delete", index: 0, service: service("web") }], at: 1 },
+    ],
+    refused: [{ ops: [{ kind: "kv", op: set("new", "") }], at: 1 }],
+  },
+  "session.create": { refused: [{ session: session({ id: OTHER }) }] },
+  "session.destroy": { admitted: [{ id: SESSION }] },
+  "catalog.register": {
+    admitted: [register({ service: service("web") }), register({ checks: [FAILING] })],
+    refused: [
+      register({ node: node("n2") }),
+      register({ service: service("new") }),
+      register({ checks: [check("new")] }),
+    ],
+  },
+  "catalog.sync": {
+    admitted: [sync({ checks: [FAILING] })],
+    refused: [sync({ service: service("new") })],
+  },
+  "catalog.deregister": { admitted: [{ node: "n1", serviceId: "", checkId: "" }] },
+  "catalog.remove": { admitted: [{ node: "n1", serviceId: "web", checkId: "", at: 1 }] },
+  "catalog.reap": { admitted: [{ before: 1 }] },
+  "query.set": {
+    refused: [{ query: { id: OTHER, name: "q", session: "", template: { type: "" } } as never }],
+  },
+  "query.delete": { admitted: [{ id: OTHER }] },
+  "coordinates.update": {
+    admitted: [{ updates: [coordinate("")] }],
+    refused: [{ updates: [coordinate("other")] }],
+  },
+  "autopilot.set": { admitted: [{ config: createServerConfig(1).autopilot, cas: 0 }] },
+  "swarm.write": {
+    admitted: [
+      batch(scale(1, { previousSpec: { Name: "web" } })),
+      batch<SwarmChange>({ table: "services", seen: undefined, delete: "s1" }),
+      batch(task("t1", { desiredState: "shutdown", nodeId: "another node" })),
+      batch(resource("ConfigMap", "old", DELETED)),
+    ],
+    refused: [
+      batch(scale(3)),
+      batch(secret("new", "new")),
+      batch(resource("ConfigMap", "new")),
+      batch(resource("ConfigMap", "old", { data: { a: "b" } })),
+    ],
+  },
+  "swarm.report": {
+    admitted: [{ reports: [{ taskId: "t1", seen: 1, status: PLACED.status }], at: 1 }],
+  },
+  "acl.write": {
+    admitted: [batch({ table: "aclTokens" as const, seen: undefined, delete: "old" })],
+    refused: [batch({ table: "aclTokens", seen: 0, put: { id: "new", policies: [] } } as never)],
+  },
+  "config.write": {
+    admitted: [batch({ table: "configEntries" as const, seen: undefined, delete: "old" })],
+    refused: [batch({ table: "configEntries", seen: 0, put: { id: "new" } } as never)],
+  },
+  restore: { admitted: [{ step: "begin", id: "r" }] },
+  "version.raise": { admitted: [{ version: 2 }] },
+};
+
+function populate({ harness }: Bench): void {
+  harness.node();
+  harness.service("web");
+  harness.check("alive", { status: "passing", output: "" });
+  harness.session();
+  harness.set("old", "value");
+  harness.run("coordinates.update", { updates: [coordinate("")] });
+  const tasks = [task("t1"), task("t500", { slot: 500 })];
+  harness.run("swarm.write", batch(scale(2), ...tasks, resource("ConfigMap", "old")));
+}
+
+describe("the store quota", () => {
+  for (const [type, { admitted = [], refused = [] }] of Object.entries(AT_QUOTA)) {
+    it(`admits ${type} above the quota only if it adds no data`, async () => {
+      await using bench = new Bench();
+      populate(bench);
+      const decide = (bodies: readonly unknown[]): boolean[] =>
+        bodies.map((body) => bench.admits(type as CommandType, body as never));
+      assert.ok(admitted.length + refused.length > 0);
+      assert.deepEqual(
+        decide(refused),
+        refused.map(() => true),
+      );
+      // At the quota, and with the reserve used up as well.
+      for (const sizeBytes of [QUOTA_BYTES, 2 * QUOTA_BYTES]) {
+        bench.fill(sizeBytes);
+        assert.deepEqual(
+          decide(admitted),
+          admitted.map(() => true),
+        );
+        assert.deepEqual(
+          decide(refused),
+          refused.map(() => false),
+        );
+      }
+    });
+  }
+
+  it("counts the proposals in flight", async () => {
+    await using bench = new Bench();
+    const write = set("big", "x".repeat(3 * MIB));
+    const reservedBytes = bench.quota.reserve("kv.write", write, "client");
+    assert.equal(bench.admits("kv.write", write), false);
+    bench.quota.release(reservedBytes);
+    assert.equal(bench.admits("kv.write", write), true);
+  });
+
+  it("stops a growing controller within the reserve, and still replaces tasks", async () => {
+    await using bench = new Bench();
+    populate(bench);
+    bench.fill(QUOTA_BYTES);
+    const generate = (at: number) => batch(resource("PersistentVolumeClaim", `claim-${at}`));
+    for (let at = 0; bench.submit("swarm.write", generate(at), "leader"); at++);
+    assert.ok(bench.harness.store.sizeBytes < QUOTA_BYTES + RESERVE_BYTES * 0.6);
+
+    const wanted = [
+      task("t500", { slot: 500, desiredState: "shutdown" }),
+      task("replaces t500", { slot: 500 }),
+      task("of a small service", { slot: 2 }),
+      resource("Pod", "p", { metadata: { annotations: { [TASK_ID_ANNOTATION]: "t1" } } }),
+    ];
+    const changes = [task("scales up", { slot: 501 }), ...wanted];
+    assert.deepEqual(bench.quota.selectChanges(changes, "leader"), wanted);
+    assert.equal(bench.admits("catalog.sync", sync({ service: service("t1") })), true);
+  });
+
+  it("keeps a reserve for upkeep in a store that is already larger", async () => {
+    await using bench = new Bench();
+    populate(bench);
+    bench.fill(3 * QUOTA_BYTES);
+    bench.startTerm();
+    assert.equal(bench.admits("swarm.write", batch(task("new")), "leader"), true);
+    assert.equal(bench.admits("kv.write", set("new", "")), false);
+  });
+
+  it("logs each level once, and clears the alarm although deletes leave tombstones", async () => {
+    await using bench = new Bench();
+    const name = (at: number): string => `${at}`.padEnd(20_000);
+    let count = 0;
+    while (bench.submit("kv.write", set(name(count), ""))) count += 1;
+    assert.equal(bench.quota.getStatus().level, "full");
+    for (let at = 0; at < count / 2; at++) {
+      assert.ok(bench.submit("kv.write", { verb: "delete", key: key(name(at)) }));
+      await pause();
+    }
+    assert.equal(bench.quota.getStatus().level, "ok");
+    assert.deepEqual(
+      bench.lines.map((line) => /nearing|reached|cleared|no longer/.exec(line)?.[0]),
+      ["nearing", "reached", "cleared", "no longer"],
+    );
+  });
+
+  it("applies the limits of the smallest server until it is removed", async () => {
+    await using bench = new Bench();
+    const capacity = { quotaBytes: MIB, restoreBytes: 2 * MIB };
+    bench.quota.recordCapacity({ id: "small", name: "s2", capacity } as ServerStats);
+    const write = set("big", "x".repeat(2 * MIB));
+    assert.throws(() => bench.quota.reserve("kv.write", write, "client"), /"s2" is 1\.0 MiB/);
+    assert.throws(() => bench.quota.reserveRestore(3 * MIB), { code: "quota", message: /"s2"/ });
+    bench.servers.pop();
+    bench.startTerm();
+    assert.equal(bench.admits("kv.write", write), true);
+  });
+
+  it("has room to restore a backup of a full store with the default quota", async () => {
+    const memory = { heapBytes: 128 * MIB, totalBytes: 512 * MIB };
+    await using bench = new Bench(memory);
+    bench.quota.configure(0);
+    populate(bench);
+    bench.fill(getDefaultQuotaBytes(memory));
+    const { store } = bench.harness;
+    const limitBytes = bench.quota.restoreRoomBytes;
+    const sizeBytes = await measureSnapshot(store.snapshot().chunks(), { limitBytes, pause });
+    assert.equal(sizeBytes, store.sizeBytes);
+    using _first = bench.quota.reserveRestore(sizeBytes);
+    assert.throws(() => bench.quota.reserveRestore(sizeBytes), { code: "quota" });
+  });
+
+  it("refuses through a follower at the lowest server's quota, until data is deleted", async () => {
+    await using cluster = await TestCluster.start(1);
+    const limits = { ...createServerConfig(2).limits, storeQuotaBytes: MIB };
+    const { leader } = cluster;
+    const follower = await cluster.add(2, { limits });
+    await leader.backend.call("Operator.RaftAddPeer", {
+      address: follower.rpcAddress,
+      options: WRITE,
+    });
+    await cluster.waitForVoters(2);
+    const put = async (at: number) =>
+      follower.backend.call("KV.Apply", {
+        write: set(`big/${at}`, "x".repeat(100_000)),
+        options: WRITE,
+      });
+    const outcomes = await Promise.allSettled(Array.from({ length: 20 }, (_, at) => put(at)));
+    const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
+    assert.equal(errors.length, 10);
+    assert.ok(errors.every(isQuotaError));
+    await assert.rejects(put(20), /holds 1\.0 MiB.*"s2" is 1\.0 MiB.*limits\.store_quota_bytes/);
+    const listProblems = async () => {
+      const request = { service: "", workloads: false, options: READ };
+      const { Problems } = await leader.backend.call("Internal.Overview", request);
+      return Problems.map(({ Code }) => Code).filter((code) => code.startsWith("store"));
+    };
+    assert.deepEqual(await listProblems(), ["store-full"]);
+
+    const write = { verb: "delete-tree", prefix: key("big/") } as const;
+    await follower.backend.call("KV.Apply", { write, options: WRITE });
+    await until("the alarm clears", async () => (await listProblems()).length === 0);
+    assert.equal(await put(20), true);
+  });
+});

@@ -59,10 +59,10 @@ export const FREE_CHECK_OUTPUT_LENGTH = 64;
  */
 export const SMALL_EDIT_BYTES = 1024;
 /**
- * Highest slot whose task counts as upkeep without evidence that it replaces another task. This
- * keeps ordinary services complete while a service with very many replicas has filled the store.
+ * Size up to which a service's new tasks count as upkeep without evidence that they replace others.
+ * This keeps ordinary services complete while a very large one has filled the store.
  */
-export const MAX_UPKEEP_SLOT = 128;
+export const MAX_UPKEEP_REPLICAS = 128;
 /** Size up to which an object's `managedFields` do not make an edit count as adding data. */
 export const FREE_MANAGED_FIELDS_BYTES = 32 * 1024;
 /** Rows that a long command changes (3 to 20 µs each) in one call of `applyPart`. */

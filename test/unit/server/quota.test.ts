@@ -288,7 +288,9 @@ describe("the store quota", () => {
       task("of a small service", { slot: 2 }),
       resource("Pod", "p", { metadata: { annotations: { [TASK_ID_ANNOTATION]: "t1" } } }),
     ];
-    const changes = [task("scales up", { slot: 501 }), ...wanted];
+    const huge = { id: "huge", spec: { Name: "huge", Mode: { Replicated: { Replicas: 1e6 } } } };
+    bench.harness.run("swarm.write", batch(scale(1e6, huge)));
+    const changes = [task("of a huge service", { serviceId: "huge" }), ...wanted];
     assert.deepEqual(bench.quota.selectChanges(changes, "leader"), wanted);
     assert.equal(bench.admits("catalog.sync", sync({ service: service("t1") })), true);
   });

@@ -5,7 +5,8 @@ import {
   type TaskRow,
 } from "../../../model/index.ts";
 import { type AnyKubeObject, TASK_ID_ANNOTATION } from "../../../model/kubernetes/index.ts";
-import { FREE_MANAGED_FIELDS_BYTES, MAX_UPKEEP_SLOT, SMALL_EDIT_BYTES } from "../limits.ts";
+import { FREE_MANAGED_FIELDS_BYTES, MAX_UPKEEP_REPLICAS, SMALL_EDIT_BYTES } from "../limits.ts";
+import { isTaskAssigned } from "../objects/swarm.ts";
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
 import type { ObjectChange } from "../objects/write.ts";
 import { measureObjectRow, measureValue } from "../size.ts";
@@ -27,7 +28,7 @@ interface BatchContext {
 
 /** Classifies the writes to one table. `undefined` means that the write is always admitted. */
 interface TableRule<Row> {
-  readonly create: (row: RowInput<Row>, batch: BatchContext) => GrowthPriority;
+  readonly create: (row: RowInput<Row>, batch: BatchContext) => GrowthPriority | undefined;
   readonly update: (
     row: RowInput<Row>,
     old: Row,
@@ -62,8 +63,8 @@ const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> }
       }),
   },
   tasks: {
-    create: (task, { changedSlots }) =>
-      isUpkeepTask(task) || changedSlots.has(getSlotKey(task)) ? "upkeep" : "generated",
+    create: (task, { tables, changedSlots }) =>
+      isUpkeepTask(tables, task) || changedSlots.has(getSlotKey(task)) ? "upkeep" : "generated",
     update: () => undefined,
   },
   networks: DATA,
@@ -147,8 +148,13 @@ function classifyWorkloadEdit(
   return addedReplicas > 0 || addedBytes > SMALL_EDIT_BYTES ? "data" : "upkeep";
 }
 
-function isUpkeepTask({ slot, restarts }: RowInput<TaskRow>): boolean {
-  return slot <= MAX_UPKEEP_SLOT || restarts !== undefined;
+/** Reports whether a task is a restart, or belongs to a service of ordinary size. */
+function isUpkeepTask(
+  { objects }: StateTables,
+  { serviceId, slot, restarts }: RowInput<TaskRow>,
+): boolean {
+  const replicas = objects.rows.services.get(serviceId)?.spec.Mode.Replicated?.Replicas ?? 0;
+  return Math.max(slot, replicas) <= MAX_UPKEEP_REPLICAS || restarts !== undefined;
 }
 
 function getSlotKey({ serviceId, slot }: RowInput<TaskRow>): string {
@@ -158,26 +164,34 @@ function getSlotKey({ serviceId, slot }: RowInput<TaskRow>): string {
 function classifyNewResource(
   { object }: { readonly object: AnyKubeObject },
   { tables, origin }: BatchContext,
-): GrowthPriority {
+): GrowthPriority | undefined {
   if (origin === "client") return "data";
   if (object.kind === "Node" || object.kind === "EndpointSlice") return "upkeep";
-  if (object.kind !== "Pod") return "generated";
-  const task = tables.objects.rows.tasks.get(
-    object.metadata.annotations?.[TASK_ID_ANNOTATION] ?? "",
-  );
-  return task !== undefined && isUpkeepTask(task) ? "upkeep" : "generated";
+  return object.kind === "Pod" ? classifyControllerPodWrite(tables, object) : "generated";
+}
+
+/** Always admits the Pod of a task that has a node, because the nodes can run only so many. */
+function classifyControllerPodWrite(
+  tables: StateTables,
+  { metadata }: AnyKubeObject,
+): GrowthPriority | undefined {
+  const task = tables.objects.rows.tasks.get(metadata.annotations?.[TASK_ID_ANNOTATION] ?? "");
+  if (task === undefined) return "generated";
+  if (isTaskAssigned(task)) return undefined;
+  return isUpkeepTask(tables, task) ? "upkeep" : "generated";
 }
 
 function classifyResourceEdit(
   row: { readonly object: AnyKubeObject },
   old: { readonly object: AnyKubeObject },
-  { origin }: BatchContext,
+  { tables, origin }: BatchContext,
 ): GrowthPriority | undefined {
   const { kind, metadata } = row.object;
   const wasDeleted = old.object.metadata.deletionTimestamp !== undefined;
   // A deletion first marks the object, and controllers then update it until it is gone.
   if (metadata.deletionTimestamp !== undefined && (!wasDeleted || origin === "leader"))
     return undefined;
+  if (origin === "leader" && kind === "Pod") return classifyControllerPodWrite(tables, row.object);
   const addedBytes = measureContent(row.object) - measureContent(old.object);
   if (origin === "client" && DATA_KINDS.has(kind) && addedBytes > 0) return "data";
   const addedReplicas = countReplicas(row) - countReplicas(old);

@@ -126,7 +126,9 @@ export function handleRequestError(
       path: redactUrlTokens(path),
       error: redactErrorTokens(error.message, path),
     };
-    context.log[response.status >= 500 ? level : "debug"]("Request error", fields);
+    // The leader logs that the quota is reached. A line for each refusal would flood the log.
+    const isServerFault = response.status >= 500 && error.code !== "quota";
+    context.log[isServerFault ? level : "debug"]("Request error", fields);
     return response;
   }
   context.log[level]("Request failed unexpectedly", {

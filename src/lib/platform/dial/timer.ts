@@ -31,9 +31,11 @@ export class Timer implements Disposable {
   }
 }
 
-/** Like `AbortSignal.timeout`, for a delay of any length. */
+/**
+ * Like `AbortSignal.timeout`, for a delay of any length. Node's own signal never fires if it is
+ * passed to `AbortSignal.any` and a garbage collection happens first.
+ */
 export function createTimeoutSignal(delayMs: number): AbortSignal {
-  if (delayMs <= MAX_DELAY_MS) return AbortSignal.timeout(Math.max(0, Math.ceil(delayMs)));
   const controller = new AbortController();
   new Timer(delayMs, () =>
     controller.abort(new DOMException("The operation timed out", "TimeoutError")),

@@ -11,9 +11,12 @@ process.once("SIGINT", () => stop.abort());
 while (!stop.signal.aborted) {
   console.log(`${name} waits`);
   try {
-    await using lock = await client.lock("example/leader", { value: name, signal: stop.signal });
+    await using leadership = await client.elect("example/leader", {
+      value: name,
+      signal: stop.signal,
+    });
     console.log(`${name} leads`);
-    await lead(AbortSignal.any([lock.lost, stop.signal]));
+    await lead(AbortSignal.any([leadership.lost, stop.signal]));
     console.log(`${name} leads no more`);
   } catch (error) {
     if (!stop.signal.aborted) throw error;

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { cliPage } from "../../scripts/manual/cli-page.ts";
+import { libraryPage } from "../../scripts/manual/library-page.ts";
 import { settingsPage } from "../../scripts/manual/settings-page.ts";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
@@ -14,6 +15,9 @@ describe("the manual", () => {
 
   it("documents every setting in docs/configuration.md", () =>
     assertGeneratedSection("docs/configuration.md", settingsPage()));
+
+  it("documents every call of the library in docs/library.md", () =>
+    assertGeneratedSection("docs/library.md", libraryPage()));
 
   it("describes every setting that has an effect", () => {
     assert.deepEqual(

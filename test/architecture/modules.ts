@@ -115,7 +115,9 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "daemon/config": ["lib/platform", "model", "lib/hcl"],
   "daemon/embed": [
     "lib/platform",
+    "model",
     "api/client",
+    "api/compose",
     "agent/watch",
     "daemon/config",
     "daemon/roles",

@@ -53,12 +53,12 @@ export interface Answer {
  */
 export class Client implements Disposable {
   readonly endpoint: Endpoint;
-  readonly #options: ClientOptions;
+  protected readonly options: ClientOptions;
   readonly #agent: Agent;
 
   /** Throws `KvorumError` with code `config` if the address is invalid. */
   constructor(options: ClientOptions = {}) {
-    this.#options = options;
+    this.options = options;
     this.endpoint = parseEndpoint(options.address ?? "127.0.0.1:8500", options.ssl);
     const { endpoint } = this;
     this.#agent =
@@ -73,7 +73,7 @@ export class Client implements Disposable {
 
   /** Returns a new client for the same agent that uses the given ACL token. */
   withToken(token: string): Client {
-    return new Client({ ...this.#options, token });
+    return new Client({ ...this.options, token });
   }
 
   /**
@@ -180,7 +180,7 @@ export class Client implements Disposable {
   #url(path: string, query: Query = {}): string {
     const all: Query = {
       ...query,
-      ...(this.#options.datacenter ? { dc: this.#options.datacenter } : {}),
+      ...(this.options.datacenter ? { dc: this.options.datacenter } : {}),
     };
     const parts = Object.entries(all)
       .filter(([, value]) => value !== undefined && value !== false)
@@ -201,7 +201,7 @@ export class Client implements Disposable {
   }
 
   #headers(body: CallOptions["body"]): Record<string, string | number> {
-    const { token, auth } = this.#options;
+    const { token, auth } = this.options;
     const headers: Record<string, string | number> = { "user-agent": "kvorum" };
     if (token) headers["x-consul-token"] = token;
     if (auth) headers["authorization"] = `Basic ${Buffer.from(auth).toString("base64")}`;
@@ -212,7 +212,7 @@ export class Client implements Disposable {
 
   /** Query parameters to add to every read. */
   get readQuery(): Query {
-    return this.#options.stale ? { stale: true } : {};
+    return this.options.stale ? { stale: true } : {};
   }
 }
 

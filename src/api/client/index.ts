@@ -22,6 +22,7 @@ export {
   buildKvUrlPath,
   decodeKvPair,
   type Indexed,
+  type KvCallOptions,
   KvClient,
   type KvPair,
   type KvReadOptions,

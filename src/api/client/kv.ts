@@ -24,7 +24,9 @@ export interface Indexed<T> {
   readonly index: string;
 }
 
-export interface KvReadOptions extends Pick<CallOptions, "signal"> {
+export type KvCallOptions = Pick<CallOptions, "signal">;
+
+export interface KvReadOptions extends KvCallOptions {
   readonly index?: string;
   readonly wait?: string;
   readonly consistent?: boolean;
@@ -44,6 +46,7 @@ export class KvClient {
     return { value: value.map(decodeKvPair)[0], index };
   }
 
+  /** Lists the entries whose keys start with a prefix. */
   async list(prefix: string, options: KvReadOptions = {}): Promise<Indexed<readonly KvPair[]>> {
     const { value, index } = await this.#read(prefix, { recurse: true }, options);
     return { value: value.map(decodeKvPair), index };
@@ -67,33 +70,54 @@ export class KvClient {
   }
 
   /** Like `list`, but yields the entries in batches as they arrive, so that any number fits. */
-  async *streamList(prefix: string): AsyncGenerator<readonly KvPair[]> {
-    for await (const batch of this.#stream(prefix, { recurse: true }))
+  async *streamList(
+    prefix: string,
+    options: KvCallOptions = {},
+  ): AsyncGenerator<readonly KvPair[]> {
+    for await (const batch of this.#stream(prefix, { recurse: true }, options))
       yield batch.map(decodeKvPair);
   }
 
   /** Like `keys`, but yields the names in batches as they arrive. */
-  async *streamKeys(prefix: string, separator: string): AsyncGenerator<readonly string[]> {
+  async *streamKeys(
+    prefix: string,
+    separator: string,
+    options: KvCallOptions = {},
+  ): AsyncGenerator<readonly string[]> {
     const query = { keys: true, ...(separator === "" ? {} : { separator }) };
-    for await (const batch of this.#stream(prefix, query))
+    for await (const batch of this.#stream(prefix, query, options))
       yield batch.filter((key) => typeof key === "string");
   }
 
   /** Writes a key. Returns false if a condition (cas, acquire or release) was not met. */
-  async put(key: string, value: Uint8Array | string, query: Query = {}): Promise<boolean> {
+  async put(
+    key: string,
+    value: Uint8Array | string,
+    query: Query = {},
+    options: KvCallOptions = {},
+  ): Promise<boolean> {
     if (key.startsWith("/"))
       throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
-    const response = await this.#client.ask("PUT", buildKvUrlPath(key), { query, body: value });
+    const response = await this.#client.ask("PUT", buildKvUrlPath(key), {
+      ...options,
+      query,
+      body: value,
+    });
     return response.body.toString().includes("true");
   }
 
-  async delete(key: string, query: Query = {}): Promise<boolean> {
-    const response = await this.#client.ask("DELETE", buildKvUrlPath(key), { query });
+  /** Deletes a key, or a prefix with `recurse`. Returns false if `cas` did not match. */
+  async delete(key: string, query: Query = {}, options: KvCallOptions = {}): Promise<boolean> {
+    const response = await this.#client.ask("DELETE", buildKvUrlPath(key), { ...options, query });
     return response.body.toString().includes("true");
   }
 
-  #stream(prefix: string, query: Query): AsyncGenerator<readonly JsonValue[]> {
-    const options = { query: { ...query, ...this.#client.readQuery } };
+  #stream(
+    prefix: string,
+    query: Query,
+    callOptions: KvCallOptions,
+  ): AsyncGenerator<readonly JsonValue[]> {
+    const options = { ...callOptions, query: { ...query, ...this.#client.readQuery } };
     return parseArrayInBatches(this.#client.stream(buildKvUrlPath(prefix), options));
   }
 

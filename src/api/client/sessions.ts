@@ -1,5 +1,5 @@
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
-import type { Client } from "./client.ts";
+import type { CallOptions, Client } from "./client.ts";
 import { StatusError } from "./errors.ts";
 
 export interface SessionRequest {
@@ -17,8 +17,10 @@ export interface SessionRequest {
 export async function createSession(
   client: Client,
   { name, ttl, behavior, node, checks }: SessionRequest,
+  options: CallOptions = {},
 ): Promise<string> {
   const response = await client.json("PUT", "/v1/session/create", {
+    ...options,
     body: writeJson({ Name: name, TTL: ttl, Behavior: behavior, Node: node, Checks: checks }),
   });
   const id = isJsonObject(response) ? response["ID"] : undefined;
@@ -27,14 +29,22 @@ export async function createSession(
 }
 
 /** Renews a session's TTL. Returns false if the session no longer exists. */
-export async function renewSession(client: Client, id: string): Promise<boolean> {
-  const response = await client.call("PUT", `/v1/session/renew/${id}`);
+export async function renewSession(
+  client: Client,
+  id: string,
+  options: CallOptions = {},
+): Promise<boolean> {
+  const response = await client.call("PUT", `/v1/session/renew/${id}`, options);
   if (response.status === 404) return false;
   if (response.status !== 200)
     throw new StatusError(response.status, response.body.toString("utf8"));
   return true;
 }
 
-export async function destroySession(client: Client, id: string): Promise<void> {
-  await client.ask("PUT", `/v1/session/destroy/${id}`);
+export async function destroySession(
+  client: Client,
+  id: string,
+  options: CallOptions = {},
+): Promise<void> {
+  await client.ask("PUT", `/v1/session/destroy/${id}`, options);
 }

@@ -5,16 +5,79 @@ import {
   type KvPair,
 } from "../../api/client/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
+import { AgentApi } from "./apis/agent.ts";
+import { CatalogApi, HealthApi } from "./apis/catalog.ts";
+import { EventApi } from "./apis/events.ts";
+import type { RequestOptions } from "./apis/request.ts";
+import { SessionApi } from "./apis/sessions.ts";
+import { type KvOperation, runTransaction, type TransactionResult } from "./apis/transactions.ts";
+import type { ServiceDefinition } from "./apis/types.ts";
+import { WorkloadApi } from "./apis/workloads.ts";
+import { campaign, type ElectionOptions } from "./election.ts";
 import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
+import {
+  type Registration,
+  type RegistrationOptions,
+  registerWithHeartbeat,
+} from "./registration.ts";
+import { type Resolver, type ResolverOptions, resolveService } from "./resolver.ts";
 import { type WatchRequest, watchQuery } from "./watch.ts";
 
 /**
- * HTTP client for an agent. `call`, `ask` and `json` can reach any route, and there are dedicated
- * methods for keys, watches and locks. Connections are reused for the lifetime of the client and do
- * not keep the process alive.
+ * Typed HTTP client for an agent. `call`, `ask` and `json` reach any other route. Connections are
+ * reused for the lifetime of the client and do not keep the process alive.
  */
 export class Client extends HttpClient {
   readonly kv: KvClient = new KvClient(this);
+  readonly agent: AgentApi = new AgentApi(this);
+  readonly catalog: CatalogApi = new CatalogApi(this);
+  readonly health: HealthApi = new HealthApi(this);
+  readonly sessions: SessionApi = new SessionApi(this);
+  readonly events: EventApi = new EventApi(this);
+  readonly workloads: WorkloadApi = new WorkloadApi(this);
+
+  /** Returns a new client for the same agent that uses the given ACL token. */
+  override withToken(token: string): Client {
+    return new Client({ ...this.options, token });
+  }
+
+  /**
+   * Registers a service and keeps it healthy with heartbeats. Registers it again if the agent loses
+   * it. The ID defaults to `NAME-PORT`.
+   *
+   * Example: `await using registration = await client.register({ Name: "web", Port: 8080 });`
+   */
+  register(service: ServiceDefinition, options: RegistrationOptions = {}): Promise<Registration> {
+    return registerWithHeartbeat(this.agent, service, options);
+  }
+
+  /**
+   * Keeps the healthy instances of a service current, and serves the last known ones while the
+   * agent is unavailable.
+   *
+   * Example: `await using database = await client.resolve("db"); connect(database.pick());`
+   */
+  resolve(service: string, options: ResolverOptions = {}): Promise<Resolver> {
+    return resolveService(this.health, service, options);
+  }
+
+  /**
+   * Waits until this process is the leader for a key, also through outages of the agent. `lost`
+   * fires as soon as leadership may be lost. Disposing of the result resigns.
+   *
+   * Example: `await using leadership = await client.elect("jobs/leader", { value: myAddress });`
+   */
+  elect(key: string, options: ElectionOptions = {}): Promise<Lock> {
+    return campaign(this, key, options);
+  }
+
+  /** Applies all operations on keys, or none. A failed condition is a result, not an error. */
+  transaction(
+    operations: readonly KvOperation[],
+    options: RequestOptions = {},
+  ): Promise<TransactionResult> {
+    return runTransaction(this, operations, options);
+  }
 
   /**
    * Yields the current result, then a new one after each change, in the JSON format that `kvorum

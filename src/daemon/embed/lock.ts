@@ -29,8 +29,8 @@ export interface LockOptions {
 export interface Lock extends AsyncDisposable {
   readonly key: string;
   /**
-   * Aborted if the lock is lost, at which point the protected work must stop. Not aborted on a
-   * normal release.
+   * Aborted if the lock is lost, or if the agent has not confirmed it for 15 seconds. The protected
+   * work must then stop. Not aborted on a normal release.
    */
   readonly lost: AbortSignal;
 }
@@ -49,9 +49,13 @@ export async function acquireLock(
 ): Promise<Lock> {
   for (;;) {
     signal?.throwIfAborted();
-    const session = await RenewingSession.create(client, {
-      name,
-      behavior: limit === 1 ? "release" : "delete",
+    const session = await RenewingSession.create(
+      client,
+      { name, behavior: limit === 1 ? "release" : "delete" },
+      { signal, expiresLocally: true },
+    ).catch((error: unknown) => {
+      signal?.throwIfAborted();
+      throw error;
     });
     try {
       const options = { kv: new KvClient(client), session, retries: MONITOR_RETRIES, value };
@@ -103,6 +107,8 @@ class HeldLock implements Lock {
     this.#released.abort();
     await this.#watching;
     try {
+      // The agent of a lost session may not respond.
+      if (this.#session.lost.aborted) return;
       await this.#holder.release();
       await this.#holder.cleanup();
     } catch (error) {

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
+import { loadConfig, startAgent } from "../../../src/index.ts";
 import { ROOT, readProjectFile } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
@@ -125,7 +126,7 @@ describe("the npm package installed in an empty directory", () => {
       JSON.stringify({ compilerOptions: STRICT, include: ["*.ts"] }),
     );
     writeFileSync(join(directory, "test.ts"), readProjectFile("examples/agent-in-a-test.test.ts"));
-    for (const name of ["watch-key", "leader-election", "register-service"])
+    for (const name of ["watch-key", "leader-election", "register-service", "deploy-and-call"])
       writeFileSync(join(directory, `${name}.ts`), readProjectFile(`examples/${name}.ts`));
     await run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc")], {
       cwd: directory,
@@ -137,5 +138,15 @@ describe("the npm package installed in an empty directory", () => {
       env,
     });
     assert.match(stdout, /^# pass 1$/m);
+
+    const settings = { engine: "none", enable_process_tasks: true };
+    await using agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
+    const deployed = await run(process.execPath, ["deploy-and-call.js"], {
+      cwd: directory,
+      env: { ...env, KVORUM_HTTP_ADDR: agent.httpAddress },
+      timeout: 120_000,
+    });
+    assert.match(deployed.stdout, /^create service hello_web\n.* says Hello$/m);
+    assert.deepEqual(await agent.client().json("GET", "/v1/engine/services"), []);
   });
 });

@@ -1,55 +1,81 @@
+import { Timer } from "../../../lib/platform/dial/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Client } from "../client.ts";
 import { createSession, destroySession, renewSession, type SessionRequest } from "../sessions.ts";
 import { sleepUnlessAborted } from "../sleep.ts";
 
 /** TTL of lock sessions. Matches Consul. */
-const TTL = "15s";
-const RENEW_EVERY_MS = 7_500;
+const TTL_MS = 15_000;
+const RENEW_EVERY_MS = TTL_MS / 2;
 /** Retry interval after a failed renewal. It is short because only half of the TTL remains. */
 const RETRY_EVERY_MS = 1_000;
+/** A session that is not destroyed in this time expires by itself. */
+const DESTROY_TIMEOUT_MS = 10_000;
+
+export interface RenewalOptions {
+  /** Cancels the creation of the session. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Treats the session as lost when no renewal was confirmed for a TTL. Servers wait for two, so
+   * this happens before another session can get its locks, even if the agent does not respond.
+   */
+  readonly expiresLocally?: boolean;
+}
 
 /** A session that is renewed until it is closed; closing destroys it. */
 export class RenewingSession implements AsyncDisposable {
   readonly id: string;
-  /** Aborted if the session is invalidated before it is closed. */
-  readonly lost: AbortSignal;
   readonly #client: Client;
+  readonly #lost = new AbortController();
   readonly #stop = new AbortController();
   readonly #renewing: Promise<void>;
+  #expiry: Timer | undefined;
 
-  private constructor(client: Client, id: string) {
+  private constructor(client: Client, id: string, expiresLocally: boolean) {
     this.#client = client;
     this.id = id;
-    const lost = new AbortController();
-    this.lost = lost.signal;
-    this.#renewing = this.#renew(lost);
+    if (expiresLocally) this.#extend();
+    this.#renewing = this.#renew();
   }
 
   static async create(
     client: Client,
     request: Omit<SessionRequest, "ttl">,
+    { signal, expiresLocally = false }: RenewalOptions = {},
   ): Promise<RenewingSession> {
-    return new RenewingSession(client, await createSession(client, { ...request, ttl: TTL }));
+    const ttl = `${TTL_MS / 1_000}s`;
+    const id = await createSession(client, { ...request, ttl }, signal && { signal });
+    return new RenewingSession(client, id, expiresLocally);
+  }
+
+  /** Aborted if the session is invalidated before it is closed. */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
     await this.#renewing;
+    this.#expiry?.[Symbol.dispose]();
     // Ignore failures. If the agent is unreachable, the session expires when its TTL elapses.
-    await destroySession(this.#client, this.id).catch(getErrorMessage);
+    const options = { timeoutMs: DESTROY_TIMEOUT_MS };
+    await destroySession(this.#client, this.id, options).catch(getErrorMessage);
   }
 
-  async #renew(lost: AbortController): Promise<void> {
+  #extend(): void {
+    this.#expiry?.[Symbol.dispose]();
+    this.#expiry = new Timer(TTL_MS, () => this.#lost.abort());
+  }
+
+  async #renew(): Promise<void> {
+    const { signal } = this.#stop;
     let waitMs = RENEW_EVERY_MS;
     for (;;) {
-      await sleepUnlessAborted(waitMs, this.#stop.signal);
-      if (this.#stop.signal.aborted) return;
+      await sleepUnlessAborted(waitMs, signal);
+      if (signal.aborted || this.lost.aborted) return;
       try {
-        if (!(await renewSession(this.#client, this.id))) {
-          lost.abort();
-          return;
-        }
+        if (!(await renewSession(this.#client, this.id, { signal }))) return this.#lost.abort();
+        if (this.#expiry !== undefined) this.#extend();
         waitMs = RENEW_EVERY_MS;
       } catch {
         // Ignore failures. If the session was lost, the watch on the lock key detects the loss.

@@ -1,0 +1,52 @@
+// Generates the reference in docs/library.md from the declarations of the client's classes.
+import { readFileSync } from "node:fs";
+import ts from "typescript";
+import { cell, table } from "./markdown.ts";
+
+/** The expression that reaches each class, with the class's name and file. */
+const CLASSES = [
+  ["client", "Client", "daemon/embed/client.ts"],
+  ["client.kv", "KvClient", "api/client/kv.ts"],
+  ["client.agent", "AgentApi", "daemon/embed/apis/agent.ts"],
+  ["client.catalog", "CatalogApi", "daemon/embed/apis/catalog.ts"],
+  ["client.health", "HealthApi", "daemon/embed/apis/catalog.ts"],
+  ["client.sessions", "SessionApi", "daemon/embed/apis/sessions.ts"],
+  ["client.events", "EventApi", "daemon/embed/apis/events.ts"],
+  ["client.workloads", "WorkloadApi", "daemon/embed/apis/workloads.ts"],
+] as const;
+
+export function libraryPage(): string {
+  const sections = CLASSES.map(([expression, name, file]) => {
+    const rows = findClass(name, file)
+      .members.filter(ts.isMethodDeclaration)
+      .filter((method) => ts.isIdentifier(method.name))
+      .map(describeMethod);
+    return [`### ${expression}`, "", ...table(["Call", "Result", "Description"], rows)].join("\n");
+  });
+  return `${sections.join("\n\n")}\n`;
+}
+
+function findClass(name: string, file: string): ts.ClassDeclaration {
+  const text = readFileSync(new URL(`../../src/${file}`, import.meta.url), "utf8");
+  const found = ts
+    .createSourceFile(file, text, ts.ScriptTarget.Latest, true)
+    .statements.filter(ts.isClassDeclaration)
+    .find((declaration) => declaration.name?.text === name);
+  if (found === undefined) throw new Error(`src/${file} has no class ${name}`);
+  return found;
+}
+
+function describeMethod(method: ts.MethodDeclaration): readonly string[] {
+  const name = method.name.getText();
+  const parameters = method.parameters.map(
+    (parameter) => parameter.name.getText() + (parameter.initializer === undefined ? "" : "?"),
+  );
+  const result = (method.type?.getText() ?? "")
+    .replace(/^Promise<(.*)>$/s, "$1")
+    .replaceAll("readonly ", "")
+    .replace(", void, undefined>", ">");
+  const comment = ts.getJSDocCommentsAndTags(method)[0]?.comment;
+  const [description] = ts.getTextOfJSDocComment(comment)?.split("\n\n") ?? [];
+  if (description === undefined) throw new Error(`The library's method ${name} has no comment`);
+  return [`\`${name}(${parameters.join(", ")})\``, `\`${result}\``, description].map(cell);
+}

@@ -1,0 +1,90 @@
+// The options and the request functions that the typed APIs share.
+import {
+  type Client,
+  createStatusError,
+  type Indexed,
+  type Query,
+} from "../../../api/client/index.ts";
+import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import { parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
+
+export interface RequestOptions {
+  /** Cancels the request. A write may still be applied. */
+  readonly signal?: AbortSignal | undefined;
+  /** Timeout for the entire request. By default there is no timeout. */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface ReadOptions extends RequestOptions {
+  /** Blocks until the result changes after this index, which an earlier read returned. */
+  readonly index?: string | undefined;
+  /** Maximum time to block, such as `30s`. Defaults to five minutes. */
+  readonly wait?: string | undefined;
+  /** Allows any server to respond, even without a leader. */
+  readonly stale?: boolean | undefined;
+  /** Makes the leader confirm its leadership before it responds. */
+  readonly consistent?: boolean | undefined;
+  /** A filter expression, such as `Service.Meta.version == "2"`. */
+  readonly filter?: string | undefined;
+  readonly datacenter?: string | undefined;
+}
+
+export interface ApiRequest {
+  readonly method: "GET" | "PUT" | "POST";
+  readonly path: string;
+  readonly query?: Query;
+  /** Sent as JSON, except for text and bytes. */
+  readonly body?: object | string;
+  /** Statuses other than 200 that have a JSON body of the expected type. */
+  readonly otherStatuses?: readonly number[];
+}
+
+/**
+ * Sends a request and returns its JSON body, or `null` if the body is empty. The body is not
+ * validated: `T` describes what the route returns. Rejects with `TransportError` or `StatusError`.
+ */
+export async function send<T>(
+  client: Client,
+  { method, path, query = {}, body, otherStatuses = [] }: ApiRequest,
+  { signal, timeoutMs }: RequestOptions,
+): Promise<Indexed<T>> {
+  const response = await client.call(method, path, {
+    query,
+    ...(body !== undefined && { body: encodeBody(body) }),
+    ...(signal !== undefined && { signal }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+  });
+  const isJson = response.headers["content-type"]?.startsWith("application/json") === true;
+  if (response.status !== 200 && !(isJson && otherStatuses.includes(response.status)))
+    throw createStatusError(response);
+  const value = isJson ? parseSingleJsonValue(response.body.toString("utf8")) : null;
+  return { value: value as T, index: String(response.headers["x-consul-index"] ?? "0") };
+}
+
+/** Sends a GET request that supports consistency modes, filters and blocking. */
+export function read<T>(
+  client: Client,
+  path: string,
+  options: ReadOptions,
+  query: Query = {},
+): Promise<Indexed<T>> {
+  const { index, wait, consistent, filter, datacenter } = options;
+  const stale = options.stale ?? (consistent !== true && "stale" in client.readQuery);
+  const common = { index, wait, stale, consistent, filter, dc: datacenter };
+  return send(client, { method: "GET", path, query: { ...query, ...common } }, options);
+}
+
+/** Sends a PUT request and returns its JSON body. */
+export async function write<T>(
+  client: Client,
+  request: Omit<ApiRequest, "method">,
+  options: RequestOptions,
+): Promise<T> {
+  return (await send<T>(client, { ...request, method: "PUT" }, options)).value;
+}
+
+function encodeBody(body: object | string): string | Uint8Array {
+  return typeof body === "string" || body instanceof Uint8Array
+    ? body
+    : writeJson(body as JsonValue);
+}

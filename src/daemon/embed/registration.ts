@@ -1,0 +1,128 @@
+import { StatusError, sleepUnlessAborted } from "../../api/client/index.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { AgentApi } from "./apis/agent.ts";
+import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
+
+export interface RegistrationOptions {
+  /** Cancels the initial registration. To end a registration, dispose of it. */
+  readonly signal?: AbortSignal;
+  /** The instance becomes critical this long after its last heartbeat. Defaults to 15 seconds. */
+  readonly ttlMs?: number;
+  /** Runs before each heartbeat. If it returns false or throws, the instance is critical. */
+  readonly check?: () => unknown;
+  /** Receives the error of each failed heartbeat. The heartbeats continue. */
+  readonly onError?: (error: KvorumError) => void;
+}
+
+/** A service instance that stays registered. Disposing of it deregisters the instance. */
+export interface Registration extends AsyncDisposable {
+  readonly id: string;
+}
+
+interface CheckResult {
+  readonly Status: CheckStatus;
+  readonly Output: string;
+}
+
+const DEFAULT_TTL_MS = 15_000;
+/** Two heartbeats can be lost before the TTL ends. */
+const HEARTBEATS_PER_TTL = 3;
+/** The agent removes an instance whose process has crashed after this time. */
+const DEREGISTER_CRITICAL_AFTER = "1m";
+const REQUEST_TIMEOUT_MS = 10_000;
+
+/** Registers a service with a TTL check, and sends heartbeats until the result is disposed of. */
+export async function registerWithHeartbeat(
+  agent: AgentApi,
+  service: ServiceDefinition,
+  options: RegistrationOptions,
+): Promise<Registration> {
+  const registration = new HeartbeatRegistration(agent, service, options);
+  await registration.start();
+  return registration;
+}
+
+class HeartbeatRegistration implements Registration {
+  readonly id: string;
+  readonly #agent: AgentApi;
+  readonly #service: ServiceDefinition;
+  readonly #options: RegistrationOptions;
+  readonly #ttlMs: number;
+  readonly #checkId: string;
+  readonly #stop = new AbortController();
+  /** The request in flight, which must not register the instance again after its removal. */
+  #sending: Promise<void> = Promise.resolve();
+
+  constructor(agent: AgentApi, service: ServiceDefinition, options: RegistrationOptions) {
+    const { Name, Port, ID = Port === undefined ? Name : `${Name}-${Port}` } = service;
+    this.id = ID;
+    this.#agent = agent;
+    this.#service = service;
+    this.#options = options;
+    this.#ttlMs = options.ttlMs ?? DEFAULT_TTL_MS;
+    this.#checkId = `heartbeat:${ID}`;
+  }
+
+  async start(): Promise<void> {
+    await this.#register(await this.#runCheck(), this.#options.signal);
+    void this.#sendHeartbeats();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#stop.signal.aborted) return;
+    this.#stop.abort();
+    await this.#sending;
+    // If this fails, the TTL ends and the agent removes the instance.
+    await this.#agent
+      .deregisterService(this.id, { timeoutMs: REQUEST_TIMEOUT_MS })
+      .catch((error: unknown) => this.#report(error));
+  }
+
+  async #sendHeartbeats(): Promise<void> {
+    const { signal } = this.#stop;
+    for (;;) {
+      await sleepUnlessAborted(this.#ttlMs / HEARTBEATS_PER_TTL, signal);
+      const result = signal.aborted ? undefined : await this.#runCheck();
+      if (result === undefined || signal.aborted) return;
+      this.#sending = this.#sendHeartbeat(result).catch((error: unknown) => this.#report(error));
+      await this.#sending;
+    }
+  }
+
+  async #sendHeartbeat(result: CheckResult): Promise<void> {
+    try {
+      await this.#agent.updateCheck(this.#checkId, result, { timeoutMs: REQUEST_TIMEOUT_MS });
+    } catch (error) {
+      if (!(error instanceof StatusError)) throw error;
+      // The agent no longer has the check, for example because it restarted without its data.
+      await this.#register(result);
+    }
+  }
+
+  async #register(result: CheckResult, signal?: AbortSignal): Promise<void> {
+    const heartbeat = {
+      CheckID: this.#checkId,
+      Name: "Heartbeat",
+      TTL: `${this.#ttlMs}ms`,
+      Status: result.Status,
+      DeregisterCriticalServiceAfter: DEREGISTER_CRITICAL_AFTER,
+    };
+    const Checks = [...(this.#service.Checks ?? []), heartbeat];
+    const options = { signal, timeoutMs: REQUEST_TIMEOUT_MS };
+    await this.#agent.registerService({ ...this.#service, ID: this.id, Checks }, options);
+  }
+
+  async #runCheck(): Promise<CheckResult> {
+    try {
+      const isHealthy = (await this.#options.check?.()) !== false;
+      return { Status: isHealthy ? "passing" : "critical", Output: "" };
+    } catch (error) {
+      return { Status: "critical", Output: getErrorMessage(error) };
+    }
+  }
+
+  #report(error: unknown): void {
+    if (!(error instanceof KvorumError)) throw error;
+    this.#options.onError?.(error);
+  }
+}

@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { Client } from "../../../src/index.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { removeDirectory } from "../../support/processes.ts";
+import { until } from "../../support/until.ts";
+
+describe("the library's helpers", { concurrency: true }, () => {
+  it("serve the last known instances, and recover when the agent returns empty", async () => {
+    await using cluster = await Cluster.form({ servers: 1 });
+    const server = await cluster.leader();
+    using client = new Client({ address: `${server.address}:8500` });
+    await using _web = await client.register({ Name: "web", Port: 80 }, { ttlMs: 6_000 });
+    await using web = await client.resolve("web");
+    await until("the instance is healthy", () => web.instances.length === 1);
+
+    await server.kill();
+    await until("the resolver notices", () => web.error !== undefined);
+    assert.equal(web.pick()?.address, server.address);
+    const elected = client.elect("leader");
+
+    removeDirectory(server.dataDirectory);
+    server.start(["-bootstrap"]);
+    await until("the instance is back", () => web.error === undefined && web.pick()?.port === 80);
+    await using leadership = await elected;
+    assert.equal(leadership.lost.aborted, false);
+  });
+
+  it("report lost leadership while the agent does not respond", async () => {
+    await using cluster = await Cluster.form({ servers: 1 });
+    const server = await cluster.leader();
+    using client = new Client({ address: `${server.address}:8500` });
+    await using leadership = await client.elect("leader");
+    server.freeze();
+    await until("leadership is reported as lost", () => leadership.lost.aborted);
+    server.thaw();
+  });
+});

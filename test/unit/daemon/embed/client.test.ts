@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { type Agent, type Client, startAgent } from "../../../../src/index.ts";
+import { until } from "../../../support/until.ts";
+
+describe("the typed client", () => {
+  let agent: Agent;
+  let client: Client;
+  before(async () => {
+    agent = await startAgent();
+    client = agent.client();
+  });
+  after(() => agent[Symbol.asyncDispose]());
+
+  it("registers a service whose ID needs escaping, and follows its health", async () => {
+    const ID = "db/1 ?é";
+    const Checks = [{ CheckID: ID, TTL: "1h" }];
+    await client.agent.registerService({ Name: "db", ID, Port: 5432, Tags: ["a", "b"], Checks });
+    assert.equal((await client.agent.services())[ID]?.Port, 5432);
+    await until("the catalog has it", async () => (await client.catalog.service("db")).value[0]);
+    const critical = await client.health.service("db", { passing: true });
+    assert.deepEqual(critical.value, []);
+
+    const changed = client.health.service("db", { passing: true, index: critical.index });
+    await client.agent.updateCheck(ID, { Status: "passing" });
+    assert.equal((await changed).value[0]?.Service.ID, ID);
+    assert.deepEqual((await client.catalog.services()).value["db"], ["a", "b"]);
+    assert.deepEqual((await client.health.service("db", { tags: ["a", "c"] })).value, []);
+
+    await client.agent.setMaintenance(true, { serviceId: ID, reason: "repair" });
+    assert(Object.values(await client.agent.checks()).some(({ Notes }) => Notes === "repair"));
+    await client.agent.deregisterService(ID);
+    assert.equal((await client.agent.services())[ID], undefined);
+  });
+
+  it("registers, filters and removes an external node", async () => {
+    const Checks = [{ CheckID: "ping", Name: "ping", Status: "warning" }] as const;
+    await client.catalog.register({ Node: "far", Address: "192.0.2.1", Checks });
+    const { value } = await client.catalog.nodes({ filter: 'Node == "far"', consistent: true });
+    assert.deepEqual(
+      value.map(({ Address }) => Address),
+      ["192.0.2.1"],
+    );
+    assert.deepEqual(
+      (await client.health.state("warning")).value,
+      (await client.health.node("far")).value,
+    );
+    await client.catalog.deregister({ Node: "far" });
+    assert.deepEqual((await client.health.node("far")).value, []);
+    assert.deepEqual(await client.catalog.datacenters(), ["dc1"]);
+    assert.equal((await client.agent.members())[0]?.Name, agent.name);
+  });
+
+  it("reports an ended session as a value", async () => {
+    const id = await until("the node is registered", () => client.sessions.create({ TTL: "1h" }));
+    assert.equal(await client.sessions.renew(id), true);
+    assert.deepEqual((await client.sessions.list()).value, [(await client.sessions.get(id)).value]);
+    await client.sessions.destroy(id);
+    assert.equal(await client.sessions.renew(id), false);
+    assert.equal((await client.sessions.get(id)).value, undefined);
+  });
+
+  it("commits a transaction with binary values, or names the step that failed", async () => {
+    const create = { verb: "cas", key: "t", index: 0, value: Buffer.of(0, 255) } as const;
+    const first = await client.transaction([
+      { ...create, flags: 2n ** 63n },
+      { verb: "get", key: "t" },
+    ]);
+    assert(first.committed);
+    assert.deepEqual([first.entries[1]?.value, first.entries[1]?.flags], [create.value, 2n ** 63n]);
+    const second = await client.transaction([{ verb: "set", key: "u", value: "" }, create]);
+    assert.deepEqual(second.committed || second.errors.map(({ operation }) => operation), [1]);
+    assert.equal((await client.kv.get("u")).value, undefined);
+  });
+
+  it("fires an event with a binary payload", async () => {
+    const id = await client.events.fire("deploy", Buffer.of(0, 255));
+    const event = await until("the event arrives", async () =>
+      (await client.events.list({ name: "deploy" })).value.at(-1),
+    );
+    assert.deepEqual([event.ID, event.Payload], [id, Buffer.of(0, 255)]);
+  });
+
+  it("rejects a canceled call, and a refused one with its status", async () => {
+    const signal = AbortSignal.abort();
+    await assert.rejects(client.kv.put("never", "", {}, { signal }), { name: "TransportError" });
+    await assert.rejects(client.elect("never", { signal }), { name: "AbortError" });
+    await assert.rejects(client.agent.registerService({ Name: "" }), { status: 400 });
+    await assert.rejects(client.workloads.plan({ compose: "services: 1" }), { status: 400 });
+  });
+
+  it("keeps the typed calls in a client with another token", async () => {
+    using other = client.withToken("other");
+    assert.deepEqual(await other.catalog.datacenters(), ["dc1"]);
+  });
+
+  it("resolves the instances whose own check succeeds, in turn", async () => {
+    let isHealthy = true;
+    await using web = await client.resolve("web");
+    assert.equal(web.pick(), undefined);
+    await using _first = await client.register({ Name: "web", Port: 1 });
+    {
+      const options = { ttlMs: 600, check: () => isHealthy };
+      await using _second = await client.register({ Name: "web", Port: 2 }, options);
+      await until("both are healthy", () => web.instances.length === 2);
+      assert.deepEqual([web.pick()?.port, web.pick()?.port].sort(), [1, 2]);
+      isHealthy = false;
+      await until("one is critical", () => web.instances.length === 1);
+    }
+    assert.deepEqual(Object.keys(await client.agent.services()), ["web-1"]);
+  });
+});

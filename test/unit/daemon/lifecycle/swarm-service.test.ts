@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { SwarmNode } from "../../../../src/daemon/lifecycle/swarm-node.ts";
 import { createSwarmService } from "../../../../src/daemon/lifecycle/swarm-service.ts";
+import { realClock } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
 
@@ -34,7 +35,7 @@ describe("a manager without a leader", () => {
       tokens: { forRequests: "" },
       state: { swarm: { view: () => swarm.view } },
     };
-    const port = createSwarmService({ agent } as unknown as SwarmNode);
+    const port = createSwarmService({ agent, clock: realClock } as unknown as SwarmNode);
     const request = (path: string, query = "") =>
       port.request({
         method: "GET",

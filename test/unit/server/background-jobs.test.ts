@@ -65,6 +65,7 @@ class FakeLeader {
       metrics: createServerMetrics(this.metrics),
       logger: { debug: () => undefined },
       logVersions: { common: 3 },
+      quota: { reserve: () => 0, release: () => undefined },
       raft: { propose },
     } as unknown as ServerContext;
   }

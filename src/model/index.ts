@@ -111,4 +111,5 @@ export * from "./workload/streams.ts";
 export * from "./workload/task-failures.ts";
 export * from "./workload/task-features.ts";
 export * from "./workload/task-stream.ts";
+export * from "./workload/tmpfs-options.ts";
 export type * from "./workload/traffic.ts";

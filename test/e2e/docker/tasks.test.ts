@@ -288,6 +288,13 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
     ]);
     assert.deepEqual(await runToEnd({ Args: ["nosuch"] }).then(([state]) => state), "failed");
     assert.deepEqual(await runToEnd({ Args: ["sh", "-c", "exit 0"] }), ["complete", ""]);
+    const fromTmpfs = {
+      Args: ["sh", "-c", "cp /bin/busybox /t/true && /t/true"],
+      Mounts: [{ Type: "tmpfs", Target: "/t" }],
+    };
+    assert.deepEqual(await runToEnd(fromTmpfs), ["failed", "task: non-zero exit (126)"]);
+    const Labels = { "kvorum.tmpfs-options:/t": "exec" };
+    assert.deepEqual(await runToEnd({ ...fromTmpfs, Labels }), ["complete", ""]);
     const [state, error = ""] = await runToEnd({ Image: "nosuch:1" });
     assert.equal(state, "rejected");
     assert.match(error, /^No such image: nosuch:1; it cannot be pulled: ./);

@@ -1,7 +1,12 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { CURRENT_VERSION_LINK, type FileSystem } from "../../../lib/platform/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import type { ContainerSpec, Mount, TaskVolume } from "../../../model/index.ts";
+import {
+  type ContainerSpec,
+  getTmpfsOptions,
+  type Mount,
+  type TaskVolume,
+} from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import { getFileVolumePath, normalizeSubpath } from "../file-volumes.ts";
 import type { TaskAssignment } from "../interfaces.ts";
@@ -33,6 +38,7 @@ export interface ContainerMountBuilderOptions {
 export interface HostConfigMounts {
   readonly Mounts: readonly JsonObject[];
   readonly Binds?: readonly string[];
+  readonly Tmpfs?: Readonly<Record<string, string>>;
 }
 
 /** Translates a container's mounts, secrets and configs to mounts that the engine supports. */
@@ -64,13 +70,24 @@ export class ContainerMountBuilder {
     const { engine } = this.#options;
     const mounts: Mount[] = [];
     const binds: string[] = [];
+    const tmpfs: [target: string, options: string][] = [];
     for (const mount of spec.Mounts ?? []) {
-      if (mount.BindOptions?.CreateMountpoint && !(await engine.supports(SINCE.createMountpoint)))
+      const tmpfsOptions = getTmpfsOptions(spec, mount);
+      if (tmpfsOptions.length > 0)
+        tmpfs.push([mount.Target ?? "", formatTmpfs(mount, tmpfsOptions)]);
+      else if (
+        mount.BindOptions?.CreateMountpoint &&
+        !(await engine.supports(SINCE.createMountpoint))
+      )
         binds.push(formatBind(mount));
       else mounts.push(await this.#translate(work, mount));
     }
     const all = [...mounts, ...(await this.#preparePayloads(work, spec))];
-    return { Mounts: all.map(mountToJson), ...(binds.length > 0 && { Binds: binds }) };
+    return {
+      Mounts: all.map(mountToJson),
+      ...(binds.length > 0 && { Binds: binds }),
+      ...(tmpfs.length > 0 && { Tmpfs: Object.fromEntries(tmpfs) }),
+    };
   }
 
   /**
@@ -205,6 +222,14 @@ function formatBind({ Source = "", Target = "", ReadOnly, BindOptions }: Mount):
     throw new TaskError(`creating ${Source} needs Engine API ${SINCE.createMountpoint} or later`);
   const options = [ReadOnly === true ? "ro" : "rw", BindOptions?.Propagation || []].flat();
   return `${Source}:${Target}:${options.join(",")}`;
+}
+
+/** Formats a value of `HostConfig.Tmpfs`, whose options every version of the engine applies. */
+function formatTmpfs({ ReadOnly, TmpfsOptions = {} }: Mount, options: readonly string[]): string {
+  const { SizeBytes, Mode } = TmpfsOptions;
+  const size = SizeBytes ? [`size=${SizeBytes}`] : [];
+  const mode = Mode ? [`mode=${Mode.toString(8)}`] : [];
+  return [ReadOnly === true ? "ro" : "rw", ...size, ...mode, ...options].join(",");
 }
 
 /**

@@ -131,7 +131,7 @@ const FIELDS: Readonly<Record<Outcome, readonly Json[]>> = {
         DriverConfig: { Name: "local", Options: { a: "b" } },
       },
     }),
-    mount("tmpfs", { TmpfsOptions: { SizeBytes: 1, Mode: 0o700 } }),
+    mount("tmpfs", { TmpfsOptions: { SizeBytes: 1, Mode: 0o700, Options: [["exec"]] } }),
   ],
   warned: [
     bind({ ReadOnlyNonRecursive: true }),
@@ -142,7 +142,7 @@ const FIELDS: Readonly<Record<Outcome, readonly Json[]>> = {
   ],
   refused: [
     bind({ ReadOnlyForceRecursive: true }),
-    mount("tmpfs", { TmpfsOptions: { Options: [["noexec"]] } }),
+    mount("tmpfs", { TmpfsOptions: { Options: [["suid"]] } }),
     mount("image", { Source: "idle:1", ImageOptions: { Subpath: "a" } }),
     mount("cluster", { Source: "a", ClusterOptions: {} }),
   ],
@@ -168,7 +168,10 @@ async function findOutcome(swarm: ApiSwarm, fields: Json): Promise<Outcome | "dr
   if (status === 400) return "refused";
   const { ID, Warnings = [] } = body as { ID: string; Warnings?: string[] };
   if (Warnings.length > 0) return "warned";
-  return contains(swarm.view.services.get(ID)?.spec, fields) ? "stored" : "dropped";
+  // A field can be stored in another form than the API shows.
+  const shown = (await swarm.request(`GET /services/${ID}`, undefined, { version: "1.52" })).body;
+  const specs = [swarm.view.services.get(ID)?.spec, (shown as Json)["Spec"]];
+  return specs.some((each) => contains(each, fields)) ? "stored" : "dropped";
 }
 
 describe("the service fields of the Engine API", () => {

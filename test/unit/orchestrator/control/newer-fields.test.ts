@@ -7,7 +7,10 @@ const CONTAINER = {
   Isolation: "default",
   OomScoreAdj: 100,
   Healthcheck: { StartInterval: 1e9 },
-  Mounts: [{ Type: "volume", Source: "data", Target: "/d", VolumeOptions: { Subpath: "a" } }],
+  Mounts: [
+    { Type: "volume", Source: "data", Target: "/d", VolumeOptions: { Subpath: "a" } },
+    { Type: "tmpfs", Target: "/t", TmpfsOptions: { Options: [["exec"]] } },
+  ],
   Privileges: {
     CredentialSpec: null,
     SELinuxContext: null,
@@ -49,16 +52,11 @@ describe("service fields of API versions after 1.41", () => {
       assert.equal(shown["Spec"]?.["TaskTemplate"]?.["ContainerSpec"]?.["OomScoreAdj"], expected);
     });
 
-  for (const mount of [
-    { Type: "bind", Source: "/srv", BindOptions: { ReadOnlyForceRecursive: true } },
-    { Type: "tmpfs", TmpfsOptions: { Options: [["noexec"]] } },
-  ])
-    it(`rejects a ${mount.Type} mount that has an unsupported security option`, async () => {
-      await using swarm = new ApiSwarm();
-      const body = withContainer({ Image: "idle:1", Mounts: [{ ...mount, Target: "/d" }] });
-      assert.match(
-        await swarm.requestError("POST /services/create", body),
-        /^400 .* not supported/,
-      );
-    });
+  it("rejects a mount that has an unsupported security option", async () => {
+    await using swarm = new ApiSwarm();
+    const BindOptions = { ReadOnlyForceRecursive: true };
+    const Mounts = [{ Type: "bind", Source: "/srv", Target: "/d", BindOptions }];
+    const body = withContainer({ Image: "idle:1", Mounts });
+    assert.match(await swarm.requestError("POST /services/create", body), /^400 .* not supported/);
+  });
 });

@@ -7,6 +7,7 @@ import type {
   TaskSpec,
   UpdateStatus,
 } from "../../../../model/index.ts";
+import { getTmpfsOptions, getTmpfsOptionsLabel } from "../../../../model/index.ts";
 import { selectKnownFields } from "../schemas/go-schema.ts";
 import { endpointSpecGoSchema, serviceSpecGoSchema, taskSpecGoSchema } from "../schemas/service.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
@@ -70,9 +71,29 @@ export function serializeTaskSpec(spec: TaskSpec): TaskSpec {
   return {
     ...known,
     ContainerSpec: {
-      ...omitTaskVolumeMounts(container),
+      ...showTmpfsOptions(omitTaskVolumeMounts(container)),
       ...(privileges && { Privileges: privileges }),
     },
+  };
+}
+
+/** Moves the options of tmpfs mounts from the container's labels to the mounts. */
+function showTmpfsOptions(container: ContainerSpec): ContainerSpec {
+  const { Labels = {}, Mounts = [], ...rest } = container;
+  const withOptions = Mounts.filter((mount) => getTmpfsOptions(container, mount).length > 0);
+  if (withOptions.length === 0) return container;
+  const hidden = withOptions.map(getTmpfsOptionsLabel);
+  const labels = Object.entries(Labels).filter(([name]) => !hidden.includes(name));
+  const mounts = Mounts.map((mount) => {
+    const Options = getTmpfsOptions(container, mount).map((option) => [option]);
+    return Options.length === 0
+      ? mount
+      : { ...mount, TmpfsOptions: { ...mount.TmpfsOptions, Options } };
+  });
+  return {
+    ...rest,
+    ...(labels.length > 0 && { Labels: Object.fromEntries(labels) }),
+    Mounts: mounts,
   };
 }
 

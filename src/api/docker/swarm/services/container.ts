@@ -1,4 +1,11 @@
-import type { ConfigReference, ContainerSpec, Mount, Privileges } from "../../../../model/index.ts";
+import {
+  type ConfigReference,
+  type ContainerSpec,
+  getTmpfsOptionsLabel,
+  type Mount,
+  type Privileges,
+  TMPFS_OPTIONS,
+} from "../../../../model/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
 import type { ContainerSpecInput, MountInput } from "../schemas/service.ts";
 
@@ -17,8 +24,10 @@ export function normalizeContainerSpec(input: ContainerSpecInput): ContainerSpec
   const isolation = (Isolation ?? "").toLowerCase();
   const privileges = Privileges === undefined ? undefined : normalizePrivileges(Privileges);
   const configs = Configs?.map(validateConfigReference);
+  const tmpfsLabels = Object.fromEntries((Mounts ?? []).flatMap(encodeTmpfsOptions));
   return {
     ...rest,
+    ...(Object.keys(tmpfsLabels).length > 0 && { Labels: { ...rest.Labels, ...tmpfsLabels } }),
     ...(privileges === undefined ? {} : { Privileges: privileges }),
     ...(Mounts === undefined ? {} : { Mounts: Mounts.map(normalizeMount) }),
     // A secret reference without a file has no target. `checkReferences` reports this error later.
@@ -34,8 +43,7 @@ function normalizeMount(input: MountInput): Mount {
     throw createBadRequestError(
       "BindOptions.ReadOnlyForceRecursive is not supported: remove the option",
     );
-  if (input.TmpfsOptions?.Options !== undefined)
-    throw createBadRequestError("TmpfsOptions.Options is not supported: remove the option");
+  const { Options: _options, ...tmpfs } = input.TmpfsOptions ?? {};
   const type = Type === undefined ? "bind" : parseEnum(MOUNT_TYPES, Type, "MountType");
   const bind = BindOptions === undefined ? undefined : normalizeBindOptions(BindOptions);
   return {
@@ -43,7 +51,17 @@ function normalizeMount(input: MountInput): Mount {
     ...rest,
     ...(bind === undefined ? {} : { BindOptions: bind }),
     ...(VolumeOptions === undefined ? {} : { VolumeOptions }),
+    ...(input.TmpfsOptions && { TmpfsOptions: tmpfs }),
   };
+}
+
+/** Returns the label that holds a mount's tmpfs options, if it has any. */
+function encodeTmpfsOptions(mount: MountInput): readonly (readonly [string, string])[] {
+  const options = (mount.TmpfsOptions?.Options ?? []).map((option) => option.join("="));
+  const invalid = options.find((option) => !TMPFS_OPTIONS.includes(option));
+  if (invalid !== undefined)
+    throw createBadRequestError(`invalid tmpfs option "${invalid}": use exec or noexec`);
+  return options.length === 0 ? [] : [[getTmpfsOptionsLabel(mount), options.join(",")]];
 }
 
 function normalizeBindOptions({

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import type { RoutingTableClient, TrafficRouterOptions } from "../../agent/network/proxy/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
+import { DEFAULT_MANAGER_PORT } from "./addresses.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 
@@ -13,7 +14,11 @@ export function getPublishedPortOptions({
   bindAddr,
   dataDir,
   engine,
-}: RuntimeConfig): Pick<TrafficRouterOptions, "file" | "hosts" | "firewall" | "ingress"> {
+  ports,
+}: RuntimeConfig): Pick<
+  TrafficRouterOptions,
+  "file" | "hosts" | "firewall" | "ingress" | "agentPorts"
+> {
   const file = dataDir === "" ? "" : join(dataDir, "traffic");
   const ingress: TrafficRouterOptions["ingress"] = {
     ports: engine.ingressPorts,
@@ -22,11 +27,23 @@ export function getPublishedPortOptions({
       return new Ingress(options);
     },
   };
+  const { server, http, https, dns, kubernetes, serfLan, serfWan } = ports;
+  const agentPorts = [
+    server,
+    http,
+    https,
+    dns,
+    kubernetes,
+    serfLan,
+    serfWan,
+    Number(DEFAULT_MANAGER_PORT),
+  ];
   if (/^127\.|^::1$/.test(bindAddr))
-    return { file, ingress, hosts: [bindAddr], firewall: undefined };
+    return { file, ingress, agentPorts, hosts: [bindAddr], firewall: undefined };
   return {
     file,
     ingress,
+    agentPorts,
     hosts: ["::", "0.0.0.0"],
     firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs },
   };

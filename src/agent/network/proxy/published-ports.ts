@@ -1,6 +1,6 @@
 import type { Clock, Logger, Metrics, Network, RandomSource } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { PortConfig, RoutingTableUpdate, ServiceRoutingInfo } from "../../../model/index.ts";
 import { RoundRobinBalancer } from "./balancer.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
@@ -22,6 +22,8 @@ export interface PublishedPortManagerOptions {
   readonly relays: ProxiedConnectionTracker;
   /** Candidate listen addresses for published ports. The first one that can be bound is used. */
   readonly hosts: readonly string[];
+  /** Port numbers that the agent uses in any of its roles. Endpoints never get them. */
+  readonly agentPorts?: readonly number[];
   /** Called after a port is opened. */
   readonly onOpen: () => void;
 }
@@ -241,8 +243,11 @@ export class PublishedPortManager implements AsyncDisposable {
     });
   }
 
-  async #listen({ route, config }: Published): Promise<AsyncDisposable> {
+  async #listen({ route, config, isEndpoint }: Published): Promise<AsyncDisposable> {
     const { PublishedPort = 0, Protocol } = config;
+    // The agent's listeners are closed during a role change, and some open only on demand.
+    if (isEndpoint && this.#options.agentPorts?.includes(PublishedPort))
+      throw new KvorumError("conflict", `port ${PublishedPort} is reserved for the agent`);
     const only = getListenHost(config);
     let firstError: unknown;
     for (const host of only === undefined ? this.#options.hosts : [only]) {

@@ -51,6 +51,8 @@ export interface TrafficRouterOptions {
   readonly file: string;
   /** Candidate listen addresses for published ports. The first one that can be bound is used. */
   readonly hosts: readonly string[];
+  /** Port numbers that the agent uses in any of its roles. Endpoints never get them. */
+  readonly agentPorts?: readonly number[];
   /**
    * If `undefined`, the agent never reads or changes the host's firewall and proxies every port
    * itself.

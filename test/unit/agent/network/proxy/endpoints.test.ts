@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
 import { EndpointDnsResolver } from "../../../../../src/agent/network/proxy/endpoint-dns.ts";
+import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { until } from "../../../../support/until.ts";
 import { TestDns } from "../../../api/dns/support.ts";
 import { PublishedService } from "./published-service.ts";
-import { buildEndpoint, buildTask } from "./test-router.ts";
+import { buildEndpoint, buildTask, TestRouter } from "./test-router.ts";
 
 describe("endpoints on a node", () => {
   it("resolve under cluster.local as in Kubernetes", async () => {
@@ -69,6 +70,15 @@ describe("endpoints on a node", () => {
     assert.equal(await collect({ isSticky: true }), 1);
     assert.equal(await collect({ isLocalOnly: true }), 1);
   });
+});
+
+it("an endpoint does not get a port of the agent, even while it is free", async () => {
+  await using scope = new Scope();
+  const node = new TestRouter(scope, `${await freeLoopback()}.1`, { agentPorts: [8500] });
+  await node.set([buildEndpoint("thief", [], { published: [8500, 8501] })]);
+  await node.waitForLog("port 8500 is reserved for the agent");
+  await node.waitForLog("Opened a published port: port=8501/tcp");
+  assert(!node.log.some((line) => /Opened.*8500/.test(line)));
 });
 
 it("a published port with a host address listens only on that address", async () => {

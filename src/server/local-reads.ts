@@ -3,6 +3,7 @@ import type { AclEnforcer } from "./access/access.ts";
 import type { LocalQueryExecution, PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "./endpoints/reads.ts";
 import { MAX_LOCAL_READ_ROWS } from "./limits.ts";
+import type { ReadRouter } from "./reads.ts";
 import { PageScan, type StateStore, WatchSet } from "./state/index.ts";
 
 /** The result of a read from local state. */
@@ -21,15 +22,16 @@ export interface LocalReadResult<M extends ReadMethodName> {
  * and wait options.
  */
 export interface LocalStateReader {
-  /** Returns `undefined` if the result is too large to read at once. */
+  /** Returns `undefined` if the result is too large to read at once, or the log is replaying. */
   read<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
   ): LocalReadResult<M> | undefined;
+  /** The time since the last leader contact is the maximum value if there has been none. */
   contact(): Omit<ReadMeta, "index">;
   /**
    * Executes a prepared query. Returns `undefined` if it needs to fail over to another datacenter
-   * or has too many instances to read at once. Throws an error with code `not-found`.
+   * or cannot be read locally. Throws an error with code `not-found`.
    */
   execute(request: MethodRequest<"Query.Execute">): LocalQueryExecution | undefined;
   /**
@@ -44,17 +46,16 @@ interface LocalReadsOptions {
   readonly access: AclEnforcer;
 }
 
-/**
- * Creates the local state reader. `contact` returns the time since the last leader contact, or the
- * maximum value if there has been none.
- */
+/** Creates the local state reader. */
 export function createLocalStateReader(
   { state, access }: LocalReadsOptions,
-  contact: () => Omit<ReadMeta, "index">,
+  router: Pick<ReadRouter, "contact" | "isReplaying">,
   executions: PreparedQueryExecutor,
 ): LocalStateReader {
+  const contact = (): Omit<ReadMeta, "index"> => router.contact();
   return {
     read(method, request) {
+      if (router.isReplaying) return undefined;
       const watch = new WatchSet();
       const scan = PageScan.probeRows(MAX_LOCAL_READ_ROWS);
       const guarded = access.guard(method, request, (watchSet) =>
@@ -70,6 +71,6 @@ export function createLocalStateReader(
     },
     contact,
     isGuarded: access.settings.enabled,
-    execute: (request) => executions.now(request, contact()),
+    execute: (request) => (router.isReplaying ? undefined : executions.now(request, contact())),
   };
 }

@@ -53,17 +53,33 @@ export interface ReadRouterOptions {
 /**
  * Routes reads according to Consul's consistency modes. The leader serves `default` reads under its
  * lease, or after confirming leadership with a quorum. It always confirms for `consistent` reads.
- * Any server serves `stale` reads, unless its last leader contact is older than `maxStaleMs`.
+ * Any server serves `stale` reads, unless its last leader contact is older than `maxStaleMs` or it
+ * is replaying its log.
  */
 export class ReadRouter {
   readonly #deps: ReadRouterOptions;
   readonly #filters = new FilterCache();
   readonly #shared: CatalogReadCache;
   #lastResponse: ReadResponse<unknown> | undefined;
+  /** The end of the log at startup, or 0 once that has been applied. */
+  #replayEndIndex: number;
 
   constructor(options: ReadRouterOptions) {
     this.#deps = options;
     this.#shared = new CatalogReadCache(options.state);
+    this.#replayEndIndex = options.raft.status().lastLogIndex;
+  }
+
+  /**
+   * Whether this server's state is older than before its restart, while a leader could serve reads
+   * instead. Without a leader, the log cannot be applied, and stale reads use the last snapshot.
+   */
+  get isReplaying(): boolean {
+    if (this.#replayEndIndex === 0) return false;
+    const { appliedIndex, lastLogIndex, leader } = this.#deps.raft.status();
+    if (appliedIndex < Math.min(this.#replayEndIndex, lastLogIndex)) return leader !== undefined;
+    this.#replayEndIndex = 0;
+    return false;
   }
 
   /**
@@ -85,8 +101,8 @@ export class ReadRouter {
 
   /**
    * Fast path without promises, for reads that this server can serve without contacting a quorum.
-   * Returns the response, a pending response for a blocking query or a large list, or `undefined` if the fast path
-   * does not apply.
+   * Returns the response, a pending response for a blocking query or a large list, or `undefined`
+   * if the fast path does not apply.
    */
   tryFastRead<M extends ReadMethodName>(
     method: M,
@@ -239,6 +255,7 @@ export class ReadRouter {
 
   /** Returns true if local state satisfies the read's staleness bound. */
   #freshEnough({ maxStaleMs }: ReadOptions): boolean {
+    if (this.isReplaying) return false;
     return maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs;
   }
 

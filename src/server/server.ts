@@ -144,7 +144,7 @@ export function createServer(options: ServerOptions): Server {
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
     backend: dispatcher.backend(false),
-    local: createLocalStateReader(context, () => reads.contact(), executions),
+    local: createLocalStateReader(context, reads, executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
     setStoreQuota: (bytes) => context.quota.configure(bytes),

@@ -42,6 +42,7 @@ const REQUESTS: readonly (readonly [
   ],
   [409, "PUT", "txn", '[{"KV":{"Verb":"fly","Key":"$me"}}]'],
   [409, "PUT", "txn", '[{"Node":{"Verb":"set","Node":{"Node":""}}}]'],
+  [200, "GET", "session/list?filter=ID+==+x"],
   [200, "PUT", "session/create", '{"LockDelay":"3000h"}'],
   [200, "PUT", "session/create", '{"LockDelay":"-5s"}'],
   [200, "PUT", "session/create", '{"LockDelay":1.5,"TTL":"10.5s","NodeChecks":[]}'],
@@ -53,7 +54,6 @@ const REQUESTS: readonly (readonly [
   [200, "GET", `session/info/${UNKNOWN_ID}`],
   [500, "GET", "session/info/x"],
   [200, "GET", "session/node/nobody"],
-  [200, "GET", "session/node/nobody?filter=ID+==+x"],
   [
     200,
     "PUT",

@@ -173,6 +173,7 @@ function createContext({
     failedAfterMs: settings.failedAfterMs,
   });
   const memberList = new ClusterMemberList({ raft, inRaft, pool: members });
+  const logVersions = new LogVersionTracker(raft, hub.state);
   return {
     settings,
     platform,
@@ -195,8 +196,8 @@ function createContext({
     }),
     logins: logins ?? NOOP_AUTH_METHOD_SERVICE,
     journal: createServerJournal({ settings, platform }),
-    logVersions: new LogVersionTracker(raft, hub.state),
-    quota: new StoreQuota({ settings, platform, raft, state: hub.state }),
+    logVersions,
+    quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
     usage: new UsageStore({
       clock,
       view: () => hub.state.swarm.view(),

@@ -1,7 +1,7 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, isQuotaError, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { LocalCheck, ReadOptions, RemovedCatalogIds, RpcBackend } from "../../model/index.ts";
 import { isSameCatalogNode, type LocalNodeInfo, markCatalogDifferences } from "./catalog-diff.ts";
@@ -181,7 +181,9 @@ export class AntiEntropy implements Disposable {
    */
   #failed(error: unknown): void {
     const { random } = this.#options.platform;
-    if (this.#state !== "partial") this.#state = "retry";
+    // A full store still accepts status changes, so they must not wait for the retry.
+    if (isQuotaError(error)) this.#state = "partial";
+    else if (this.#state !== "partial") this.#state = "retry";
     const isUnavailable =
       error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
     const base = isUnavailable ? NO_SERVER_RETRY_DELAY_MS : FULL_SYNC_RETRY_DELAY_MS;
@@ -310,6 +312,11 @@ export class AntiEntropy implements Disposable {
       service: entry,
       checks: bundledChecks,
       token: entry.token || this.#options.serviceToken({ serviceId: entry.value.id }),
+    }).catch(async (error: unknown) => {
+      // The leader has already stored the status of the bundled checks.
+      if (isQuotaError(error))
+        await this.#sendCheckStatuses(checks.filter(({ token }) => token !== entry.token));
+      throw error;
     });
     if (removed.services.includes(entry.value.id)) {
       if (local.serviceEntry(entry.value.id) === entry)
@@ -319,6 +326,23 @@ export class AntiEntropy implements Disposable {
     local.serviceWritten(entry);
     for (const check of bundledChecks) await this.#handleCheckResult(check, removed);
     logger.info("Synced service", { service: entry.value.id });
+  }
+
+  /**
+   * Sends the checks of a service whose update the quota refused. They stay out of sync, so that
+   * they are written again after the service.
+   */
+  async #sendCheckStatuses(checks: readonly CheckEntry[]): Promise<void> {
+    const { logger, serviceToken } = this.#options;
+    for (const entry of checks) {
+      const { checkId } = entry.value;
+      await withAgentTokenFallback(entry.token || serviceToken({ checkId }), (token) =>
+        this.#register({ service: undefined, checks: [entry], token }),
+      ).catch((error: unknown) => {
+        crashOnBug(error);
+        logger.debug("Failed to sync check", { check: checkId, error: getErrorMessage(error) });
+      });
+    }
   }
 
   async #writeCheck(entry: CheckEntry): Promise<void> {

@@ -1,12 +1,14 @@
 import { isQuotaError, KvorumError } from "../../lib/util/errors.ts";
 import {
   type CatalogRegistration,
+  type Check,
   convertCutoffsToLeaderClock,
   type MethodRequest,
   type MethodResponse,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
+import { findCheck, MAX_UPKEEP_NOTES_LENGTH } from "../state/index.ts";
 import { normalizeRegistration } from "./registration.ts";
 
 /** Replaces a check's output. It must not be longer than `FREE_CHECK_OUTPUT_LENGTH`. */
@@ -14,7 +16,8 @@ const OMITTED_OUTPUT = "Output omitted: the store quota is exceeded";
 
 /**
  * Registers or updates a node, service and checks in the catalog. If the store has no room for the
- * output of the checks, their status is still updated.
+ * output of the checks, their status is still updated. If it has no room for an agent's
+ * registration, the status of the checks is updated before the error is thrown.
  */
 export async function registerInCatalog(
   context: ServerContext,
@@ -25,31 +28,68 @@ export async function registerInCatalog(
   if (conflict !== undefined) throw new KvorumError("internal", conflict);
   const { clock } = context.platform;
   const startedAt = clock.now();
+  // Only anti-entropy sends these fields.
+  const origin = sentAt === undefined && heeds === undefined ? "client" : "agent";
   const write = async (wanted: CatalogRegistration): Promise<MethodResponse<"Catalog.Register">> =>
     heeds === undefined
-      ? unwrapWriteOutcome(await propose(context, "catalog.register", wanted))
+      ? unwrapWriteOutcome(await propose(context, "catalog.register", wanted, origin))
       : unwrapWriteOutcome(
-          await propose(context, "catalog.sync", {
-            registration: wanted,
-            heeds: convertCutoffsToLeaderClock(heeds, sentAt, clock.wall()),
-          }),
+          await propose(
+            context,
+            "catalog.sync",
+            {
+              registration: wanted,
+              heeds: convertCutoffsToLeaderClock(heeds, sentAt, clock.wall()),
+            },
+            origin,
+          ),
         );
   let written: MethodResponse<"Catalog.Register">;
   try {
-    written = await write(normalized);
+    written = await write(normalized).catch((error: unknown) => {
+      if (!isQuotaError(error) || !normalized.checks.some(hasLongOutput)) throw error;
+      const checks = normalized.checks.map((check) => ({ ...check, output: shortenOutput(check) }));
+      return write({ ...normalized, checks });
+    });
   } catch (error) {
-    if (!isQuotaError(error) || !normalized.checks.some(hasLongOutput)) throw error;
-    const checks = normalized.checks.map((check) =>
-      hasLongOutput(check) ? { ...check, output: OMITTED_OUTPUT } : check,
-    );
-    written = await write({ ...normalized, checks });
+    if (isQuotaError(error) && origin === "agent") await writeCheckStatuses(context, normalized);
+    throw error;
   }
   context.metrics.catalogRegister.observe(clock.now() - startedAt);
   return written;
 }
 
-function hasLongOutput({ output }: { readonly output: string }): boolean {
+/** Writes only the status changes and the maintenance checks of a refused registration. */
+async function writeCheckStatuses(
+  context: ServerContext,
+  { node, checks: wanted }: CatalogRegistration,
+): Promise<void> {
+  const changed: CatalogRegistration["checks"][number][] = [];
+  const maintenance: typeof changed = [];
+  for (const check of wanted) {
+    const old = findCheck(context.state.tables, check.node, check.checkId);
+    if (old === undefined && check.type === "maintenance")
+      maintenance.push({ ...check, notes: check.notes.slice(0, MAX_UPKEEP_NOTES_LENGTH) });
+    else if (old?.serviceId === check.serviceId && old.status !== check.status) {
+      const { createIndex: _created, modifyIndex: _modified, ...stored } = old;
+      changed.push({ ...stored, status: check.status, output: shortenOutput(check) });
+    }
+  }
+  // A maintenance check needs room, so it must not share a command with the status changes. Its
+  // command is rejected if the service is not in the catalog, which leaves nothing to disable.
+  for (const checks of [changed, maintenance]) {
+    if (checks.length === 0) continue;
+    const registration = { node, skipNodeUpdate: true, service: undefined, checks };
+    await propose(context, "catalog.register", registration, "agent");
+  }
+}
+
+function hasLongOutput({ output }: Pick<Check, "output">): boolean {
   return output.length > OMITTED_OUTPUT.length;
+}
+
+function shortenOutput(check: Pick<Check, "output">): string {
+  return hasLongOutput(check) ? OMITTED_OUTPUT : check.output;
 }
 
 /** Removes a node, service or check from the catalog. */

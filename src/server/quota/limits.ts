@@ -1,3 +1,5 @@
+import type { GrowthPriority } from "../state/index.ts";
+
 const MIB = 1024 * 1024;
 
 /**
@@ -20,6 +22,24 @@ export const MIN_DEFAULT_QUOTA_BYTES = 16 * MIB;
 /** Size of the reserve above the quota, as a fraction of the quota. */
 export const RESERVE_RATIO = 0.1;
 export const MIN_RESERVE_BYTES = 256 * 1024;
+/** Fraction of the reserve up to which writes of each priority may fill it. */
+export const RESERVE_SHARES: Readonly<Record<Exclude<GrowthPriority, "data">, number>> = {
+  /** Controllers, long check outputs and floods of sessions. */
+  generated: 0.35,
+  /** Services and checks of agents. */
+  registration: 0.65,
+  /** Sessions and small lock keys. */
+  election: 0.75,
+  /** Replacement tasks and maintenance checks. */
+  upkeep: 1,
+};
+/**
+ * Multiple of the reserve by which a store must exceed the reserve's start to get a new reserve.
+ * Admitted writes cannot reach it; a lower quota or a leader of an older version can.
+ */
+export const RESERVE_RESET_RATIO = 1.5;
+/** Fraction of the reserve by which its start may move before the leader records it again. */
+export const RESERVE_RECORD_RATIO = 0.05;
 
 /** Fraction of the quota at which the store counts as nearly full. */
 export const NEARLY_FULL_RATIO = 0.8;

@@ -17,19 +17,31 @@ import {
 } from "../state/index.ts";
 import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
-import { EARLY_REAP_RATIO, NEARLY_FULL_RATIO } from "./limits.ts";
+import {
+  EARLY_REAP_RATIO,
+  NEARLY_FULL_RATIO,
+  RESERVE_RECORD_RATIO,
+  RESERVE_RESET_RATIO,
+  RESERVE_SHARES,
+} from "./limits.ts";
 import {
   createDiskShortageError,
   createQuotaError,
   createRestoreTooLargeError,
   type QuotaUsage,
 } from "./messages.ts";
+import {
+  buildReserveRecord,
+  RESERVE_RECORD_LOG_VERSION,
+  readReserveStart,
+} from "./reserve-record.ts";
 
 export interface StoreQuotaOptions {
   readonly settings: Pick<ServerSettings, "id" | "nodeName" | "storeQuotaBytes">;
-  readonly platform: Pick<Platform, "log" | "metrics" | "memory">;
+  readonly platform: Pick<Platform, "log" | "metrics" | "memory" | "clock">;
   readonly raft: Pick<RaftNode, "status" | "propose" | "getDiskShortage">;
   readonly state: StateStore;
+  readonly logVersions: { readonly common: number };
 }
 
 /** A limit and the name of the server that sets it. */
@@ -54,8 +66,8 @@ export class StoreQuota implements Disposable {
   #quota: ServerLimit = { bytes: 0, server: "" };
   #restoreLimit: ServerLimit = { bytes: 0, server: "" };
   /**
-   * Where the reserve starts. This is the quota, unless the store was already larger when this
-   * leader started or the quota changed. Such a store still needs room for upkeep.
+   * Where the reserve starts. This is the quota, unless the store was already larger when it was
+   * first opened with this quota. Such a store still needs room for upkeep.
    */
   #reserveStartBytes = 0;
   /** Growth of the commands that were proposed and are not applied yet. */
@@ -64,6 +76,7 @@ export class StoreQuota implements Disposable {
   #restoringBytes = 0;
   #isLeading = false;
   #isReaping = false;
+  #isRecording = false;
   /** The state index at which the alarm was last updated. */
   #checkedIndex = -1;
 
@@ -241,12 +254,12 @@ export class StoreQuota implements Disposable {
   #fits(usedBytes: number, { bytes, priority }: Growth): boolean {
     if (bytes === 0) return true;
     const totalBytes = usedBytes + bytes;
-    const reserveBytes = getReserveBytes(this.#quota.bytes);
-    if (priority === "upkeep") return totalBytes <= this.#reserveStartBytes + reserveBytes;
-    if (this.#restoringBytes > 0 && totalBytes + this.#restoringBytes > this.#restoreLimit.bytes)
-      return false;
-    if (priority === "generated") return totalBytes <= this.#reserveStartBytes + reserveBytes / 2;
-    return totalBytes <= this.#quota.bytes;
+    const crowdsRestore =
+      this.#restoringBytes > 0 && totalBytes + this.#restoringBytes > this.#restoreLimit.bytes;
+    if (crowdsRestore && (priority === "data" || priority === "generated")) return false;
+    if (priority === "data") return totalBytes <= this.#quota.bytes;
+    const shareBytes = getReserveBytes(this.#quota.bytes) * RESERVE_SHARES[priority];
+    return totalBytes <= this.#reserveStartBytes + shareBytes;
   }
 
   /** Takes the lowest limits among this server and the others in the Raft configuration. */
@@ -270,8 +283,35 @@ export class StoreQuota implements Disposable {
 
   #placeReserve(): void {
     const { sizeBytes, quotaBytes } = this.#getUsage();
-    const isAlreadyLarger = sizeBytes > quotaBytes + getReserveBytes(quotaBytes);
-    this.#reserveStartBytes = isAlreadyLarger ? sizeBytes : quotaBytes;
+    const { state, logVersions } = this.#options;
+    // Without a record, a store above the quota has not used a reserve yet, unless the cluster
+    // cannot store the record.
+    const unrecordedBytes = logVersions.common < RESERVE_RECORD_LOG_VERSION ? 0 : sizeBytes;
+    const startBytes = Math.max(quotaBytes, readReserveStart(state) ?? unrecordedBytes);
+    const isFarAbove = sizeBytes > startBytes + getReserveBytes(quotaBytes) * RESERVE_RESET_RATIO;
+    this.#reserveStartBytes = isFarAbove ? sizeBytes : startBytes;
+  }
+
+  /** Replicates the start of the reserve if the record is missing or out of date. */
+  #recordReserveStart(): void {
+    const { raft, state, platform, logVersions } = this.#options;
+    if (!this.#isLeading || this.#isRecording) return;
+    const version = logVersions.common;
+    if (version < RESERVE_RECORD_LOG_VERSION) return;
+    const movedBytes = Math.abs((readReserveStart(state) ?? 0) - this.#reserveStartBytes);
+    if (movedBytes <= getReserveBytes(this.#quota.bytes) * RESERVE_RECORD_RATIO) return;
+    this.#isRecording = true;
+    const body = buildReserveRecord(this.#reserveStartBytes, Math.floor(platform.clock.wall()));
+    const record = async (): Promise<void> => {
+      try {
+        await raft.propose(encodeCommand({ type: "config.write", body }, version));
+      } finally {
+        this.#isRecording = false;
+      }
+    };
+    runInBackground(record(), (error) =>
+      this.#logger.warn("Failed to record the quota's reserve", { error: getErrorMessage(error) }),
+    );
   }
 
   /** Updates the alarm and the reserve after the size or the quota has changed. */
@@ -279,6 +319,7 @@ export class StoreQuota implements Disposable {
     this.#checkedIndex = this.#options.state.lastIndex;
     const { sizeBytes, quotaBytes } = this.getStatus();
     this.#reserveStartBytes = Math.max(quotaBytes, Math.min(this.#reserveStartBytes, sizeBytes));
+    if (sizeBytes > quotaBytes) this.#recordReserveStart();
     if (this.#alarm.level !== "ok") this.#reapTombstonesEarly();
   }
 

@@ -3,9 +3,14 @@ export { encodeCommand, getEntryLogVersion, isVersionDependentCommand } from "./
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
 export { createUpgradeRequiredError } from "./downgrade.ts";
 export type { StateEvent } from "./events.ts";
-export { type Growth, sumGrowth, type WriteOrigin } from "./growth/growth.ts";
+export { type Growth, type GrowthPriority, sumGrowth, type WriteOrigin } from "./growth/growth.ts";
 export type { IndexedResult } from "./indexed.ts";
-export { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
+export {
+  MAX_UPKEEP_NOTES_LENGTH,
+  MIN_LIGHT_ROW_BYTES,
+  MIN_ROW_BYTES,
+  READ_PAGE_BYTES,
+} from "./limits.ts";
 export { LOG_VERSION } from "./log-version.ts";
 export type { CommandOutcome } from "./outcome.ts";
 export { collectRows, PageScan, selectRows } from "./page-scan.ts";
@@ -25,6 +30,8 @@ export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 export type { PagePosition, StateRead } from "./state-read.ts";
 export { type CommandObserver, StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";
+export { findCheck } from "./tables/checks.ts";
+export { INTERNAL_CONFIG_KIND } from "./tables/config-entry-reader.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";
 export type { SwarmStateView } from "./tables/swarm-reader.ts";

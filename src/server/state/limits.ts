@@ -73,3 +73,11 @@ export const EVENTS_PER_APPLY_PART = 1_000;
 export const MAX_NOTIFICATIONS_PER_COMMAND = 20_000;
 /** Tombstones that one step of `kv.reap` rewrites. Subtrees that it drops whole do not count. */
 export const TOMBSTONES_PER_REAP_STEP = 50_000;
+/** Length up to which the reason of a maintenance check counts as upkeep. */
+export const MAX_UPKEEP_NOTES_LENGTH = 256;
+/** Size up to which a session, or a key with its value, can belong to a leader election. */
+export const MAX_ELECTION_ROW_BYTES = 4 * 1024;
+/** Size of a node's entries in the session index (about 64) above which they count as a flood. */
+export const MAX_ELECTION_SESSION_INDEX_BYTES = 7 * 1024;
+/** Size of a session's entries in the lock index (about 16) above which they count as data. */
+export const MAX_ELECTION_LOCK_INDEX_BYTES = 2 * 1024;

@@ -11,6 +11,7 @@ import { StoreQuota, type StoreQuotaOptions } from "../../../src/server/quota/qu
 import {
   type CommandBodies,
   type CommandType,
+  LOG_VERSION,
   measureSnapshot,
   type WriteOrigin,
 } from "../../../src/server/state/index.ts";
@@ -55,6 +56,7 @@ class Bench implements AsyncDisposable {
       platform: { ...platform, memory },
       raft: raft as unknown as StoreQuotaOptions["raft"],
       state: harness.store,
+      logVersions: { common: LOG_VERSION },
     });
     this.startTerm();
   }
@@ -148,8 +150,8 @@ const AT_QUOTA: {
       set("new", ""),
       set("old", "longer"),
       { ...set("new", ""), verb: "cas", index: 0 },
-      { ...set("new", ""), verb: "lock", session: SESSION },
-      { ...set("old", "longer"), verb: "unlock", session: SESSION },
+      { ...set("new", "x".repeat(5_000)), verb: "lock", session: SESSION },
+      { ...set("old", "x".repeat(5_000)), verb: "unlock", session: SESSION },
     ],
   },
   "kv.reap": { admitted: [{ upTo: 1 }] },
@@ -172,7 +174,7 @@ const AT_QUOTA: {
     ],
     refused: [{ ops: [{ kind: "kv", op: set("new", "") }], at: 1 }],
   },
-  "session.create": { refused: [{ session: session({ id: OTHER }) }] },
+  "session.create": { refused: [{ session: session({ id: OTHER, name: "x".repeat(5_000) }) }] },
   "session.destroy": { admitted: [{ id: SESSION }] },
   "catalog.register": {
     admitted: [register({ service: service("web") }), register({ checks: [FAILING] })],
@@ -302,6 +304,69 @@ describe("the store quota", () => {
     bench.startTerm();
     assert.equal(bench.admits("swarm.write", batch(task("new")), "leader"), true);
     assert.equal(bench.admits("kv.write", set("new", "")), false);
+  });
+
+  for (const sizeBytes of [QUOTA_BYTES, 1.09 * QUOTA_BYTES, 3 * QUOTA_BYTES]) {
+    it(`keeps room for each priority over many terms in a store of ${sizeBytes} bytes`, async () => {
+      await using bench = new Bench();
+      populate(bench);
+      bench.fill(sizeBytes);
+      let count = 0;
+      const createSession = (name: string) => {
+        const id = `${++count}`.padStart(8, "0") + OTHER.slice(8);
+        return { session: session({ id, node: name }) };
+      };
+      const createService = () => sync({ service: service(`flood-${++count}`) });
+      const lock = { ...set("core/lock", "id"), verb: "lock", session: SESSION } as const;
+      const advertise = (id: string) => ({
+        ops: [{ kind: "kv", op: set(`core/leader/${id}`, "address") } as const],
+      });
+      const maintenance = sync({ checks: [check("_node_maintenance", { type: "maintenance" })] });
+      for (let term = 0; term < 4; term++) {
+        bench.startTerm();
+        await pause();
+        while (bench.submit("session.create", createSession("n1")));
+        assert.equal(bench.admits("catalog.sync", createService(), "agent") || term > 0, true);
+        while (bench.submit("catalog.sync", createService(), "agent"));
+        assert.ok(bench.admits("session.create", createSession("n2")));
+        assert.ok(bench.submit("kv.write", lock));
+        assert.ok(bench.admits("txn", advertise("id")));
+        assert.equal(bench.admits("txn", advertise("other")), false);
+        assert.equal(bench.admits("kv.write", set("new", "")), false);
+        assert.ok(bench.admits("catalog.sync", maintenance, "agent"));
+        assert.ok(bench.admits("swarm.write", batch(task("new")), "leader"));
+      }
+      assert.ok(bench.harness.store.sizeBytes < sizeBytes + RESERVE_BYTES);
+      assert.deepEqual(bench.harness.store.configEntries.find("", undefined).value, []);
+    });
+  }
+
+  it("stores the check status and maintenance of a service whose update is refused", async () => {
+    await using cluster = await TestCluster.start(1);
+    const { leader } = cluster;
+    const write = async (more: Parameters<typeof register>[0]) =>
+      leader.backend.call("Catalog.Register", {
+        registration: register(more),
+        sentAt: 1,
+        options: WRITE,
+      });
+    const alive = check("alive", { serviceId: "web", status: "passing" });
+    await write({ service: service("web"), checks: [alive] });
+    const limits = { ...createServerConfig(2).limits, storeQuotaBytes: 100_000 };
+    const { rpcAddress: address } = await cluster.add(2, { limits });
+    await leader.backend.call("Operator.RaftAddPeer", { address, options: WRITE });
+    await cluster.waitForVoters(2);
+    const maintenance = check("off", { serviceId: "web", type: "maintenance", status: "critical" });
+    const update = write({
+      service: service("web", { tags: ["x".repeat(300_000)] }),
+      checks: [{ ...alive, status: "critical" }, maintenance],
+    });
+    await assert.rejects(update, { code: "quota" });
+    const { value } = await leader.backend.call("Health.Node", { node: "n1", options: READ });
+    assert.deepEqual(
+      value.map(({ checkId, status }) => `${checkId}=${status}`),
+      ["alive=critical", "off=critical"],
+    );
   });
 
   it("logs each level once, and clears the alarm although deletes leave tombstones", async () => {

@@ -1,11 +1,18 @@
 import type { CatalogRegistration } from "../../../model/index.ts";
-import { FREE_CHECK_OUTPUT_LENGTH } from "../limits.ts";
+import { FREE_CHECK_OUTPUT_LENGTH, MAX_UPKEEP_NOTES_LENGTH } from "../limits.ts";
 import { type CatalogCheckInput, findCheck } from "../tables/checks.ts";
 import { type CatalogNodeInput, findNode } from "../tables/nodes.ts";
 import { type CatalogServiceInput, findService } from "../tables/services.ts";
 import type { Table } from "../tables/table.ts";
 import type { StateTables } from "../tables/tables.ts";
-import { createGrowth, type Growth, NO_GROWTH, sumGrowth } from "./growth.ts";
+import {
+  createGrowth,
+  type Growth,
+  type GrowthPriority,
+  NO_GROWTH,
+  sumGrowth,
+  type WriteOrigin,
+} from "./growth.ts";
 
 interface RowIndexes {
   readonly createIndex: number;
@@ -25,25 +32,40 @@ export function estimateRowGrowth<Row extends RowIndexes, By extends string>(
 export function estimateRegistrationGrowth(
   tables: StateTables,
   { node, skipNodeUpdate, service, checks }: CatalogRegistration,
+  origin: WriteOrigin,
 ): Growth {
   const keepsNode = skipNodeUpdate && findNode(tables, node.node) !== undefined;
   const instance = service && { ...service, node: node.node };
   return sumGrowth([
-    keepsNode ? NO_GROWTH : estimateNodeGrowth(tables, node),
-    instance === undefined ? NO_GROWTH : estimateServiceGrowth(tables, instance),
-    ...checks.map((check) => estimateCheckGrowth(tables, check, instance)),
+    keepsNode ? NO_GROWTH : estimateNodeGrowth(tables, node, origin),
+    instance === undefined ? NO_GROWTH : estimateServiceGrowth(tables, instance, origin),
+    ...checks.map((check) => estimateCheckGrowth(tables, check, origin, instance)),
   ]);
 }
 
-/** Treats an update as upkeep, because an agent adds its metadata after it has joined. */
-export function estimateNodeGrowth(tables: StateTables, node: CatalogNodeInput): Growth {
+/** Lets any update use the reserve, because an agent adds its metadata after it has joined. */
+export function estimateNodeGrowth(
+  tables: StateTables,
+  node: CatalogNodeInput,
+  origin: WriteOrigin,
+): Growth {
   const isNew = findNode(tables, node.node) === undefined;
-  return createGrowth(estimateRowGrowth(tables.nodes, node), isNew ? "data" : "upkeep");
+  return createGrowth(
+    estimateRowGrowth(tables.nodes, node),
+    isNew ? classifyRegistration(origin) : "registration",
+  );
 }
 
-export function estimateServiceGrowth(tables: StateTables, service: CatalogServiceInput): Growth {
+export function estimateServiceGrowth(
+  tables: StateTables,
+  service: CatalogServiceInput,
+  origin: WriteOrigin,
+): Growth {
   const bytes = estimateRowGrowth(tables.services, service);
-  return createGrowth(bytes, isTaskId(tables, service.id) ? "upkeep" : "data");
+  return createGrowth(
+    bytes,
+    isTaskId(tables, service.id) ? "upkeep" : classifyRegistration(origin),
+  );
 }
 
 /**
@@ -53,6 +75,7 @@ export function estimateServiceGrowth(tables: StateTables, service: CatalogServi
 export function estimateCheckGrowth(
   tables: StateTables,
   input: CatalogCheckInput,
+  origin: WriteOrigin,
   registered?: CatalogServiceInput,
 ): Growth {
   const service =
@@ -65,13 +88,30 @@ export function estimateCheckGrowth(
       ? input
       : { ...input, serviceName: service.service, serviceTags: service.tags ?? [] };
   const old = findCheck(tables, input.node, input.checkId);
+  const hasLongOutput = check.output.length > FREE_CHECK_OUTPUT_LENGTH;
+  // A long output has a low priority, because the server can store the status without it.
+  const addsOutput = hasLongOutput && check.output.length > (old?.output.length ?? 0);
   if (old === undefined) {
-    const priority = isTaskId(tables, input.serviceId) ? "upkeep" : "data";
-    return createGrowth(estimateRowGrowth(tables.checks, check), priority);
+    const isUpkeep =
+      isTaskId(tables, input.serviceId) || (origin === "agent" && isMaintenance(input));
+    const priority = isUpkeep ? "upkeep" : classifyRegistration(origin);
+    const bytes = estimateRowGrowth(tables.checks, check);
+    return createGrowth(bytes, addsOutput && priority !== "data" ? "generated" : priority);
   }
   const status = check.status.length <= "critical".length ? old.status : check.status;
-  const output = check.output.length <= FREE_CHECK_OUTPUT_LENGTH ? old.output : check.output;
-  return createGrowth(estimateRowGrowth(tables.checks, { ...check, status, output }), "upkeep");
+  const output = hasLongOutput ? check.output : old.output;
+  const bytes = estimateRowGrowth(tables.checks, { ...check, status, output });
+  return createGrowth(bytes, addsOutput ? "generated" : "registration");
+}
+
+/** Lets agents use the reserve, because a restarted agent must register its services again. */
+function classifyRegistration(origin: WriteOrigin): GrowthPriority {
+  return origin === "agent" ? "registration" : "data";
+}
+
+/** Reports whether a check puts a node or service into maintenance, with a short reason. */
+function isMaintenance({ type, notes }: CatalogCheckInput): boolean {
+  return type === "maintenance" && notes.length <= MAX_UPKEEP_NOTES_LENGTH;
 }
 
 /** Reports whether a service instance is a task's, which its agent registers under the task's ID. */

@@ -11,6 +11,7 @@ import {
   estimateRowGrowth,
   estimateServiceGrowth,
 } from "./catalog.ts";
+import { estimateSessionGrowth, isElectionWrite } from "./elections.ts";
 import { createGrowth, type Growth, NO_GROWTH, sumGrowth, type WriteOrigin } from "./growth.ts";
 import { estimateChangesGrowth } from "./objects.ts";
 
@@ -27,17 +28,17 @@ const estimateBatch: GrowthRule<CommandBodies["swarm.write" | "acl.write" | "con
 
 /** How each log command counts toward the quota. */
 const GROWTH_RULES: { readonly [T in CommandType]: GrowthRule<CommandBodies[T]> } = {
-  "kv.write": estimateKvGrowth,
+  "kv.write": (tables, op) => estimateKvGrowth(tables, op, false),
   "kv.reap": alwaysAdmitted,
   txn: estimateTxn,
   "txn.remove": estimateTxn,
-  "session.create": ({ sessions }, { session }) =>
-    createGrowth(estimateRowGrowth(sessions, session), "data"),
+  "session.create": (tables, { session }) => estimateSessionGrowth(tables, session),
   "session.destroy": alwaysAdmitted,
   // The leader registers only the members of the gossip pool.
   "catalog.register": (tables, registration, origin) =>
-    origin === "leader" ? NO_GROWTH : estimateRegistrationGrowth(tables, registration),
-  "catalog.sync": (tables, { registration }) => estimateRegistrationGrowth(tables, registration),
+    origin === "leader" ? NO_GROWTH : estimateRegistrationGrowth(tables, registration, origin),
+  "catalog.sync": (tables, { registration }, origin) =>
+    estimateRegistrationGrowth(tables, registration, origin),
   "catalog.deregister": alwaysAdmitted,
   "catalog.remove": alwaysAdmitted,
   "catalog.reap": alwaysAdmitted,
@@ -74,24 +75,27 @@ export function estimateGrowth<T extends CommandType>(
 }
 
 /** Ignores the index entry of a lock, so that an existing key can always be locked. */
-function estimateKvGrowth({ kv }: StateTables, op: KvWriteOp | KvReadOp): Growth {
+function estimateKvGrowth(tables: StateTables, op: KvWriteOp | KvReadOp, isInTxn: boolean): Growth {
   if (!("value" in op)) return NO_GROWTH;
-  const old = kv.rows.get(op.key);
+  const old = tables.kv.rows.get(op.key);
   const bytes =
     old === undefined ? measureKvEntry(op.key, op.value) : op.value.length - old.value.length;
-  return createGrowth(bytes, "data");
+  return createGrowth(
+    bytes,
+    bytes > 0 && isElectionWrite(tables, op, isInTxn) ? "election" : "data",
+  );
 }
 
 function estimateTxnOpGrowth(tables: StateTables, op: TxnOp): Growth {
-  if (op.kind === "kv") return estimateKvGrowth(tables, op.op);
+  if (op.kind === "kv") return estimateKvGrowth(tables, op.op, true);
   if (op.kind === "refused" || isReadOnlyOp(op) || op.verb.startsWith("delete")) return NO_GROWTH;
   switch (op.kind) {
     case "node":
-      return estimateNodeGrowth(tables, op.node);
+      return estimateNodeGrowth(tables, op.node, "client");
     case "service":
-      return estimateServiceGrowth(tables, op.service);
+      return estimateServiceGrowth(tables, op.service, "client");
     case "check":
-      return estimateCheckGrowth(tables, op.check);
+      return estimateCheckGrowth(tables, op.check, "client");
     default:
       return assertNever(op);
   }

@@ -1,15 +1,21 @@
-/** Who asked for a write: an API client, or one of the leader's own tasks and controllers. */
-export type WriteOrigin = "client" | "leader";
+/**
+ * Who asked for a write: an API client, an agent that syncs its registrations, or one of the
+ * leader's own tasks and controllers.
+ */
+export type WriteOrigin = "client" | "agent" | "leader";
 
 /**
- * How far a write may fill the store, from the lowest priority to the highest.
+ * How far a write may fill the store, from the lowest priority to the highest. Each priority may
+ * use more of the reserve above the quota, so a flood of writes cannot starve a higher priority.
  *
  * - `data`: a client adds data, which must fit in the quota
- * - `generated`: a controller creates a row, which may use half of the reserve above the quota
+ * - `generated`: a row that a controller creates, a long check output, or one of many sessions
+ * - `registration`: an agent registers a service or check, or a node or check is updated
+ * - `election`: a session or a small key of a leader election
  * - `upkeep`: the write keeps something running that exists, and may use the whole reserve
  */
-export type GrowthPriority = "data" | "generated" | "upkeep";
-const PRIORITIES: readonly GrowthPriority[] = ["data", "generated", "upkeep"];
+export type GrowthPriority = (typeof PRIORITIES)[number];
+const PRIORITIES = ["data", "generated", "registration", "election", "upkeep"] as const;
 
 /** What a write adds to the size of the state. A write that adds 0 bytes is always admitted. */
 export interface Growth {

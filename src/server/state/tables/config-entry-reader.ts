@@ -4,6 +4,9 @@ import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 
+/** The kind of the entries in which the leader keeps its own records. No API returns them. */
+export const INTERNAL_CONFIG_KIND = "kvorum-internal";
+
 /** Reads config entries. */
 export class ConfigEntryReader {
   readonly #source: TableReadContext;
@@ -27,6 +30,7 @@ export class ConfigEntryReader {
       name === undefined
         ? collectRows(configEntries, kind === "" ? "" : getConfigEntryId(kind, ""), scan)
         : [configEntries.get(getConfigEntryId(kind, name))].filter((row) => row !== undefined);
-    return createIndexedResult(indexes.rows.get(topic) ?? 0, rows);
+    const visible = rows.filter((row) => row.kind !== INTERNAL_CONFIG_KIND);
+    return createIndexedResult(indexes.rows.get(topic) ?? 0, visible);
   }
 }

@@ -27,6 +27,14 @@ export function createDiskShortageError(shortage: string): KvorumError {
   return new KvorumError("quota", `Not enough disk space: ${shortage}`);
 }
 
+export function createConcurrentRestoreError(): KvorumError {
+  return new KvorumError(
+    "quota",
+    "Cannot restore: another restore is in progress, and the servers have no memory for both. " +
+      "Nothing was changed. Retry when it has finished",
+  );
+}
+
 export function createRestoreTooLargeError(roomBytes: number, server: string): KvorumError {
   return new KvorumError(
     "quota",

@@ -25,6 +25,7 @@ import {
   RESERVE_SHARES,
 } from "./limits.ts";
 import {
+  createConcurrentRestoreError,
   createDiskShortageError,
   createQuotaError,
   createRestoreTooLargeError,
@@ -199,6 +200,7 @@ export class StoreQuota implements Disposable {
     const roomBytes = this.restoreRoomBytes;
     if (bytes > roomBytes) {
       this.#refusals.add(1);
+      if (this.#restoringBytes > 0) throw createConcurrentRestoreError();
       throw createRestoreTooLargeError(roomBytes, this.#restoreLimit.server);
     }
     this.#restoringBytes += bytes;

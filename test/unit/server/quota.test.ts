@@ -409,7 +409,10 @@ describe("the store quota", () => {
     const sizeBytes = await measureSnapshot(store.snapshot().chunks(), { limitBytes, pause });
     assert.equal(sizeBytes, store.sizeBytes);
     using _first = bench.quota.reserveRestore(sizeBytes);
-    assert.throws(() => bench.quota.reserveRestore(sizeBytes), { code: "quota" });
+    assert.throws(() => bench.quota.reserveRestore(sizeBytes), {
+      code: "quota",
+      message: /another restore/,
+    });
   });
 
   it("refuses through a follower at the lowest server's quota, until data is deleted", async () => {

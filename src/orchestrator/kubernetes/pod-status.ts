@@ -70,7 +70,7 @@ export function buildPodStatus(
   const isReady = isTaskReady(task) && !isTaskNodeUnreachable(task, node);
   const { initContainers = [], containers } = pod.spec;
   const init = initContainers.map((container) =>
-    buildContainerStatus(container, task, "PodInitializing"),
+    buildContainerStatus(container, task, "PodInitializing", inferExit(pod.spec, container, task)),
   );
   const isInitialized =
     init.every(({ state, started }, at) =>
@@ -102,7 +102,7 @@ export function buildPodStatus(
     startTime: pod.status?.startTime ?? formatTime(pass.now),
     ...(init.length > 0 && { initContainerStatuses: init }),
     containerStatuses: containers.map((container) =>
-      buildContainerStatus(container, task, waitReason),
+      buildContainerStatus(container, task, waitReason, inferExit(pod.spec, container, task)),
     ),
   };
 }
@@ -117,10 +117,33 @@ function getPhase(task: TaskRow): NonNullable<PodStatus["phase"]> {
   return task.status.state === "running" ? "Running" : "Pending";
 }
 
+/**
+ * Returns a container's state if its task has exited without container statuses. A node reports
+ * only the exit code of a task that it had already removed when a restore assigned it again.
+ */
+function inferExit(
+  spec: PodSpec,
+  container: Container,
+  { status }: TaskRow,
+): ContainerState | undefined {
+  const { state, containers, exitCode, startedAt, at, message } = status;
+  if (containers !== undefined || exitCode === undefined) return undefined;
+  if (state !== "complete" && state !== "failed") return undefined;
+  const times = { startedAt: startedAt ?? at, finishedAt: at };
+  const isInit = !spec.containers.includes(container);
+  if (state === "complete" || (isInit && startedAt !== undefined))
+    return buildTerminatedState({ code: 0, ...times, message });
+  const { terminated } = buildTerminatedState({ code: exitCode, ...times, message });
+  const candidates = startedAt === undefined ? listContainers(spec) : spec.containers;
+  const reason = candidates.length === 1 ? "Error" : "ContainerStatusUnknown";
+  return { terminated: { ...terminated, exitCode, reason } };
+}
+
 function buildContainerStatus(
   { name, image }: Container,
   task: TaskRow,
   waitReason: string,
+  inferredExit: ContainerState | undefined,
 ): ContainerStatus {
   const status = task.status.containers?.find((each) => each.name === name);
   const previous = status?.state === "exited" ? undefined : status?.lastExit;
@@ -132,7 +155,7 @@ function buildContainerStatus(
     ready: status?.ready === true && !isTaskTerminal(task),
     started: status?.started === true,
     restartCount: status?.restarts ?? 0,
-    state: buildContainerState(status, waitReason),
+    state: inferredExit ?? buildContainerState(status, waitReason),
     lastState: previous === undefined ? {} : buildTerminatedState(previous),
   };
 }

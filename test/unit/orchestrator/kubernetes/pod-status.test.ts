@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { buildEndedStatus } from "../../../../src/agent/tasks/restored.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { buildTemplate, KubeSwarm } from "./support.ts";
+
+describe("the pod of a task that ended after the restored backup", () => {
+  const CASES = [
+    ["complete", 0, ["a", "b"], ["Succeeded", "Completed 0", "Completed 0", "Completed 0"]],
+    ["failed", 3, ["a"], ["Failed", "Completed 0", "Error 3"]],
+    [
+      "failed",
+      3,
+      ["a", "b"],
+      ["Failed", "Completed 0", "ContainerStatusUnknown 3", "ContainerStatusUnknown 3"],
+    ],
+  ] as const;
+  for (const [state, exitCode, names, expected] of CASES)
+    it(`has terminated containers if a task with ${names.length} of them is ${state}`, async () => {
+      await using swarm = await KubeSwarm.start();
+      const template = buildTemplate("job:1", {
+        restartPolicy: "Never",
+        initContainers: [{ name: "init", image: "job:1" }],
+        containers: names.map((name) => ({ name, image: "job:1" })),
+      });
+      swarm.apply("Job", "work", { spec: { template, backoffLimit: 0 } });
+      await swarm.run(1000);
+      const [, task] = [...swarm.view.tasks.entries()][0] ?? assert.fail();
+      const status = buildEndedStatus(task, { state, exitCode }, swarm.clock.wall());
+      swarm.write([
+        { table: "tasks", seen: task.modifyIndex, put: omitStoreMetadata({ ...task, status }) },
+      ]);
+      await swarm.run(500);
+      const pod = swarm.list("Pod")[0]?.status ?? assert.fail();
+      const exits = [...(pod.initContainerStatuses ?? []), ...(pod.containerStatuses ?? [])].map(
+        ({ state }) => `${state?.terminated?.reason} ${state?.terminated?.exitCode}`,
+      );
+      assert.deepEqual([pod.phase, ...exits], expected);
+    });
+});

@@ -42,6 +42,13 @@ export const MAX_WARNING_LENGTH = 256;
  */
 export const MAX_CONNECTIONS = 2_048;
 export const MAX_WATCHES = 1_024;
+/** A page of watch events with a larger estimated size counts against `MAX_UNSENT_WATCH_BYTES`. */
+export const MAX_SMALL_WATCH_PAGE_BYTES = 64 * 1024;
+/** Maximum total size of the large pages that are waiting for clients to read them. */
+export const MAX_UNSENT_WATCH_BYTES = 32 * 1024 * 1024;
+/** At that limit, a watch is closed once its page has been waiting for this long. */
+export const MAX_WATCH_BLOCKED_MS = 2_000;
+export const WATCH_ROOM_POLL_MS = 20;
 /** Maximum duration of a watch. The client must then start a new watch. */
 export const MAX_WATCH_DURATION_MS = 30 * 60_000;
 /** An idle watch checks its token again and sends a bookmark at this interval. */

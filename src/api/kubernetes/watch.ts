@@ -1,5 +1,5 @@
-import { once } from "node:events";
-import { type Logger, runPageStep, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type { ResourceChange } from "../../model/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
@@ -9,6 +9,7 @@ import { createResourceExpiredError, formatObjectResponse } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam, parseUintQueryParam } from "./request.ts";
 import { type ObjectSelector, parseObjectSelector } from "./selection.ts";
 import { isTransient, toFailureStatus } from "./status.ts";
+import { WatchWriter } from "./watch-writer.ts";
 
 interface ObjectEvent {
   readonly type: "ADDED" | "MODIFIED" | "DELETED";
@@ -27,9 +28,10 @@ interface WatchStart {
   readonly repeated: readonly ResourceChange[];
 }
 
-/** Serves watches as streams of JSON lines. A slow client delays only its own watch. */
+/** Serves watches as streams of JSON lines. */
 export class WatchServer {
   readonly #logger: Logger;
+  readonly #writer = new WatchWriter();
   #active = 0;
 
   constructor(logger: Logger) {
@@ -67,9 +69,11 @@ export class WatchServer {
     res.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
     try {
       for await (const events of generateEvents(request, selection, start, signal)) {
-        const text = await runPageStep(clock, () => encodeEvents(request, events));
-        if (text !== "") res.write(text);
-        if (res.writableNeedDrain) await once(res, "drain", { signal });
+        // Writes to a closed response never block, so the remaining pages would all be encoded.
+        if (res.destroyed) break;
+        const encode = (): string => encodeEvents(request, events);
+        const page = { bytes: estimateSize(events), encode };
+        await this.#writer.write({ res, clock, signal, token: request.client.token }, page);
       }
     } catch (error) {
       if (!signal.aborted)

@@ -1,5 +1,6 @@
 import { estimateRttSeconds } from "../lib/util/network-coordinate.ts";
-import { finishSteps, sortInSteps } from "../lib/util/sort-steps.ts";
+import { sortInSteps } from "../lib/util/sort-steps.ts";
+import { runAllSteps } from "../lib/util/steps.ts";
 import type { StateStore } from "./state/index.ts";
 
 /** The default network segment. */
@@ -17,7 +18,7 @@ export function sortByNetworkDistance<T>(
   list: readonly T[],
   getNodeName: (item: T) => string,
 ): readonly T[] {
-  return finishSteps(sortByNetworkDistanceInSteps(state, near, list, getNodeName));
+  return runAllSteps(sortByNetworkDistanceInSteps(state, near, list, getNodeName));
 }
 
 /** Like `sortByNetworkDistance`, but yields after each bounded step. */

@@ -20,7 +20,7 @@ export const MAX_INTERPOLATED_LENGTH = 1024 * 1024;
 export const MAX_SERVICE_PORTS = 2 * 65_535;
 /** Loading stops after this many errors, because users are unlikely to read more. */
 export const MAX_COMPOSE_ERRORS = 100;
-/** Maximum size of an uploaded Compose or env file, which an agent parses without yielding. */
+/** Maximum size of an uploaded Compose or env file. */
 export const MAX_UPLOAD_TEXT_BYTES = 256 * 1024;
 /**
  * The `ExpansionBudget` of an uploaded project. A 100 kB Compose file uses about a third of this

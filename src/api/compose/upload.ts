@@ -1,6 +1,7 @@
 // Loads a project whose files and variables were all sent in one request. Nothing is read from the
 // file system or the environment of the machine that runs this code.
 import { posix } from "node:path";
+import type { StepRunner } from "../../lib/util/steps.ts";
 import { BudgetExceededError } from "./budget.ts";
 import {
   ComposeError,
@@ -42,11 +43,12 @@ export interface UploadedProject {
  */
 export async function translateUploadedProject(
   upload: UploadedProject,
+  runner?: StepRunner,
 ): Promise<TranslatedProject> {
   const diagnostics = new DiagnosticCollector();
   const report = (each: Diagnostic): void => diagnostics.add(requireVariable(each));
   try {
-    const host = createUploadHost(upload, diagnostics);
+    const host = { ...createUploadHost(upload, diagnostics), runner };
     const project = await loadComposeProject(host, { name: upload.name });
     checkObjectCount(project);
     checkLocalDependencies(project, diagnostics);

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
-import { readBoundedBody } from "../../lib/platform/index.ts";
+import { InputQueue, isLargeBody, readBoundedBody, realClock } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
+import { JsonSyntaxError, parseJson, parseJsonInSteps } from "../../lib/util/json-parse.ts";
 import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { JsonDecodeError } from "../../model/index.ts";
 import { MAX_BODY_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
@@ -19,6 +19,37 @@ export function createJsonBodyRule(description: string): RequestBodyRule {
   };
 }
 
+const storeInputQueue = new InputQueue(realClock);
+
+type ParseOutcome = { readonly value: JsonValue } | { readonly error: unknown };
+
+/**
+ * Large bodies that `bufferRequestBody` has parsed in time slices. An error is kept until the route
+ * decodes the body, because the route may check other things first and words the message.
+ */
+const parsedBodies = new WeakMap<Buffer, ParseOutcome>();
+
+function* parseLargeBody(body: Buffer): Generator<void, void> {
+  try {
+    checkJsonValueCount(body);
+    yield;
+    parsedBodies.set(body, { value: yield* parseJsonInSteps(body.toString("utf8")) });
+  } catch (error) {
+    parsedBodies.set(body, { error });
+  }
+}
+
+function parseBody(body: Buffer): JsonValue {
+  const outcome = isLargeBody(body) ? parsedBodies.get(body) : undefined;
+  if (outcome === undefined) {
+    checkJsonValueCount(body);
+    return parseJson(body.toString("utf8"));
+  }
+  parsedBodies.delete(body);
+  if ("error" in outcome) throw outcome.error;
+  return outcome.value;
+}
+
 /**
  * Parses and decodes a JSON body. Invalid input throws an error with code `bad-request`, with
  * `errorPrefix` at the start of the message.
@@ -28,9 +59,8 @@ export function decodeBody<T>(
   decode: (value: JsonValue) => T,
   errorPrefix: string,
 ): T {
-  checkJsonValueCount(body);
   try {
-    return decode(parseJson(body.toString("utf8")));
+    return decode(parseBody(body));
   } catch (error) {
     if (error instanceof JsonSyntaxError || error instanceof JsonDecodeError) {
       throw new KvorumError("bad-request", `${errorPrefix}${getErrorMessage(error)}`, {
@@ -71,21 +101,27 @@ export function checkDeclaredBodySize(
 
 /**
  * Reads the request body into one buffer. If it exceeds the limit, drains the rest and rejects with
- * code `too-large`.
+ * code `too-large`. A large JSON body is also parsed, so that `decodeBody` does not block.
  */
-export function bufferRequestBody(
+export async function bufferRequestBody(
   request: IncomingMessage,
   rule: RequestBodyRule & { readonly kind: "collect" },
   limits: BodyLimits,
 ): Promise<Buffer> {
   const isAnnounced = request.headers["content-length"] !== undefined;
-  return readBoundedBody(request, {
-    maxBytes: isAnnounced ? limits.announced : limits.collected,
-    tooLarge: (size) => new KvorumError("too-large", rule.tooLarge(size, limits.collected)),
-  }).catch((error: unknown) => {
+  const isJson = rule.type === "application/json";
+  try {
+    const body = await readBoundedBody(request, {
+      maxBytes: isAnnounced ? limits.announced : limits.collected,
+      tooLarge: (size) => new KvorumError("too-large", rule.tooLarge(size, limits.collected)),
+      queue: isJson ? storeInputQueue : null,
+    });
+    if (isJson && isLargeBody(body)) await storeInputQueue.run(parseLargeBody(body));
+    return body;
+  } catch (error) {
     drainRequestBody(request);
     throw error;
-  });
+  }
 }
 
 /** Discards the rest of a request body, up to a limit, so that the client can read the response. */

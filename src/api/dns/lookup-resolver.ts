@@ -1,7 +1,7 @@
 import { type Clock, type Logger, runPageSteps } from "../../lib/platform/index.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { finishSteps } from "../../lib/util/sort-steps.ts";
+import { runAllSteps } from "../../lib/util/steps.ts";
 import type {
   InstanceWithChecks,
   MethodRequest,
@@ -229,7 +229,7 @@ export class LookupResolver {
     };
     const armed = [nodes.watch(forget), services.watch(forget)];
     this.#reverse = {
-      index: finishSteps(
+      index: runAllSteps(
         buildReverseLookupIndex(nodes.value, services.value, this.#options.identity),
       ),
       createdAt: this.#options.clock.now(),
@@ -316,7 +316,7 @@ export class LookupResolver {
     const rows = nodes.length + instances.length;
     const steps = buildReverseLookupIndex(nodes, instances, identity);
     const isSmall = rows <= MAX_SMALL_LOOKUP_ROWS;
-    return { index: isSmall ? finishSteps(steps) : await runPageSteps(clock, steps), rows };
+    return { index: isSmall ? runAllSteps(steps) : await runPageSteps(clock, steps), rows };
   }
 
   async #instances(

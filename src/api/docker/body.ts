@@ -1,9 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { finished } from "node:stream/promises";
-import { readBoundedBody } from "../../lib/platform/index.ts";
+import { inputQueue, isLargeBody, readBoundedBody } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
+import { JsonSyntaxError, parseJson, parseJsonInSteps } from "../../lib/util/json-parse.ts";
 import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { MAX_BODY_BYTES } from "./limits.ts";
 
@@ -37,7 +37,23 @@ export function parseJsonBody(bytes: Buffer): JsonValue | undefined {
   try {
     return parseJson(text);
   } catch (error) {
-    if (error instanceof JsonSyntaxError) throw new KvorumError("bad-request", error.message);
-    throw error;
+    throw toRequestError(error);
   }
+}
+
+/** Like `parseJsonBody`, but parses a large body in time slices. */
+export async function parseJsonBodyInSlices(bytes: Buffer): Promise<JsonValue | undefined> {
+  if (!isLargeBody(bytes)) return parseJsonBody(bytes);
+  checkJsonValueCount(bytes);
+  const text = bytes.toString("utf8");
+  if (text.trim() === "") return undefined;
+  try {
+    return await inputQueue.run(parseJsonInSteps(text));
+  } catch (error) {
+    throw toRequestError(error);
+  }
+}
+
+function toRequestError(error: unknown): unknown {
+  return error instanceof JsonSyntaxError ? new KvorumError("bad-request", error.message) : error;
 }

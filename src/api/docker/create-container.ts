@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
-import { parseJsonBody, readRequestBody } from "./body.ts";
+import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 
 /**
  * The label that lists a swarm network's DNS servers, separated by spaces. The task runner sets
@@ -24,7 +24,7 @@ export async function readBodyAndInjectDnsServers(
   request: IncomingMessage,
 ): Promise<Buffer> {
   const bytes = await readRequestBody(request);
-  const body = parseJsonBody(bytes);
+  const body = await parseJsonBodyInSlices(bytes);
   const host = isJsonObject(body) ? body["HostConfig"] : undefined;
   if (!isJsonObject(body) || !isJsonObject(host) || !isMissing(host["Dns"])) return bytes;
   const config = body["NetworkingConfig"];

@@ -3,7 +3,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { parseJsonBody, readRequestBody } from "./body.ts";
+import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import { withDataPlaneState } from "./data-plane-state.ts";
 import { API_VERSION } from "./limits.ts";
 import { proxyToEngine } from "./proxy.ts";
@@ -136,7 +136,7 @@ async function create(
   call: DockerNetworkRequest,
 ): Promise<EngineResponse | undefined> {
   const bytes = await readRequestBody(call.request);
-  const body = parseJsonBody(bytes);
+  const body = await parseJsonBodyInSlices(bytes);
   const { Driver, Scope, Ingress, Name } = isJsonObject(body) ? body : {};
   if (Driver !== "overlay" && Scope !== "swarm" && Ingress !== true)
     return forwardToEngine(context, call, bytes);

@@ -5,7 +5,7 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { streamResponseBody } from "../../model/index.ts";
 import { waitForIndex } from "./blocking-query.ts";
-import { parseJsonBody, readRequestBody } from "./body.ts";
+import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import {
   getNotManagerReason,
   handleClusterRequest,
@@ -213,7 +213,7 @@ async function handleInAgent(
     path,
     query,
     version,
-    body: parseJsonBody(await readRequestBody(request)),
+    body: await parseJsonBodyInSlices(await readRequestBody(request)),
     ...(method === "GET" && { acceptsBytes: true }),
     node: context.port.state().nodeId,
     registryAuth: String(request.headers["x-registry-auth"] ?? ""),

@@ -1,5 +1,5 @@
 import type { Context } from "koa";
-import { readBoundedBody } from "../../lib/platform/index.ts";
+import { inputQueue, readBoundedBody } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
@@ -30,7 +30,7 @@ export async function readObjectBody(http: Context, type: StructType): Promise<u
   const bytes = await readBytes(http);
   if (bytes.length === 0) return {};
   const mediaType = getMediaType(http, OBJECT_TYPES);
-  if (mediaType === PROTOBUF) return checkDepthAndListLimits(decodeProtobuf(bytes, type));
+  if (mediaType === PROTOBUF) return inputQueue.run(parseProtobuf(bytes, type));
   return parseDocument(bytes, mediaType);
 }
 
@@ -62,16 +62,33 @@ function readBytes({ req, request }: Context): Promise<Buffer> {
   return readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError });
 }
 
+function* parseProtobuf(bytes: Buffer, type: StructType): Generator<void, unknown> {
+  const value = decodeProtobuf(bytes, type);
+  yield;
+  return checkDepthAndListLimits(value);
+}
+
 async function parseDocument(bytes: Buffer, mediaType: string): Promise<unknown> {
+  const json = await inputQueue.run(parseAsJson(bytes, mediaType));
+  if (json !== undefined) return json;
+  const { parseYamlBody } = await import("./yaml.ts");
+  return checkDepthAndListLimits(
+    await inputQueue.run(parseYamlBody(decodeText(bytes, "the body"))),
+  );
+}
+
+/** Parses a JSON body. Returns `undefined` for a YAML body that is not also JSON. */
+function* parseAsJson(bytes: Buffer, mediaType: string): Generator<void, unknown> {
   checkJsonValueCount(bytes);
   const text = decodeText(bytes, "the body");
+  yield;
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch (error) {
-    if (!mediaType.endsWith("yaml"))
-      throw createBadRequestError(`the body is not valid JSON: ${getErrorMessage(error)}`);
-    value = (await import("./yaml.ts")).parseYamlBody(text);
+    if (mediaType.endsWith("yaml")) return undefined;
+    throw createBadRequestError(`the body is not valid JSON: ${getErrorMessage(error)}`);
   }
+  yield;
   return checkDepthAndListLimits(value);
 }

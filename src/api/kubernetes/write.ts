@@ -1,3 +1,4 @@
+import { inputQueue } from "../../lib/platform/index.ts";
 import type { ResourceTarget } from "../../model/index.ts";
 import { formatTime, getApiVersion, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import {
@@ -45,24 +46,20 @@ const SUFFIX_LENGTH = 5;
 const MAX_GENERATED_NAME_LENGTH = 63;
 
 export async function createObject(request: ApiRequest): Promise<object> {
-  const { http, view, target } = request;
+  const { target } = request;
   if (RESOURCE_KINDS[target.kind].namespaced && target.namespace === "")
     throw createMethodNotAllowedError();
-  const input = decodeInput(request, await readObjectBody(http, getViewType(request)));
+  const input = await readInput(request);
   if (getNestedField(input, "metadata.resourceVersion") !== undefined)
     throw createBadRequestError("resourceVersion should not be set on objects to be created");
   const name = String(getNestedField(input, "metadata.name") ?? generateName(request, input));
   const named = { ...input, metadata: { ...toObjectOrEmpty(input["metadata"]), name } };
-  const object = recordManagedFieldsUpdate(
-    undefined,
-    normalize(target, view.store(named, undefined)),
-    getManager(request),
-  );
+  const object = await inputQueue.run(convertInput(request, named, undefined));
   return store({ ...request, target: { ...target, name } }, object, undefined);
 }
 
 export async function replaceObject(request: ApiRequest): Promise<object> {
-  const input = decodeInput(request, await readObjectBody(request.http, getViewType(request)));
+  const input = await readInput(request);
   return updateObject(request, (live) => convertUpdate(request, input, live));
 }
 
@@ -73,28 +70,40 @@ export async function patchObject(request: ApiRequest): Promise<object> {
   if (mediaType === APPLY_PATCH_MEDIA_TYPE) return applyObject(request, patch);
   if (query.has("force"))
     throw createBadRequestError("force may not be specified for non-apply patch");
-  return updateObject(request, (live) => {
+  return updateObject(request, function* (live) {
     if (live === undefined) throw createNotFoundError(target);
     const patched = PATCHERS[mediaType](view.present(live), patch, getViewType(request));
-    return convertUpdate(request, decodeInput(request, checkDepthAndListLimits(patched)), live);
+    yield;
+    checkDepthAndListLimits(patched);
+    yield;
+    const input = decodeInput(request, patched);
+    yield;
+    return yield* convertUpdate(request, input, live);
   });
 }
 
-function applyObject(request: ApiRequest, patch: unknown): Promise<object> {
+async function applyObject(request: ApiRequest, patch: unknown): Promise<object> {
   const { view, target, query, subresource } = request;
   if (!query.get("fieldManager"))
     throw createBadRequestError("fieldManager is required for apply patch");
-  const input = decodeInput(request, patch, true);
+  const input = await inputQueue.call(() => decodeInput(request, patch, true));
   if (input["apiVersion"] === undefined || input["kind"] === undefined)
     throw createBadRequestError("apiVersion and kind must be set in an apply configuration");
   if (getNestedField(input, "metadata.managedFields") !== undefined)
     throw createBadRequestError("metadata.managedFields must be nil");
   const manager = getManager(request);
-  const configuration = decodeObject(view.store(input, undefined), manager.type, true).value;
-  return updateObject(request, (live) => {
+  const configuration = await inputQueue.call(
+    () => decodeObject(view.store(input, undefined), manager.type, true).value,
+  );
+  return updateObject(request, function* (live) {
     if (live === undefined && subresource !== undefined) throw createNotFoundError(target);
     checkVersion(target, input, live);
-    return applyConfiguration(live, configuration, manager, parseBoolQueryParam(query, "force"));
+    return yield* applyConfiguration(
+      live,
+      configuration,
+      manager,
+      parseBoolQueryParam(query, "force"),
+    );
   });
 }
 
@@ -104,11 +113,11 @@ function applyObject(request: ApiRequest, patch: unknown): Promise<object> {
  */
 async function updateObject(
   request: ApiRequest,
-  transform: (live: VersionedObject | undefined) => UnstructuredObject,
+  transform: (live: VersionedObject | undefined) => Generator<void, UnstructuredObject>,
 ): Promise<object> {
   for (let attempt = 1; ; attempt++) {
     const live = await request.client.find(request.target);
-    const object = transform(live);
+    const object = await inputQueue.run(transform(live));
     try {
       return await store(request, object, live);
     } catch (error) {
@@ -118,19 +127,30 @@ async function updateObject(
   }
 }
 
-function convertUpdate(
+function* convertUpdate(
   request: ApiRequest,
   input: UnstructuredObject,
   live: VersionedObject | undefined,
-): UnstructuredObject {
-  const { target, view } = request;
-  if (live === undefined) throw createNotFoundError(target);
-  checkVersion(target, input, live);
-  return recordManagedFieldsUpdate(
-    live,
-    normalize(target, view.store(input, live)),
-    getManager(request),
-  );
+): Generator<void, UnstructuredObject> {
+  if (live === undefined) throw createNotFoundError(request.target);
+  checkVersion(request.target, input, live);
+  return yield* convertInput(request, input, live);
+}
+
+/** Converts a decoded object to its stored form, and records the owners of its fields. */
+function* convertInput(
+  request: ApiRequest,
+  input: UnstructuredObject,
+  live: VersionedObject | undefined,
+): Generator<void, UnstructuredObject> {
+  const object = normalize(request.target, request.view.store(input, live));
+  yield;
+  return yield* recordManagedFieldsUpdate(live, object, getManager(request));
+}
+
+async function readInput(request: ApiRequest): Promise<UnstructuredObject> {
+  const body = await readObjectBody(request.http, getViewType(request));
+  return inputQueue.call(() => decodeInput(request, body));
 }
 
 async function store(

@@ -1,9 +1,19 @@
-import { isAlias, isCollection, isNode, isPair, isScalar, LineCounter, parseDocument } from "yaml";
+import {
+  Composer,
+  type Document,
+  isAlias,
+  isCollection,
+  isNode,
+  isPair,
+  isScalar,
+  LineCounter,
+} from "yaml";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   exceedsYamlTokenLimit,
   MAX_YAML_TOKENS,
   parseWithoutStackTraces,
+  parseYamlSyntax,
 } from "../../lib/util/yaml-size.ts";
 import {
   createBadRequestError,
@@ -11,32 +21,49 @@ import {
 } from "../../model/kubernetes/schema/index.ts";
 import { JSON_CONTAINER_BYTES, MAX_BODY_BYTES, MAX_YAML_BYTES } from "./limits.ts";
 
+const MULTIPLE_DOCUMENTS =
+  "Source contains multiple documents; please use YAML.parseAllDocuments()";
+
 /** Parses a YAML body into its JSON form. Throws `StatusError` with code 400 or 413. */
-export function parseYamlBody(text: string): unknown {
+export function* parseYamlBody(text: string): Generator<void, unknown> {
   if (text.length > MAX_YAML_BYTES)
     throw createRequestTooLargeError(`limit for YAML is ${MAX_YAML_BYTES}`);
-  if (exceedsYamlTokenLimit(text))
+  if (yield* exceedsYamlTokenLimit(text))
     throw createRequestTooLargeError(`limit for YAML is ${MAX_YAML_TOKENS} tokens; send JSON`);
   try {
-    const lineCounter = new LineCounter();
-    // Kubernetes parses YAML 1.1, in which `0400` is octal.
-    const options = { version: "1.1", logLevel: "error", uniqueKeys: false } as const;
-    const document = parseWithoutStackTraces(() =>
-      parseDocument(text, { ...options, prettyErrors: false, lineCounter }),
-    );
-    const [error] = document.errors;
-    if (error !== undefined) {
-      const { line, col } = lineCounter.linePos(error.pos[0]);
-      throw new Error(`${error.message} at line ${line}, column ${col}`);
-    }
+    const document = yield* parseSingleDocument(text);
+    yield;
     // The library's own limit does not count aliases of empty collections, and is quadratic.
     if (new ExpansionMeter().measure(document.contents) > MAX_BODY_BYTES)
       throw new Error(`its aliases expand to more than ${MAX_BODY_BYTES} bytes`);
+    const value: unknown = document.toJS({ maxAliasCount: -1 });
+    yield;
     // Converting the result to JSON and back turns dates into strings.
-    return JSON.parse(JSON.stringify(document.toJS({ maxAliasCount: -1 })));
+    return JSON.parse(JSON.stringify(value));
   } catch (error) {
     throw createBadRequestError(`the body is not valid YAML: ${getErrorMessage(error)}`);
   }
+}
+
+/** Parses exactly one document. Throws the first error, with its line and column. */
+function* parseSingleDocument(text: string): Generator<void, Document> {
+  const lines = new LineCounter();
+  const syntax = yield* parseYamlSyntax(text, lines);
+  // Kubernetes parses YAML 1.1, in which `0400` is octal.
+  const composer = new Composer({ version: "1.1", logLevel: "error", uniqueKeys: false });
+  const [document, second] = parseWithoutStackTraces(() => {
+    const [first, next] = composer.compose(syntax, true, text.length);
+    return [first, next];
+  });
+  const createError = (message: string, offset: number): Error => {
+    const { line, col } = lines.linePos(offset);
+    return new Error(`${message} at line ${line}, column ${col}`);
+  };
+  if (document === undefined) throw createError("Source contains no document", 0);
+  const [error] = document.errors;
+  if (error !== undefined) throw createError(error.message, error.pos[0]);
+  if (second !== undefined) throw createError(MULTIPLE_DOCUMENTS, second.range[0]);
+  return document;
 }
 
 /** Computes the size that a document has once its aliases are expanded, without expanding them. */

@@ -34,6 +34,7 @@ export {
 } from "./go-time.ts";
 export type * from "./host-interfaces.ts";
 export { formatHttpDate } from "./http-date.ts";
+export { InputQueue, inputQueue } from "./input-queue.ts";
 export type * from "./interfaces.ts";
 export {
   encodeJsonList,
@@ -59,7 +60,7 @@ export { getCurrentProcessInfo } from "./process-info.ts";
 export { startProcess } from "./processes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { RecurringTask, type RecurringTaskOptions } from "./recurring.ts";
-export { readBoundedBody } from "./request-bodies.ts";
+export { isLargeBody, readBoundedBody } from "./request-bodies.ts";
 export { sleepUnlessAborted } from "./sleep.ts";
 export { ensureSocketRelay } from "./socket-relay.ts";
 export { createStallLogger } from "./stall-log.ts";

@@ -171,3 +171,7 @@ export const CLOCK_JUMP_CHECK_INTERVAL_MS = 5_000;
 export const MAX_BUFFERED_BODY_BYTES = 128 * 1024 * 1024;
 /** Bodies up to this size are always accepted, so that large ones cannot lock out other clients. */
 export const SMALL_BODY_BYTES = 64 * 1024;
+/** `InputQueue` pauses after a step of this duration, for a multiple of it, up to a maximum. */
+export const LONG_INPUT_STEP_MS = 25;
+export const INPUT_PAUSE_FACTOR = 2;
+export const MAX_INPUT_PAUSE_MS = 1_000;

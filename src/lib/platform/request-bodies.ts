@@ -3,6 +3,7 @@ import { ByteCollector } from "../util/byte-collector.ts";
 import { formatMebibytes } from "../util/byte-size.ts";
 import { KvorumError } from "../util/errors.ts";
 import { realClock } from "./clock.ts";
+import { type InputQueue, inputQueue } from "./input-queue.ts";
 import { MAX_BUFFERED_BODY_BYTES, SMALL_BODY_BYTES } from "./limits.ts";
 import { waitForTimeSlice } from "./time-slicer.ts";
 
@@ -13,6 +14,13 @@ export interface BodyLimit {
   readonly maxBytes: number;
   /** Creates the error for a body that has reached `bytes`, which exceeds `maxBytes`. */
   readonly tooLarge: (bytes: number) => Error;
+  /** The queue in which a large body waits, or `null` if the caller does not parse the body. */
+  readonly queue?: InputQueue | null;
+}
+
+/** Returns whether a body is large enough to be parsed in the input queue. */
+export function isLargeBody(body: Uint8Array): boolean {
+  return body.length > SMALL_BODY_BYTES;
 }
 
 /**
@@ -20,12 +28,12 @@ export interface BodyLimit {
  * buffering too many large bodies, and `bad-request` if the connection ends. After a rejection, the
  * rest of the body is discarded as it arrives.
  *
- * A large body resolves in the shared time slice, because the caller parses it next. Many bodies
- * that arrive together therefore do not add up to a stall.
+ * A large body waits for its turn in the input queue, because the caller parses it next. Many
+ * bodies that arrive together therefore do not add up to a stall.
  */
 export function readBoundedBody(
   request: Readable,
-  { maxBytes, tooLarge }: BodyLimit,
+  { maxBytes, tooLarge, queue = inputQueue }: BodyLimit,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const body = new ByteCollector();
@@ -56,8 +64,9 @@ export function readBoundedBody(
     };
     const end = (): void => {
       request.off("close", abort);
-      if (chargedBytes === 0) resolve(release());
-      else void waitForTimeSlice(realClock).then(() => resolve(release()));
+      if (chargedBytes === 0) return resolve(release());
+      const turn = queue?.waitForTurn() ?? waitForTimeSlice(realClock);
+      void turn.then(() => resolve(release()));
     };
     if (request.readableEnded) end();
     else if (request.destroyed) abort();

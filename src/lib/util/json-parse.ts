@@ -25,14 +25,21 @@ const MAX_DEPTH = 1_000;
 export function parseJson(text: string): JsonValue {
   const parser = new Parser(text);
   if (parser.atEnd()) throw new JsonSyntaxError("EOF");
-  return parser.value("looking for beginning of value", 0);
+  return parser.value(VALUE_CONTEXT, 0);
+}
+
+/** Like `parseJson`, but yields between parts of the text. */
+export function* parseJsonInSteps(text: string): Generator<void, JsonValue> {
+  const parser = new Parser(text);
+  if (parser.atEnd()) throw new JsonSyntaxError("EOF");
+  return yield* parser.valueInSteps(0);
 }
 
 /** Parses text that contains exactly one JSON value, like Go's `json.Unmarshal`. */
 export function parseSingleJsonValue(text: string): JsonValue {
   const parser = new Parser(text);
   if (parser.atEnd()) throw new JsonSyntaxError("unexpected end of JSON input");
-  const value = parser.value("looking for beginning of value", 0);
+  const value = parser.value(VALUE_CONTEXT, 0);
   if (!parser.atEnd()) throw parser.unexpected("after top-level value");
   return value;
 }
@@ -60,6 +67,9 @@ export function parseJsonFile(text: string): JsonValue {
  */
 const MAX_DIGITS = 1_000;
 
+/** Number of characters that `parseJsonInSteps` reads between yields. */
+const STEP_LENGTH = 4_096;
+
 const ESCAPES: Readonly<Record<string, string>> = {
   '"': '"',
   "\\": "\\",
@@ -70,12 +80,15 @@ const ESCAPES: Readonly<Record<string, string>> = {
   r: "\r",
   t: "\t",
 };
+const VALUE_CONTEXT = "looking for beginning of value";
+const KEY_CONTEXT = "looking for beginning of object key string";
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 const NUMBER_START = /[-0-9]/;
 
 class Parser {
   readonly #text: string;
   #at = 0;
+  #stepEnd = STEP_LENGTH;
 
   constructor(text: string) {
     this.#text = text;
@@ -112,41 +125,73 @@ class Parser {
     throw this.unexpected(context);
   }
 
+  /** Like `value`, but yields between the members of objects and arrays. */
+  *valueInSteps(depth: number): Generator<void, JsonValue> {
+    if (depth > MAX_DEPTH || !this.#isAtContainer()) return this.value(VALUE_CONTEXT, depth);
+    const isObject = this.#text[this.#at] === "{";
+    const object: Record<string, JsonValue> = Object.create(null) as Record<string, JsonValue>;
+    const list: JsonValue[] = [];
+    let hasMore = this.#open(isObject ? "}" : "]");
+    while (hasMore) {
+      if (this.#at >= this.#stepEnd) {
+        this.#stepEnd = this.#at + STEP_LENGTH;
+        yield;
+      }
+      const name = isObject ? this.#name() : undefined;
+      const value = this.#isAtContainer()
+        ? yield* this.valueInSteps(depth + 1)
+        : this.value(VALUE_CONTEXT, depth + 1);
+      if (name === undefined) list.push(value);
+      else object[name] = value;
+      hasMore = this.#separator(isObject ? "}" : "]");
+    }
+    return isObject ? object : list;
+  }
+
+  #isAtContainer(): boolean {
+    return !this.atEnd() && (this.#text[this.#at] === "{" || this.#text[this.#at] === "[");
+  }
+
   #object(depth: number): JsonObject {
     const object: Record<string, JsonValue> = Object.create(null) as Record<string, JsonValue>;
-    this.#at++;
-    if (this.#next("looking for beginning of object key string") === "}") {
-      this.#at++;
-      return object;
+    for (let hasMore = this.#open("}"); hasMore; hasMore = this.#separator("}")) {
+      const name = this.#name();
+      object[name] = this.value(VALUE_CONTEXT, depth + 1);
     }
-    for (;;) {
-      if (this.#next("looking for beginning of object key string") !== '"')
-        throw this.unexpected("looking for beginning of object key string");
-      const name = this.#string();
-      if (this.#next("after object key") !== ":") throw this.unexpected("after object key");
-      this.#at++;
-      object[name] = this.value("looking for beginning of value", depth + 1);
-      const after = this.#next("after object key:value pair");
-      if (after !== "," && after !== "}") throw this.unexpected("after object key:value pair");
-      this.#at++;
-      if (after === "}") return object;
-    }
+    return object;
   }
 
   #array(depth: number): JsonValue[] {
     const list: JsonValue[] = [];
+    for (let hasMore = this.#open("]"); hasMore; hasMore = this.#separator("]"))
+      list.push(this.value(VALUE_CONTEXT, depth + 1));
+    return list;
+  }
+
+  /** Consumes an opening bracket, and `close` if it follows. Returns whether a member follows. */
+  #open(close: "}" | "]"): boolean {
     this.#at++;
-    if (this.#next("looking for beginning of value") === "]") {
-      this.#at++;
-      return list;
-    }
-    for (;;) {
-      list.push(this.value("looking for beginning of value", depth + 1));
-      const after = this.#next("after array element");
-      if (after !== "," && after !== "]") throw this.unexpected("after array element");
-      this.#at++;
-      if (after === "]") return list;
-    }
+    if (this.#next(close === "}" ? KEY_CONTEXT : VALUE_CONTEXT) !== close) return true;
+    this.#at++;
+    return false;
+  }
+
+  /** Consumes an object key and its colon. */
+  #name(): string {
+    if (this.#next(KEY_CONTEXT) !== '"') throw this.unexpected(KEY_CONTEXT);
+    const name = this.#string();
+    if (this.#next("after object key") !== ":") throw this.unexpected("after object key");
+    this.#at++;
+    return name;
+  }
+
+  /** Consumes a comma or `close`. Returns whether a member follows. */
+  #separator(close: "}" | "]"): boolean {
+    const context = close === "}" ? "after object key:value pair" : "after array element";
+    const char = this.#next(context);
+    if (char !== "," && char !== close) throw this.unexpected(context);
+    this.#at++;
+    return char === ",";
   }
 
   /** Returns the next non-whitespace character. Throws at the end of the input. */
@@ -169,6 +214,7 @@ class Parser {
   #string(): string {
     let out = "";
     let from = ++this.#at;
+    let mayHaveSurrogates = false;
     for (;;) {
       const code = this.#text.charCodeAt(this.#at);
       if (code === 0x22) break;
@@ -176,12 +222,14 @@ class Parser {
       if (code === 0x5c) {
         out += this.#text.slice(from, this.#at) + this.#escape();
         from = this.#at;
+        mayHaveSurrogates = true;
       } else {
+        if (code >= 0xd800) mayHaveSurrogates = true;
         this.#at++;
       }
     }
     out += this.#text.slice(from, this.#at++);
-    return out.replace(LONE_SURROGATE, "\ufffd");
+    return mayHaveSurrogates ? out.replace(LONE_SURROGATE, "\ufffd") : out;
   }
 
   /** Consumes the escape sequence that starts at the current backslash. */

@@ -28,10 +28,3 @@ export function* sortInSteps<Row>(
 export function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
-
-/** Runs all steps of a generator without a pause, and returns its result. */
-export function finishSteps<T>(steps: Iterator<unknown, T>): T {
-  let step = steps.next();
-  while (step.done !== true) step = steps.next();
-  return step.value;
-}

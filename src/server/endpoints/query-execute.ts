@@ -2,7 +2,7 @@ import { runPageSteps, streamPages } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mapPages } from "../../lib/util/page-stream.ts";
-import { finishSteps } from "../../lib/util/sort-steps.ts";
+import { runAllSteps } from "../../lib/util/steps.ts";
 import type {
   InstanceWithChecks,
   MethodRequest,
@@ -80,7 +80,7 @@ export class PreparedQueryExecutor {
   ): readonly InstanceWithChecks[] | Promise<readonly InstanceWithChecks[]> {
     const steps = orderQueryResults(instances, options);
     return instances.length <= MAX_WHOLE_QUERY_INSTANCES
-      ? finishSteps(steps)
+      ? runAllSteps(steps)
       : runPageSteps(this.#context.platform.clock, steps);
   }
 
@@ -132,7 +132,7 @@ export class PreparedQueryExecutor {
     const needsShuffle = query.service.near === "" && request.source.near === "";
     const instances = needsShuffle
       ? value.instances
-      : finishSteps(
+      : runAllSteps(
           orderQueryResults(value.instances, {
             state,
             random: platform.random,

@@ -11,6 +11,7 @@ import { MAX_BUFFERED_BODY_BYTES, SMALL_BODY_BYTES } from "../../../src/lib/plat
 import { MAX_JSON_CONTAINERS, MAX_JSON_VALUES } from "../../../src/lib/util/json-size.ts";
 import { decodeMsgpack } from "../../../src/lib/util/msgpack.ts";
 import { Re2Pattern } from "../../../src/lib/util/re2-pattern.ts";
+import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import { checkFilterType, compileFilter, FilterCache } from "../../../src/model/filter/index.ts";
 import { MAX_CACHED_PATTERNS } from "../../../src/model/filter/limits.ts";
 import type { Check, PreparedQuery } from "../../../src/model/index.ts";
@@ -18,6 +19,10 @@ import { MAX_RECORD_VALUES } from "../../../src/server/consul-snapshot/limits.ts
 import { readConsulRecords } from "../../../src/server/consul-snapshot/records.ts";
 import { renderQueryTemplate } from "../../../src/server/endpoints/query-template.ts";
 import { measureSnapshot } from "../../../src/server/state/index.ts";
+
+function parseYaml(text: string): unknown {
+  return runAllSteps(parseYamlBody(text));
+}
 
 function encodeUint32(value: number): Buffer {
   const bytes = Buffer.alloc(4);
@@ -169,16 +174,16 @@ describe("a YAML body", () => {
       `a: &a ${"x".repeat(100_000)}\nb: [${"*a,".repeat(50)}]`,
       "a: &a [*a]",
     ])
-      assert.throws(() => parseYamlBody(text), /aliases expand/);
+      assert.throws(() => parseYaml(text), /aliases expand/);
   });
 
   it("is refused if it has too many tokens", () => {
-    assert.throws(() => parseYamlBody(`[${"1,".repeat(40_000)}]`), /tokens/);
+    assert.throws(() => parseYaml(`[${"1,".repeat(40_000)}]`), /tokens/);
   });
 
   it("may use anchors and merge keys, and reports the line of an error", () => {
     const text = "a: &a {x: 0400}\nb: {<<: *a, z: *a}";
-    assert.deepEqual(parseYamlBody(text), { a: { x: 256 }, b: { x: 256, z: { x: 256 } } });
-    assert.throws(() => parseYamlBody("a: 1\n]"), /at line 2, column 1/);
+    assert.deepEqual(parseYaml(text), { a: { x: 256 }, b: { x: 256, z: { x: 256 } } });
+    assert.throws(() => parseYaml("a: 1\n]"), /at line 2, column 1/);
   });
 });

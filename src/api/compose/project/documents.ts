@@ -21,7 +21,7 @@ import {
   getSourceInfo,
 } from "../schema/source-info.ts";
 import { interpolateYamlDocument, type VariableScope } from "../syntax/interpolate.ts";
-import { parseYaml } from "../syntax/yaml.ts";
+import { parseYamlInSteps } from "../syntax/yaml.ts";
 import { inlineEnvAndLabelFiles, readDotEnv, readEnvFiles } from "./environment.ts";
 import type { ProjectFileReader } from "./files.ts";
 import { mergeMappings } from "./merge.ts";
@@ -87,7 +87,20 @@ export class ComposeDocumentLoader {
       throw createComposeError(at, `a project can have at most ${MAX_COMPOSE_FILES} files`);
     const file = this.#files.getDisplayName(path);
     const text = await this.#files.readText(path, at);
-    const trees = parseYaml(file, text, this.#diagnostics).filter(({ kind }) => kind !== "empty");
+    const documents = await this.#files.run(this.#decodeFile(file, text, unit));
+    if (this.#dialect !== "stack") return documents;
+    // docker stack reads env files before it merges Compose files, whereas docker compose reads
+    // them after merging.
+    const inline = (_key: string, service: ComposeService): Promise<ComposeService> =>
+      inlineEnvAndLabelFiles(service, this.#files, unit.scope, "stack");
+    const inlined: ComposeDocument[] = [];
+    for (const document of documents) inlined.push(await mapServices(document, inline));
+    return inlined;
+  }
+
+  *#decodeFile(file: string, text: string, unit: Unit): Generator<void, ComposeDocument[]> {
+    const parsed = yield* parseYamlInSteps(file, text, this.#diagnostics);
+    const trees = parsed.filter(({ kind }) => kind !== "empty");
     const context = {
       dialect: this.#dialect,
       diagnostics: this.#diagnostics,
@@ -102,15 +115,14 @@ export class ComposeDocumentLoader {
         "a compose file is a mapping with services in it",
       );
     for (const tree of trees) {
+      yield;
       context.budget.spendOn(tree, tree.at);
+      yield;
       const interpolated = interpolateYamlDocument(tree, unit.scope);
+      yield;
       context.budget.spendOn(interpolated, tree.at);
-      const document = composeFileSchema(interpolated, context);
-      // docker stack reads env files before it merges Compose files, whereas docker compose reads
-      // them after merging.
-      const inline = (_key: string, service: ComposeService): Promise<ComposeService> =>
-        inlineEnvAndLabelFiles(service, this.#files, unit.scope, "stack");
-      documents.push(this.#dialect === "stack" ? await mapServices(document, inline) : document);
+      yield;
+      documents.push(composeFileSchema(interpolated, context));
     }
     return documents;
   }

@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import { FileError } from "../../../lib/util/file-error.ts";
+import { runAllSteps, type StepRunner } from "../../../lib/util/steps.ts";
 import { decodeText } from "../../../lib/util/text-file.ts";
 import { exceedsYamlTokenLimit, MAX_YAML_TOKENS } from "../../../lib/util/yaml-size.ts";
 import { ExpansionBudget } from "../budget.ts";
@@ -30,6 +31,8 @@ export interface ComposeLoaderHost {
    * stricter size limits apply to it.
    */
   readonly isUpload?: boolean;
+  /** Parses the files in time slices. Without it, parsing blocks the event loop. */
+  readonly runner?: StepRunner | undefined;
   /**
    * Returns the contents of an absolute path or `STDIN_PATH`, or `undefined` if the file does not
    * exist. Rejects with `FileError` if it cannot be read.
@@ -109,12 +112,20 @@ export class ProjectFileReader {
     );
   }
 
+  /** Runs work that can take long. */
+  async run<T>(work: Generator<void, T>): Promise<T> {
+    return this.host.runner?.run(work) ?? runAllSteps(work);
+  }
+
   async readText(path: string, at: SourceLocation): Promise<string> {
     const bytes = await this.readBytes(path, at);
     const name = this.getDisplayName(path);
     const limit = this.host.isUpload ? MAX_UPLOAD_TEXT_BYTES : MAX_TEXT_FILE_BYTES;
     if (bytes.length > limit) throw createComposeError(at, `${name} is larger than ${limit} bytes`);
-    if (this.host.isUpload && exceedsYamlTokenLimit(Buffer.from(bytes).toString()))
+    if (
+      this.host.isUpload &&
+      (await this.run(exceedsYamlTokenLimit(Buffer.from(bytes).toString())))
+    )
       throw createComposeError(at, `${name} has more than ${MAX_YAML_TOKENS} tokens`);
     this.budget.spend(bytes.length / PARSED_BYTES_PER_VALUE, at);
     try {

@@ -1,5 +1,6 @@
 import {
   type Alias,
+  Composer,
   type Document,
   isAlias,
   isMap,
@@ -7,13 +8,13 @@ import {
   isScalar,
   isSeq,
   LineCounter,
-  parseAllDocuments,
   Scalar,
   visit,
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import { parseWithoutStackTraces } from "../../../lib/util/yaml-size.ts";
+import { runAllSteps } from "../../../lib/util/steps.ts";
+import { parseWithoutStackTraces, parseYamlSyntax } from "../../../lib/util/yaml-size.ts";
 import {
   createComposeError,
   type DiagnosticCollector,
@@ -63,8 +64,18 @@ export function parseYaml(
   text: string,
   diagnostics: DiagnosticCollector,
 ): YamlValue[] {
+  return runAllSteps(parseYamlInSteps(file, text, diagnostics));
+}
+
+/** Like `parseYaml`, but yields between parts of the work. */
+export function* parseYamlInSteps(
+  file: string,
+  text: string,
+  diagnostics: DiagnosticCollector,
+): Generator<void, YamlValue[]> {
   try {
-    const { documents, lines } = parseWithRepairs(file, text, diagnostics);
+    const { documents, lines } = yield* parseWithRepairs(file, text, diagnostics);
+    yield;
     const reader = new TreeReader(file, lines, diagnostics);
     return documents.map((document) => reader.readDocument(document));
   } catch (error) {
@@ -75,24 +86,19 @@ export function parseYaml(
   }
 }
 
-function parseWithRepairs(
+function* parseWithRepairs(
   file: string,
   text: string,
   diagnostics: DiagnosticCollector,
-): { readonly documents: readonly Document[]; readonly lines: LineCounter } {
+): Generator<void, { readonly documents: readonly Document[]; readonly lines: LineCounter }> {
   const source = text.split("\n");
   for (let repairs = 0; ; repairs++) {
     const lines = new LineCounter();
-    const documents = parseWithoutStackTraces(() =>
-      parseAllDocuments(source.join("\n"), {
-        schema: "failsafe",
-        lineCounter: lines,
-        prettyErrors: false,
-        // Disable the library's duplicate key check, which takes quadratic time and would reject a
-        // repeated `<<`.
-        uniqueKeys: false,
-      }),
-    );
+    const syntax = yield* parseYamlSyntax(source.join("\n"), lines);
+    // Disable the library's duplicate key check, which takes quadratic time and would reject a
+    // repeated `<<`.
+    const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
+    const documents = parseWithoutStackTraces(() => [...composer.compose(syntax)]);
     const [error] = documents.flatMap((document): readonly YAMLError[] => document.errors);
     if (error === undefined) return { documents, lines };
     if (error.code === "RESOURCE_EXHAUSTION") throw new RangeError(error.message);
@@ -146,29 +152,34 @@ class TreeReader {
         throw createComposeError(at, `no anchor &${node.source} is defined before this alias`);
       return this.#readValue(target, path, at.line);
     }
-    const common = { at, ...this.#readTag(node, at) };
-    if (isMap(node)) return { ...common, kind: "map", entries: this.#readEntries(node, at) };
-    if (isSeq(node)) {
-      const items = node.items.map((item, index) =>
-        this.#readValue(item, `${path}.${index}`, at.line),
-      );
-      return { ...common, kind: "list", items };
-    }
-    if (!isScalar(node)) return { ...common, kind: "empty" };
-    const text = String(node.value ?? "");
-    const isQuoted = node.type !== Scalar.PLAIN || node.tag === "tag:yaml.org,2002:str";
-    if (!isQuoted && NULLS.has(text)) return { ...common, kind: "empty" };
-    const isBoolean = !isQuoted && /^(True|TRUE|False|FALSE)$/.test(text);
-    return { ...common, kind: "text", text: isBoolean ? text.toLowerCase() : text, isQuoted };
+    const tag = this.#readTag(node, at);
+    const value = this.#readContent(node, at);
+    return tag === undefined ? value : { ...value, tag };
   }
 
-  #readTag(node: unknown, at: SourceLocation): { readonly tag?: MergeTag } {
+  #readContent(node: unknown, at: SourceLocation): YamlValue {
+    if (isMap(node)) return { at, kind: "map", entries: this.#readEntries(node, at) };
+    if (isSeq(node)) {
+      const items = node.items.map((item, index) =>
+        this.#readValue(item, `${at.path}.${index}`, at.line),
+      );
+      return { at, kind: "list", items };
+    }
+    if (!isScalar(node)) return { at, kind: "empty" };
+    const text = String(node.value ?? "");
+    const isQuoted = node.type !== Scalar.PLAIN || node.tag === "tag:yaml.org,2002:str";
+    if (!isQuoted && NULLS.has(text)) return { at, kind: "empty" };
+    const isBoolean = !isQuoted && /^(True|TRUE|False|FALSE)$/.test(text);
+    return { at, kind: "text", text: isBoolean ? text.toLowerCase() : text, isQuoted };
+  }
+
+  #readTag(node: unknown, at: SourceLocation): MergeTag | undefined {
     const tag = isNode(node) ? node.tag : undefined;
-    if (tag === "!reset") return { tag: "reset" };
-    if (tag === "!override") return { tag: "override" };
+    if (tag === "!reset") return "reset";
+    if (tag === "!override") return "override";
     if (tag !== undefined && /^!./.test(tag))
       this.#diagnostics.warn(at, `the tag ${tag} is ignored; use !reset or !override`);
-    return {};
+    return undefined;
   }
 
   #readEntries(map: YAMLMap, at: SourceLocation): Map<string, YamlValue> {

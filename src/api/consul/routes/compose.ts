@@ -1,3 +1,4 @@
+import { inputQueue } from "../../../lib/platform/index.ts";
 import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
@@ -98,7 +99,7 @@ async function handleComposeRequest(
   const compose = await import("../../compose/index.ts");
   const cluster = createClusterClient(call, context);
   try {
-    const workload = await compose.translateUploadedProject(request);
+    const workload = await compose.translateUploadedProject(request, inputQueue);
     const plan = await compose.planComposeDeployment(
       cluster,
       workload,

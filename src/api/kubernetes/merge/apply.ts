@@ -38,27 +38,37 @@ const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
  * configuration would change a field that another manager owns, unless `force` is set. Returns a
  * normalized object.
  */
-export function applyConfiguration(
+export function* applyConfiguration(
   live: UnstructuredObject | undefined,
   configuration: UnstructuredObject,
   manager: FieldManager,
   force: boolean,
-): UnstructuredObject {
+): Generator<void, UnstructuredObject> {
   const { type } = manager;
-  const owners = readFieldOwners(live);
+  const owners = yield* readFieldOwners(live);
   const previous = owners.find((owner) => isSameFieldManager(owner, manager, "Apply"));
   const others = owners.filter((owner) => owner !== previous);
-  const applied = listAppliedPaths(flattenManagedFields(configuration, manager));
-  const wanted = addAncestorFieldPaths([...applied, ...others.flatMap(({ paths }) => [...paths])]);
-  const abandoned = [...addAncestorFieldPaths(previous?.paths ?? [])].filter(
+  const applied = listAppliedPaths(yield* flattenManagedFields(configuration, manager));
+  yield;
+  const wanted = yield* addAncestorFieldPaths([
+    ...applied,
+    ...others.flatMap(({ paths }) => [...paths]),
+  ]);
+  const abandoned = [...(yield* addAncestorFieldPaths(previous?.paths ?? []))].filter(
     (path) => !wanted.has(path),
   );
+  yield;
   const merged = mergeValue(live, configuration, type);
-  const object = normalizeObject(prune(merged, type, "", new Set(abandoned)), type);
+  yield;
+  const pruned = prune(merged, type, "", new Set(abandoned));
+  yield;
+  const object = normalizeObject(pruned, type);
+  yield;
 
-  const before = flattenManagedFields(live, manager);
-  const after = flattenManagedFields(object, manager);
+  const before = yield* flattenManagedFields(live, manager);
+  const after = yield* flattenManagedFields(object, manager);
   const changed = new Set(listChangedPaths(before, after));
+  yield;
   const isRemoved = (path: FieldPath): boolean => before.has(path) && !after.has(path);
   const isContested = (path: FieldPath): boolean =>
     applied.has(path) && (changed.has(path) || isRemoved(path));
@@ -68,6 +78,7 @@ export function applyConfiguration(
       isContested,
     );
 
+  yield;
   const isNoop =
     changed.size === 0 && before.size === after.size && previous?.paths.size === applied.size;
   const own = isNoop
@@ -78,7 +89,7 @@ export function applyConfiguration(
       ? own
       : removeOwnedPaths(owner, (path) => isContested(path) || isRemoved(path)),
   );
-  return setManagedFields(object, previous === undefined ? [...updated, own] : updated);
+  return yield* setManagedFields(object, previous === undefined ? [...updated, own] : updated);
 }
 
 /**

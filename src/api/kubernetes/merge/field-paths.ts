@@ -31,6 +31,7 @@ export interface ChildField {
 }
 
 const SEPARATOR = "\n";
+const PATHS_PER_STEP = 256;
 
 export function joinFieldPath(path: FieldPath, step: string): FieldPath {
   return path + SEPARATOR + step;
@@ -61,17 +62,21 @@ export function listChildFields(
 }
 
 /** Returns all nested values of an object, keyed by field path. */
-export function flattenObject(object: unknown, type: ValueType): ReadonlyMap<FieldPath, FieldNode> {
+export function* flattenObject(
+  object: unknown,
+  type: ValueType,
+): Generator<void, Map<FieldPath, FieldNode>> {
   const nodes = new Map<FieldPath, FieldNode>();
-  const visit = (children: readonly ChildField[], parent: FieldPath): void => {
+  function* visit(children: readonly ChildField[], parent: FieldPath): Generator<void, void> {
     for (const child of children) {
       const path = joinFieldPath(parent, child.step);
       const grandchildren = listChildFields(child.value, child.type);
       nodes.set(path, { value: child.value, isLeaf: grandchildren === undefined });
-      visit(grandchildren ?? [], path);
+      if (nodes.size % PATHS_PER_STEP === 0) yield;
+      if (grandchildren !== undefined) yield* visit(grandchildren, path);
     }
-  };
-  visit(listChildFields(object, type) ?? [], "");
+  }
+  yield* visit(listChildFields(object, type) ?? [], "");
   return nodes;
 }
 
@@ -94,11 +99,17 @@ export function isNamedField(path: FieldPath): boolean {
  * Returns the paths plus each ancestor path that is a named field. Ancestors that are list items
  * are not added.
  */
-export function addAncestorFieldPaths(paths: Iterable<FieldPath>): ReadonlySet<FieldPath> {
+export function* addAncestorFieldPaths(
+  paths: Iterable<FieldPath>,
+): Generator<void, ReadonlySet<FieldPath>> {
   const result = new Set(paths);
-  for (const path of [...result]) {
-    for (let end = path.indexOf(SEPARATOR, 1); end > 0; end = path.indexOf(SEPARATOR, end + 1))
-      if (isNamedField(path.slice(0, end))) result.add(path.slice(0, end));
+  let count = 0;
+  // The loop also visits the ancestors that it adds, so each path needs only its nearest one.
+  for (const path of result) {
+    let end = path.lastIndexOf(SEPARATOR);
+    while (end > 0 && !isNamedField(path.slice(0, end))) end = path.lastIndexOf(SEPARATOR, end - 1);
+    if (end > 0) result.add(path.slice(0, end));
+    if (++count % PATHS_PER_STEP === 0) yield;
   }
   return result;
 }
@@ -115,31 +126,45 @@ function describeStep(prefix: string, text: string): string {
 }
 
 /**
- * Converts a `FieldsV1` tree to a list of paths. A path is included if its node is an empty object
+ * Converts a `FieldsV1` tree to a set of paths. A path is included if its node is an empty object
  * or has a `.` key.
  */
-export function parseFieldSet(tree: unknown, path: FieldPath = ""): readonly FieldPath[] {
-  const entries = Object.entries(toObjectOrEmpty(tree));
-  if (entries.length === 0) return path === "" ? [] : [path];
-  return entries.flatMap(([step, child]) =>
-    parseFieldSet(child, step === "." ? path : joinFieldPath(path, step)),
-  );
-}
-
-export function formatFieldSet(paths: Iterable<FieldPath>): UnstructuredObject {
-  return buildTree([...paths].sort().map((path) => path.split(SEPARATOR).slice(1)));
-}
-
-function buildTree(paths: readonly (readonly string[])[]): UnstructuredObject {
-  const groups = new Map<string, string[][]>();
-  for (const [step = ".", ...rest] of paths) {
-    const group = groups.get(step) ?? [];
-    groups.set(step, group);
-    group.push(rest);
+export function* parseFieldSet(tree: unknown): Generator<void, ReadonlySet<FieldPath>> {
+  const paths = new Set<FieldPath>();
+  function* visit(node: unknown, path: FieldPath): Generator<void, void> {
+    const entries = Object.entries(toObjectOrEmpty(node));
+    if (entries.length === 0 && path !== "" && paths.add(path).size % PATHS_PER_STEP === 0) yield;
+    for (const [step, child] of entries)
+      yield* visit(child, step === "." ? path : joinFieldPath(path, step));
   }
-  const subtrees = [...groups].map(([step, group]) => [
-    step,
-    group.every((rest) => rest.length === 0) ? {} : buildTree(group),
-  ]);
+  yield* visit(tree, "");
+  return paths;
+}
+
+export function* formatFieldSet(paths: Iterable<FieldPath>): Generator<void, UnstructuredObject> {
+  const steps: string[][] = [];
+  for (const path of [...paths].sort())
+    if (steps.push(path.split(SEPARATOR)) % PATHS_PER_STEP === 0) yield;
+  return yield* buildTree(steps, 1);
+}
+
+/** Builds the subtree of paths that share their steps before `depth`. */
+function* buildTree(
+  paths: readonly (readonly string[])[],
+  depth: number,
+): Generator<void, UnstructuredObject> {
+  const groups = new Map<string, (readonly string[])[]>();
+  for (const path of paths) {
+    const step = path[depth] ?? ".";
+    const group = groups.get(step);
+    if (group === undefined) groups.set(step, [path]);
+    else group.push(path);
+  }
+  const subtrees: [string, UnstructuredObject][] = [];
+  for (const [step, group] of groups) {
+    const isLeaf = group.every((path) => path.length <= depth + 1);
+    subtrees.push([step, isLeaf ? {} : yield* buildTree(group, depth + 1)]);
+    if (subtrees.length % PATHS_PER_STEP === 0 || group.length >= PATHS_PER_STEP) yield;
+  }
   return Object.fromEntries(subtrees);
 }

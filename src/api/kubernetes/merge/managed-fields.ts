@@ -42,50 +42,57 @@ const OWNABLE_METADATA = ["annotations", "finalizers", "generateName", "labels",
  * Updates `managedFields` after a create, replace or patch. The field manager becomes the owner of
  * the fields that it changed.
  */
-export function recordManagedFieldsUpdate(
+export function* recordManagedFieldsUpdate(
   live: UnstructuredObject | undefined,
   object: UnstructuredObject,
   manager: FieldManager,
-): UnstructuredObject {
-  const before = flattenManagedFields(live, manager);
-  const after = flattenManagedFields(object, manager);
+): Generator<void, UnstructuredObject> {
+  const before = yield* flattenManagedFields(live, manager);
+  const after = yield* flattenManagedFields(object, manager);
   const changed = new Set(listChangedPaths(before, after));
+  yield;
   // Prefer the `managedFields` in the request, because a client may rewrite them. kubectl does so
   // when it migrates an object to server-side apply.
   const hasEntries = getNestedField(object, "metadata.managedFields") !== undefined;
-  const owners = readFieldOwners(hasEntries ? object : live).map((owner) =>
+  const owners = (yield* readFieldOwners(hasEntries ? object : live)).map((owner) =>
     removeOwnedPaths(owner, (path) => changed.has(path) || (before.has(path) && !after.has(path))),
   );
-  if (changed.size === 0) return setManagedFields(object, owners);
+  yield;
+  if (changed.size === 0) return yield* setManagedFields(object, owners);
   const previous = owners.find((owner) => isSameFieldManager(owner, manager, "Update"));
   const own = createFieldOwner(manager, "Update", [...(previous?.paths ?? []), ...changed]);
-  return setManagedFields(object, [...owners.filter((owner) => owner !== previous), own]);
+  return yield* setManagedFields(object, [...owners.filter((owner) => owner !== previous), own]);
 }
 
 /** Returns the values that the manager can own, based on the subresource that it writes to. */
-export function flattenManagedFields(
+export function* flattenManagedFields(
   object: UnstructuredObject | undefined,
   { subresource, type }: FieldManager,
-): ReadonlyMap<FieldPath, FieldNode> {
+): Generator<void, ReadonlyMap<FieldPath, FieldNode>> {
   const { status, ...rest } = omitFields(object ?? {}, "apiVersion", "kind");
   const metadata = Object.fromEntries(
     Object.entries(toObjectOrEmpty(rest["metadata"])).filter(([key]) =>
       OWNABLE_METADATA.includes(key),
     ),
   );
-  const nodes = new Map(
-    flattenObject(subresource === "status" ? { status } : { ...rest, metadata }, type),
+  const nodes = yield* flattenObject(
+    subresource === "status" ? { status } : { ...rest, metadata },
+    type,
   );
   for (const name of ["metadata", "spec", "status"]) nodes.delete(joinFieldPath("", `f:${name}`));
   return nodes;
 }
 
-export function readFieldOwners(object: UnstructuredObject | undefined): readonly FieldOwner[] {
+export function* readFieldOwners(
+  object: UnstructuredObject | undefined,
+): Generator<void, readonly FieldOwner[]> {
   // The cast is safe, because the decoder has already validated the entries.
   const entries = toArrayOrEmpty(
     getNestedField(object, "metadata.managedFields"),
   ) as readonly ManagedFieldsEntry[];
-  return entries.map((entry) => ({ entry, paths: new Set(parseFieldSet(entry.fieldsV1)) }));
+  const owners: FieldOwner[] = [];
+  for (const entry of entries) owners.push({ entry, paths: yield* parseFieldSet(entry.fieldsV1) });
+  return owners;
 }
 
 export function isSameFieldManager(
@@ -120,13 +127,15 @@ export function removeOwnedPaths(
  * Sets `managedFields`. Entries for Apply operations come first, and managers that own no fields
  * are omitted.
  */
-export function setManagedFields(
+export function* setManagedFields(
   object: UnstructuredObject,
   owners: readonly FieldOwner[],
-): UnstructuredObject {
-  const entries = owners
-    .filter(({ paths }) => paths.size > 0)
-    .map(({ entry, paths }) => ({ ...entry, fieldsV1: formatFieldSet(paths) }));
+): Generator<void, UnstructuredObject> {
+  const entries: ManagedFieldsEntry[] = [];
+  for (const { entry, paths } of owners) {
+    yield;
+    if (paths.size > 0) entries.push({ ...entry, fieldsV1: yield* formatFieldSet(paths) });
+  }
   const managedFields = [
     ...entries.filter(({ operation }) => operation === "Apply"),
     ...entries.filter(({ operation }) => operation !== "Apply").slice(-MAX_UPDATE_FIELD_MANAGERS),

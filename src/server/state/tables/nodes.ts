@@ -1,10 +1,11 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
+import { runAllSteps } from "../../../lib/util/steps.ts";
 import type { CatalogNode } from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
-import { runAllSteps, type Steps } from "../steps.ts";
+import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { deleteCoordinates } from "./coordinates.ts";

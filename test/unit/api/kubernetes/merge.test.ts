@@ -7,6 +7,7 @@ import {
   recordManagedFieldsUpdate,
 } from "../../../../src/api/kubernetes/merge/managed-fields.ts";
 import { applyStrategicPatch } from "../../../../src/api/kubernetes/merge/strategic.ts";
+import { runAllSteps } from "../../../../src/lib/util/steps.ts";
 import {
   getNestedField,
   getSchemaForKind,
@@ -40,7 +41,7 @@ const apply = (
   pod: UnstructuredObject,
   manager: string,
   force = false,
-): UnstructuredObject => applyConfiguration(live, pod, createManager(manager), force);
+): UnstructuredObject => runAllSteps(applyConfiguration(live, pod, createManager(manager), force));
 
 describe("strategic merge patch", () => {
   const patchEnv = (patch: object): string =>
@@ -110,7 +111,7 @@ describe("server-side apply", () => {
       applyStrategicPatch(live, buildPod({ image: "other:1" }), type),
       type,
     );
-    const edited = recordManagedFieldsUpdate(live, edit, createManager("edit"));
+    const edited = runAllSteps(recordManagedFieldsUpdate(live, edit, createManager("edit")));
     assert.throws(
       () => apply(edited, buildPod({}), "helm"),
       /conflict with "edit" using v1: \.spec\.containers\[name="app"\]\.image/,
@@ -132,7 +133,7 @@ describe("server-side apply", () => {
         assert.deepEqual([...listEnv(live)].sort(), expected, `seed ${seed}`);
         const later = createManager(manager, "2027-01-01T00:00:00Z");
         assert.deepEqual(
-          applyConfiguration(live, withEnv(...names), later, false),
+          runAllSteps(applyConfiguration(live, withEnv(...names), later, false)),
           live,
           `seed ${seed}`,
         );

@@ -1,0 +1,88 @@
+import { getCurrentActivity, markActivity } from "../util/activity.ts";
+import { realClock } from "./clock.ts";
+import type { Clock } from "./interfaces.ts";
+import {
+  INPUT_PAUSE_FACTOR,
+  LONG_INPUT_STEP_MS,
+  MAX_INPUT_PAUSE_MS,
+  TIME_SLICE_MS,
+} from "./limits.ts";
+
+/**
+ * Runs the parsing and merging of request bodies one job at a time, in FIFO order and in time
+ * slices. Only one half-parsed document is therefore in memory. A step that cannot be split is
+ * followed by a pause in proportion to its duration, so that a stream of expensive requests leaves
+ * most of the time to other work. Each waiting job belongs to an open request, which bounds the
+ * queue.
+ */
+export class InputQueue {
+  readonly #clock: Pick<Clock, "now" | "after">;
+  readonly #waiting: (() => void)[] = [];
+  #isBusy = false;
+
+  constructor(clock: Pick<Clock, "now" | "after">) {
+    this.#clock = clock;
+  }
+
+  /** Resolves after all earlier jobs. What the caller does in that tick counts as one step. */
+  async waitForTurn(): Promise<void> {
+    if (this.#isBusy) await this.#enqueue();
+    this.#isBusy = true;
+    this.#pauseAfterTick(this.#clock.now(), this.#startNext);
+  }
+
+  /**
+   * Runs a generator to completion. If the queue is idle, a job that is shorter than one time slice
+   * runs at once and delays no other job.
+   */
+  async run<T>(work: Iterator<void, T>): Promise<T> {
+    const { kind, name } = getCurrentActivity();
+    const hasWaited = this.#isBusy;
+    if (hasWaited) await this.#enqueue();
+    this.#isBusy = true;
+    const startedAt = this.#clock.now();
+    let resumedAt = startedAt;
+    try {
+      for (;;) {
+        const step = work.next();
+        if (step.done === true) return step.value;
+        if (this.#clock.now() - resumedAt < TIME_SLICE_MS) continue;
+        await new Promise<void>((resume) => this.#pauseAfterTick(resumedAt, resume));
+        markActivity(kind, name);
+        resumedAt = this.#clock.now();
+      }
+    } finally {
+      if (!hasWaited && this.#clock.now() - startedAt < TIME_SLICE_MS) this.#startNext();
+      else this.#pauseAfterTick(resumedAt, this.#startNext);
+    }
+  }
+
+  /** Runs a function that cannot be split as a job of one step. */
+  call<T>(step: () => T): Promise<T> {
+    return this.run({ next: () => ({ done: true, value: step() }) });
+  }
+
+  async #enqueue(): Promise<void> {
+    const { kind, name } = getCurrentActivity();
+    await new Promise<void>((start) => this.#waiting.push(start));
+    markActivity(kind, name);
+  }
+
+  readonly #startNext = (): void => {
+    const start = this.#waiting.shift();
+    this.#isBusy = start !== undefined;
+    start?.();
+  };
+
+  /** Measures in the next tick, so that the caller's use of a job's result is also counted. */
+  #pauseAfterTick(startedAt: number, resume: () => void): void {
+    this.#clock.after(0, () => {
+      const elapsedMs = this.#clock.now() - startedAt;
+      if (elapsedMs < LONG_INPUT_STEP_MS) resume();
+      else this.#clock.after(Math.min(elapsedMs * INPUT_PAUSE_FACTOR, MAX_INPUT_PAUSE_MS), resume);
+    });
+  }
+}
+
+/** The queue that the workload APIs share. The store has its own, so that they cannot delay it. */
+export const inputQueue = new InputQueue(realClock);

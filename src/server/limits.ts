@@ -4,7 +4,7 @@
  */
 export const MAX_BLOCKING_QUERIES = 131_072;
 /**
- * Maximum bytes of keys and values that a transaction with writes may read. Each of its 128 operations can
+ * Maximum bytes of keys and values that a writing transaction may read. Each of 128 operations can
  * return an entire subtree.
  */
 export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;

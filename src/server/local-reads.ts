@@ -27,6 +27,12 @@ export interface LocalStateReader {
     method: M,
     request: MethodRequest<M>,
   ): LocalReadResult<M> | undefined;
+  /** Calls `changed` once when the tables of a list change, without reading the whole list. */
+  watchList<M extends ReadMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    changed: () => void,
+  ): Disposable;
   /** The time since the last leader contact is the maximum value if there has been none. */
   contact(): Omit<ReadMeta, "index">;
   /**
@@ -68,6 +74,11 @@ export function createLocalStateReader(
         meta: { index: shown ?? index, ...contact() },
         watch: (changed) => watch.wait(changed),
       };
+    },
+    watchList(method, request, changed) {
+      const watch = new WatchSet();
+      READ_HANDLERS[method](state, request, watch, PageScan.probeRows(1));
+      return watch.wait(changed);
     },
     contact,
     isGuarded: access.settings.enabled,

@@ -31,6 +31,12 @@ export interface DnsLocalStateReader {
     method: M,
     request: MethodRequest<M>,
   ): DnsLocalReadResult<M> | undefined;
+  /** Calls `changed` once when the tables of a list change, without reading the whole list. */
+  watchList?<M extends DnsReadMethod>(
+    method: M,
+    request: MethodRequest<M>,
+    changed: () => void,
+  ): Disposable;
   /**
    * Returns whether this server knows a leader, and the time since its last contact with the
    * leader.

@@ -1,5 +1,6 @@
 import { type Clock, type Logger, runPageSteps } from "../../lib/platform/index.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
+import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import type {
@@ -43,7 +44,8 @@ export interface LookupResolverOptions {
  * changes.
  */
 interface CachedReverseIndex {
-  readonly index: ReverseLookupIndex;
+  /** Searched in order. Empty while the index of a large catalog is loading. */
+  indexes: readonly ReverseLookupIndex[];
   readonly createdAt: number;
   readonly listeners: Set<() => void>;
   readonly forget: () => void;
@@ -64,6 +66,8 @@ export class LookupResolver {
   readonly #sharedInstances: SharedLookups<readonly InstanceWithChecks[]>;
   readonly #sharedIndexes: SharedLookups<FetchedReverseIndex>;
   #reverse: CachedReverseIndex | undefined;
+  /** When the index of a large catalog may be loaded again. */
+  #nextReverseLoadAt = 0;
 
   constructor(options: LookupResolverOptions) {
     this.#options = options;
@@ -204,39 +208,66 @@ export class LookupResolver {
     )
       this.#reverse.forget();
     const reverse = this.#reverse ?? this.#buildReverseIndex(local, settings);
-    if (reverse === undefined) return undefined;
-    const { index, listeners } = reverse;
+    if (reverse === undefined || reverse.indexes.length === 0) return undefined;
+    const { indexes, listeners } = reverse;
     sources.reads((changed) => {
       listeners.add(changed);
       return { [Symbol.dispose]: () => void listeners.delete(changed) };
     });
-    return { kind: "reverse", target: index.get(name) };
+    return { kind: "reverse", target: indexes.find((index) => index.has(name))?.get(name) };
   }
 
   #buildReverseIndex(
     local: DnsLocalStateReader,
     settings: DnsSettings,
   ): CachedReverseIndex | undefined {
-    const options = buildReadOptions(this.#options.identity.datacenter, settings);
-    const nodes = local.read("Catalog.Nodes", { nodeMeta: {}, near: "", options });
+    const { identity, clock } = this.#options;
+    if (clock.now() < this.#nextReverseLoadAt) return undefined;
+    const options = buildReadOptions(identity.datacenter, settings);
+    const nodesRequest = { nodeMeta: {}, near: "", options };
+    const nodes = local.read("Catalog.Nodes", nodesRequest);
     const services = nodes && local.read("Internal.Services", { options });
-    if (nodes === undefined || services === undefined) return undefined;
+    if (nodes !== undefined && services !== undefined) {
+      const reverse = this.#cacheReverseIndex((forget) => [
+        nodes.watch(forget),
+        services.watch(forget),
+      ]);
+      reverse.indexes = [
+        runAllSteps(buildReverseLookupIndex(nodes.value, services.value, identity)),
+      ];
+      return reverse;
+    }
+    if (local.watchList === undefined) return undefined;
+    this.#nextReverseLoadAt = clock.now() + SHORT_CACHE_TTL_MS;
+    // Watch before loading, so that a change during the load discards its result.
+    const reverse = this.#cacheReverseIndex((forget) => [
+      local.watchList?.("Catalog.Nodes", nodesRequest, forget),
+      local.watchList?.("Internal.Services", { options }, forget),
+    ]);
+    const load = async (): Promise<void> => {
+      const ofNodes = await this.#fetchReverseIndex("nodes", settings);
+      const ofServices = await this.#fetchReverseIndex("services", settings);
+      reverse.indexes = [ofNodes.index, ofServices.index];
+    };
+    // The lookup that started the load makes the same reads, and logs their error.
+    runInBackground(load(), reverse.forget);
+    return reverse;
+  }
+
+  /** Caches an empty reverse index until one of the watches that `watch` starts fires. */
+  #cacheReverseIndex(
+    watch: (forget: () => void) => readonly (Disposable | undefined)[],
+  ): CachedReverseIndex {
     const listeners = new Set<() => void>();
     const forget = (): void => {
-      this.#reverse = undefined;
-      for (const one of armed) one[Symbol.dispose]();
+      if (this.#reverse === reverse) this.#reverse = undefined;
+      for (const one of watches) one?.[Symbol.dispose]();
       for (const changed of [...listeners]) changed();
     };
-    const armed = [nodes.watch(forget), services.watch(forget)];
-    this.#reverse = {
-      index: runAllSteps(
-        buildReverseLookupIndex(nodes.value, services.value, this.#options.identity),
-      ),
-      createdAt: this.#options.clock.now(),
-      listeners,
-      forget,
-    };
-    return this.#reverse;
+    const reverse = { indexes: [], createdAt: this.#options.clock.now(), listeners, forget };
+    const watches = watch(forget);
+    this.#reverse = reverse;
+    return reverse;
   }
 
   async #findRemote(

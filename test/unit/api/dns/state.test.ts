@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { SharedLookups } from "../../../../src/api/dns/shared-lookups.ts";
 import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
+import { MAX_LOCAL_READ_ROWS } from "../../../../src/server/limits.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, TestCluster, WRITE } from "../../server/cluster.ts";
 import { queryDns, type TestDnsResponse } from "./client.ts";
@@ -95,6 +97,24 @@ describe("DNS backed by server state", () => {
       (await query(node, "PTR 2.9.0.10.in-addr.arpa"))?.answer[0],
       "2.9.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul",
     );
+  });
+
+  it("keeps the reverse index of a large catalog until an address changes", async (t) => {
+    await using cluster = await TestCluster.start(1, { dns: DNS });
+    const node = cluster.nodes[0] ?? assert.fail();
+    const numbers = Array.from({ length: MAX_LOCAL_READ_ROWS + 1 }, (_, at) => at);
+    await Promise.all(numbers.map((n) => registerWeb(node, `n${n}`, `10.0.${n >> 8}.${n & 255}`)));
+    const lookUp = async (name: string) =>
+      (await query(node, `PTR ${name}.in-addr.arpa`))?.answer[0]?.split(" ").at(-1);
+    const { mock } = t.mock.method(SharedLookups.prototype, "get");
+    await until("a lookup needs no shared read", async () => {
+      mock.resetCalls();
+      assert.equal(await lookUp("2.0.0.10"), "n2.node.dc1.consul");
+      return mock.callCount() === 0;
+    });
+    await registerWeb(node, "n2", "10.9.9.9");
+    await until("the new address resolves", async () => (await lookUp("9.9.9.10")) !== undefined);
+    assert.notEqual(await lookUp("2.0.0.10"), "n2.node.dc1.consul");
   });
 
   it("serves stale local state when there is no leader", async () => {

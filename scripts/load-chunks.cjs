@@ -61,7 +61,9 @@ function openChunks(name, onCompiled = () => undefined) {
   return { importChunk, count: bundle.index.length };
 }
 
-/** Opens a file whose first line is `//` and a JSON list with the offset and length of each part. */
+/**
+ * Opens a file whose first line is `//` and a JSON list with the offset and length of each part.
+ */
 function openIndexed(path) {
   const fd = openSync(path, "r");
   const readAt = (position, length) => {

@@ -155,8 +155,8 @@ export class ControllerManager {
     let written = 0;
     try {
       for (const { changes, isAtomic } of batches) {
-        // Do not write after the term has ended: if this server was re-elected meanwhile, Raft would
-        // accept the outdated plan.
+        // Do not write after the term has ended: if this server was re-elected meanwhile, Raft
+        // would accept the outdated plan.
         if (signal.aborted) return;
         const { conflicts } = await this.#context.write(changes, { whole: isAtomic });
         if (isAtomic && conflicts.length > 0) return;

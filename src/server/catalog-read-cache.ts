@@ -40,8 +40,8 @@ interface CacheEntry {
 }
 
 /**
- * Caches read results and pages so that identical requests share one lookup and one serialized response. The
- * cache is cleared by any command that may change more than KV data.
+ * Caches read results and pages so that identical requests share one lookup and one serialized
+ * response. The cache is cleared by any command that may change more than KV data.
  */
 export class CatalogReadCache {
   readonly #state: StateStore;

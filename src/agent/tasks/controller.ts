@@ -59,7 +59,9 @@ export class TaskController {
    */
   #mayBeInCatalog: boolean;
   #mayHaveStarted: boolean;
-  /** Whether an earlier run of the agent may have started the task, and this one has not seen it. */
+  /**
+   * Whether an earlier run of the agent may have started the task, and this one has not seen it.
+   */
   #isInherited: boolean;
   #lostReason: string | undefined;
   #retryMs = RETRY_MIN_MS;

@@ -135,11 +135,13 @@ export const MAX_HOSTNAME_LENGTH = 63;
  */
 export const MAX_ENV_EXPANSION_LENGTH = 128 * 1024;
 /**
- * How many ended tasks a node remembers. The file has about 50 bytes for each, and is rewritten when
- * tasks end. A forgotten task starts again if a restore assigns it.
+ * How many ended tasks a node remembers. The file has about 50 bytes for each, and is rewritten
+ * when tasks end. A forgotten task starts again if a restore assigns it.
  */
 export const MAX_TASK_OUTCOMES = 2_000;
-/** How long systemd has to say whether the host shuts down. The report of a failure waits for it. */
+/**
+ * How long systemd has to say whether the host shuts down. The report of a failure waits for it.
+ */
 export const HOST_STATE_TIMEOUT_MS = 1_000;
 /** Tasks that exit within this time share one query. */
 export const HOST_STATE_CACHE_MS = 100;

@@ -38,7 +38,9 @@ export function respondWithKeys<Row>(
   return respondWithList(context, { value, more }, format, headers);
 }
 
-/** Removes the extra row that `parseKeyRange` asked for, and sets `penultimateKey` if it existed. */
+/**
+ * Removes the extra row that `parseKeyRange` asked for, and sets `penultimateKey` if it existed.
+ */
 function cutRange<Row>(
   { value, more, meta }: ReadResponse<readonly Row[]>,
   range: KeyRange,

@@ -9,7 +9,9 @@ import { MAX_WHOLE_LIST_ROWS, ROWS_PER_LIST_PAGE } from "./limits.ts";
 import type { RouteContext } from "./route.ts";
 import { jsonResponse, type RouteResponse } from "./route-response.ts";
 
-/** The rows of a list: all of them in `value`, or the first page in `value` and the rest in `more`. */
+/**
+ * The rows of a list: all of them in `value`, or the first page in `value` and the rest in `more`.
+ */
 export interface ListRows<Row> {
   readonly value: readonly Row[];
   readonly more?: PageStream<readonly Row[]> | undefined;

@@ -2,7 +2,9 @@ import type { ConfigReader } from "./reader.ts";
 
 const KEY = "http_config.response_headers";
 
-/** Reads the configured headers, and skips with a warning each that would make responses invalid. */
+/**
+ * Reads the configured headers, and skips with a warning each that would make responses invalid.
+ */
 export function readResponseHeaders(reader: ConfigReader): Readonly<Record<string, string>> {
   const valid = Object.entries(reader.stringMap(KEY)).filter(([name]) => {
     const problem = findProblem(name);

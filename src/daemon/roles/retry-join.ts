@@ -39,8 +39,8 @@ export async function joinStartupPeers({
 
 /**
  * Tries the `retry_join` addresses until another member is found. Starts over whenever this agent
- * is the only member of the pool, or knows no live server. Rejects with code `unavailable` after `retry_max` failed
- * attempts.
+ * is the only member of the pool, or knows no live server. Rejects with code `unavailable` after
+ * `retry_max` failed attempts.
  */
 export async function runRetryJoinLoop(
   plan: GossipJoinOptions,

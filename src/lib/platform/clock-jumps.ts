@@ -54,7 +54,9 @@ export class WallClockMonitor {
   }
 }
 
-/** Calls `listener` with the size in milliseconds of each jump of the wall clock, until disposed. */
+/**
+ * Calls `listener` with the size in milliseconds of each jump of the wall clock, until disposed.
+ */
 export function onClockJump(clock: Clock, listener: (jumpMs: number) => void): Disposable {
   const monitor = new WallClockMonitor(clock);
   const check = (): void => {

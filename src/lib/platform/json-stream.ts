@@ -152,8 +152,8 @@ function deflateChunk(chunk: Buffer): Promise<Buffer> {
 /**
  * Writes a stream to a response and ends the response. Asks for a chunk only after the previous one
  * has left the process. On any failure, destroys the response, so that the client cannot mistake a
- * truncated body for a complete one, and rejects: with `CancelledError` if the client left, and with
- * code `timeout` if it stopped reading.
+ * truncated body for a complete one, and rejects: with `CancelledError` if the client left, and
+ * with code `timeout` if it stopped reading.
  */
 export async function sendJsonStream(
   clock: Clock,

@@ -56,7 +56,9 @@ export const MAX_TICK_SAMPLES_PER_INTERVAL = 8;
 export const BUSY_LOOP_SAMPLE_INTERVAL_MS = 10;
 /** The timer keeps taking the samples while each of its intervals has this much work. */
 export const MIN_BUSY_MS_PER_INTERVAL = 0.5;
-/** Ticks are sampled for this long after the last marked activity, which covers its continuations. */
+/**
+ * Ticks are sampled for this long after the last marked activity, which covers its continuations.
+ */
 export const SAMPLER_PARK_DELAY_MS = 250;
 /** With more ticks than this between two polls, their total time is not taken for a stall. */
 export const MAX_PARKED_TICKS = 64;

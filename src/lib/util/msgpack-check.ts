@@ -7,8 +7,8 @@ const MAX_DEPTH = 1_100;
 
 /**
  * Maximum weight of one row or request, in which a value counts 1 and a collection 3 more. One byte
- * can encode an empty map, so a limit on bytes is not enough. The limit allows what the largest HTTP
- * body can express.
+ * can encode an empty map, so a limit on bytes is not enough. The limit allows what the largest
+ * HTTP body can express.
  */
 const MAX_VALUE_WEIGHT = 4_500_000;
 const COLLECTION_WEIGHT = 3;

@@ -36,7 +36,9 @@ export function getDelayEnd(since: number, delayMs: number, now: number): number
   return isInFuture(since, now) ? 0 : since + delayMs;
 }
 
-/** Reports whether an event happened within the last `windowMs`. One dated in the future did not. */
+/**
+ * Reports whether an event happened within the last `windowMs`. One dated in the future did not.
+ */
 export function isWithinWindow(at: number, windowMs: number, now: number): boolean {
   return getDelayEnd(at, windowMs, now) > now;
 }

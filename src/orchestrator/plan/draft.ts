@@ -141,8 +141,8 @@ export class ServiceDraft {
   }
 
   /**
-   * Reports whether a slot may get a task now, and otherwise schedules another plan. While the store
-   * is above its quota, only existing tasks are replaced.
+   * Reports whether a slot may get a task now, and otherwise schedules another plan. While the
+   * store is above its quota, only existing tasks are replaced.
    */
   mayFillSlot(key: SlotKey): boolean {
     const { now, growthPausedUntil } = this.context;

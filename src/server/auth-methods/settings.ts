@@ -41,8 +41,8 @@ const RESTRICTION_NAME =
   /alg|allow(?!edredirect)|assert|aud|bound|deny|iss|only|requir|restrict|sub/i;
 
 /**
- * Returns the settings of a stored method without the unknown ones, which earlier versions accepted.
- * An unknown setting that resembles a restriction is kept, so that decoding rejects it.
+ * Returns the settings of a stored method without the unknown ones, which earlier versions
+ * accepted. An unknown setting that resembles a restriction is kept, so that decoding rejects it.
  */
 export function omitUnknownSettings(
   names: readonly string[],

@@ -14,7 +14,9 @@ export const HEAP_BYTES_PER_STATE_BYTE = 3;
 export const MEMORY_BYTES_PER_STATE_BYTE = 5;
 /** Heap that does not depend on the state: code, the journal and the watch history. */
 export const HEAP_OVERHEAD_BYTES = 64 * MIB;
-/** Memory that does not depend on the state: the runtime, the heap overhead and a short Raft log. */
+/**
+ * Memory that does not depend on the state: the runtime, the heap overhead and a short Raft log.
+ */
 export const MEMORY_OVERHEAD_BYTES = 256 * MIB;
 /** The default quota of a server that is smaller than these overheads allow. */
 export const MIN_DEFAULT_QUOTA_BYTES = 16 * MIB;

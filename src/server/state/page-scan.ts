@@ -28,7 +28,9 @@ export class PageScan {
     return new PageScan("", true, bytes);
   }
 
-  /** Creates a probe for a caller that does not encode the rows, so that only their number counts. */
+  /**
+   * Creates a probe for a caller that does not encode the rows, so that only their number counts.
+   */
   static probeRows(maxRows: number): PageScan {
     const scan = PageScan.probe(maxRows * MIN_ROW_BYTES);
     scan.measuresRows = false;

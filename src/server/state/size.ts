@@ -21,7 +21,9 @@ const MAX_FAST_PROPERTIES = 32;
 const HASH_TABLE_ENTRY_BYTES = 80;
 const TWO_BYTE_CHARACTER = /[\u0100-\uffff]/;
 
-/** Sizes of the large values that successive versions of a row, or the tasks of a service, share. */
+/**
+ * Sizes of the large values that successive versions of a row, or the tasks of a service, share.
+ */
 const SHARED_VALUE_SIZES = new WeakMap<object, number>();
 
 /** Returns the size of an entry in a secondary index, or of a tombstone. */

@@ -10,8 +10,8 @@ export function findLeader(agents: readonly SimAgent[]): RunningServer | undefin
 
 /**
  * Describes a disagreement between the agents that run, their member lists, the catalog and the
- * Raft configuration. Returns `undefined` if there is none. `departed` names the agents that must be
- * in neither the catalog nor Raft.
+ * Raft configuration. Returns `undefined` if there is none. `departed` names the agents that must
+ * be in neither the catalog nor Raft.
  */
 export function findDisagreement(
   agents: readonly SimAgent[],

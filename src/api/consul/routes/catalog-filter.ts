@@ -47,7 +47,9 @@ export async function readFilteredServices(
   return { value: await runPageSteps(context.platform.clock, steps), meta: read.meta };
 }
 
-/** Compiles a filter that this agent evaluates. Throws an error with Consul's message if invalid. */
+/**
+ * Compiles a filter that this agent evaluates. Throws an error with Consul's message if invalid.
+ */
 export function compileRowFilter<Row>(
   filter: string,
   type: FilterType<Row>,

@@ -82,7 +82,9 @@ export class HealthApi {
     this.#client = client;
   }
 
-  /** Lists the instances of a service with their checks, or only the healthy ones with `passing`. */
+  /**
+   * Lists the instances of a service with their checks, or only the healthy ones with `passing`.
+   */
   service(
     name: string,
     options: InstanceOptions & { readonly passing?: boolean } = {},

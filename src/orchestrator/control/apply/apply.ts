@@ -25,8 +25,8 @@ import { applyService, checkAppliedServices } from "./services.ts";
 type RowOf<Kind extends ObjectKind> = SwarmRows[`${Kind}s`];
 
 /**
- * Adds the changes that a request needs to the transaction, and returns them as a plan. Yields after
- * each object.
+ * Adds the changes that a request needs to the transaction, and returns them as a plan. Yields
+ * after each object.
  */
 export function* applyWorkload(
   tx: Transaction,

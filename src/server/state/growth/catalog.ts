@@ -114,7 +114,9 @@ function isMaintenance({ type, notes }: CatalogCheckInput): boolean {
   return type === "maintenance" && notes.length <= MAX_UPKEEP_NOTES_LENGTH;
 }
 
-/** Reports whether a service instance is a task's, which its agent registers under the task's ID. */
+/**
+ * Reports whether a service instance is a task's, which its agent registers under the task's ID.
+ */
 function isTaskId({ objects }: StateTables, serviceId: string): boolean {
   return objects.rows.tasks.get(serviceId) !== undefined;
 }

@@ -15,7 +15,9 @@ import type { OrchestratorContext, OrchestratorService } from "../../../../src/s
 import type { SwarmStateView } from "../../../../src/server/state/index.ts";
 import { FakeSwarm } from "./fake-swarm.ts";
 
-/** The time that the leader's clock charges for reading a row, so that a time slice has 50 reads. */
+/**
+ * The time that the leader's clock charges for reading a row, so that a time slice has 50 reads.
+ */
 const READ_MS = 0.1;
 
 /**

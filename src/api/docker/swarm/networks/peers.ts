@@ -18,8 +18,8 @@ interface ServiceOnNetwork {
 }
 
 /**
- * Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name. Yields
- * after each task.
+ * Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name.
+ * Yields after each task.
  */
 export function* serializeNetworkPeers(
   view: SwarmStateView,

@@ -78,6 +78,8 @@ export interface RaftDiskSpace {
   readonly availableBytes: number;
   /** The space to keep free for the log. */
   readonly reserveBytes: number;
+  /** The space that the storage can need for a moment, beside the reserve, to rewrite the log. */
+  readonly compactionBytes?: number;
 }
 
 /** The log and snapshot storage of a Raft node. Simulations substitute their own. */

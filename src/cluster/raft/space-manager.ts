@@ -136,7 +136,7 @@ export class SpaceManager {
     if (this.#space !== undefined && this.isDiskLow) {
       const available = formatMebibytes(this.#space.availableBytes);
       const snapshot = formatMebibytes(this.#options.snapshotter.expectedBytes);
-      const reserve = formatMebibytes(this.#space.reserveBytes);
+      const reserve = formatMebibytes(getLogRoomBytes(this.#space));
       return `the leader has ${available} available, and needs ${snapshot} for a snapshot and ${reserve} for the Raft log. Delete data, free disk space or enlarge the disk`;
     }
     if (this.#lowPeers.size === 0 || this.#hasQuorumWithSpace()) return undefined;
@@ -209,7 +209,7 @@ export class SpaceManager {
     this.#level = space === undefined ? "ample" : getDiskLevel(space, expectedBytes, wasLow);
     metrics.diskLow.set(this.isDiskLow ? 1 : 0);
     if (space === undefined) return;
-    const neededBytes = expectedBytes + space.reserveBytes;
+    const neededBytes = expectedBytes + getLogRoomBytes(space);
     metrics.diskAvailable.set(space.availableBytes);
     metrics.diskNeeded.set(neededBytes);
     if (wasLow !== this.isDiskLow) {
@@ -232,11 +232,16 @@ export class SpaceManager {
 function getDiskLevel(space: RaftDiskSpace, snapshotBytes: number, wasLow: boolean): DiskLevel {
   const { freeBytes, availableBytes, reserveBytes } = space;
   if (freeBytes < reserveBytes / 8) return "full";
-  const spareBytes = availableBytes - snapshotBytes - reserveBytes;
+  const spareBytes = availableBytes - snapshotBytes - getLogRoomBytes(space);
   // A low disk needs some spare room to recover, so that the level does not flap.
   if (spareBytes < (wasLow ? reserveBytes / 16 : 0)) return "low";
   // The margin is for the entries that arrive while the snapshot is being written.
   return spareBytes < reserveBytes + snapshotBytes / 4 ? "tight" : "ample";
+}
+
+/** Returns the space that the log needs to grow and to be rewritten. */
+function getLogRoomBytes({ reserveBytes, compactionBytes = 0 }: RaftDiskSpace): number {
+  return reserveBytes + compactionBytes;
 }
 
 function isVoter({ suffrage }: RaftConfigurationServer): boolean {

@@ -1,3 +1,4 @@
+import { MAX_LOG_COMPACTION_BYTES } from "../../lib/platform/index.ts";
 import { assert, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm, type LogIndex } from "../../lib/util/ids.ts";
@@ -11,6 +12,7 @@ import type {
 } from "../raft/index.ts";
 import { encodeLogEntryKey, LOG_METADATA_AAD, LOG_METADATA_KEY } from "./keys.ts";
 import {
+  MAX_WRITE_ATTEMPTS,
   RECLAIM_THRESHOLD_BYTES,
   REENCRYPT_BATCH_BYTES,
   SEGMENTS_PER_COMPACTION_BATCH,
@@ -18,7 +20,7 @@ import {
 } from "./limits.ts";
 import { loadLog } from "./load-log.ts";
 import type { LevelDbRaftLogOptions, LogDatabase } from "./log-options.ts";
-import { encodeLogMetadata, type LogMetadata } from "./record.ts";
+import { decodeLogMetadata, encodeLogMetadata, type LogMetadata } from "./record.ts";
 import { encodeSegments, getSegmentAad, getSegmentLastIndex, type LogSegment } from "./segments.ts";
 
 type Operation =
@@ -37,7 +39,8 @@ const EMPTY_HEAD: LogMetadata = {
  * The Raft log, stored in LevelDB. Every batch includes the head record and is synced. Only one
  * batch is written at a time, so a crash can damage only the newest batch, which has not been
  * acknowledged. After a failed write, the disk state is unknown and the log rejects all operations
- * until it is reopened.
+ * until it is reopened. The exception is a write that LevelDB rejects because a compaction ran out
+ * of space: the log reopens the database and retries it.
  */
 export class LevelDbRaftLog implements RaftLog {
   readonly #options: LevelDbRaftLogOptions;
@@ -51,6 +54,12 @@ export class LevelDbRaftLog implements RaftLog {
   /** Bytes of deleted segments that the running compaction reclaims. */
   #reclaimingBytes = 0;
   #reclaiming: Promise<void> | undefined;
+  /** Total size of `#segments`. */
+  #liveBytes = 0;
+  /** Whether the database is closed until the next operation. */
+  #isSuspended = false;
+  /** The batch number at the last `abandonCompaction`. */
+  #abandonedAtSequence: number | undefined;
 
   constructor(options: LevelDbRaftLogOptions) {
     this.#options = options;
@@ -62,17 +71,43 @@ export class LevelDbRaftLog implements RaftLog {
     return this.#reclaimingBytes + (isDue ? this.#reclaimable : 0);
   }
 
+  /** The most disk space that LevelDB's next compaction can need. */
+  get compactionBytes(): number {
+    return Math.min(this.#liveBytes, MAX_LOG_COMPACTION_BYTES);
+  }
+
+  /**
+   * Frees the output of a failed or running compaction, which LevelDB keeps until it is reopened.
+   * Call this when the disk is full. Never rejects.
+   */
+  async abandonCompaction(): Promise<void> {
+    if (this.#state !== "loaded" || this.#isSuspended) return;
+    // Only a write starts another compaction.
+    if (this.#abandonedAtSequence === this.#head.sequence) return;
+    this.#abandonedAtSequence = this.#head.sequence;
+    try {
+      await this.#exclusive(async () => {
+        if ((await this.#options.listOrphanedTables()).length > 0) await this.#suspend();
+      });
+    } catch (error) {
+      crashOnBug(error);
+      this.#options.logger.warn("Failed to delete the output of a log compaction", {
+        error: getErrorMessage(error),
+      });
+    }
+  }
+
   async load(): Promise<PersistedRaftState> {
     assert(this.#state !== "closed", "a closed log is not loaded");
     await this.#queue;
     const content = await loadLog(this.#options);
     this.#head = content.head ?? EMPTY_HEAD;
     this.#segments = content.segments;
+    this.#liveBytes = sumSegmentBytes(content.segments);
     this.#state = "loaded";
     const snapshot = await this.#reconcileWithSnapshot(content.entries);
     // The previous process may have stopped before it reclaimed the space of deleted entries.
-    const liveBytes = this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    const unusedBytes = this.#options.diskBytes - 2 * (liveBytes + WRITE_BUFFER_BYTES);
+    const unusedBytes = this.#options.diskBytes - 2 * (this.#liveBytes + WRITE_BUFFER_BYTES);
     if (unusedBytes >= RECLAIM_THRESHOLD_BYTES) {
       this.#reclaimable += unusedBytes;
       this.#reclaim();
@@ -160,7 +195,8 @@ export class LevelDbRaftLog implements RaftLog {
       from > this.#head.lastIndex
         ? this.#segments
         : this.#segments.filter(({ first }) => first < from);
-    for (const { first } of this.#segments.slice(stored.length))
+    const truncated = this.#segments.slice(stored.length);
+    for (const { first } of truncated)
       operations.push({ type: "del", key: encodeLogEntryKey(first) });
     const newest = stored.at(-1);
     let lastCrc =
@@ -183,6 +219,7 @@ export class LevelDbRaftLog implements RaftLog {
     });
     if (newest !== undefined && getSegmentLastIndex(newest) >= from)
       newest.crcs.length = from - newest.first;
+    this.#liveBytes += sumSegmentBytes(added) - sumSegmentBytes(truncated);
     if (stored !== this.#segments) this.#segments = stored;
     for (const segment of added) this.#segments.push(segment);
   }
@@ -208,7 +245,9 @@ export class LevelDbRaftLog implements RaftLog {
       compactedTo: asLogIndex(Math.max(compactedTo, this.#head.compactedTo)),
       lastIndex: asLogIndex(Math.max(compactedTo, this.#head.lastIndex)),
     });
-    for (const { sizeBytes } of this.#segments.splice(0, count)) this.#reclaimable += sizeBytes;
+    const deletedBytes = sumSegmentBytes(this.#segments.splice(0, count));
+    this.#liveBytes -= deletedBytes;
+    this.#reclaimable += deletedBytes;
     return done;
   }
 
@@ -226,6 +265,7 @@ export class LevelDbRaftLog implements RaftLog {
       slice.push(segment);
       sizeBytes += segment.sizeBytes;
     }
+    if (this.#isSuspended) await this.#resume();
     const stored = await database.getMany(slice.map(({ first }) => encodeLogEntryKey(first)));
     const { current } = cipher;
     const operations = slice.map(({ first }, at): Operation => {
@@ -244,9 +284,52 @@ export class LevelDbRaftLog implements RaftLog {
   }
 
   async #rewriteTables(): Promise<void> {
-    while (this.#reclaiming !== undefined) await this.#reclaiming;
-    this.#reclaim(true);
+    do {
+      if (this.#isSuspended) await this.#exclusive(() => this.#resume());
+      while (this.#reclaiming !== undefined) await this.#reclaiming;
+      this.#reclaim(true);
+      await this.#reclaiming;
+    } while (this.#isSuspended);
+  }
+
+  /**
+   * Closes the database and deletes the output of its unfinished compaction. The database stays
+   * closed, because opening it would start the same compaction again.
+   */
+  async #suspend(): Promise<void> {
+    const { database, logger, directory, removeOrphanedTables } = this.#options;
+    logger.warn("Abandoning a log compaction because the disk is full", { directory });
+    this.#isSuspended = true;
     await this.#reclaiming;
+    await database.close();
+    await removeOrphanedTables();
+    // The compaction may have been reclaiming deleted entries.
+    this.#reclaimable = Math.max(this.#reclaimable, RECLAIM_THRESHOLD_BYTES);
+  }
+
+  /** Reopens a suspended database. Rejects unless it still ends with the last acknowledged batch. */
+  async #resume(): Promise<void> {
+    const { database, cipher, createCorruptionError } = this.#options;
+    if (!this.#isSuspended) return;
+    await database.open({ createIfMissing: false });
+    const bytes: Buffer | undefined = await database.get(LOG_METADATA_KEY);
+    const head = bytes && decodeLogMetadata(cipher.open(LOG_METADATA_AAD, bytes) ?? bytes);
+    if ((head?.sequence ?? 0) !== this.#head.sequence)
+      throw await createCorruptionError("acknowledged batches are missing after reopening it");
+    this.#isSuspended = false;
+  }
+
+  /** Writes a batch, and retries it if LevelDB rejects it because of a failed compaction. */
+  async #writeWithRetry(operations: readonly Operation[]): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      if (this.#isSuspended) await this.#resume();
+      try {
+        return await writeBatch(this.#options.database, operations);
+      } catch (error) {
+        if (attempt === MAX_WRITE_ATTEMPTS || !isTableSpaceError(error)) throw error;
+        await this.#suspend();
+      }
+    }
   }
 
   #endsBy(at: number, index: LogIndex): boolean {
@@ -266,7 +349,7 @@ export class LevelDbRaftLog implements RaftLog {
       value: this.#options.cipher.seal(LOG_METADATA_AAD, encodeLogMetadata(head)),
     });
     try {
-      await writeBatch(this.#options.database, operations);
+      await this.#writeWithRetry(operations);
     } catch (error) {
       this.#state = "failed";
       throw new KvorumError(
@@ -302,7 +385,7 @@ export class LevelDbRaftLog implements RaftLog {
    * reclaimed. With `isFull`, compacts the whole database.
    */
   #reclaim(isFull = false): void {
-    if (this.#reclaiming !== undefined || this.#state !== "loaded") return;
+    if (this.#reclaiming !== undefined || this.#state !== "loaded" || this.#isSuspended) return;
     const upTo = isFull ? LOG_METADATA_KEY : encodeLogEntryKey(this.#head.compactedTo);
     const shouldCompact = isFull || this.#reclaimable >= RECLAIM_THRESHOLD_BYTES;
     if (shouldCompact) {
@@ -329,6 +412,18 @@ export class LevelDbRaftLog implements RaftLog {
         if (this.#reclaimable >= RECLAIM_THRESHOLD_BYTES) this.#reclaim();
       });
   }
+}
+
+function sumSegmentBytes(segments: readonly LogSegment[]): number {
+  return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
+
+/**
+ * Reports whether LevelDB ran out of space for a table. Only its background thread writes tables,
+ * so the rejected batch has not reached the write-ahead log. LevelDB has no code for this error.
+ */
+function isTableSpaceError(error: unknown): boolean {
+  return /\.ldb: (No space left on device|Dis[ck] quota exceeded)/.test(getErrorMessage(error));
 }
 
 /**

@@ -28,6 +28,9 @@ export const LOG_LOAD_BATCH_BYTES = 4 * 1024 * 1024;
 /** Size of LevelDB's memtable and write-ahead log. Startup replays at most twice this amount. */
 export const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
 
+/** Attempts to write a batch while LevelDB's compactions fail for lack of space. */
+export const MAX_WRITE_ATTEMPTS = 3;
+
 /** Size of LevelDB's block cache. It is small because the log is read only once, at startup. */
 export const BLOCK_CACHE_BYTES = 1024 * 1024;
 
@@ -45,3 +48,10 @@ export const SNAPSHOT_BYTES_PER_FSYNC = 4 * 1024 * 1024;
  * as the log reaches back to it.
  */
 export const SNAPSHOTS_RETAINED = 2;
+
+/**
+ * The previous snapshot is not retained if it exceeds the newest by this size and this fraction,
+ * because it then holds the space of deleted data.
+ */
+export const OVERSIZED_SNAPSHOT_BYTES = 2 * 1024 * 1024;
+export const OVERSIZED_SNAPSHOT_RATIO = 0.125;

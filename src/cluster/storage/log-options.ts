@@ -28,6 +28,10 @@ export interface LevelDbRaftLogOptions {
   readonly cipher: RecordCipher;
   /** Builds the error for an integrity problem, identifying the damaged file. */
   readonly createCorruptionError: (error: string, cause?: unknown) => Promise<KvorumError>;
+  /** Lists the table files that LevelDB's manifest does not refer to. */
+  readonly listOrphanedTables: () => Promise<readonly string[]>;
+  /** Deletes those files. The database must be closed. */
+  readonly removeOrphanedTables: () => Promise<void>;
   /** Called after the log is compacted and after disk space is reclaimed. */
   readonly onSpaceChanged: () => Promise<void>;
 }

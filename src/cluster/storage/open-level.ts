@@ -9,7 +9,12 @@ import { DataKeyring } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
 import { FormatVersionFile } from "./format.ts";
 import { FormatVersionUpgrader, type LogVersionReader } from "./format-upgrader.ts";
-import { findDamagedTable, inspectLevelDb, type LevelDbStatus } from "./level/inspect.ts";
+import {
+  findDamagedTable,
+  inspectLevelDb,
+  type LevelDbStatus,
+  listOrphanedTables,
+} from "./level/inspect.ts";
 import { LevelDbRaftLog } from "./level-log.ts";
 import { BLOCK_CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { LogDatabase } from "./log-options.ts";
@@ -47,10 +52,11 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   if (condition.isNew && ((await files.size(markPath)) ?? 0) > 0)
     throw new CorruptError(logDir, "it is empty, but previously contained a log");
   const backupPath = await backUpTornLog(condition, raftDir);
-  const snapshots = await FileSnapshotStore.open({
+  const snapshots: FileSnapshotStore = await FileSnapshotStore.open({
     files,
     directory: join(raftDir, "snapshots"),
     logger,
+    getCompactionBytes: () => levelLog.compactionBytes,
   });
   const used = options.platform.metrics?.gauge(
     "raft.storage.disk_bytes",
@@ -59,7 +65,17 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
   const measure = async (): Promise<void> => used?.set(await getDirectorySize(files, logDir));
   const diskBytes = await getDirectorySize(files, logDir);
   used?.set(diskBytes);
-  const database = await openDatabase(logDir, condition);
+  const removeOrphanedTables = async (): Promise<void> => {
+    for (const path of await listOrphanedTables(files, logDir)) await files.remove(path);
+  };
+  const database = await openDatabase(logDir, condition).catch(async (error: unknown) => {
+    // LevelDB needs space to replay its write-ahead log, and deletes orphaned tables only afterward.
+    const space = await files.space(raftDir);
+    const isDiskShort = space !== undefined && space.freeBytes < 2 * WRITE_BUFFER_BYTES;
+    if (!isDiskShort || !isIoError(error)) throw error;
+    await removeOrphanedTables();
+    return openDatabase(logDir, condition);
+  });
   const { mark, sequence } = await SyncMarkerFile.open(markPath).catch(async (error: unknown) => {
     await database.close();
     throw new KvorumError("disk", `Cannot open "${markPath}": ${getErrorMessage(error)}`, {
@@ -78,7 +94,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
         : ` (the write-ahead log as it was found is kept in "${backupPath}")`;
     return new CorruptError(condition.torn?.path ?? logDir, `${problem}${backupNote}`, { cause });
   };
-  const levelLog = new LevelDbRaftLog({
+  const levelLog: LevelDbRaftLog = new LevelDbRaftLog({
     database,
     directory: logDir,
     diskBytes,
@@ -88,6 +104,8 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
     logger,
     cipher: options.encryption?.keys ?? new DataKeyring(),
     createCorruptionError,
+    listOrphanedTables: () => listOrphanedTables(files, logDir),
+    removeOrphanedTables,
     onSpaceChanged: measure,
   });
   const guard = new FormatVersionUpgrader(
@@ -128,12 +146,15 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
       const countDispensable = (): number => snapshots.dispensableBytes + levelLog.pendingFreeBytes;
       const before = countDispensable();
       const space = await files.space(raftDir);
+      if (space !== undefined && space.freeBytes < getDiskReserveBytes(space) / 8)
+        await levelLog.abandonCompaction();
       return (
         space && {
           freeBytes: space.freeBytes,
           // A deletion may finish during the measurement, and must be counted at least once.
           availableBytes: space.freeBytes + Math.max(before, countDispensable()),
           reserveBytes: getDiskReserveBytes(space),
+          compactionBytes: levelLog.compactionBytes,
         }
       );
     },
@@ -192,6 +213,12 @@ async function openDatabase(directory: string, condition: LevelDbStatus): Promis
       cause,
     });
   }
+}
+
+/** Reports whether `openDatabase` failed on I/O, as opposed to damage or another process's lock. */
+function isIoError(error: unknown): boolean {
+  const cause = error instanceof KvorumError ? error.cause : undefined;
+  return cause instanceof Error && "code" in cause && cause.code === "LEVEL_IO_ERROR";
 }
 
 async function getDirectorySize(files: FileSystem, directory: string): Promise<number> {

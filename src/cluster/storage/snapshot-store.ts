@@ -11,11 +11,17 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
-import { SNAPSHOTS_RETAINED } from "./limits.ts";
+import {
+  OVERSIZED_SNAPSHOT_BYTES,
+  OVERSIZED_SNAPSHOT_RATIO,
+  SNAPSHOTS_RETAINED,
+} from "./limits.ts";
 import { decodeStoredSnapshot, type StoredSnapshot } from "./snapshot-meta.ts";
 import { FileSnapshotSink } from "./snapshot-sink.ts";
 
 export interface SnapshotStoreOptions {
+  /** Returns the disk space that a compaction of the log can need. */
+  readonly getCompactionBytes?: () => number;
   readonly files: FileSystem;
   readonly directory: string;
   readonly logger: Logger;
@@ -141,7 +147,7 @@ export class FileSnapshotStore implements SnapshotStore {
     const number = this.#nextNumber++;
     const guard = new DiskSpaceGuard({
       ...this.#options,
-      getKeptBytes,
+      getKeptBytes: (space) => getKeptBytes(space, this.#options.getCompactionBytes?.() ?? 0),
       makeRoom: () => this.#prune(1),
     });
     if (expectedBytes > 0) await guard.expect(expectedBytes);
@@ -181,9 +187,13 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /** Deletes obsolete snapshots and those beyond the newest `retained`, unless they have readers. */
   #prune(retained = SNAPSHOTS_RETAINED): Promise<void> {
+    const newestBytes = this.#snapshots[0]?.sizeBytes ?? 0;
+    const maxBytes =
+      newestBytes + Math.max(OVERSIZED_SNAPSHOT_BYTES, newestBytes * OVERSIZED_SNAPSHOT_RATIO);
     const old = this.#snapshots.filter(
-      ({ name, meta }, at) =>
-        (at >= retained || (at > 0 && meta.index < this.#obsoleteBefore)) &&
+      ({ name, meta, sizeBytes }, at) =>
+        (at >= retained ||
+          (at > 0 && (meta.index < this.#obsoleteBefore || sizeBytes > maxBytes))) &&
         !this.#readers.has(name),
     );
     this.#snapshots = this.#snapshots.filter((snapshot) => !old.includes(snapshot));
@@ -210,10 +220,11 @@ export class FileSnapshotStore implements SnapshotStore {
 /**
  * Returns the bytes that a snapshot must leave free. It may use half of the log's reserve, because
  * it is what lets the log be compacted. For the same reason, a small snapshot remains possible
- * after another program has used up most of the reserve.
+ * after another program has used up most of the reserve. It also leaves room for a LevelDB
+ * compaction that runs at the same time.
  */
-function getKeptBytes(space: DiskSpace): number {
-  return Math.min(getDiskReserveBytes(space), space.freeBytes) / 2;
+function getKeptBytes(space: DiskSpace, compactionBytes: number): number {
+  return Math.min(getDiskReserveBytes(space) / 2 + compactionBytes, space.freeBytes / 2);
 }
 
 /** Reads a snapshot in whole blocks and verifies each one. */

@@ -20,13 +20,15 @@ export interface DiskSpaceGuardOptions {
    * Returns the bytes to leave free, given the first measurement. Defaults to the log's reserve.
    */
   readonly getKeptBytes?: (space: DiskSpace) => number;
+  /** The code of the error for a lack of space. Defaults to `disk`. */
+  readonly errorCode?: "disk" | "quota";
   /** Deletes dispensable files when space runs out. */
   readonly makeRoom?: () => Promise<void>;
 }
 
 /**
  * Keeps one large file, such as a snapshot or a backup, from taking the disk space that the Raft
- * log needs. Its methods reject with code `disk` and state the figures.
+ * log needs. Its methods reject with an error that states the figures.
  */
 export class DiskSpaceGuard {
   readonly #options: DiskSpaceGuardOptions;
@@ -55,7 +57,7 @@ export class DiskSpaceGuard {
     const needed = formatMebibytes(this.#writtenBytes + bytes);
     const free = formatMebibytes(this.#writtenBytes + space.freeBytes);
     throw new KvorumError(
-      "disk",
+      this.#options.errorCode ?? "disk",
       `Not enough disk space in "${directory}": the snapshot needs at least ${needed}, and ${formatMebibytes(this.#keptBytes)} of the ${free} available must stay free for Raft. Free space or enlarge the disk`,
     );
   }

@@ -46,6 +46,7 @@ export {
   writeChunk,
 } from "./json-stream.ts";
 export { enableTcpKeepAlive } from "./keep-alive.ts";
+export { MAX_LOG_COMPACTION_BYTES } from "./limits.ts";
 export { formatLogJson, formatLogLine, isLevelAtLeast } from "./log-format.ts";
 export type { MetricFilterRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";

@@ -177,3 +177,9 @@ export const SMALL_BODY_BYTES = 64 * 1024;
 export const LONG_INPUT_STEP_MS = 25;
 export const INPUT_PAUSE_FACTOR = 2;
 export const MAX_INPUT_PAUSE_MS = 1_000;
+
+/**
+ * Maximum disk space reserved for a LevelDB compaction, which copies its input tables before it
+ * deletes them. The input is at most twelve memtables and the 10 MiB of level 1, plus some overrun.
+ */
+export const MAX_LOG_COMPACTION_BYTES = 64 * 1024 * 1024;

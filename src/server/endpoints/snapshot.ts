@@ -1,4 +1,4 @@
-import { type Clock, DiskSpaceGuard } from "../../lib/platform/index.ts";
+import { type Clock, DiskSpaceGuard, MAX_LOG_COMPACTION_BYTES } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -153,8 +153,13 @@ export class SnapshotEndpoint {
     const { raft, platform } = this.#context;
     const shortage = raft.getDiskShortage();
     if (shortage !== undefined) throw createDiskShortageError(shortage);
-    const guard = new DiskSpaceGuard({ files: platform.files, directory: this.#spoolDirectory });
-    await guard.expect(sizeBytes);
+    const guard = new DiskSpaceGuard({
+      files: platform.files,
+      directory: this.#spoolDirectory,
+      errorCode: "quota",
+    });
+    // A compaction of the log briefly holds a second copy.
+    await guard.expect(sizeBytes + Math.min(sizeBytes, MAX_LOG_COMPACTION_BYTES));
   }
 
   async #replicate(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {

@@ -52,3 +52,6 @@ export const NEARLY_FULL_RATIO = 0.8;
 export const ALARM_HYSTERESIS_RATIO = 0.02;
 /** Fraction of the quota above which a nearly full store reaps its tombstones before their TTL. */
 export const EARLY_REAP_RATIO = 0.01;
+
+/** Maximum size of a client's command, such as a lock with its value, while disk space is short. */
+export const MAX_LOW_DISK_COMMAND_BYTES = 32 * 1024;

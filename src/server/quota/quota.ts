@@ -11,6 +11,7 @@ import {
   encodeCommand,
   type Growth,
   measureKvEntry,
+  measureValue,
   type StateStore,
   sumGrowth,
   type WriteOrigin,
@@ -19,6 +20,7 @@ import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
 import {
   EARLY_REAP_RATIO,
+  MAX_LOW_DISK_COMMAND_BYTES,
   NEARLY_FULL_RATIO,
   RESERVE_RECORD_RATIO,
   RESERVE_RESET_RATIO,
@@ -44,6 +46,16 @@ export interface StoreQuotaOptions {
   readonly state: StateStore;
   readonly logVersions: { readonly common: number };
 }
+
+/** Commands that agents and the leader batch, and restores, which check the disk beforehand. */
+const UNLIMITED_ON_LOW_DISK: ReadonlySet<CommandType> = new Set([
+  "catalog.reap",
+  "catalog.remove",
+  "catalog.sync",
+  "coordinates.update",
+  "restore",
+  "swarm.report",
+]);
 
 /** A limit and the name of the server that sets it. */
 interface ServerLimit {
@@ -231,13 +243,15 @@ export class StoreQuota implements Disposable {
 
   /**
    * Reports whether a command must wait for disk space. Overwriting a value adds nothing to the
-   * state, but it grows a log that cannot be compacted.
+   * state, but it grows a log that cannot be compacted. So does any other large command.
    */
   #needsDiskSpace<T extends CommandType>(
     type: T,
     body: CommandBodies[T],
     origin: WriteOrigin,
   ): boolean {
+    const isSizeLimited = origin === "client" && !UNLIMITED_ON_LOW_DISK.has(type);
+    if (isSizeLimited && measureValue(body) > MAX_LOW_DISK_COMMAND_BYTES) return true;
     if (type === "kv.write" && storesValue(body as KvWriteOp)) return true;
     const { ops = [] } = body as Partial<CommandBodies["txn"]>;
     if (ops.some((op) => op.kind === "kv" && storesValue(op.op))) return true;

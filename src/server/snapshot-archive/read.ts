@@ -32,13 +32,13 @@ export interface ReadArchiveOptions {
 /**
  * Reads and verifies a whole snapshot archive, spooling the state to a temporary file to bound
  * memory use. Rejects with code `internal` and Consul's error text if the archive is invalid
- * (Consul returns 500), or `disk` if the disk is full.
+ * (Consul returns 500), or `quota` if the disk has no room for it.
  */
 export async function readArchive(
   chunks: AsyncIterable<Uint8Array>,
   { files, spoolPath }: ReadArchiveOptions,
 ): Promise<SnapshotArchive> {
-  const guard = new DiskSpaceGuard({ files, directory: dirname(spoolPath) });
+  const guard = new DiskSpaceGuard({ files, directory: dirname(spoolPath), errorCode: "quota" });
   const spool = guard.wrap(await files.create(spoolPath));
   try {
     const header = await new ArchiveReader(spool).read(await decompress(chunks));

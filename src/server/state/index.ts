@@ -15,7 +15,7 @@ export { LOG_VERSION } from "./log-version.ts";
 export type { CommandOutcome } from "./outcome.ts";
 export { collectRows, PageScan, selectRows } from "./page-scan.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore-step.ts";
-export { measureKvEntry } from "./size.ts";
+export { measureKvEntry, measureValue } from "./size.ts";
 export {
   getSnapshotClusterVersion,
   inspectSnapshot,

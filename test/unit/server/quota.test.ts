@@ -41,6 +41,7 @@ class Bench implements AsyncDisposable {
   readonly lines: string[] = [];
   readonly servers = [{ id: "self" }, { id: "small" }];
   readonly quota: StoreQuota;
+  diskShortage: string | undefined;
 
   constructor(memory = { heapBytes: 1024 * MIB, totalBytes: 2048 * MIB }) {
     const { harness } = this;
@@ -48,7 +49,7 @@ class Bench implements AsyncDisposable {
     const platform = createRealPlatform(this.#scope, { log: { level: "info", write } });
     const raft = {
       status: () => ({ configuration: { servers: this.servers } }),
-      getDiskShortage: () => undefined,
+      getDiskShortage: () => this.diskShortage,
       propose: async (entry: Uint8Array) => harness.store.apply(++harness.index, entry),
     };
     this.quota = new StoreQuota({
@@ -241,6 +242,21 @@ function populate({ harness }: Bench): void {
 }
 
 describe("the store quota", () => {
+  it("admits only small lock values while disk space is short", async () => {
+    await using bench = new Bench();
+    populate(bench);
+    const large = set("old", "x".repeat(100_000));
+    assert.ok(bench.submit("kv.write", large));
+    bench.diskShortage = "the disk is small";
+    for (const verb of ["lock", "unlock"] as const) {
+      const op = { ...large, verb, session: SESSION };
+      assert.equal(bench.admits("kv.write", op), false);
+      assert.equal(bench.admits("txn", { ops: [{ kind: "kv", op }] }), false);
+      assert.ok(bench.admits("kv.write", { ...set("old", "id"), verb, session: SESSION }));
+    }
+    assert.ok(bench.admits("kv.write", { verb: "delete", key: key("old") }));
+  });
+
   for (const [type, { admitted = [], refused = [] }] of Object.entries(AT_QUOTA)) {
     it(`admits ${type} above the quota only if it adds no data`, async () => {
       await using bench = new Bench();

@@ -73,6 +73,20 @@ export async function findDamagedTable(
   return undefined;
 }
 
+/**
+ * Returns the paths of the tables that the manifest does not list, such as the output of an
+ * unfinished compaction. Returns none if the manifest is torn, because it may then be incomplete.
+ */
+export async function listOrphanedTables(files: FileSystem, directory: string): Promise<string[]> {
+  const current = await files.read(join(directory, "CURRENT"));
+  if (current === undefined) return [];
+  const manifest = await inspectManifest(files, join(directory, manifestName(directory, current)));
+  if (!manifest.isIntact) return [];
+  return (await files.list(directory))
+    .filter((name) => /^\d+\.ldb$/.test(name) && !manifest.tables.has(Number.parseInt(name, 10)))
+    .map((name) => join(directory, name));
+}
+
 function manifestName(directory: string, current: Buffer): string {
   const name = current.toString("latin1").trimEnd();
   if (!/^MANIFEST-\d+$/.test(name))

@@ -55,3 +55,8 @@ export const EARLY_REAP_RATIO = 0.01;
 
 /** Maximum size of a client's command, such as a lock with its value, while disk space is short. */
 export const MAX_LOW_DISK_COMMAND_BYTES = 32 * 1024;
+/**
+ * How far registrations, and then elections, may grow the state while disk space is short. Both are
+ * small beside the space that is reserved for the log.
+ */
+export const LOW_DISK_GROWTH_BYTES = { registration: 512 * 1024, election: 1024 * 1024 } as const;

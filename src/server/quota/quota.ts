@@ -20,6 +20,7 @@ import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
 import {
   EARLY_REAP_RATIO,
+  LOW_DISK_GROWTH_BYTES,
   MAX_LOW_DISK_COMMAND_BYTES,
   NEARLY_FULL_RATIO,
   RESERVE_RECORD_RATIO,
@@ -87,6 +88,8 @@ export class StoreQuota implements Disposable {
   #pendingBytes = 0;
   /** Size of the states that are being restored. */
   #restoringBytes = 0;
+  /** The smallest size of the state during the current shortage of disk space. */
+  #lowDiskStartBytes: number | undefined;
   #isLeading = false;
   #isReaping = false;
   #isRecording = false;
@@ -169,8 +172,8 @@ export class StoreQuota implements Disposable {
    */
   reserve<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin): number {
     const shortage = this.#options.raft.getDiskShortage();
-    if (shortage !== undefined && this.#needsDiskSpace(type, body, origin))
-      throw this.#refuseForDisk(shortage);
+    if (shortage === undefined) this.#lowDiskStartBytes = undefined;
+    else if (this.#needsDiskSpace(type, body, origin)) throw this.#refuseForDisk(shortage);
     const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes;
     const roughBytes = type === "kv.write" ? measureKvWrite(body as KvWriteOp) : undefined;
     // Far below the quota, treat every KV write as a new key, which saves a lookup.
@@ -252,10 +255,21 @@ export class StoreQuota implements Disposable {
   ): boolean {
     const isSizeLimited = origin === "client" && !UNLIMITED_ON_LOW_DISK.has(type);
     if (isSizeLimited && measureValue(body) > MAX_LOW_DISK_COMMAND_BYTES) return true;
+    const growth = this.#options.state.estimateGrowth(type, body, origin);
+    if (this.#fitsOnLowDisk(growth)) return false;
     if (type === "kv.write" && storesValue(body as KvWriteOp)) return true;
     const { ops = [] } = body as Partial<CommandBodies["txn"]>;
     if (ops.some((op) => op.kind === "kv" && storesValue(op.op))) return true;
-    return addsData(this.#options.state.estimateGrowth(type, body, origin));
+    return addsData(growth);
+  }
+
+  /** Reports whether a registration or an election fits in what a low disk still admits. */
+  #fitsOnLowDisk({ bytes, priority }: Growth): boolean {
+    if (priority !== "registration" && priority !== "election") return false;
+    const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes;
+    const startBytes = Math.min(this.#lowDiskStartBytes ?? usedBytes, usedBytes);
+    this.#lowDiskStartBytes = startBytes;
+    return usedBytes + bytes <= startBytes + LOW_DISK_GROWTH_BYTES[priority];
   }
 
   #getUsage(): QuotaUsage {

@@ -257,6 +257,21 @@ describe("the store quota", () => {
     assert.ok(bench.admits("kv.write", { verb: "delete", key: key("old") }));
   });
 
+  it("admits a bounded number of registrations, and then sessions, while disk space is short", async () => {
+    await using bench = new Bench();
+    populate(bench);
+    bench.quota.configure(100 * MIB);
+    bench.diskShortage = "the disk is small";
+    const before = bench.harness.store.sizeBytes;
+    const tags = ["x".repeat(10_000)];
+    const registration = (at: number) => sync({ service: { ...service(`web${at}`), tags } });
+    for (let at = 0; at < 200; at++) bench.submit("catalog.sync", registration(at), "agent");
+    const addedBytes = bench.harness.store.sizeBytes - before;
+    assert.ok(addedBytes > 0.4 * MIB && addedBytes < 0.6 * MIB, `${addedBytes}`);
+    assert.ok(bench.admits("session.create", { session: session({ id: OTHER }) }));
+    assert.equal(bench.admits("kv.write", set("new", "")), false);
+  });
+
   for (const [type, { admitted = [], refused = [] }] of Object.entries(AT_QUOTA)) {
     it(`admits ${type} above the quota only if it adds no data`, async () => {
       await using bench = new Bench();

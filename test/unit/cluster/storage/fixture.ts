@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readdirSync, statSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -124,4 +125,14 @@ function describeEntry(entry: RaftLogEntry): string {
         ? JSON.stringify(entry.configuration)
         : "";
   return `${entry.kind} ${entry.term} ${entry.index} ${body}`;
+}
+
+/** Returns the total size of the files under a directory. */
+export function measureDirectory(path: string): number {
+  const sizes = readdirSync(path, { withFileTypes: true }).map((entry) =>
+    entry.isDirectory()
+      ? measureDirectory(join(path, entry.name))
+      : (statSync(join(path, entry.name), { throwIfNoEntry: false })?.size ?? 0),
+  );
+  return sizes.reduce((sum, size) => sum + size, 0);
 }

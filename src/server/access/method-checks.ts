@@ -36,6 +36,8 @@ import {
 } from "./visible.ts";
 
 const OPEN = {};
+/** Requires no permission, but rejects a token that has expired and is not deleted yet. */
+const anyValidToken = { enter: (): void => undefined };
 const operatorRead = {
   enter: ({ authorizer }: AuthorizationContext) =>
     requirePermission(authorizer.allowsGlobal("operator", "read")),
@@ -204,8 +206,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     enter: ({ authorizer }) => requirePermission(authorizer.allowsGlobal("acl", "read")),
     show: redactTokenSecrets,
   },
-  "Acl.Self": OPEN, // a caller may read its own token
-  "Acl.Resolve": OPEN,
+  "Acl.Self": anyValidToken, // a caller may read its own token
+  "Acl.Resolve": anyValidToken,
   "Acl.Write": aclWrite,
   "Acl.Delete": aclWrite,
   "Acl.Replication": OPEN, // needs no token, as in Consul

@@ -311,7 +311,10 @@ export class LevelDbRaftLog implements RaftLog {
   async #resume(): Promise<void> {
     const { database, cipher, createCorruptionError } = this.#options;
     if (!this.#isSuspended) return;
-    await database.open({ createIfMissing: false });
+    await database.open({ createIfMissing: false }).catch((error: unknown) => {
+      // Only the cause says why the database failed to open.
+      throw error instanceof Error && error.cause instanceof Error ? error.cause : error;
+    });
     const bytes: Buffer | undefined = await database.get(LOG_METADATA_KEY);
     const head = bytes && decodeLogMetadata(cipher.open(LOG_METADATA_AAD, bytes) ?? bytes);
     if ((head?.sequence ?? 0) !== this.#head.sequence)

@@ -44,6 +44,7 @@ export interface OverviewQuorum {
 export type ProblemCode =
   | "no-leader"
   | "server-unhealthy"
+  | "disk-low"
   | "store-full"
   | "store-nearly-full"
   | "node-down"

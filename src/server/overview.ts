@@ -57,7 +57,7 @@ export async function readClusterOverview(
     service === "" || Service.toLowerCase() === service.toLowerCase();
   const problems = [
     ...listQuorumProblems(Quorum, nodes),
-    ...(canReadOperator ? listQuotaProblems(context) : []),
+    ...(canReadOperator ? [...listDiskProblems(context), ...listQuotaProblems(context)] : []),
     ...agents.filter(isDown).map(({ Name }) => buildNodeProblem("node-down", Name)),
     ...scheduled.problems,
     // Omit the failing checks of tasks, because the orchestrator already reports those failures in
@@ -116,6 +116,13 @@ function listQuorumProblems(
     ...(quorum.Leader === "" ? [buildNodeProblem("no-leader", "")] : []),
     ...unhealthy.map(({ Name }) => buildNodeProblem("server-unhealthy", Name)),
   ];
+}
+
+function listDiskProblems({ raft }: ServerContext): readonly ClusterProblem[] {
+  if (raft.getDiskShortage() === undefined) return [];
+  const Message =
+    "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk";
+  return [{ ...buildNodeProblem("disk-low", ""), Message }];
 }
 
 function listQuotaProblems({ quota }: ServerContext): readonly ClusterProblem[] {

@@ -60,3 +60,9 @@ export const MAX_LOW_DISK_COMMAND_BYTES = 32 * 1024;
  * small beside the space that is reserved for the log.
  */
 export const LOW_DISK_GROWTH_BYTES = { registration: 512 * 1024, election: 1024 * 1024 } as const;
+/**
+ * Bytes per second at which clients may grow the log while disk space is short, with small commands
+ * and again with larger ones. Both add a few MiB before a failed snapshot is retried.
+ */
+export const LOW_DISK_LOG_RATE = { perSecond: 32 * 1024, burst: 256 * 1024 } as const;
+export const MAX_SMALL_COMMAND_BYTES = 2 * 1024;

@@ -11,7 +11,6 @@ import {
   encodeCommand,
   type Growth,
   measureKvEntry,
-  measureValue,
   type StateStore,
   sumGrowth,
   type WriteOrigin,
@@ -20,13 +19,12 @@ import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
 import {
   EARLY_REAP_RATIO,
-  LOW_DISK_GROWTH_BYTES,
-  MAX_LOW_DISK_COMMAND_BYTES,
   NEARLY_FULL_RATIO,
   RESERVE_RECORD_RATIO,
   RESERVE_RESET_RATIO,
   RESERVE_SHARES,
 } from "./limits.ts";
+import { addsData, LowDiskPolicy } from "./low-disk.ts";
 import {
   createConcurrentRestoreError,
   createDiskShortageError,
@@ -48,16 +46,6 @@ export interface StoreQuotaOptions {
   readonly logVersions: { readonly common: number };
 }
 
-/** Commands that agents and the leader batch, and restores, which check the disk beforehand. */
-const UNLIMITED_ON_LOW_DISK: ReadonlySet<CommandType> = new Set([
-  "catalog.reap",
-  "catalog.remove",
-  "catalog.sync",
-  "coordinates.update",
-  "restore",
-  "swarm.report",
-]);
-
 /** A limit and the name of the server that sets it. */
 interface ServerLimit {
   readonly bytes: number;
@@ -72,6 +60,7 @@ export class StoreQuota implements Disposable {
   readonly #options: StoreQuotaOptions;
   readonly #logger: Logger;
   readonly #alarm: QuotaAlarm;
+  readonly #lowDisk: LowDiskPolicy;
   readonly #refusals: Counter;
   readonly #gauges: Disposable | undefined;
   /** The last capacity that each other server reported to this leader, by ID. */
@@ -88,8 +77,6 @@ export class StoreQuota implements Disposable {
   #pendingBytes = 0;
   /** Size of the states that are being restored. */
   #restoringBytes = 0;
-  /** The smallest size of the state during the current shortage of disk space. */
-  #lowDiskStartBytes: number | undefined;
   #isLeading = false;
   #isReaping = false;
   #isRecording = false;
@@ -101,6 +88,7 @@ export class StoreQuota implements Disposable {
     this.#options = options;
     this.#logger = platform.log.logger.named("server").named("quota");
     this.#alarm = new QuotaAlarm(this.#logger);
+    this.#lowDisk = new LowDiskPolicy(options.state, platform.clock);
     this.#own = getStoreCapacity(platform.memory, 0);
     const { metrics } = platform;
     this.#refusals = metrics.counter("store.quota_refused", "Writes refused by the store quota");
@@ -172,9 +160,10 @@ export class StoreQuota implements Disposable {
    */
   reserve<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin): number {
     const shortage = this.#options.raft.getDiskShortage();
-    if (shortage === undefined) this.#lowDiskStartBytes = undefined;
-    else if (this.#needsDiskSpace(type, body, origin)) throw this.#refuseForDisk(shortage);
     const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes;
+    if (shortage === undefined) this.#lowDisk.reset();
+    else if (!this.#lowDisk.admits({ type, body }, origin, usedBytes))
+      throw this.#refuseForDisk(shortage);
     const roughBytes = type === "kv.write" ? measureKvWrite(body as KvWriteOp) : undefined;
     // Far below the quota, treat every KV write as a new key, which saves a lookup.
     if (roughBytes !== undefined && this.#isFarBelowQuota(usedBytes + roughBytes)) {
@@ -242,34 +231,6 @@ export class StoreQuota implements Disposable {
   #refuseForDisk(shortage: string): KvorumError {
     this.#refusals.add(1);
     return createDiskShortageError(shortage);
-  }
-
-  /**
-   * Reports whether a command must wait for disk space. Overwriting a value adds nothing to the
-   * state, but it grows a log that cannot be compacted. So does any other large command.
-   */
-  #needsDiskSpace<T extends CommandType>(
-    type: T,
-    body: CommandBodies[T],
-    origin: WriteOrigin,
-  ): boolean {
-    const isSizeLimited = origin === "client" && !UNLIMITED_ON_LOW_DISK.has(type);
-    if (isSizeLimited && measureValue(body) > MAX_LOW_DISK_COMMAND_BYTES) return true;
-    const growth = this.#options.state.estimateGrowth(type, body, origin);
-    if (this.#fitsOnLowDisk(growth)) return false;
-    if (type === "kv.write" && storesValue(body as KvWriteOp)) return true;
-    const { ops = [] } = body as Partial<CommandBodies["txn"]>;
-    if (ops.some((op) => op.kind === "kv" && storesValue(op.op))) return true;
-    return addsData(growth);
-  }
-
-  /** Reports whether a registration or an election fits in what a low disk still admits. */
-  #fitsOnLowDisk({ bytes, priority }: Growth): boolean {
-    if (priority !== "registration" && priority !== "election") return false;
-    const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes;
-    const startBytes = Math.min(this.#lowDiskStartBytes ?? usedBytes, usedBytes);
-    this.#lowDiskStartBytes = startBytes;
-    return usedBytes + bytes <= startBytes + LOW_DISK_GROWTH_BYTES[priority];
   }
 
   #getUsage(): QuotaUsage {
@@ -371,15 +332,6 @@ export class StoreQuota implements Disposable {
       this.#logger.warn("Failed to delete tombstones", { error: getErrorMessage(error) }),
     );
   }
-}
-
-function addsData({ bytes, priority }: Growth): boolean {
-  return bytes > 0 && priority !== "upkeep";
-}
-
-/** Reports whether a KV operation sets a value. Acquiring and releasing a lock do not count. */
-function storesValue({ verb }: { readonly verb: string }): boolean {
-  return verb === "set" || verb === "cas";
 }
 
 /** Returns the most that a KV write can add. */

@@ -4,6 +4,7 @@ import type { LocalizedMessage } from "./text.ts";
 export const PROBLEM_MESSAGES = {
   "no-leader": { en: "No leader", ru: "Нет лидера", zh: "没有领导者" },
   "server-unhealthy": { en: "Server unhealthy", ru: "Сбой сервера", zh: "服务器异常" },
+  "disk-low": { en: "Disk nearly full", ru: "Диск почти заполнен", zh: "磁盘即将用尽" },
   "store-full": { en: "Store quota reached", ru: "Квота хранилища исчерпана", zh: "存储配额已满" },
   "store-nearly-full": {
     en: "Store nearly full",

@@ -41,7 +41,7 @@ describe("the overview of a cluster without the orchestrator", () => {
     assert.equal(lost.Nodes.length, 2);
   });
 
-  it("reports a server that is in the Raft configuration but not alive", async () => {
+  it("reports a server that is in the Raft configuration but not alive, and a low disk", async () => {
     await using cluster = await TestCluster.start(1);
     const { leader } = cluster;
     const status = leader.raft.status();
@@ -51,7 +51,10 @@ describe("the overview of a cluster without the orchestrator", () => {
       access: { settings: { enabled: false } },
       platform: { clock: realClock },
       quota: { getStatus: () => ({ level: "ok" }) },
-      raft: { status: () => ({ ...status, configuration: { servers } }) },
+      raft: {
+        status: () => ({ ...status, configuration: { servers } }),
+        getDiskShortage: () => "the disk is small",
+      },
       members: { servers: () => [{ id: self.id, status: "alive" }] },
       state: new StateStore({ pause: async () => undefined }),
     } as unknown as ServerContext;
@@ -59,7 +62,10 @@ describe("the overview of a cluster without the orchestrator", () => {
     const { Problems } = await readClusterOverview(context, request, undefined);
     assert.deepEqual(
       Problems.map(({ Code, Node, Severity }) => [Code, Node, Severity]),
-      [["server-unhealthy", "s2", "critical"]],
+      [
+        ["server-unhealthy", "s2", "critical"],
+        ["disk-low", "", "critical"],
+      ],
     );
   });
 });

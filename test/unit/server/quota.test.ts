@@ -257,6 +257,23 @@ describe("the store quota", () => {
     assert.ok(bench.admits("kv.write", { verb: "delete", key: key("old") }));
   });
 
+  it("limits writes that free nothing while disk space is short, but no real delete", async () => {
+    await using bench = new Bench();
+    populate(bench);
+    bench.diskShortage = "the disk is small";
+    const absent = key("x".repeat(25_000));
+    const admitted = Array.from({ length: 200 }, (_, at) =>
+      at % 2 === 0
+        ? bench.admits("kv.write", { verb: "delete", key: absent })
+        : bench.admits("kv.write", { verb: "delete-tree", prefix: absent }),
+    );
+    assert.ok(admitted.filter(Boolean).length < 100);
+    assert.ok(bench.admits("session.destroy", { id: SESSION }));
+    while (bench.admits("kv.write", { verb: "delete", key: key("absent") }));
+    assert.ok(bench.admits("kv.write", { verb: "delete", key: key("old") }));
+    assert.ok(bench.admits("kv.write", { verb: "delete-tree", prefix: key("ol") }));
+  });
+
   it("admits a bounded number of registrations, and then sessions, while disk space is short", async () => {
     await using bench = new Bench();
     populate(bench);

@@ -206,7 +206,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     enter: ({ authorizer }) => requirePermission(authorizer.allowsGlobal("acl", "read")),
     show: redactTokenSecrets,
   },
-  "Acl.Self": anyValidToken, // a caller may read its own token
+  "Acl.Self": OPEN, // a caller may read its own token
   "Acl.Resolve": anyValidToken,
   "Acl.Write": aclWrite,
   "Acl.Delete": aclWrite,

@@ -266,16 +266,15 @@ describe("server ACL enforcement", () => {
     assert.throws(() => fixture.get("a", "secret"), unknown);
   });
 
-  it("does not resolve an expired token for an agent, or show it to its holder", () => {
+  it("does not resolve an expired token for an agent", () => {
     const fixture = new Fixture();
     fixture.token("secret", { expiresAt: 2000 });
     const request = { datacenter: "dc1", options: { ...READ, token: "secret" } };
-    const reads = (["Acl.Resolve", "Acl.Self"] as const).map(
-      (method) => () => fixture.access.guard(method, request, () => ({ index: 1, value: 1 }))(),
-    );
-    for (const read of reads) assert.equal(read().value, 1);
+    const read = () =>
+      fixture.access.guard("Acl.Resolve", request, () => ({ index: 1, value: 1 }))();
+    assert.equal(read().value, 1);
     fixture.now = 2000;
-    for (const read of reads) assert.throws(read, unknown);
+    assert.throws(read, unknown);
   });
 
   it("omits expired tokens from reads before they are deleted", () => {

@@ -115,7 +115,12 @@ export const tokenRoutes: readonly Route[] = [
       const options = parseReadOptions(call, context);
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readFromBackend(call, context, "Acl.Self", { options });
-        return respondWithAclRow(value, meta, writeToken, "aclTokens", 403);
+        // The leader may keep an expired token for a while.
+        const aclTokens = (value.rows.aclTokens ?? []).filter(
+          ({ expiresAt }) => expiresAt === undefined || expiresAt > context.platform.clock.wall(),
+        );
+        const valid = { ...value, rows: { aclTokens } };
+        return respondWithAclRow(valid, meta, writeToken, "aclTokens", 403);
       });
     },
   }),

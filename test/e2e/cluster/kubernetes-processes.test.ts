@@ -11,6 +11,7 @@ import { createTempDirectory, RunningProgram, removeDirectory } from "../../supp
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
+import { transferLeadership } from "./upgrade-support.ts";
 
 const KUBECTL = findCurrentProgram("kubectl");
 const MANAGEMENT_TOKEN = "0f6f4c3e-6d5b-4a39-9c1e-3b7a52d8e901";
@@ -173,7 +174,9 @@ describe("a Deployment of processes on three servers with ACLs", { timeout: 600_
   });
 
   defineTest("finishes a rollout after the leader is killed", async (servers) => {
-    const leader = await servers.leader();
+    // On a busy machine, the clients' server may have become the leader.
+    const leader = servers.servers.find((server) => server !== entry) ?? assert.fail();
+    await transferLeadership(servers, leader);
     await kubectl("admin", "set env deployment/web COLOR=green");
     await kubectl("shop", "wait --for=jsonpath={.status.updatedReplicas} deployment/web");
     await leader.kill();

@@ -146,9 +146,12 @@ async function measure(site: Site, part: string, work: () => Promise<void>): Pro
   await sleep(SETTLE_MS);
   const quiet = await client.measureDuring(() => sleep(QUIET_PERIOD_MS));
   let pressed = quiet;
+  const loadErrors: string[] = [];
   const health = await monitorServers(servers, async () => {
     const startedAt = performance.now();
-    pressed = await client.measureDuring(work);
+    pressed = await client.measureDuring(() =>
+      work().catch((error: unknown) => loadErrors.push(String(error))),
+    );
     add("duration", "s", (performance.now() - startedAt) / 1000);
   });
   for (const [request, name] of [
@@ -166,10 +169,10 @@ async function measure(site: Site, part: string, work: () => Promise<void>): Pro
   add("peak memory of a server", "MiB", health.peakMemoryBytes / 2 ** 20);
   if (health.longestStallMs !== undefined)
     add("longest stall without garbage collection", "ms", health.longestStallMs);
-  if (contestant.at === 0 && errors.length + health.elections + health.crashes > 0) {
-    console.error(`  ${part}: FAILED`, { ...health, firstErrors: errors.slice(0, 3) });
-    process.exitCode = 1;
-  }
+  if (errors.length + loadErrors.length + health.elections + health.crashes === 0) return;
+  const details = { ...health, loadErrors, firstErrors: errors.slice(0, 3) };
+  console.error(`  ${part} failed for ${contestant.name}`, details);
+  if (contestant.at === 0) process.exitCode = 1;
 }
 
 const listErrors = ({ write, lookup }: ClientReport): string[] => [

@@ -65,4 +65,5 @@ export const LOW_DISK_GROWTH_BYTES = { registration: 512 * 1024, election: 1024 
  * and again with larger ones. Both add a few MiB before a failed snapshot is retried.
  */
 export const LOW_DISK_LOG_RATE = { perSecond: 32 * 1024, burst: 256 * 1024 } as const;
+/** The largest command that counts as small. A session or a lock with an address fits. */
 export const MAX_SMALL_COMMAND_BYTES = 2 * 1024;

@@ -20,7 +20,7 @@ export interface LargeRead<T> {
   readonly toResponse: (result: IndexedResult<T>) => ReadResponse<T>;
 }
 
-/** What the producer of the pages finds out before the first page is sent. */
+/** The results of a large read that are known before its first page is sent. */
 interface Head<T> {
   /** The first page as it was read, with the list's index. */
   first?: IndexedResult<T>;

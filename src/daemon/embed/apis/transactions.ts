@@ -18,7 +18,7 @@ export type KvOperation = { readonly key: string } & (
   | ({ readonly verb: "lock" | "unlock"; readonly session: string } & WriteFields)
 );
 
-/** The entries of writes and checks have no value, and deletions have no entry. */
+/** In `entries`, only reads include the value. Deletions produce no entry. */
 export type TransactionResult =
   | { readonly committed: true; readonly entries: readonly KvPair[] }
   | {

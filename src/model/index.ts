@@ -89,9 +89,9 @@ export {
 } from "./workload/expand.ts";
 export type {
   RebalancePlan,
-  SwarmExplainResponse,
   TaskPlacementExplanation,
   VolumeReleaseResponse,
+  WorkloadExplainResponse,
 } from "./workload/explanation.ts";
 export { generateSwarmId, isSwarmId } from "./workload/ids.ts";
 export * from "./workload/instances.ts";

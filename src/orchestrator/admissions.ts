@@ -8,10 +8,10 @@ import {
   type NodeAdmissionResult,
   type NodeRole,
   type NodeRow,
-  type SwarmChange,
+  type WorkloadChange,
 } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import { MAX_ADMISSION_BATCH, MAX_QUEUED_JOIN_REQUESTS } from "./limits.ts";
 import { getNodeStatusCode } from "./plan/index.ts";
 
@@ -19,7 +19,7 @@ type NewRow = Omit<NodeRow, "createIndex" | "modifyIndex" | "createdAt" | "updat
 
 interface Decision {
   readonly node: NewRow;
-  readonly changes: readonly SwarmChange[];
+  readonly changes: readonly WorkloadChange[];
 }
 
 interface PendingAdmission {
@@ -137,7 +137,7 @@ export function admitNode(
  */
 function decide(
   context: OrchestratorContext,
-  { view, known }: { readonly view: SwarmStateView; readonly known: readonly NodeRow[] },
+  { view, known }: { readonly view: WorkloadStateView; readonly known: readonly NodeRow[] },
   admission: NodeAdmissionRequest,
 ): Decision {
   const { cluster } = view;
@@ -179,7 +179,7 @@ function decide(
 
 function buildAdmissionResult(
   { datacenter }: OrchestratorContext,
-  { cluster }: SwarmStateView,
+  { cluster }: WorkloadStateView,
   { node, managers }: { readonly node: NewRow; readonly managers: NodeAdmissionResult["managers"] },
 ): NodeAdmissionResult {
   return {
@@ -235,7 +235,7 @@ function requireVoter(context: OrchestratorContext, { agentId }: NodeAdmissionRe
 }
 
 function groupNodesByAgent(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   agentIds: ReadonlySet<string>,
 ): ReadonlyMap<string, readonly NodeRow[]> {
   const found = new Map<string, NodeRow[]>();
@@ -295,15 +295,15 @@ function resetNodeStatus({ status }: NodeRow): NodeRow["status"] {
 }
 
 /** Builds the change that deletes the agent's former node. */
-function buildNodeDeletion(id: string): SwarmChange {
+function buildNodeDeletion(id: string): WorkloadChange {
   return { table: "nodes", seen: undefined, delete: id };
 }
 
 /** Lifts the ban on removed agents that have rejoined with a token. */
 function unbanAgents(
-  { cluster }: SwarmStateView,
+  { cluster }: WorkloadStateView,
   joined: readonly PendingAdmission[],
-): readonly SwarmChange[] {
+): readonly WorkloadChange[] {
   const ids = new Set(joined.map(({ admission }) => admission.agentId));
   const removed = Object.entries(cluster?.removedAgents ?? {});
   const left = removed.filter(([id]) => !ids.has(id));
@@ -317,13 +317,16 @@ function unbanAgents(
   ];
 }
 
-async function write(context: OrchestratorContext, changes: readonly SwarmChange[]): Promise<void> {
+async function write(
+  context: OrchestratorContext,
+  changes: readonly WorkloadChange[],
+): Promise<void> {
   if (changes.length === 0) return;
   const { conflicts } = await context.write(changes, { whole: true });
   if (conflicts.length > 0) throw new KvorumError("unavailable", "The cluster changed meanwhile");
 }
 
-function listManagers(view: SwarmStateView): NodeAdmissionResult["managers"] {
+function listManagers(view: WorkloadStateView): NodeAdmissionResult["managers"] {
   const managers: { nodeId: string; address: string }[] = [];
   for (const [, { id, spec, managerAddress = "" }] of view.nodes.entries())
     if (spec.Role === "manager" && managerAddress !== "")

@@ -3,7 +3,7 @@ import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 
@@ -44,7 +44,7 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
  * until it returns or is removed, because completing the rotation would make its certificate
  * untrusted.
  */
-function isRotationComplete({ cluster, nodes }: SwarmStateView): boolean {
+function isRotationComplete({ cluster, nodes }: WorkloadStateView): boolean {
   if (cluster?.rotation === undefined) return false;
   const currentIssuer = getCertificateDigest(cluster.authority.certificate);
   return [...nodes.entries()].every(

@@ -1,8 +1,8 @@
 import { diffTrees } from "../lib/util/cow-diff.ts";
 import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
-import type { ClusterEvent, NodeRow, ServiceRow, SwarmTable } from "../model/index.ts";
-import { type StateStore, type SwarmStateView, WatchSet } from "../server/state/index.ts";
+import type { ClusterEvent, NodeRow, ServiceRow, WorkloadTable } from "../model/index.ts";
+import { type StateStore, WatchSet, type WorkloadStateView } from "../server/state/index.ts";
 
 const TABLES = ["services", "nodes", "secrets", "configs", "networks"] as const;
 type Attributes = Readonly<Record<string, string>>;
@@ -16,7 +16,7 @@ export function watchClusterEvents(
   emit: (event: ClusterEvent) => void,
 ): Disposable {
   let before = store.swarm.view();
-  return watchSwarmTables(store, TABLES, (now) => {
+  return watchWorkloadTables(store, TABLES, (now) => {
     const changes = diffClusterEvents(before, now);
     before = now;
     for (const change of changes) emit(change);
@@ -24,10 +24,10 @@ export function watchClusterEvents(
 }
 
 /** Calls `changed` with the current view whenever one of the tables changes. */
-export function watchSwarmTables(
+export function watchWorkloadTables(
   store: StateStore,
-  tables: readonly SwarmTable[],
-  changed: (now: SwarmStateView) => void,
+  tables: readonly WorkloadTable[],
+  changed: (now: WorkloadStateView) => void,
 ): Disposable {
   let armed: Disposable;
   const arm = (): void => {
@@ -45,8 +45,8 @@ export function watchSwarmTables(
 
 /** Compares two views of the store and returns the changes as events for `GET /events`. */
 export function diffClusterEvents(
-  before: SwarmStateView,
-  after: SwarmStateView,
+  before: WorkloadStateView,
+  after: WorkloadStateView,
 ): readonly ClusterEvent[] {
   const getName = ({ spec }: { readonly spec: { readonly Name: string } }): string => spec.Name;
   return [

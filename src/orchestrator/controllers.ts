@@ -1,9 +1,9 @@
 import { parseAddress, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import type { SwarmChange } from "../model/index.ts";
+import type { WorkloadChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import { spawnOnWallClock } from "./clock-restart.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { MAX_PLAN_CHANGES, PLANNER_RETRY_DELAY_MS, QUOTA_RETRY_DELAY_MS } from "./limits.ts";
@@ -123,15 +123,15 @@ export class ControllerManager {
 
   /** Returns the next changes to write. Yields after each unit of work. */
   *#plan(
-    view: SwarmStateView,
+    view: WorkloadStateView,
     planner: Planner,
     nodePlanner: NodePlanner,
     nodes: NodeChangeTracker,
-  ): Generator<void, readonly SwarmChange[]> {
+  ): Generator<void, readonly WorkloadChange[]> {
     const { clock } = this.#context.platform;
     const findAgent = (id: string): AgentGossipState | undefined =>
       toAgentView(nodes.members.get(id));
-    const changes: SwarmChange[] = [
+    const changes: WorkloadChange[] = [
       ...nodePlanner.plan(nodes.poll(view), { view, now: clock.now(), findAgent }),
       ...planner.networks(),
     ];
@@ -150,7 +150,11 @@ export class ControllerManager {
   }
 
   /** Writes a plan, and requeues the objects whose changes were not applied. */
-  async #write(planner: Planner, plan: readonly SwarmChange[], signal: AbortSignal): Promise<void> {
+  async #write(
+    planner: Planner,
+    plan: readonly WorkloadChange[],
+    signal: AbortSignal,
+  ): Promise<void> {
     const batches = splitPlan(plan);
     let written = 0;
     try {

@@ -11,7 +11,7 @@ import {
   type ServiceRow,
   toRouteSpec,
 } from "../model/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 
 interface RouteSource {
   readonly createIndex: number;
@@ -42,7 +42,10 @@ export class IngressResolver {
   }
 
   /** Applies the changes since the previous view, yielding after each one. */
-  *applyView(before: SwarmStateView | undefined, view: SwarmStateView): Generator<void, void> {
+  *applyView(
+    before: WorkloadStateView | undefined,
+    view: WorkloadStateView,
+  ): Generator<void, void> {
     let isStale =
       before === undefined || diffTrees(before.routes, view.routes).next().done !== true;
     const oldServices = before?.services ?? new CowTree<ServiceRow>().freeze();
@@ -70,7 +73,7 @@ export class IngressResolver {
     );
   }
 
-  *#resolve(view: SwarmStateView): Generator<void, void> {
+  *#resolve(view: WorkloadStateView): Generator<void, void> {
     const sources: RouteSource[] = [];
     for (const [, row] of view.routes.entries()) {
       sources.push(row);
@@ -112,7 +115,7 @@ function hasSameBackend({ before, after }: TreeDiffEntry<ServiceRow>): boolean {
 }
 
 function resolveRule(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { Host, Path, Match, Backend }: RouteRule,
 ): IngressRoute {
   const backend = resolveBackend(view, Backend);
@@ -120,7 +123,7 @@ function resolveRule(
 }
 
 function resolveBackend(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { Kind, Name, Port }: RouteRule["Backend"],
 ): IngressRoute["backend"] {
   const id = view.idOf(Kind === "endpoint" ? "endpoints" : "services", Name);
@@ -135,7 +138,7 @@ function resolveBackend(
 }
 
 function listCertificates(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { Tls = [] }: RouteSpec,
 ): readonly IngressCertificate[] {
   return Tls.flatMap(({ Hosts, Secret }) => {

@@ -2,7 +2,7 @@ import { diffTrees } from "../lib/util/cow-diff.ts";
 import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import type { NodeRow } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import {
   MEMBER_RESCAN_MAX_INTERVAL_MS,
   MEMBER_RESCAN_MIN_INTERVAL_MS,
@@ -42,7 +42,7 @@ export class NodeChangeTracker implements Disposable {
   }
 
   /** Returns the nodes that may have changed since the last poll. */
-  poll({ nodes }: SwarmStateView): readonly NodeRow[] {
+  poll({ nodes }: WorkloadStateView): readonly NodeRow[] {
     const before = this.#lastNodes;
     this.#lastNodes = nodes;
     if (before !== undefined && !(this.#membersChanged && this.#pauseMs <= 0)) {

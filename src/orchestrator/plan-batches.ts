@@ -1,10 +1,10 @@
 import { estimateSize } from "../lib/util/estimate-size.ts";
-import type { SwarmChange } from "../model/index.ts";
+import type { WorkloadChange } from "../model/index.ts";
 import { MAX_ENTRY_CHANGES, MAX_ENTRY_SPEC_BYTES } from "./limits.ts";
 
 /** The changes for one log entry. */
 export interface PlanBatch {
-  readonly changes: readonly SwarmChange[];
+  readonly changes: readonly WorkloadChange[];
   readonly isAtomic: boolean;
 }
 
@@ -12,7 +12,7 @@ export interface PlanBatch {
  * Splits a plan into log entries that a server can encode or apply without a stall. A batch that
  * binds volumes is atomic, so that a task is never assigned without its volume bindings.
  */
-export function splitPlan(changes: readonly SwarmChange[]): readonly PlanBatch[] {
+export function splitPlan(changes: readonly WorkloadChange[]): readonly PlanBatch[] {
   const chunks = splitBySize(changes);
   if (!changes.some(({ table }) => table === "volumes"))
     return chunks.map((chunk) => ({ changes: chunk, isAtomic: false }));
@@ -22,8 +22,10 @@ export function splitPlan(changes: readonly SwarmChange[]): readonly PlanBatch[]
 }
 
 /** Returns the changes of the services that can be written without the plan's volume bindings. */
-export function omitServicesWithBindings(changes: readonly SwarmChange[]): readonly SwarmChange[] {
-  const getServiceId = (change: SwarmChange): string | undefined => {
+export function omitServicesWithBindings(
+  changes: readonly WorkloadChange[],
+): readonly WorkloadChange[] {
+  const getServiceId = (change: WorkloadChange): string | undefined => {
     if (!("put" in change)) return undefined;
     return change.table === "tasks" ? change.put.serviceId : change.put.id;
   };
@@ -35,15 +37,15 @@ export function omitServicesWithBindings(changes: readonly SwarmChange[]): reado
   );
 }
 
-function isPartOfBinding(change: SwarmChange): boolean {
+function isPartOfBinding(change: WorkloadChange): boolean {
   if (change.table !== "tasks") return change.table === "volumes";
   return (
     "put" in change && change.put.volumes !== undefined && change.put.desiredState !== "remove"
   );
 }
 
-function splitBySize(changes: readonly SwarmChange[]): readonly (readonly SwarmChange[])[] {
-  const chunks: SwarmChange[][] = [];
+function splitBySize(changes: readonly WorkloadChange[]): readonly (readonly WorkloadChange[])[] {
+  const chunks: WorkloadChange[][] = [];
   /** The tasks of a service share one spec in memory, but the log stores a copy with each. */
   const specBytes = new Map<object, number>();
   let bytes = 0;

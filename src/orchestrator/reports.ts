@@ -10,7 +10,7 @@ import {
   type TaskStatus,
 } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import {
   MAX_QUEUED_NODE_REPORTS,
   MAX_REPORT_ATTEMPTS,
@@ -123,7 +123,7 @@ export class StatusReportBatcher {
 
   /** Writes the node descriptions in a batch, and returns the reports that hit a write conflict. */
   async #writeDescriptions(
-    view: SwarmStateView,
+    view: WorkloadStateView,
     batch: readonly PendingReport[],
   ): Promise<readonly PendingReport[]> {
     const described = batch.flatMap((waiting) => {
@@ -213,7 +213,7 @@ function getStatusAfterReport(
  * on another node.
  */
 function toTaskReport(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   nodeId: string,
   taskId: string,
   status: TaskStatus,

@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import type { NodeRole, NodeRow, SwarmChange } from "../model/index.ts";
+import type { NodeRole, NodeRow, WorkloadChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
@@ -35,7 +35,7 @@ export function syncNodeRoles(context: OrchestratorContext, term: Scope): void {
  */
 async function tryWrite(
   { write, logger }: OrchestratorContext,
-  changes: readonly SwarmChange[],
+  changes: readonly WorkloadChange[],
 ): Promise<boolean> {
   try {
     await write(changes, { whole: false });
@@ -55,7 +55,7 @@ function planRoles(
   nodes: readonly NodeRow[],
   members: ReadonlyMap<string, Member>,
   isRestricted: boolean,
-): readonly SwarmChange[] {
+): readonly WorkloadChange[] {
   return nodes.flatMap((node) => {
     const agent = members.get(node.agentId);
     const role = agent?.server === true ? "manager" : "worker";

@@ -16,7 +16,7 @@ import {
   type TaskRoutingInfo,
   type TaskRow,
 } from "../model/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import { shouldTaskRun } from "./plan/index.ts";
 
 /** Reports whether a task's state allows it to be a backend of its service. */
@@ -34,7 +34,10 @@ export function isSelectable(task: TaskRow | undefined): task is TaskRow {
  * Returns the routing table entry for a task as a backend of its service, or `undefined` if the
  * task must not receive traffic.
  */
-export function toServiceBackend(view: SwarmStateView, task: TaskRow): TaskRoutingInfo | undefined {
+export function toServiceBackend(
+  view: WorkloadStateView,
+  task: TaskRow,
+): TaskRoutingInfo | undefined {
   const node = isRoutable(task) ? findReachableNode(view, task) : undefined;
   return (
     node && {
@@ -54,7 +57,7 @@ export function toServiceBackend(view: SwarmStateView, task: TaskRow): TaskRouti
  * `networkId` is the network of the endpoint's virtual IP.
  */
 export function toEndpointBackend(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   task: TaskRow,
   { spec, networkId }: { readonly spec: ServiceEndpointSpec; readonly networkId: string },
 ): TaskRoutingInfo | undefined {
@@ -121,7 +124,7 @@ function findProcessPort(
   return found?.PublishedPort;
 }
 
-function findReachableNode(view: SwarmStateView, task: TaskRow): NodeRow | undefined {
+function findReachableNode(view: WorkloadStateView, task: TaskRow): NodeRow | undefined {
   const node = view.nodes.get(task.nodeId);
   return node?.status.state === "down" || isTaskEngineUnreachable(task, node) ? undefined : node;
 }

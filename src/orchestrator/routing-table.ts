@@ -11,7 +11,7 @@ import {
   type TaskRoutingInfo,
   type TaskRow,
 } from "../model/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import { IngressResolver } from "./ingress-resolver.ts";
 import { isTaskTerminal } from "./plan/index.ts";
 import {
@@ -69,7 +69,7 @@ export class VersionedRoutingTable {
   readonly #leaving = new Map<string, number>();
   /** Responses cached by version, since most nodes request the same one. */
   readonly #responses = new Map<string, Changes>();
-  #view: SwarmStateView | undefined;
+  #view: WorkloadStateView | undefined;
   /** ID of the network that endpoints use, or empty if it does not exist. */
   #networkId = "";
 
@@ -78,7 +78,7 @@ export class VersionedRoutingTable {
   }
 
   /** Applies the changes since the previous view in one step. */
-  applyView(view: SwarmStateView): void {
+  applyView(view: WorkloadStateView): void {
     for (const _ of this.applyViewInSteps(view));
   }
 
@@ -86,7 +86,7 @@ export class VersionedRoutingTable {
    * Applies the changes since the previous view, yielding after each one. The generator must finish
    * before any other method is called.
    */
-  *applyViewInSteps(view: SwarmStateView): Generator<void, void> {
+  *applyViewInSteps(view: WorkloadStateView): Generator<void, void> {
     const before = this.#view;
     if (before?.index === view.index) return;
     this.#view = view;
@@ -102,8 +102,8 @@ export class VersionedRoutingTable {
   }
 
   *#applyRouteChanges(
-    before: SwarmStateView | undefined,
-    view: SwarmStateView,
+    before: WorkloadStateView | undefined,
+    view: WorkloadStateView,
   ): Generator<void, void> {
     const { ingress, backendIds: previous } = this.#routes;
     yield* this.#routes.applyView(before, view);
@@ -116,7 +116,10 @@ export class VersionedRoutingTable {
   }
 
   /** Indexes the labels of the tasks that endpoints can select, once an endpoint exists. */
-  *#indexTasks(before: SwarmStateView | undefined, view: SwarmStateView): Generator<void, void> {
+  *#indexTasks(
+    before: WorkloadStateView | undefined,
+    view: WorkloadStateView,
+  ): Generator<void, void> {
     if (!this.#hasTaskIndex && view.endpoints.size === 0) return;
     const indexed = this.#hasTaskIndex ? before?.tasks : undefined;
     this.#hasTaskIndex = true;
@@ -130,8 +133,8 @@ export class VersionedRoutingTable {
   }
 
   *#applyEndpointChanges(
-    before: SwarmStateView | undefined,
-    view: SwarmStateView,
+    before: WorkloadStateView | undefined,
+    view: WorkloadStateView,
   ): Generator<void, void> {
     const changed = new Map<string, EndpointRow>();
     const oldEndpoints = before?.endpoints ?? new CowTree<EndpointRow>().freeze();
@@ -147,7 +150,7 @@ export class VersionedRoutingTable {
     for (const row of changed.values()) yield* this.#addEndpoint(view, row);
   }
 
-  *#addEndpoint(view: SwarmStateView, row: EndpointRow): Generator<void, void> {
+  *#addEndpoint(view: WorkloadStateView, row: EndpointRow): Generator<void, void> {
     const { id, spec } = row;
     const networkId = this.#networkId;
     const selector = spec.Selector && { namespace: spec.Namespace, labels: spec.Selector };
@@ -170,7 +173,7 @@ export class VersionedRoutingTable {
     this.#history.add(id, undefined);
   }
 
-  *#applyTaskChanges(before: SwarmStateView, view: SwarmStateView): Generator<void, void> {
+  *#applyTaskChanges(before: WorkloadStateView, view: WorkloadStateView): Generator<void, void> {
     for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
       if (after === undefined || isTaskTerminal(after) || hasStartedAgain(old, after))
         this.#leaving.delete(key);
@@ -277,7 +280,7 @@ export class VersionedRoutingTable {
     return { ...changes, services, ...(changed && { changed: changed.filter(isService) }) };
   }
 
-  *#readService(view: SwarmStateView, id: string): Generator<void, void> {
+  *#readService(view: WorkloadStateView, id: string): Generator<void, void> {
     yield;
     const head = toServiceHead(view.services.get(id), this.#routes.backendIds.has(id));
     const entry = this.#entries.get(id);
@@ -297,7 +300,7 @@ export class VersionedRoutingTable {
   }
 
   /** Updates a task in its service, and in the endpoints that select it now or did before. */
-  #readTask(view: SwarmStateView, task: TaskRow, previous = task): void {
+  #readTask(view: WorkloadStateView, task: TaskRow, previous = task): void {
     if (this.#leaving.has(task.id)) return;
     if (this.#entries.has(task.serviceId))
       this.#setTask(task.serviceId, task.id, toServiceBackend(view, task));

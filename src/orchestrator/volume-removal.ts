@@ -3,9 +3,9 @@ import { diffTrees } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import type { NodeReport, SwarmChange, VolumeRow } from "../model/index.ts";
+import type { NodeReport, VolumeRow, WorkloadChange } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmStateView } from "../server/state/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { MAX_ENTRY_CHANGES, PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 
@@ -59,10 +59,10 @@ export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope)
 class OrphanedVolumeTracker {
   readonly #removing = new Map<string, VolumeRow>();
   readonly #orphans = new Map<string, VolumeRow>();
-  #view: SwarmStateView | undefined;
+  #view: WorkloadStateView | undefined;
 
   /** Applies the changes since the previous view, yielding after each one. */
-  *applyView(view: SwarmStateView): Generator<void, void> {
+  *applyView(view: WorkloadStateView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
     const oldVolumes = before?.volumes ?? new CowTree<VolumeRow>().freeze();
@@ -88,13 +88,13 @@ class OrphanedVolumeTracker {
     return volumes;
   }
 
-  #track(volume: VolumeRow, { nodes }: SwarmStateView): void {
+  #track(volume: VolumeRow, { nodes }: WorkloadStateView): void {
     this.#removing.set(volume.id, volume);
     if (nodes.get(volume.binding?.nodeId ?? "") === undefined) this.#orphans.set(volume.id, volume);
     else this.#orphans.delete(volume.id);
   }
 }
 
-function toDeletion({ id, modifyIndex }: VolumeRow): SwarmChange {
+function toDeletion({ id, modifyIndex }: VolumeRow): WorkloadChange {
   return { table: "volumes", seen: modifyIndex, delete: id };
 }

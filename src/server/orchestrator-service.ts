@@ -21,15 +21,15 @@ import type {
   StreamFrame,
   StreamRequest,
   StreamSendResult,
-  SwarmChange,
-  SwarmTable,
-  SwarmWriteResult,
   TaskLogChunk,
   TaskReport,
   TaskUsageSource,
+  WorkloadChange,
+  WorkloadTable,
+  WorkloadWriteResult,
 } from "../model/index.ts";
 import type { Member } from "./member.ts";
-import type { SwarmStateView, WriteOrigin } from "./state/index.ts";
+import type { WorkloadStateView, WriteOrigin } from "./state/index.ts";
 
 /** Streams the chunks that `produce` yields, within the server's limits for large reads. */
 export type ChunkStreamOpener = (
@@ -153,23 +153,23 @@ export interface OrchestratorContext {
   readonly agentId: string;
   readonly usage: TaskUsageSource;
   /** Returns the current state of all swarm objects. */
-  view(): SwarmStateView;
+  view(): WorkloadStateView;
   /**
    * Calls `changed` once, in the event-loop tick after a commit changes one of the specified
    * tables. By default, it watches every table except `resources`.
    */
-  onceChanged(changed: () => void, tables?: readonly SwarmTable[]): Disposable;
+  onceChanged(changed: () => void, tables?: readonly WorkloadTable[]): Disposable;
   /**
    * Writes a batch, atomically if `whole` is set. Rejects with code `not-leader`, `no-leader` or
    * `unavailable`. Rejects with code `quota` if the store has no room for some of the changes; the
    * rest of a non-atomic batch is still written. `origin` defaults to `leader`.
    */
   write(
-    changes: readonly SwarmChange[],
+    changes: readonly WorkloadChange[],
     options: { readonly whole: boolean; readonly origin?: WriteOrigin },
-  ): Promise<SwarmWriteResult>;
+  ): Promise<WorkloadWriteResult>;
   /** Writes task statuses. Rejects with the same errors as `write`. */
-  report(reports: readonly TaskReport[]): Promise<SwarmWriteResult>;
+  report(reports: readonly TaskReport[]): Promise<WorkloadWriteResult>;
   /** Returns this datacenter's agents and servers, according to gossip and Raft. */
   members(): readonly Member[];
   /** Registers a listener for members that join, change, fail, leave or are reaped. */

@@ -1,9 +1,9 @@
 import { isQuotaError } from "../lib/util/errors.ts";
 import {
-  SWARM_TABLES,
-  type SwarmChange,
-  type SwarmWriteResult,
   type TaskReport,
+  WORKLOAD_TABLES,
+  type WorkloadChange,
+  type WorkloadWriteResult,
 } from "../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "./context.ts";
 import { EarlyFailureDetector } from "./early-failure-detector.ts";
@@ -11,9 +11,9 @@ import type { MemberSource } from "./interfaces.ts";
 import { SERVER_UNRESPONSIVE_THRESHOLD_MS } from "./limits.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
 import { writeWithDistinctVersions } from "./resource-versions.ts";
-import { type SwarmStateView, WatchSet } from "./state/index.ts";
+import { WatchSet, type WorkloadStateView } from "./state/index.ts";
 
-const WORKLOAD_TABLES = SWARM_TABLES.filter((table) => table !== "resources");
+const PLANNED_TABLES = WORKLOAD_TABLES.filter((table) => table !== "resources");
 
 /** Adapts the server's context to the interface that the orchestrator uses. */
 export function createOrchestratorContext(
@@ -29,13 +29,13 @@ export function createOrchestratorContext(
     agentId: settings.id,
     usage: context.usage,
     view: () => state.swarm.view(),
-    onceChanged: (changed, tables = WORKLOAD_TABLES) => {
+    onceChanged: (changed, tables = PLANNED_TABLES) => {
       const watch = new WatchSet();
       state.swarm.watch(watch, ...tables);
       return watch.wait(changed);
     },
     write: (batch, options) => {
-      const write = (changes: readonly SwarmChange[]) => writeChanges(context, changes, options);
+      const write = (changes: readonly WorkloadChange[]) => writeChanges(context, changes, options);
       return options.whole ? write(batch) : writeWithDistinctVersions(batch, write);
     },
     report: async (reports) => {
@@ -80,11 +80,11 @@ export function createOrchestratorContext(
  */
 async function writeChanges(
   context: ServerContext,
-  changes: readonly SwarmChange[],
+  changes: readonly WorkloadChange[],
   { whole, origin = "leader" }: Parameters<OrchestratorContext["write"]>[1],
-): Promise<SwarmWriteResult> {
+): Promise<WorkloadWriteResult> {
   const at = context.platform.clock.wall();
-  const write = async (batch: readonly SwarmChange[]): Promise<SwarmWriteResult> =>
+  const write = async (batch: readonly WorkloadChange[]): Promise<WorkloadWriteResult> =>
     unwrapWriteOutcome(
       await propose(context, "swarm.write", { changes: batch, whole, at }, origin),
     );
@@ -104,9 +104,9 @@ async function writeChanges(
  * deleted task is not recreated.
  */
 function reportsToChanges(
-  { tasks }: SwarmStateView,
+  { tasks }: WorkloadStateView,
   reports: readonly TaskReport[],
-): readonly SwarmChange[] {
+): readonly WorkloadChange[] {
   return reports.map(({ taskId, seen, status }) => {
     const task = tasks.get(taskId);
     return task === undefined

@@ -1,4 +1,4 @@
-import type { SwarmChange, SwarmWriteResult } from "../model/index.ts";
+import type { WorkloadChange, WorkloadWriteResult } from "../model/index.ts";
 
 /**
  * Writes a non-atomic batch in order, as log entries that each change at most one Kubernetes object
@@ -6,9 +6,9 @@ import type { SwarmChange, SwarmWriteResult } from "../model/index.ts";
  * so a watch can resume after any event. Raft still replicates and syncs the entries together.
  */
 export async function writeWithDistinctVersions(
-  changes: readonly SwarmChange[],
-  write: (changes: readonly SwarmChange[]) => Promise<SwarmWriteResult>,
-): Promise<SwarmWriteResult> {
+  changes: readonly WorkloadChange[],
+  write: (changes: readonly WorkloadChange[]) => Promise<WorkloadWriteResult>,
+): Promise<WorkloadWriteResult> {
   const starts = findEntryStarts(changes);
   const results = await Promise.all(
     starts.map(async (start, entry) => {
@@ -23,7 +23,7 @@ export async function writeWithDistinctVersions(
 }
 
 /** Returns the position of the first change of each log entry. */
-function findEntryStarts(changes: readonly SwarmChange[]): readonly number[] {
+function findEntryStarts(changes: readonly WorkloadChange[]): readonly number[] {
   const starts = [0];
   const kinds = new Set<string>();
   for (const [at, change] of changes.entries()) {

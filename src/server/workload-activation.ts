@@ -2,7 +2,7 @@ import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import type { ServerContext } from "./context.ts";
 import { FIRST_SAMPLE_POLL_INTERVAL_MS, FIRST_SAMPLE_TIMEOUT_MS } from "./limits.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
-import type { IndexedResult, StateStore, SwarmStateView, WatchSet } from "./state/index.ts";
+import type { IndexedResult, StateStore, WatchSet, WorkloadStateView } from "./state/index.ts";
 
 /** The tables that `areWorkloadsActive` reads. */
 export const ACTIVATION_TABLES = ["clusters", "nodes", "services", "resources"] as const;
@@ -13,7 +13,7 @@ export const ACTIVATION_TABLES = ["clusters", "nodes", "services", "resources"] 
  * always register, which makes an upgraded or mixed cluster active. A restore can bring in services
  * and Kubernetes objects without any node.
  */
-export function areWorkloadsActive(view: SwarmStateView): boolean {
+export function areWorkloadsActive(view: WorkloadStateView): boolean {
   const { cluster, nodes, services, resources } = view;
   return nodes.size + services.size + resources.size > 0 || cluster?.kubernetes !== undefined;
 }

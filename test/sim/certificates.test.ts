@@ -7,7 +7,7 @@ import { getCertificateGracePeriodMs } from "../../src/daemon/roles/certificate-
 import { createCertificateSigner } from "../../src/daemon/roles/certificate-signer.ts";
 import { createCa, createCsr, isCertificateExpired } from "../../src/lib/pki/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
-import type { SwarmStateView } from "../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../src/server/state/index.ts";
 import { SimProcess } from "./engine/process.ts";
 import { SimRandom } from "./engine/random.ts";
 import { Scheduler } from "./engine/scheduler.ts";
@@ -79,7 +79,7 @@ class CertificateWorld {
     };
     const nodes = new Map([["n", { agentId: "a", spec: { Role: "worker" } }]]);
     const sign = createCertificateSigner({
-      view: () => ({ cluster, nodes }) as unknown as SwarmStateView,
+      view: () => ({ cluster, nodes }) as unknown as WorkloadStateView,
       clock: this.worker,
       datacenter: "dc1",
       domain: "consul",

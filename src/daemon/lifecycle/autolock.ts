@@ -2,7 +2,7 @@ import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { watchSwarmTables } from "../../orchestrator/index.ts";
+import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import type { RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, CATCH_UP_POLL_INTERVAL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
 import { fetchTrustedCas } from "./node-calls.ts";
@@ -28,7 +28,7 @@ export class AutolockManager implements Disposable {
 
   constructor(options: AutolockOptions) {
     this.#options = options;
-    this.#subscription = watchSwarmTables(options.agent.state, ["clusters"], () => {
+    this.#subscription = watchWorkloadTables(options.agent.state, ["clusters"], () => {
       if (this.#caughtUp) void this.#apply();
     });
   }

@@ -8,7 +8,7 @@ import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import { type ClusterRow, getAgentCa, type NodeAdmissionRequest } from "../../model/index.ts";
-import { watchSwarmTables } from "../../orchestrator/index.ts";
+import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import {
   buildCertificateIssueRequest,
   getCertificateIssuanceSettings,
@@ -131,7 +131,7 @@ function waitForCluster({ state }: RunningServer, signal: AbortSignal): Promise<
       following[Symbol.dispose]();
       reject(new KvorumError("unavailable", "The agent is stopping"));
     };
-    const following = watchSwarmTables(state, ["clusters"], ({ cluster }) => {
+    const following = watchWorkloadTables(state, ["clusters"], ({ cluster }) => {
       if (cluster === undefined) return;
       following[Symbol.dispose]();
       signal.removeEventListener("abort", end);

@@ -10,7 +10,7 @@ import {
   KUBERNETES_SERVER_NAME,
   type KubernetesEndpoint,
 } from "../../model/index.ts";
-import { watchSwarmTables } from "../../orchestrator/index.ts";
+import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import type { RunningServer } from "../roles/index.ts";
 import {
   KUBERNETES_CERTIFICATE_LIFETIME_MS,
@@ -40,7 +40,7 @@ export class KubernetesListener implements AsyncDisposable {
     this.#agent = agent;
     this.#platform = platform;
     this.#logger = platform.log.logger.named("kubernetes");
-    this.#subscription = watchSwarmTables(agent.state, ["clusters"], () => this.#check());
+    this.#subscription = watchWorkloadTables(agent.state, ["clusters"], () => this.#check());
     this.#check();
   }
 

@@ -14,7 +14,7 @@ import {
   getTrustedCaCertificates,
   type NodeRole,
 } from "../../model/index.ts";
-import { type StateStore, type SwarmStateView, WatchSet } from "../../server/state/index.ts";
+import { type StateStore, WatchSet, type WorkloadStateView } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { type AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
 import type { AutoConfigServer } from "./auto-config-server.ts";
@@ -64,7 +64,7 @@ export function buildCertificateIssueRequest({
 }
 
 export interface CertificateSignerOptions {
-  readonly view: () => SwarmStateView;
+  readonly view: () => WorkloadStateView;
   readonly clock: Pick<Clock, "wall">;
   readonly datacenter: string;
   readonly domain: string;
@@ -160,7 +160,7 @@ export function toSignedCertificate(
  * as a server.
  */
 function rejectServerImpersonation(
-  nodes: SwarmStateView["nodes"],
+  nodes: WorkloadStateView["nodes"],
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
 ): void {
   if (caller?.verifyError === undefined && caller?.name === agentId) return;

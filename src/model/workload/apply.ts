@@ -1,6 +1,6 @@
 import type { ObjectOwner } from "./ownership.ts";
 import type { RouteSpec } from "./routing.ts";
-import type { NetworkSpec, SwarmRows } from "./rows.ts";
+import type { NetworkSpec, WorkloadRows } from "./rows.ts";
 import type { ConfigSpec, SecretSpec, ServiceSpec, VolumeSpec } from "./spec.ts";
 
 /** The kinds of objects that `Workload.Apply` manages, in the order in which it creates them. */
@@ -78,7 +78,7 @@ export interface ApplyResult {
 
 /** The objects of one namespace, without secret values and registry credentials. */
 export type NamespaceContents = {
-  readonly [Table in `${ObjectKind}s` | "tasks"]: readonly SwarmRows[Table][];
+  readonly [Table in `${ObjectKind}s` | "tasks"]: readonly WorkloadRows[Table][];
 };
 
 /** The members of `NamespaceContents`, in the order in which pages and responses contain them. */

@@ -5,7 +5,7 @@ import type { TaskDecisionSource, TaskState } from "./rows.ts";
  * The response of `GET /swarm/why`, which explains task placement or the routing of a service's
  * port.
  */
-export interface SwarmExplainResponse {
+export interface WorkloadExplainResponse {
   readonly kind: "service" | "task" | "node" | "port";
   /** ID of the explained object. For a port, this is the ID of its service. */
   readonly id: string;

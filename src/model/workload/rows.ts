@@ -521,7 +521,7 @@ export interface VolumeRow extends Row {
 }
 
 /** Maps each table to its row type. */
-export interface SwarmRows {
+export interface WorkloadRows {
   readonly clusters: ClusterRow;
   readonly nodes: NodeRow;
   readonly services: ServiceRow;
@@ -534,8 +534,8 @@ export interface SwarmRows {
   readonly routes: RouteRow;
   readonly resources: ResourceRow;
 }
-export type SwarmTable = keyof SwarmRows;
-export const SWARM_TABLES = [
+export type WorkloadTable = keyof WorkloadRows;
+export const WORKLOAD_TABLES = [
   "clusters",
   "nodes",
   "services",
@@ -547,11 +547,11 @@ export const SWARM_TABLES = [
   "endpoints",
   "routes",
   "resources",
-] as const satisfies readonly SwarmTable[];
+] as const satisfies readonly WorkloadTable[];
 
 /** A change to an orchestrator object. */
-export type SwarmChange = TableChange<SwarmRows>;
-export type SwarmWriteResult = BatchWriteResult;
+export type WorkloadChange = TableChange<WorkloadRows>;
+export type WorkloadWriteResult = BatchWriteResult;
 
 /** A task status update to write to the store. */
 export interface TaskReport {

@@ -7,7 +7,7 @@ import {
   type ServiceRow,
 } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { diffRows } from "../kubernetes/owned-rows.ts";
 import type { AutoscaleController } from "./controller.ts";
@@ -40,7 +40,7 @@ export class Autoscaler {
     const wake = new InterruptibleSleeper(clock);
     signal.addEventListener("abort", wake.call);
     const labeled = new Set<string>();
-    let previous: SwarmStateView["services"] | undefined;
+    let previous: WorkloadStateView["services"] | undefined;
     while (!signal.aborted) {
       const { services, resources } = this.#context.view();
       for (const { key, after } of diffRows(previous, services)) {

@@ -6,7 +6,7 @@ import {
   type AutoscalingExplanation,
   listResources,
   type ServiceRow,
-  type SwarmChange,
+  type WorkloadChange,
 } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
@@ -140,7 +140,7 @@ export class AutoscaleController {
  * Changes only the replica count. Unlike a user's update, this keeps the rollback spec and the
  * update status, and does not invalidate the version that a client has read.
  */
-function buildScaleChange(service: ServiceRow, record: AutoscaleRecord): SwarmChange {
+function buildScaleChange(service: ServiceRow, record: AutoscaleRecord): WorkloadChange {
   const spec = { ...service.spec, Mode: { Replicated: { Replicas: record.to } } };
   const put = { ...omitStoreMetadata(service), spec, lastAutoscale: record };
   return { table: "services", seen: service.modifyIndex, put };

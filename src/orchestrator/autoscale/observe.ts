@@ -7,7 +7,7 @@ import {
   type TaskUsageSample,
   type TaskUsageSource,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
 import type { ScalingInput } from "./decide.ts";
 import {
@@ -19,7 +19,7 @@ import type { TaskObservation } from "./recommend.ts";
 
 /** Returns the state and usage of a service's live tasks. `now` is Unix time in milliseconds. */
 export function collectTaskObservations(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   usage: TaskUsageSource,
   serviceId: string,
   now: number,

@@ -2,7 +2,7 @@ import {
   findUtilizationBaseline,
   getServiceOptions,
   type ServiceRow,
-  type SwarmChange,
+  type WorkloadChange,
 } from "../../model/index.ts";
 import type { ScalingDecision } from "./decide.ts";
 import { SERVICE_SCALE_UP_WINDOW_MS } from "./limits.ts";
@@ -19,7 +19,7 @@ export interface ScalingTarget {
    * Returns changes to related objects, such as the HorizontalPodAutoscaler's status. They are
    * written atomically with the service.
    */
-  listChanges?(decision: ScalingDecision): readonly SwarmChange[];
+  listChanges?(decision: ScalingDecision): readonly WorkloadChange[];
 }
 
 /** Returns the target that a service's labels define, or `undefined` if it does not autoscale. */

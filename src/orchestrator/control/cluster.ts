@@ -6,7 +6,7 @@ import {
   generateSwarmId,
   getAgentCa,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { createOutOfSequenceError } from "./errors.ts";
 import { checkSwarmSpec, listIgnoredSwarmSettings } from "./swarm-spec.ts";
@@ -14,7 +14,7 @@ import type { Transaction } from "./transaction.ts";
 
 const UNLOCK_KEY_BYTES = 32;
 
-export function requireCluster({ cluster }: SwarmStateView): ClusterRow {
+export function requireCluster({ cluster }: WorkloadStateView): ClusterRow {
   if (cluster === undefined)
     throw new ControlError(
       "initializing",

@@ -6,10 +6,10 @@ import {
   type Mount,
   type Privileges,
   type ServiceSpec,
-  type SwarmChange,
   type VolumeSpec,
+  type WorkloadChange,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 
 /**
  * Reports whether a change grants privileges on a node's host and therefore requires the `host` ACL
@@ -17,8 +17,8 @@ import type { SwarmStateView } from "../../server/state/index.ts";
  * affect the result. `base` is the state before the request, and `view` is the state after it.
  */
 export function grantsHostPrivileges(
-  states: { readonly base: SwarmStateView; readonly view: SwarmStateView },
-  change: SwarmChange,
+  states: { readonly base: WorkloadStateView; readonly view: WorkloadStateView },
+  change: WorkloadChange,
 ): boolean {
   if (!("put" in change)) return false;
   const { base } = states;
@@ -42,7 +42,7 @@ export function grantsHostPrivileges(
 
 /** Returns whether the tasks of a service have privileges on their node's host. */
 export function requiresHostPrivileges(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { TaskTemplate: task, Networks = [] }: ServiceSpec,
 ): boolean {
   const onHostNetwork = [...(task.Networks ?? []), ...Networks].some(
@@ -94,7 +94,7 @@ function mountsHostPath({ Type = "bind", VolumeOptions }: Mount): boolean {
  * Reports whether the named volume, or any per-slot volume derived from that name, exposes a host
  * path.
  */
-function hasHostVolume(view: SwarmStateView, name: string): boolean {
+function hasHostVolume(view: WorkloadStateView, name: string): boolean {
   const wanted = name.toLowerCase();
   return view
     .volumesWithPrefix(name)

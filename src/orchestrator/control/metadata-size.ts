@@ -1,7 +1,7 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { writeJson } from "../../lib/util/json.ts";
-import type { SwarmChange } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadChange } from "../../model/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createBadRequestError } from "./errors.ts";
 import { MAX_SPEC_BYTES } from "./limits.ts";
 
@@ -9,7 +9,7 @@ import { MAX_SPEC_BYTES } from "./limits.ts";
  * Rejects a new or edited spec whose labels and options are too large. The size of a service spec
  * and the size of secret and config data are checked separately.
  */
-export function checkMetadataSize(view: SwarmStateView, change: SwarmChange): void {
+export function checkMetadataSize(view: WorkloadStateView, change: WorkloadChange): void {
   if (!("put" in change) || change.table === "services" || change.table === "tasks") return;
   if (change.table === "resources") return;
   const { id, spec } = change.put;

@@ -1,7 +1,7 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
 import type { ControlRequest, RebalancePlan } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata, previewRebalancing } from "../plan/index.ts";
 import { checkOwner } from "./ownership.ts";
 import { findService } from "./references.ts";
@@ -12,7 +12,7 @@ import type { Transaction } from "./transaction.ts";
  * that Kubernetes does not manage.
  */
 export async function planRebalance(
-  { view, context }: { readonly view: SwarmStateView; readonly context: OrchestratorContext },
+  { view, context }: { readonly view: WorkloadStateView; readonly context: OrchestratorContext },
   targets: readonly string[],
 ): Promise<RebalancePlan> {
   const slices = new TimeSlicer(context.platform.clock);

@@ -4,10 +4,10 @@ import type {
   NodeRow,
   ObjectKind,
   ServiceRow,
-  SwarmRows,
   TaskRow,
+  WorkloadRows,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createBadRequestError, createNotFoundError } from "./errors.ts";
 
 /**
@@ -41,20 +41,20 @@ export function findByIdPrefix<R>(rows: FrozenTree<R>, text: string): R[] {
   return found;
 }
 
-export function findService(view: SwarmStateView, text: string): ServiceRow {
+export function findService(view: WorkloadStateView, text: string): ServiceRow {
   return resolveReference("service", view.services, text, (name) => {
     const row = view.services.get(view.idOf("services", name) ?? "");
     return row?.spec.Name === name ? [row] : [];
   });
 }
 
-export function findNode(view: SwarmStateView, text: string): NodeRow {
+export function findNode(view: WorkloadStateView, text: string): NodeRow {
   return resolveReference("node", view.nodes, text, (name) =>
     listRows(view.nodes).filter((node) => getNodeHostname(node) === name),
   );
 }
 
-export function findTask(view: SwarmStateView, text: string): TaskRow {
+export function findTask(view: WorkloadStateView, text: string): TaskRow {
   return resolveReference("task", view.tasks, text, (name) => {
     // A full task name ends with the task ID.
     const task = view.tasks.get(name.slice(name.lastIndexOf(".") + 1));
@@ -83,7 +83,7 @@ export function listRows<R>(rows: FrozenTree<R>): R[] {
  * Finds a network by ID, name or ID prefix, or returns `undefined`. Unlike in old Docker clusters,
  * names are unique.
  */
-export function findNetwork(view: SwarmStateView, text: string): NetworkRow | undefined {
+export function findNetwork(view: WorkloadStateView, text: string): NetworkRow | undefined {
   const exact = view.networks.get(text) ?? view.networks.get(view.idOf("networks", text) ?? "");
   if (exact !== undefined && (exact.id === text || exact.spec.Name === text)) return exact;
   const found = findByIdPrefix(view.networks, text);
@@ -94,16 +94,16 @@ export function findNetwork(view: SwarmStateView, text: string): NetworkRow | un
 
 /** Finds an object by its exact name, or returns `undefined`. */
 export function findByName<Kind extends ObjectKind>(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   kind: Kind,
   name: string,
-): SwarmRows[`${Kind}s`] | undefined {
+): WorkloadRows[`${Kind}s`] | undefined {
   const table: `${ObjectKind}s` = `${kind}s`;
   const row = view[table].get(view.idOf(table, name) ?? "");
-  return row?.spec.Name === name ? (row as SwarmRows[`${Kind}s`]) : undefined;
+  return row?.spec.Name === name ? (row as WorkloadRows[`${Kind}s`]) : undefined;
 }
 
-export function requireNetwork(view: SwarmStateView, text: string): NetworkRow {
+export function requireNetwork(view: WorkloadStateView, text: string): NetworkRow {
   const network = findNetwork(view, text);
   if (network === undefined) throw createNotFoundError(`network ${text} not found`);
   return network;

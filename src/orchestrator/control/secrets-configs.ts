@@ -6,7 +6,7 @@ import {
   generateSwarmId,
   type SecretSpec,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createInvalidSpecError, createNotFoundError, createOutOfSequenceError } from "./errors.ts";
 import { MAX_CONFIG_BYTES, MAX_SECRET_BYTES } from "./limits.ts";
 import { validateSecretOrConfigName } from "./names.ts";
@@ -59,7 +59,7 @@ export function insertSecretOrConfig(
 
 /** Returns why a secret or config cannot be removed, or `undefined` if it is unused. */
 export function describeSecretOrConfigUsage(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   kind: SecretOrConfigKind,
   { id, spec: { Name } }: ConfigRow,
 ): string | undefined {
@@ -83,7 +83,7 @@ export function describeSecretOrConfigUsage(
  * is reported as not found, because only its owner may see it.
  */
 export function findSecretOrConfig(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   kind: SecretOrConfigKind,
   target: string,
 ): ConfigRow {

@@ -1,14 +1,14 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
-import type { RowInput, SwarmChange, SwarmRows, SwarmTable } from "../../model/index.ts";
+import type { RowInput, WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createOutOfSequenceError } from "./errors.ts";
 import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
 import { checkMetadataSize } from "./metadata-size.ts";
 
-type Row = SwarmRows[Exclude<SwarmTable, "resources">];
+type Row = WorkloadRows[Exclude<WorkloadTable, "resources">];
 
 /** Throws an error with code `permission-denied` unless the caller has the `host` ACL rule. */
 export type HostPermissionCheck = () => void;
@@ -17,22 +17,22 @@ export type HostPermissionCheck = () => void;
 export class Transaction {
   readonly context: OrchestratorContext;
   /** The stored state at the start of the transaction. */
-  readonly base: SwarmStateView;
+  readonly base: WorkloadStateView;
   /** The changes by table and ID. A later change to a row replaces an earlier one. */
-  readonly #changes = new Map<string, SwarmChange>();
+  readonly #changes = new Map<string, WorkloadChange>();
   /**
    * Maps the table and lowercase name of each changed row to its ID. The value is `undefined` if
    * the row was removed.
    */
   readonly #names = new Map<string, string | undefined>();
-  readonly #trees = new Map<SwarmTable, CowTree<Row>>();
+  readonly #trees = new Map<WorkloadTable, CowTree<Row>>();
   /**
    * Changes that have not been applied to `#view` yet. They are applied lazily, because most
    * requests never read their own writes.
    */
-  readonly #unapplied: SwarmChange[] = [];
+  readonly #unapplied: WorkloadChange[] = [];
   readonly #commitHooks: (() => Promise<void>)[] = [];
-  #view: SwarmStateView;
+  #view: WorkloadStateView;
   /** If set, the changes are validated and authorized, but not written. */
   isDryRun = false;
 
@@ -62,7 +62,7 @@ export class Transaction {
    * The state including this transaction's changes. Changes to tasks and Kubernetes resources are
    * not reflected.
    */
-  get view(): SwarmStateView {
+  get view(): WorkloadStateView {
     for (const change of this.#unapplied.splice(0)) this.#applyToView(change);
     return this.#view;
   }
@@ -71,14 +71,14 @@ export class Transaction {
     return this.context.platform.clock.wall();
   }
 
-  put<T extends SwarmTable>(table: T, row: RowInput<SwarmRows[T]>): void {
+  put<T extends WorkloadTable>(table: T, row: RowInput<WorkloadRows[T]>): void {
     const { id } = row as RowInput<Row>;
-    const change = { table, seen: this.#getVersion(table, id), put: row } as SwarmChange;
+    const change = { table, seen: this.#getVersion(table, id), put: row } as WorkloadChange;
     checkMetadataSize(this.base, change);
     this.#add(id, change);
   }
 
-  remove(table: SwarmTable, id: string): void {
+  remove(table: WorkloadTable, id: string): void {
     this.#add(id, { table, seen: this.#getVersion(table, id), delete: id });
   }
 
@@ -107,7 +107,7 @@ export class Transaction {
     return true;
   }
 
-  #add(id: string, change: SwarmChange): void {
+  #add(id: string, change: WorkloadChange): void {
     this.#changes.set(`${change.table} ${id}`, change);
     this.#unapplied.push(change);
   }
@@ -115,20 +115,20 @@ export class Transaction {
   /** Returns the current versions of some stored rows and of all changed rows, ordered by ID. */
   #withChanges<T extends "services" | "volumes">(
     table: T,
-    stored: readonly SwarmRows[T][],
-  ): readonly SwarmRows[T][] {
-    const rows = this.view[table] as FrozenTree<SwarmRows[T]>;
-    const changed = [...diffTrees(this.base[table] as FrozenTree<SwarmRows[T]>, rows)];
+    stored: readonly WorkloadRows[T][],
+  ): readonly WorkloadRows[T][] {
+    const rows = this.view[table] as FrozenTree<WorkloadRows[T]>;
+    const changed = [...diffTrees(this.base[table] as FrozenTree<WorkloadRows[T]>, rows)];
     const ids = new Set([...stored.map(({ id }) => id), ...changed.map(({ key }) => key)]);
     return [...ids].sort().flatMap((id) => rows.get(id) ?? []);
   }
 
-  #getVersion(table: SwarmTable, id: string): number {
+  #getVersion(table: WorkloadTable, id: string): number {
     const row = table === "clusters" ? this.base.cluster : this.base[table].get(id);
     return row?.modifyIndex ?? 0;
   }
 
-  #applyToView(change: SwarmChange): void {
+  #applyToView(change: WorkloadChange): void {
     if (change.table === "tasks" || change.table === "resources") return;
     const metadata = { createIndex: 0, modifyIndex: change.seen ?? 0, createdAt: 0, updatedAt: 0 };
     if (change.table === "clusters") {
@@ -163,6 +163,6 @@ export async function runTransaction<T>(
   throw createOutOfSequenceError();
 }
 
-function nameKey(table: SwarmTable, name = ""): string {
+function nameKey(table: WorkloadTable, name = ""): string {
   return `${table} ${name.toLowerCase()}`;
 }

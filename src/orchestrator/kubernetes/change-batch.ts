@@ -2,15 +2,15 @@ import type { RandomSource } from "../../lib/platform/index.ts";
 import {
   buildResourceDeleteChange,
   buildResourcePutChange,
-  type SwarmChange,
+  type WorkloadChange,
 } from "../../model/index.ts";
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { MultiMap } from "./multi-map.ts";
 import { listIndexKeys } from "./topics.ts";
 
 export interface ChangeBatchOptions {
-  readonly view: SwarmStateView;
+  readonly view: WorkloadStateView;
   /** Unix time in milliseconds. */
   readonly now: number;
   /** Unix time of the last large jump of the wall clock, if any. */
@@ -23,7 +23,7 @@ export interface ChangeBatchOptions {
  * earlier passes have staged, and the changes are committed together.
  */
 export class ChangeBatch {
-  readonly view: SwarmStateView;
+  readonly view: WorkloadStateView;
   readonly now: number;
   readonly jumpedAt: number | undefined;
   readonly random: RandomSource;
@@ -31,7 +31,7 @@ export class ChangeBatch {
   readonly #objects = new Map<string, AnyKubeObject | undefined>();
   /** Maps index keys to the IDs of staged objects. */
   readonly #members = new MultiMap();
-  readonly #rows = new Map<string, SwarmChange>();
+  readonly #rows = new Map<string, WorkloadChange>();
   /** Reverts the changes of the current pass, when called in reverse order. */
   #undo: (() => void)[] = [];
 
@@ -74,7 +74,7 @@ export class ChangeBatch {
   }
 
   /** Stages a change to a row. Returns false if the batch already changes that row or name. */
-  stageRow(change: SwarmChange): boolean {
+  stageRow(change: WorkloadChange): boolean {
     const key = `${change.table}/${identifyRow(change)}`;
     if (this.#rows.has(key)) return false;
     this.#undo.push(() => this.#rows.delete(key));
@@ -95,9 +95,9 @@ export class ChangeBatch {
    * Returns the staged changes. Rows and pods come first, so that a workload's status never
    * describes something that has not been written yet.
    */
-  listChanges(): readonly SwarmChange[] {
-    const pods: SwarmChange[] = [];
-    const others: SwarmChange[] = [];
+  listChanges(): readonly WorkloadChange[] {
+    const pods: WorkloadChange[] = [];
+    const others: WorkloadChange[] = [];
     for (const [id, object] of this.#objects) {
       const row = this.view.resources.get(id);
       const list = (object ?? row?.object)?.kind === "Pod" ? pods : others;
@@ -116,7 +116,7 @@ export class ChangeBatch {
 }
 
 /** Returns the ID of an existing row, or the name of a new one, since its ID is random. */
-function identifyRow(change: SwarmChange): string {
+function identifyRow(change: WorkloadChange): string {
   if ("delete" in change) return change.delete;
   const { put } = change;
   return change.seen === 0 && "spec" in put && "Name" in put.spec ? `new:${put.spec.Name}` : put.id;

@@ -1,6 +1,6 @@
 import { isQuotaError } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
-import type { BatchWriteConflict, SwarmChange } from "../../model/index.ts";
+import type { BatchWriteConflict, WorkloadChange } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { MAX_BYTES_PER_WRITE, MAX_CHANGES_PER_WRITE } from "./limits.ts";
 
@@ -14,7 +14,7 @@ export interface CommitResult {
 /** Writes changes in pieces of bounded size. Stops at the first error, unless it is the quota's. */
 export async function commitChanges(
   context: OrchestratorContext,
-  changes: readonly SwarmChange[],
+  changes: readonly WorkloadChange[],
   signal: AbortSignal,
 ): Promise<CommitResult> {
   const conflicts = new Set<BatchWriteConflict["why"]>();
@@ -33,8 +33,8 @@ export async function commitChanges(
   return { conflicts, error };
 }
 
-function* splitChanges(changes: readonly SwarmChange[]): Generator<readonly SwarmChange[]> {
-  let piece: SwarmChange[] = [];
+function* splitChanges(changes: readonly WorkloadChange[]): Generator<readonly WorkloadChange[]> {
+  let piece: WorkloadChange[] = [];
   let bytes = 0;
   for (const change of changes) {
     piece.push(change);

@@ -1,9 +1,9 @@
 import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { SWARM_TABLES } from "../../model/index.ts";
+import { WORKLOAD_TABLES } from "../../model/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { ChangeBatch } from "./change-batch.ts";
 import { CLUSTER_ID } from "./cluster.ts";
@@ -46,7 +46,7 @@ export class KubernetesController {
   /** The number of consecutive failures of each object. */
   readonly #failures = new Map<string, number>();
   readonly #activity: Activity = { kind: "controller", name: "kubernetes" };
-  #view: SwarmStateView;
+  #view: WorkloadStateView;
   /** The monotonic time before which no further failure is logged. */
   #quietUntil = 0;
 
@@ -73,7 +73,7 @@ export class KubernetesController {
     const wake = new InterruptibleSleeper(clock);
     signal.addEventListener("abort", wake.call);
     while (!signal.aborted) {
-      using _store = this.#context.onceChanged(wake.call, SWARM_TABLES);
+      using _store = this.#context.onceChanged(wake.call, WORKLOAD_TABLES);
       await this.#drive(this.#refresh(), signal);
       const { delayMs } = this.#queue;
       if (delayMs <= 0) await this.#runBatch(signal);
@@ -193,7 +193,7 @@ export class KubernetesController {
  * Returns the flow in which an object is queued. Objects share a flow if they have the same kind,
  * namespace and controller. A StatefulSet's claims have no controller, but have the same labels.
  */
-function getFlow({ resources }: SwarmStateView, id: string): string {
+function getFlow({ resources }: WorkloadStateView, id: string): string {
   const prefix = id.slice(0, id.lastIndexOf("/"));
   const object = resources.get(id)?.object;
   if (object?.kind === "PersistentVolumeClaim")

@@ -1,6 +1,6 @@
 import { getNodeLabels } from "../../model/index.ts";
 import type { LoadBalancerStatus } from "../../model/kubernetes/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster } from "../plan/index.ts";
 import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
 import type { Steps } from "./steps.ts";
@@ -8,7 +8,7 @@ import type { Steps } from "./steps.ts";
 const ID_SUFFIX_LENGTH = 6;
 
 /** Maps node IDs to Node names. Nodes that share a host name are told apart by a suffix. */
-export function* assignNodeNames({ nodes }: SwarmStateView): Steps<ReadonlyMap<string, string>> {
+export function* assignNodeNames({ nodes }: WorkloadStateView): Steps<ReadonlyMap<string, string>> {
   const rows = Array.from(nodes.entries(), ([, node]) => node).filter(
     (node) => node.description !== undefined && !hasLeftCluster(node),
   );
@@ -28,7 +28,7 @@ export function* assignNodeNames({ nodes }: SwarmStateView): Steps<ReadonlyMap<s
  * Returns the status of a load balancer or ingress. The status lists node addresses, because every
  * node serves the traffic.
  */
-export function buildLoadBalancerStatus({ nodes }: SwarmStateView): LoadBalancerStatus {
+export function buildLoadBalancerStatus({ nodes }: WorkloadStateView): LoadBalancerStatus {
   const addresses = new Set<string>();
   for (const [, { status }] of nodes.entries()) {
     if (addresses.size === MAX_LOAD_BALANCER_ADDRESSES) break;

@@ -12,7 +12,7 @@ import {
   RESOURCE_KINDS,
 } from "../../model/kubernetes/index.ts";
 import { generateUuid } from "../../server/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { ChangeBatch } from "./change-batch.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
 import { withMetadata } from "./objects.ts";
@@ -20,7 +20,7 @@ import { withMetadata } from "./objects.ts";
 /** Reads the objects of one namespace by name, and stages changes to them. It performs no I/O. */
 export class ObjectEditor {
   readonly batch: ChangeBatch;
-  readonly view: SwarmStateView;
+  readonly view: WorkloadStateView;
   readonly namespace: string;
   /** Unix time in milliseconds. */
   readonly now: number;

@@ -1,6 +1,6 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
-import { buildResourceId, type SwarmRows } from "../../model/index.ts";
+import { buildResourceId, type WorkloadRows } from "../../model/index.ts";
 
 /** The tables whose rows can be generated from Kubernetes objects. */
 export const OWNED_TABLES = [
@@ -12,7 +12,7 @@ export const OWNED_TABLES = [
   "routes",
 ] as const;
 export type OwnedTable = (typeof OWNED_TABLES)[number];
-export type OwnedRow = SwarmRows[OwnedTable];
+export type OwnedRow = WorkloadRows[OwnedTable];
 
 /** Returns the differences of a table between two views. Without `before`, every row is new. */
 export function diffRows<Row>(

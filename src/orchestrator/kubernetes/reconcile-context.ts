@@ -4,9 +4,9 @@ import {
   generateSwarmId,
   type NodeRow,
   type ServiceRow,
-  type SwarmChange,
-  type SwarmRows,
   type TaskRow,
+  type WorkloadChange,
+  type WorkloadRows,
 } from "../../model/index.ts";
 import {
   isResourceKind,
@@ -164,26 +164,26 @@ export class ReconcileContext extends ObjectEditor {
   }
 
   /** Returns the rows that were generated from this object, or from a predecessor of its name. */
-  listOwned<T extends OwnedTable>(table: T, ownerId = this.id): readonly SwarmRows[T][] {
+  listOwned<T extends OwnedTable>(table: T, ownerId = this.id): readonly WorkloadRows[T][] {
     const key = ROW_INDEXES.owned(table, ownerId);
     if (ownerId !== this.id) this.subscribe(key);
     const rows = [...this.index.members.get(key)].sort().map((id) => this.view[table].get(id));
-    return rows as SwarmRows[T][];
+    return rows as WorkloadRows[T][];
   }
 
   /** Stages a change to a row that is not a Kubernetes object, such as a service or volume. */
-  write(change: SwarmChange): void {
+  write(change: WorkloadChange): void {
     if (!this.batch.stageRow(change)) this.scheduleAt(0);
   }
 
   /** Creates or updates the object's row in `table`. Without `spec`, deletes the row. */
-  syncRow<T extends DerivedTable>(table: T, spec: SwarmRows[T]["spec"] | undefined): void {
+  syncRow<T extends DerivedTable>(table: T, spec: WorkloadRows[T]["spec"] | undefined): void {
     const [row] = this.listOwned(table);
     if (spec === undefined) {
       if (row !== undefined) this.write({ table, seen: row.modifyIndex, delete: row.id });
     } else if (!deepEqual(row?.spec, spec)) {
       const put = { id: row?.id ?? generateSwarmId(this.random), spec };
-      this.write({ table, seen: row?.modifyIndex ?? 0, put } as SwarmChange);
+      this.write({ table, seen: row?.modifyIndex ?? 0, put } as WorkloadChange);
     }
   }
 

@@ -8,7 +8,7 @@ import {
   type ResourceRow,
 } from "../../model/index.ts";
 import type { AnyKubeObject, LoadBalancerStatus } from "../../model/kubernetes/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { MultiMap } from "./multi-map.ts";
 import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";
 import { getEventExpiry, isTerminating, NAMESPACED_KINDS } from "./objects.ts";
@@ -41,14 +41,14 @@ export class StoreIndex {
   readonly #events = new Map<string, CowTree<string>>();
   readonly #summaries = new Map<string, unknown>();
   readonly #listener: ChangeListener;
-  #view: SwarmStateView | undefined;
+  #view: WorkloadStateView | undefined;
 
   constructor(listener: ChangeListener) {
     this.#listener = listener;
   }
 
   /** Moves the indexes to a newer view, and reports the changes to the listener. */
-  *update(view: SwarmStateView): Steps {
+  *update(view: WorkloadStateView): Steps {
     const previous = this.#view;
     this.#view = view;
     yield* this.#updateNodes(previous, view);
@@ -95,7 +95,7 @@ export class StoreIndex {
   }
 
   #updateObject(
-    view: SwarmStateView,
+    view: WorkloadStateView,
     id: string,
     before: ResourceRow | undefined,
     after: ResourceRow | undefined,
@@ -144,7 +144,7 @@ export class StoreIndex {
     this.#listener.enqueue(buildResourcePrefix("Event", namespace));
   }
 
-  *#enqueueContents({ resources }: SwarmStateView, namespace: string): Steps {
+  *#enqueueContents({ resources }: WorkloadStateView, namespace: string): Steps {
     for (const kind of NAMESPACED_KINDS) {
       const prefix = buildResourcePrefix(kind, namespace);
       for (const [id] of resources.entries(prefix, getPrefixRangeEnd(prefix))) {
@@ -154,7 +154,7 @@ export class StoreIndex {
     }
   }
 
-  *#updateOwnedRows(previous: SwarmStateView | undefined, view: SwarmStateView): Steps {
+  *#updateOwnedRows(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {
     for (const table of OWNED_TABLES) {
       for (const { key, before, after } of diffRows<OwnedRow>(previous?.[table], view[table])) {
         const owners = [findOwnerId(before), findOwnerId(after)];
@@ -173,7 +173,7 @@ export class StoreIndex {
     }
   }
 
-  *#updateNodes(previous: SwarmStateView | undefined, view: SwarmStateView): Steps {
+  *#updateNodes(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {
     const { fire } = this.#listener;
     let hasStatusChanged = false;
     for (const { key, before, after } of diffRows(previous?.nodes, view.nodes)) {

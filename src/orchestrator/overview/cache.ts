@@ -1,6 +1,6 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
 import type { OrchestratorContext, WorkloadSummary } from "../../server/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
   MAX_SUMMARY_AGE_MS,
   MAX_SUMMARY_STALENESS_MS,
@@ -38,7 +38,7 @@ export class WorkloadSummaryCache {
     return this.#pending;
   }
 
-  #isUsable({ roots, finishedAt, durationMs }: CachedSummary, view: SwarmStateView): boolean {
+  #isUsable({ roots, finishedAt, durationMs }: CachedSummary, view: WorkloadStateView): boolean {
     const isUnchanged = listRoots(view).every((root, at) => root === roots[at]?.deref());
     const maxAgeMs = isUnchanged
       ? MAX_SUMMARY_AGE_MS
@@ -46,7 +46,7 @@ export class WorkloadSummaryCache {
     return this.#context.platform.clock.now() - finishedAt < maxAgeMs;
   }
 
-  async #compute(view: SwarmStateView): Promise<WorkloadSummary> {
+  async #compute(view: WorkloadStateView): Promise<WorkloadSummary> {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const summary = await new TimeSlicer(clock).drive(summarizeWorkloads(view, clock.wall()));
@@ -57,6 +57,6 @@ export class WorkloadSummaryCache {
   }
 }
 
-function listRoots(view: SwarmStateView): readonly object[] {
+function listRoots(view: WorkloadStateView): readonly object[] {
   return SUMMARIZED_TABLES.map((table) => view[table].root);
 }

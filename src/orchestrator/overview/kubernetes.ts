@@ -10,7 +10,7 @@ import {
   type KubeObject,
   parseTime,
 } from "../../model/kubernetes/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { getTaskRevision } from "../kubernetes/translate/task.ts";
 import { getTemplateRevision } from "../kubernetes/workloads.ts";
 
@@ -21,7 +21,9 @@ type OwnedServices = ReadonlyMap<string | undefined, ServiceRow>;
  * Returns the problems that are visible on Kubernetes objects but not on their underlying services.
  * Yields after each object.
  */
-export function* listKubernetesProblems(view: SwarmStateView): Generator<void, ClusterProblem[]> {
+export function* listKubernetesProblems(
+  view: WorkloadStateView,
+): Generator<void, ClusterProblem[]> {
   if (view.resources.size === 0) return [];
   const services = new Map<string | undefined, ServiceRow>();
   for (const [, row] of view.services.entries()) {
@@ -39,7 +41,7 @@ export function* listKubernetesProblems(view: SwarmStateView): Generator<void, C
 
 /** Finds the workloads that the controller refused to run, from its `FailedCreate` events. */
 function* listInvalidWorkloads(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   services: OwnedServices,
 ): Generator<void, ClusterProblem[]> {
   const latest = new Map<string, ClusterProblem>();
@@ -67,7 +69,7 @@ function* listInvalidWorkloads(
 
 /** Reports whether a service runs the current pod template of its workload. */
 function isApplied(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { kind, metadata }: KubeObject,
   service: ServiceRow,
 ): boolean {

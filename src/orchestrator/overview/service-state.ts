@@ -7,7 +7,7 @@ import {
   type ServiceRow,
   type TaskRow,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
   groupBySlot,
   isRunning,
@@ -18,7 +18,7 @@ import {
 
 /** A service and its tasks, grouped in the ways that the overview needs. */
 export interface ServiceState {
-  readonly view: SwarmStateView;
+  readonly view: WorkloadStateView;
   readonly service: ServiceRow;
   readonly now: number;
   readonly tasks: readonly TaskRow[];
@@ -35,7 +35,7 @@ export interface ServiceState {
 }
 
 export function getServiceState(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   service: ServiceRow,
   now: number,
 ): ServiceState {

@@ -9,7 +9,7 @@ import {
   type TaskRow,
 } from "../../model/index.ts";
 import type { WorkloadSummary } from "../../server/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster, isTaskScheduled, isTaskTerminal } from "../plan/index.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
 import { getRollout, listServiceProblems } from "./service.ts";
@@ -17,7 +17,7 @@ import { getNodeName, getServiceState } from "./service-state.ts";
 
 /** Summarizes all services and nodes. Yields after each one, since there may be many. */
 export function* summarizeWorkloads(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   now: number,
 ): Generator<void, WorkloadSummary> {
   const problems = yield* listKubernetesProblems(view);

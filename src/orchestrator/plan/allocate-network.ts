@@ -15,7 +15,7 @@ import {
   type NetworkRow,
   OVERLAY_OPTIONS,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { FIRST_VXLAN_ID } from "./limits.ts";
 import type { NetworkAllocator } from "./networks.ts";
 
@@ -37,7 +37,7 @@ export function allocateNetwork<
 >(
   row: R,
   networks: Pick<NetworkAllocator, "rows">,
-  { cluster, nodes }: { readonly cluster: Pools; readonly nodes: SwarmStateView["nodes"] },
+  { cluster, nodes }: { readonly cluster: Pools; readonly nodes: WorkloadStateView["nodes"] },
 ): R | { readonly error: string } | undefined {
   const { spec, ipam } = row;
   if (spec.Driver !== "overlay" || ipam.Config.length > 0) return undefined;

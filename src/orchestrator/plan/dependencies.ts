@@ -5,7 +5,7 @@ import {
   type ServiceRow,
   type TaskRow,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isTaskScheduled } from "./node-loads.ts";
 import { groupBySlot, type SlotTaskList } from "./service-tasks.ts";
 import { TaskSpecMatcher } from "./spec-matcher.ts";
@@ -19,7 +19,7 @@ const GOALS = { started: "start", ready: "be ready", completed: "complete" } as 
  * of that version has been scheduled, restarts and failovers ignore dependencies.
  */
 export function findUnmetDependency(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   service: ServiceRow,
   slots: Iterable<SlotTaskList>,
 ): string | undefined {
@@ -44,7 +44,7 @@ export function findUnmetDependency(
  * stopped by scaling down do not count.
  */
 function hasBegun(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   service: ServiceRow,
   slots: Iterable<SlotTaskList>,
 ): boolean {
@@ -58,7 +58,10 @@ function hasBegun(
 }
 
 /** Returns a predicate for the tasks of a job's current run, or of a service's current spec. */
-function createCurrentTest(view: SwarmStateView, service: ServiceRow): (task: TaskRow) => boolean {
+function createCurrentTest(
+  view: WorkloadStateView,
+  service: ServiceRow,
+): (task: TaskRow) => boolean {
   const { job } = service;
   const matcher = new TaskSpecMatcher(service, (id) => view.nodes.get(id));
   return (task) =>
@@ -67,7 +70,7 @@ function createCurrentTest(view: SwarmStateView, service: ServiceRow): (task: Ta
 }
 
 function getProgress(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { Service, Condition }: ServiceDependency,
 ): "reached" | "waiting" | "missing" | "failed" {
   const service = view.services.get(view.idOf("services", Service) ?? "");
@@ -111,7 +114,7 @@ function countRequiredSlots(
 
 /** Reports whether a global service still has nodes that run only tasks of an older spec. */
 function isAwaitingUpdate(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   service: ServiceRow,
   currentSlots: number,
 ): boolean {

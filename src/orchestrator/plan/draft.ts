@@ -1,9 +1,9 @@
 import type {
   NodeRow,
   ServiceRow,
-  SwarmChange,
   TaskDecisionSource,
   TaskRow,
+  WorkloadChange,
 } from "../../model/index.ts";
 import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
@@ -215,8 +215,8 @@ export class ServiceDraft {
   }
 
   /** Returns the planned changes as compare-and-swap writes. */
-  changes(): readonly SwarmChange[] {
-    const changes: SwarmChange[] = [...this.planState.volumes.takeChanges()];
+  changes(): readonly WorkloadChange[] {
+    const changes: WorkloadChange[] = [...this.planState.volumes.takeChanges()];
     if (this.#service !== this.#serviceBefore)
       changes.push({
         table: "services",

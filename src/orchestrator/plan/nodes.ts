@@ -1,6 +1,6 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
-import type { NodeRow, SwarmChange, SwarmSpec } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { NodeRow, SwarmSpec, WorkloadChange } from "../../model/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MAX_MISSED_HEARTBEATS } from "./limits.ts";
 import { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
@@ -30,7 +30,7 @@ interface Absence {
 }
 
 interface NodeContext {
-  readonly view: SwarmStateView;
+  readonly view: WorkloadStateView;
   /** Monotonic time in milliseconds. */
   readonly now: number;
   findAgent(agentId: string): AgentGossipState | undefined;
@@ -59,7 +59,7 @@ export class NodePlanner {
    * Returns the node status updates to write. It examines the nodes in `changed` and all nodes
    * whose agent is absent.
    */
-  plan(changed: readonly NodeRow[], context: NodeContext): readonly SwarmChange[] {
+  plan(changed: readonly NodeRow[], context: NodeContext): readonly WorkloadChange[] {
     const nodes = new Map(changed.map((node) => [node.id, node]));
     for (const id of this.#absences.keys()) {
       const node = context.view.nodes.get(id);
@@ -67,7 +67,7 @@ export class NodePlanner {
       else nodes.set(id, node);
     }
     this.#due = Number.POSITIVE_INFINITY;
-    const changes: SwarmChange[] = [];
+    const changes: WorkloadChange[] = [];
     for (const node of nodes.values()) {
       const agent = context.findAgent(node.agentId);
       if (agent !== undefined && isChangingRole(node, agent)) continue;
@@ -119,7 +119,11 @@ export class NodePlanner {
   }
 }
 
-function getAbsenceTimeoutMs(node: NodeRow, { isPlanned }: Absence, view: SwarmStateView): number {
+function getAbsenceTimeoutMs(
+  node: NodeRow,
+  { isPlanned }: Absence,
+  view: WorkloadStateView,
+): number {
   const spec = view.cluster?.spec;
   if (!isPlanned) return heartbeatToleranceMs(spec);
   if (view.tasksOfNode(node.id).every(isTaskTerminal)) return 0;

@@ -4,12 +4,12 @@ import type {
   NetworkRow,
   NodeRow,
   ServiceRow,
-  SwarmChange,
   TaskRow,
   VolumeRow,
+  WorkloadChange,
 } from "../../model/index.ts";
 import { getServiceOptions } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isSubjectToAffinityRules } from "./affinity.ts";
 import { allocateNetwork } from "./allocate-network.ts";
 import { findUnmetDependency } from "./dependencies.ts";
@@ -78,7 +78,7 @@ export class Planner {
   readonly #options: PlannerOptions;
   /** Whether some networks may need subnet allocation. */
   #newNetworks = false;
-  #view: SwarmStateView | undefined;
+  #view: WorkloadStateView | undefined;
 
   constructor(options: PlannerOptions) {
     this.#options = options;
@@ -93,7 +93,7 @@ export class Planner {
    * Applies the changes since the previous view, yielding after each one. The generator must finish
    * before anything is planned.
    */
-  *applyView(view: SwarmStateView): Generator<void, void> {
+  *applyView(view: WorkloadStateView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
     /** Services that have changed in a way that may unblock the services that depend on them. */
@@ -183,7 +183,7 @@ export class Planner {
     if (changed.size > 0) this.#queueDependents(view, changed);
   }
 
-  #queueDependents(view: SwarmStateView, changed: ReadonlySet<string>): void {
+  #queueDependents(view: WorkloadStateView, changed: ReadonlySet<string>): void {
     for (const id of this.#dependents) {
       const { DependsOn = [] } = view.services.get(id)?.spec ?? {};
       if (DependsOn.some(({ Service }) => changed.has(view.idOf("services", Service) ?? "")))
@@ -237,7 +237,7 @@ export class Planner {
    * Returns the changes that allocate subnets to networks. Call this before planning services,
    * because their tasks need addresses from these subnets.
    */
-  networks(): readonly SwarmChange[] {
+  networks(): readonly WorkloadChange[] {
     const { cluster, nodes } = this.#view ?? {};
     if (!this.#newNetworks || cluster === undefined || nodes === undefined) return [];
     this.#newNetworks = false;
@@ -264,7 +264,7 @@ export class Planner {
     growthPausedUntil,
   }: Pick<PlanContext, "now" | "growthPausedUntil">): Generator<
     void,
-    readonly SwarmChange[] | undefined
+    readonly WorkloadChange[] | undefined
   > {
     const pauseMs = this.#planState.isBusyRecovering
       ? MAX_LOST_TASK_SHUTDOWN_DELAY_MS
@@ -339,7 +339,7 @@ export class Planner {
   }
 
   /** Requeues the objects whose changes were rejected because of a concurrent write. */
-  requeue(changes: readonly SwarmChange[]): void {
+  requeue(changes: readonly WorkloadChange[]): void {
     for (const change of changes) {
       const id = "put" in change ? change.put.id : change.delete;
       if (change.table === "networks") {

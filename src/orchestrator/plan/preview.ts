@@ -1,5 +1,5 @@
 import type { RebalancePlan, TaskRow } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import { MAX_REBALANCE_PREVIEW_MOVES } from "./limits.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
@@ -11,7 +11,7 @@ import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
  * anything. Yields after each unit of work.
  */
 export function* previewRebalancing(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   serviceIds: readonly string[],
 ): Generator<void, RebalancePlan> {
   const planState = new PlanState();

@@ -1,4 +1,4 @@
-import type { SwarmChange, TaskRow } from "../../model/index.ts";
+import type { TaskRow, WorkloadChange } from "../../model/index.ts";
 import type { PlanContext } from "./draft.ts";
 import type { PlanState } from "./plan-state.ts";
 import { getTaskStateRank, isTaskTerminal } from "./states.ts";
@@ -9,8 +9,8 @@ export function planServiceRemoval(
   tasks: readonly TaskRow[],
   planState: PlanState,
   { now, index }: Pick<PlanContext, "now" | "index">,
-): readonly SwarmChange[] {
-  return tasks.flatMap((task): readonly SwarmChange[] => {
+): readonly WorkloadChange[] {
+  return tasks.flatMap((task): readonly WorkloadChange[] => {
     if (
       isTaskTerminal(task) ||
       getTaskStateRank(task.status.state) < getTaskStateRank("assigned") ||

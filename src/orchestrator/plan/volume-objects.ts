@@ -1,9 +1,9 @@
 import {
   listPersistentVolumes,
-  type SwarmChange,
   type TaskRow,
   type VolumeBinding,
   type VolumeRow,
+  type WorkloadChange,
 } from "../../model/index.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 
@@ -57,7 +57,7 @@ export class VolumeRegistry {
   readonly #rows = new Map<string, VolumeRow>();
   /** IDs of the volumes that the current batch writes. */
   readonly #planned = new Set<string>();
-  #changes: SwarmChange[] = [];
+  #changes: WorkloadChange[] = [];
 
   readonly find = (name: string): VolumeRow | undefined =>
     this.#rows.get(this.#names.get(name.toLowerCase()) ?? "");
@@ -92,7 +92,7 @@ export class VolumeRegistry {
   }
 
   /** Returns the changes since the last call. They must be written atomically with their tasks. */
-  takeChanges(): readonly SwarmChange[] {
+  takeChanges(): readonly WorkloadChange[] {
     const changes = this.#changes;
     this.#changes = [];
     return changes;

@@ -1,6 +1,6 @@
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { getInstanceName, type StreamRequest, type TaskRow } from "../../model/index.ts";
-import type { SwarmStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { requiresHostPrivileges } from "../control/host-privileges.ts";
 import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";
 
@@ -11,7 +11,7 @@ const MAX_PORT = 65_535;
  * task with host privileges.
  */
 export function resolveStreamTarget(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   request: StreamRequest,
   checkHost: () => void,
 ): TaskRow {
@@ -46,7 +46,7 @@ function isInstance(task: TaskRow, instance: NonNullable<StreamRequest["instance
  * Check the task's own spec, because the service may have dropped its host privileges after the
  * task was created.
  */
-function hasHostAccess(view: SwarmStateView, { spec, serviceName, networks }: TaskRow): boolean {
+function hasHostAccess(view: WorkloadStateView, { spec, serviceName, networks }: TaskRow): boolean {
   const Networks = networks.map(({ networkId }) => ({ Target: networkId }));
   return requiresHostPrivileges(view, {
     Name: serviceName,

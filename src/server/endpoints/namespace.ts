@@ -12,8 +12,8 @@ import {
   MIN_LIGHT_ROW_BYTES,
   type PageScan,
   type StateStore,
-  type SwarmStateView,
   type WatchSet,
+  type WorkloadStateView,
 } from "../state/index.ts";
 
 type Table = keyof NamespaceContents;
@@ -48,7 +48,7 @@ export function readNamespace(
 }
 
 function* visitRows(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   table: Table,
   namespace: string,
   from: string,
@@ -62,7 +62,11 @@ function* visitRows(
 }
 
 /** Visits tasks by service. A key is the service ID, followed by a slash and a task ID if any. */
-function* visitTasks(view: SwarmStateView, namespace: string, from: string): Generator<VisitedRow> {
+function* visitTasks(
+  view: WorkloadStateView,
+  namespace: string,
+  from: string,
+): Generator<VisitedRow> {
   const [firstService = "", firstTask = ""] = from.split("/");
   for (const [id, { spec }] of view.services.entries(firstService)) {
     if (spec.Namespace !== namespace) yield [id, undefined];

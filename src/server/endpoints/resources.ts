@@ -8,8 +8,8 @@ import {
   type MethodResponse,
   type ResourceTarget,
   type ResourceWriteResult,
-  type SwarmChange,
-  type SwarmWriteResult,
+  type WorkloadChange,
+  type WorkloadWriteResult,
 } from "../../model/index.ts";
 import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import { canRunHostAccessPods } from "../access/resources.ts";
@@ -114,8 +114,8 @@ function createStoreContext(context: ServerContext, token: string): ResourceStor
 
 async function commit(
   context: ServerContext,
-  changes: readonly SwarmChange[],
-): Promise<SwarmWriteResult> {
+  changes: readonly WorkloadChange[],
+): Promise<WorkloadWriteResult> {
   const at = context.platform.clock.wall();
   return unwrapWriteOutcome(await propose(context, "swarm.write", { changes, whole: true, at }));
 }

@@ -3,7 +3,7 @@ import type { Counter, Logger, Platform } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage, type KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { KvWriteOp, ServerStats, StoreCapacity, SwarmChange } from "../../model/index.ts";
+import type { KvWriteOp, ServerStats, StoreCapacity, WorkloadChange } from "../../model/index.ts";
 import type { ServerSettings } from "../interfaces.ts";
 import {
   type CommandBodies,
@@ -182,7 +182,10 @@ export class StoreQuota implements Disposable {
   }
 
   /** Returns the changes of a non-atomic batch that fit, in their order. */
-  selectChanges(changes: readonly SwarmChange[], origin: WriteOrigin): readonly SwarmChange[] {
+  selectChanges(
+    changes: readonly WorkloadChange[],
+    origin: WriteOrigin,
+  ): readonly WorkloadChange[] {
     const { state } = this.#options;
     const usedBytes = state.sizeBytes + this.#pendingBytes;
     const growths = state.estimateChangesGrowth(changes, origin);

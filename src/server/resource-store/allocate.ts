@@ -13,7 +13,7 @@ import {
   omitFields,
   StatusError,
 } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmStateView } from "../state/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
 import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
 import { FieldErrorCollector } from "./validation/checker.ts";
 
@@ -30,7 +30,7 @@ interface Allocation {
   /** The ID of the service's row. */
   readonly id: string;
   readonly stored: ServiceSpec | undefined;
-  readonly view: SwarmStateView;
+  readonly view: WorkloadStateView;
   readonly random: RandomSource;
   readonly check: FieldErrorCollector;
 }

@@ -2,20 +2,20 @@ import type { Platform } from "../../lib/platform/index.ts";
 import type {
   ResourceTarget,
   ResourceWriteResult,
-  SwarmChange,
-  SwarmWriteResult,
+  WorkloadChange,
+  WorkloadWriteResult,
 } from "../../model/index.ts";
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import { createConflictError, StatusError } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmStateView } from "../state/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
 import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
 
 /** The leader's dependencies for handling one request. */
 export interface ResourceStoreContext {
   readonly platform: Pick<Platform, "clock" | "random">;
-  view(): SwarmStateView;
+  view(): WorkloadStateView;
   /** Writes a batch atomically. */
-  commit(changes: readonly SwarmChange[]): Promise<SwarmWriteResult>;
+  commit(changes: readonly WorkloadChange[]): Promise<WorkloadWriteResult>;
   newUid(): string;
   /** Whether the caller may give pods access to their hosts. */
   readonly allowsHost: boolean;
@@ -29,7 +29,7 @@ export interface WritePlan {
   readonly kind: "stored" | "deleted";
   readonly object: AnyKubeObject;
   readonly seen: number;
-  readonly changes: readonly SwarmChange[];
+  readonly changes: readonly WorkloadChange[];
 }
 
 /**
@@ -39,7 +39,7 @@ export interface WritePlan {
 export async function planAndCommitWrite(
   context: ResourceStoreContext,
   { target, dryRun }: { readonly target: ResourceTarget; readonly dryRun: boolean },
-  plan: (view: SwarmStateView) => WritePlan,
+  plan: (view: WorkloadStateView) => WritePlan,
 ): Promise<ResourceWriteResult> {
   try {
     for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {

@@ -8,7 +8,7 @@ import {
   type ResourceDeleteOptions,
   type ResourceRow,
   type ResourceWriteResult,
-  type SwarmChange,
+  type WorkloadChange,
 } from "../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -23,7 +23,7 @@ import {
   createNotFoundError,
   StatusError,
 } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmStateView } from "../state/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
 import { planAndCommitWrite, type ResourceStoreContext } from "./context.ts";
 
 type DeleteRequest = Omit<MethodRequest<"Kubernetes.Delete">, "options">;
@@ -142,7 +142,7 @@ function getFinalizers(
  * Returns the change that decrements the pod's disruption budget for an eviction. Throws a 429
  * error if the budget is exhausted.
  */
-function spendBudget({ resources }: SwarmStateView, pod: Pod): readonly SwarmChange[] {
+function spendBudget({ resources }: WorkloadStateView, pod: Pod): readonly WorkloadChange[] {
   if (pod.status?.phase !== "Running" || pod.metadata.deletionTimestamp !== undefined) return [];
   const [row, second] = listResources(
     resources,

@@ -15,7 +15,7 @@ import {
   getSchemaForKind,
   omitFields,
 } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmStateView } from "../state/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
 import type { ResourceStoreContext } from "./context.ts";
 
 /** Metadata that only the server sets. */
@@ -50,7 +50,7 @@ const INITIAL_PHASES: Partial<Record<Kind, string>> = {
 /** Sets the fields that the server owns in a new object. */
 export function prepareCreate(
   context: ResourceStoreContext,
-  view: SwarmStateView,
+  view: WorkloadStateView,
   input: AnyKubeObject,
 ): AnyKubeObject {
   const metadata = {
@@ -135,7 +135,7 @@ export function withJobSelector(job: Job): Job {
 
 function withDefaultClass(
   claim: PersistentVolumeClaim,
-  view: SwarmStateView,
+  view: WorkloadStateView,
 ): PersistentVolumeClaim {
   const [newest] = listResources(view.resources, "StorageClass")
     .filter(

@@ -30,7 +30,7 @@ import {
   omitFields,
   toObjectOrEmpty,
 } from "../../model/kubernetes/schema/index.ts";
-import type { SwarmStateView } from "../state/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type ResourceStoreContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
@@ -58,7 +58,7 @@ export function writeObject(
 
 function planWrite(
   context: ResourceStoreContext,
-  view: SwarmStateView,
+  view: WorkloadStateView,
   request: WriteRequest,
 ): WritePlan {
   const { target, seen } = request;
@@ -121,7 +121,7 @@ function decodeInput(input: unknown, { kind, namespace, name }: ResourceTarget):
 }
 
 function checkPreconditions(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { target, seen }: WriteRequest,
   { metadata: { uid } }: AnyKubeObject,
   row: ResourceRow | undefined,
@@ -141,7 +141,7 @@ function checkPreconditions(
     );
 }
 
-function checkNamespace({ resources }: SwarmStateView, target: ResourceTarget): void {
+function checkNamespace({ resources }: WorkloadStateView, target: ResourceTarget): void {
   const name = target.namespace;
   // Assume that the `default` namespace exists. A controller creates it, but may not have done so
   // before the first request.

@@ -34,6 +34,6 @@ export { findCheck } from "./tables/checks.ts";
 export { INTERNAL_CONFIG_KIND } from "./tables/config-entry-reader.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";
-export type { SwarmStateView } from "./tables/swarm-reader.ts";
+export type { WorkloadStateView } from "./tables/workload-reader.ts";
 export { isReadOnlyOp } from "./txn.ts";
 export { WatchSet } from "./watch.ts";

@@ -50,8 +50,8 @@ import { KvReader } from "./tables/kv-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
 import { ResourceReader } from "./tables/resource-reader.ts";
 import { SessionReader } from "./tables/sessions.ts";
-import { SwarmReader } from "./tables/swarm-reader.ts";
 import { StateTables } from "./tables/tables.ts";
+import { WorkloadReader } from "./tables/workload-reader.ts";
 import { WriteTx } from "./tx.ts";
 import { isReadOnlyOp, runTxn } from "./txn.ts";
 import { WatchHub, type WatchSet } from "./watch.ts";
@@ -82,7 +82,7 @@ export class StateStore implements TableReadContext {
   readonly dump = new CatalogDumpReader(this);
   readonly queries = new QueryReader(this);
   readonly coordinates = new CoordinateReader(this);
-  readonly swarm = new SwarmReader(this);
+  readonly swarm = new WorkloadReader(this);
   readonly resources = new ResourceReader(this);
   readonly acl = new AclReader(this);
   readonly configEntries = new ConfigEntryReader(this);

@@ -12,7 +12,7 @@ import {
   type TaskUsage,
   type TaskUsageSample,
 } from "../../model/index.ts";
-import type { SwarmStateView } from "../state/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
 import { getAgentName, type UsageStore } from "./store.ts";
 
 /** Lists every member that has not left, ordered by name. */
@@ -97,7 +97,7 @@ export function getNodeCapacity(store: UsageStore, name: string): NodeCapacity |
   return capacity === undefined ? null : { ...capacity, diskBytes: capacity.diskBytes ?? null };
 }
 
-export function findService(view: SwarmStateView, idOrName: string): ServiceRow | undefined {
+export function findService(view: WorkloadStateView, idOrName: string): ServiceRow | undefined {
   return view.services.get(idOrName) ?? view.services.get(view.idOf("services", idOrName) ?? "");
 }
 
@@ -113,7 +113,7 @@ export function isRunning({ status }: TaskRow): boolean {
 }
 
 function selectServices(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { namespace, service }: { readonly namespace: string; readonly service: string },
 ): readonly ServiceRow[] {
   const found =

@@ -15,12 +15,12 @@ import {
   USAGE_INTERVAL_MS,
 } from "../../model/index.ts";
 import type { Member } from "../member.ts";
-import type { SwarmStateView } from "../state/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
 import { MAX_ENDED_TASK_HISTORIES, NODE_EXPIRY_CHECK_INTERVAL_MS } from "./limits.ts";
 
 export interface UsageStoreOptions {
   readonly clock: Pick<Clock, "now" | "wall" | "soon">;
-  readonly view: () => SwarmStateView;
+  readonly view: () => WorkloadStateView;
   readonly members: () => readonly Pick<Member, "id" | "name" | "status">[];
 }
 
@@ -135,6 +135,6 @@ export class UsageStore implements TaskUsageSource {
 }
 
 /** Returns the agent name of a task's node, or an empty string if it has none. */
-export function getAgentName(view: SwarmStateView, task: TaskRow): string {
+export function getAgentName(view: WorkloadStateView, task: TaskRow): string {
   return view.nodes.get(task.nodeId)?.agentName ?? "";
 }

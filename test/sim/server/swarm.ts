@@ -1,9 +1,9 @@
 import { createEngineAdapter } from "../../../src/api/docker/swarm/index.ts";
-import type { EngineResponse, NodeRow, SwarmChange, TaskRow } from "../../../src/model/index.ts";
+import type { EngineResponse, NodeRow, TaskRow, WorkloadChange } from "../../../src/model/index.ts";
 import { createOrchestrator } from "../../../src/orchestrator/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import type { OrchestratorFactory } from "../../../src/server/index.ts";
-import type { SwarmStateView } from "../../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../../src/server/state/index.ts";
 import { findModelViolation } from "../../unit/orchestrator/chaos/model-invariants.ts";
 import {
   buildModelServices,
@@ -70,7 +70,7 @@ export const simOrchestrator: OrchestratorFactory = (context) => {
   };
 };
 
-function buildBootstrapChange(): SwarmChange {
+function buildBootstrapChange(): WorkloadChange {
   const spec = {
     Name: "default",
     Labels: {},
@@ -342,7 +342,7 @@ function findServiceViolation(
 
 /** Finds a running container that has no desired task. */
 function findStrayContainer(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   containers: ReadonlySet<string>,
 ): string | undefined {
   for (const id of containers) {

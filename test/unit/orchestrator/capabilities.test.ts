@@ -4,8 +4,8 @@ import {
   CAPABILITY_DISPLAY_NAMES,
   type NodeCapability,
   type NodeDescription,
-  type SwarmExplainResponse,
   type TaskRow,
+  type WorkloadExplainResponse,
 } from "../../../src/model/index.ts";
 import { shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
@@ -74,8 +74,10 @@ function wantedTasks(swarm: ApiSwarm, id: string): readonly TaskRow[] {
   return swarm.tasks(id).filter(shouldTaskRun);
 }
 
-async function why(swarm: ApiSwarm, name: string): Promise<SwarmExplainResponse> {
-  return (await swarm.requestOk(`GET /swarm/why?name=${name}`)) as unknown as SwarmExplainResponse;
+async function why(swarm: ApiSwarm, name: string): Promise<WorkloadExplainResponse> {
+  return (await swarm.requestOk(
+    `GET /swarm/why?name=${name}`,
+  )) as unknown as WorkloadExplainResponse;
 }
 
 describe("scheduling by node capabilities", () => {

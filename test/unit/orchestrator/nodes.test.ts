@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
-import type { ServiceSpec, SwarmChange } from "../../../src/model/index.ts";
+import type { ServiceSpec, WorkloadChange } from "../../../src/model/index.ts";
 import { admitNode } from "../../../src/orchestrator/admissions.ts";
 import { describeTask } from "../../../src/orchestrator/plan/why/describe-task.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
@@ -142,7 +142,7 @@ describe("node lifecycle", () => {
 
   it("keeps the tasks of nodes that were unreachable while there was no quorum", async () => {
     let quorum = true;
-    const tamper = (changes: readonly SwarmChange[]): readonly SwarmChange[] => {
+    const tamper = (changes: readonly WorkloadChange[]): readonly WorkloadChange[] => {
       if (!quorum) throw new KvorumError("unavailable", "there is no quorum");
       return changes;
     };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { READ_ROUTES } from "../../../src/api/docker/swarm/routes.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
-import type { SwarmChange, SwarmTable } from "../../../src/model/index.ts";
+import type { WorkloadChange, WorkloadTable } from "../../../src/model/index.ts";
 import { MAX_ENTRY_CHANGES } from "../../../src/orchestrator/limits.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 import { buildTaskSpec, MeteredSwarm } from "./support/metered-swarm.ts";
@@ -17,7 +17,7 @@ function relabel(table: "secrets" | "configs" | "volumes" | "endpoints" | "route
   return ({ swarm }) => {
     const row = swarm.view[table].get("app1");
     const put = { id: "app1", spec: { ...row?.spec, Labels: { edited: "yes" } } };
-    swarm.write([{ table, seen: undefined, put } as SwarmChange]);
+    swarm.write([{ table, seen: undefined, put } as WorkloadChange]);
   };
 }
 
@@ -63,7 +63,7 @@ const GLOBAL_CHANGES: Readonly<Record<string, Change>> = {
 };
 
 /** The Kubernetes controllers, which read `resources`, have tests of their own. */
-const TABLES: Readonly<Record<Exclude<SwarmTable, "resources">, true>> = {
+const TABLES: Readonly<Record<Exclude<WorkloadTable, "resources">, true>> = {
   clusters: true,
   nodes: true,
   services: true,
@@ -171,7 +171,7 @@ describe("the planner above the store quota", () => {
       await using swarm = new FakeSwarm({
         behaviour: { ends: ({ id }) => (doomed.has(id) ? "failed" : undefined) },
         tamper: (changes) => {
-          const grows = (change: SwarmChange): boolean =>
+          const grows = (change: WorkloadChange): boolean =>
             change.table === "tasks" && "put" in change && change.put.slot > 2;
           if (!isFull || !changes.some(grows)) return changes;
           refusals += 1;

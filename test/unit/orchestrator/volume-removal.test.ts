@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { SwarmChange, VolumeRow } from "../../../src/model/index.ts";
+import type { VolumeRow, WorkloadChange } from "../../../src/model/index.ts";
 import {
   deleteOrphanedVolumes,
   deleteRemovedVolumes,
@@ -9,7 +9,7 @@ import {
 import { until } from "../../support/until.ts";
 import { ApiSwarm } from "./control/support.ts";
 
-function volume(id: string, nodeId: string | undefined, removing: boolean): SwarmChange {
+function volume(id: string, nodeId: string | undefined, removing: boolean): WorkloadChange {
   const binding =
     nodeId === undefined ? {} : { binding: { nodeId } as NonNullable<VolumeRow["binding"]> };
   return {

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import type {
   Mount,
   ServiceSpec,
-  SwarmExplainResponse,
   TaskSpec,
+  WorkloadExplainResponse,
 } from "../../../src/model/index.ts";
 import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
 import { omitStoreMetadata, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
@@ -56,7 +56,7 @@ function forgetBindings(swarm: ApiSwarm): void {
 async function remedies(swarm: ApiSwarm, name: string): Promise<string> {
   const { tasks } = (await swarm.requestOk(
     `GET /swarm/why?name=${name}`,
-  )) as unknown as SwarmExplainResponse;
+  )) as unknown as WorkloadExplainResponse;
   return tasks.flatMap((task) => task.remedies).join("\n");
 }
 

@@ -4,7 +4,7 @@ import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { isQuotaError } from "../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { ServerStats, SwarmChange } from "../../../src/model/index.ts";
+import type { ServerStats, WorkloadChange } from "../../../src/model/index.ts";
 import { TASK_ID_ANNOTATION } from "../../../src/model/kubernetes/index.ts";
 import { getDefaultQuotaBytes } from "../../../src/server/quota/capacity.ts";
 import { StoreQuota, type StoreQuotaOptions } from "../../../src/server/quota/quota.ts";
@@ -110,18 +110,18 @@ const sync = (more: Partial<CommandBodies["catalog.register"]>) => ({
   registration: register(more),
   heeds: { service: 0, checks: [0] },
 });
-const scale = (Replicas: number, more: object = {}): SwarmChange =>
+const scale = (Replicas: number, more: object = {}): WorkloadChange =>
   ({
     table: "services",
     seen: undefined,
     put: { id: "s1", spec: { Name: "web", Mode: { Replicated: { Replicas } } }, ...more },
-  }) as SwarmChange;
-const resource = (kind: string, name: string, more: object = {}): SwarmChange =>
+  }) as WorkloadChange;
+const resource = (kind: string, name: string, more: object = {}): WorkloadChange =>
   ({
     table: "resources",
     seen: undefined,
     put: { id: `${kind}/default/${name}`, object: { kind, metadata: { name }, ...more } },
-  }) as SwarmChange;
+  }) as WorkloadChange;
 const coordinate = (segment: string) => ({
   node: "n1",
   segment,
@@ -204,7 +204,7 @@ const AT_QUOTA: {
   "swarm.write": {
     admitted: [
       batch(scale(1, { previousSpec: { Name: "web" } })),
-      batch<SwarmChange>({ table: "services", seen: undefined, delete: "s1" }),
+      batch<WorkloadChange>({ table: "services", seen: undefined, delete: "s1" }),
       batch(task("t1", { desiredState: "shutdown", nodeId: "another node" })),
       batch(resource("ConfigMap", "old", DELETED)),
     ],

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { SwarmChange } from "../../../src/model/index.ts";
+import type { WorkloadChange } from "../../../src/model/index.ts";
 import { writeWithDistinctVersions } from "../../../src/server/resource-versions.ts";
 
-function remove(id: string): SwarmChange {
+function remove(id: string): WorkloadChange {
   return { table: id.includes("/") ? "resources" : "tasks", seen: 1, delete: id };
 }
 

@@ -1,5 +1,5 @@
 import { formatGoJsonTime, TimeSlicer } from "../../../lib/platform/index.ts";
-import type { ServiceRow, SwarmExplainResponse, TaskRow } from "../../../model/index.ts";
+import type { ServiceRow, TaskRow, WorkloadExplainResponse } from "../../../model/index.ts";
 import { ControlError } from "../../../model/index.ts";
 import {
   createBadRequestError,
@@ -17,17 +17,17 @@ import {
   explainPortRouting,
   getJobSchedule,
 } from "../../../orchestrator/plan/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "./request-context.ts";
 
-const FINDERS: readonly ((view: SwarmStateView, name: string) => ExplanationSubject)[] = [
+const FINDERS: readonly ((view: WorkloadStateView, name: string) => ExplanationSubject)[] = [
   (view, name) => ({ kind: "service", row: findService(view, name) }),
   (view, name) => ({ kind: "task", row: findNewestInSlot(view, name) ?? findTask(view, name) }),
   (view, name) => ({ kind: "node", row: findNode(view, name) }),
 ];
 
 /** Returns the newest task in a slot such as `web.1`. */
-function findNewestInSlot(view: SwarmStateView, name: string): TaskRow | undefined {
+function findNewestInSlot(view: WorkloadStateView, name: string): TaskRow | undefined {
   const [, service = "", slot = ""] = /^(.+)\.(\d+)$/.exec(name) ?? [];
   const id = service === "" ? undefined : view.idOf("services", service);
   const tasks =
@@ -96,7 +96,7 @@ function explainRequestedPort({
   request,
   ports,
   context,
-}: SwarmReadContext): Generator<void, SwarmExplainResponse> {
+}: SwarmReadContext): Generator<void, WorkloadExplainResponse> {
   const name = query.get("name") ?? "";
   const text = query.get("port") ?? "";
   const port = Number(text);

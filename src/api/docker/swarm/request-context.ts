@@ -9,7 +9,7 @@ import type {
 import type { Autoscaler, PublishedPortStatusSource } from "../../../orchestrator/index.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { ChunkStreamOpener, OrchestratorContext } from "../../../server/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_UNKNOWN_FIELD_WARNINGS } from "./limits.ts";
 import { decodeGoJson, type GoSchema } from "./schemas/go-schema.ts";
 import type { ServiceTaskCounter } from "./services/task-counts.ts";
@@ -26,7 +26,7 @@ export interface RoutedRequest {
 export interface SwarmReadContext extends RoutedRequest {
   readonly context: OrchestratorContext;
   /** Snapshot of all objects at the start of the request. */
-  readonly view: SwarmStateView;
+  readonly view: WorkloadStateView;
   readonly ports: PublishedPortStatusSource;
   readonly autoscaler?: Pick<Autoscaler, "explain">;
   readonly taskCounts: ServiceTaskCounter;

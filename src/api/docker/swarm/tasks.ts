@@ -1,7 +1,7 @@
 import { TASK_STATES, type TaskRow } from "../../../model/index.ts";
 import { findNode, findService, findTask, formatTaskName } from "../../../orchestrator/index.ts";
 import { haveSameWorkload } from "../../../orchestrator/plan/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createInternalServerError } from "./errors.ts";
 import {
   type DockerListFilters,
@@ -62,7 +62,7 @@ export const inspectTask: SwarmReadHandler = ({ view, id }) =>
   buildResponse(200, serializeTask(view, findTask(view, id)));
 
 /** Returns the candidate tasks, using the service or node index to avoid a full scan. */
-function listCandidates(view: SwarmStateView, filters: DockerListFilters): Iterable<TaskRow> {
+function listCandidates(view: WorkloadStateView, filters: DockerListFilters): Iterable<TaskRow> {
   const services = filters.get("service") ?? [];
   const nodes = filters.get("node") ?? [];
   if (services.length > 0)
@@ -76,7 +76,11 @@ function byId(a: TaskRow, b: TaskRow): number {
   return a.id < b.id ? -1 : 1;
 }
 
-function matchesFilters(view: SwarmStateView, filters: DockerListFilters, task: TaskRow): boolean {
+function matchesFilters(
+  view: WorkloadStateView,
+  filters: DockerListFilters,
+  task: TaskRow,
+): boolean {
   return (
     matchesPrefixFilter(filters, "name", formatTaskName(task)) &&
     matchesPrefixFilter(filters, "id", task.id) &&
@@ -95,7 +99,7 @@ function matchesFilters(view: SwarmStateView, filters: DockerListFilters, task: 
  * Implements the `_up-to-date` filter, which the Docker CLI uses while waiting for an update or
  * scale operation. Scaling changes the service spec but leaves its tasks up to date.
  */
-function isUpToDate(view: SwarmStateView, task: TaskRow): boolean {
+function isUpToDate(view: WorkloadStateView, task: TaskRow): boolean {
   const service = view.services.get(task.serviceId);
   if (service === undefined || service.specIndex === task.specIndex) return service !== undefined;
   return task.jobIteration === undefined

@@ -5,7 +5,7 @@ import {
   OBJECT_KINDS,
   type ObjectKind,
   type OwnershipMetadata,
-  type SwarmRows,
+  type WorkloadRows,
 } from "../../../model/index.ts";
 import { createBadRequestError, wrapErrorsWithObjectRef } from "../errors.ts";
 import { MAX_APPLY_OBJECTS } from "../limits.ts";
@@ -22,7 +22,7 @@ import {
 import { removeObject } from "./remove.ts";
 import { applyService, checkAppliedServices } from "./services.ts";
 
-type RowOf<Kind extends ObjectKind> = SwarmRows[`${Kind}s`];
+type RowOf<Kind extends ObjectKind> = WorkloadRows[`${Kind}s`];
 
 /**
  * Adds the changes that a request needs to the transaction, and returns them as a plan. Yields

@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { type FieldChange, omitCredentials, type ServiceSpec } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_DIFF_VALUE_LENGTH } from "../limits.ts";
 
 /**
@@ -11,7 +11,7 @@ const DERIVED_FIELDS = /\.(Secrets\.\d+\.SecretID|Configs\.\d+\.ConfigID)$/;
 
 /** Lists the fields in which two specs differ, without registry credentials. */
 export function listSpecChanges(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   before: ServiceSpec,
   after: ServiceSpec,
 ): readonly FieldChange[] {
@@ -19,7 +19,7 @@ export function listSpecChanges(
   return changes.filter(({ path }) => !DERIVED_FIELDS.test(path));
 }
 
-function toReadableSpec(view: SwarmStateView, spec: ServiceSpec): ServiceSpec {
+function toReadableSpec(view: WorkloadStateView, spec: ServiceSpec): ServiceSpec {
   const task = omitCredentials(spec.TaskTemplate);
   const Networks = (task.Networks ?? []).map(({ Target = "", ...attachment }) => ({
     ...attachment,

@@ -12,9 +12,9 @@ import {
   type RowInput,
   type SecretRow,
   type SecretSpec,
-  type SwarmRows,
   type VolumeRow,
   type VolumeSpec,
+  type WorkloadRows,
 } from "../../../model/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
 import { createInvalidSpecError, createPreconditionError } from "../errors.ts";
@@ -141,11 +141,11 @@ function insert(
 function updateSpec<T extends "networks" | "secrets" | "configs" | "volumes" | "routes">(
   tx: Transaction,
   table: T,
-  stored: SwarmRows[T],
-  spec: SwarmRows[T]["spec"],
+  stored: WorkloadRows[T],
+  spec: WorkloadRows[T]["spec"],
 ): ObjectApplyOutcome {
   if (deepEqual(stored.spec, spec)) return { id: stored.id, action: "unchanged" };
-  const row: RowInput<SwarmRows[T]> = { ...omitStoreMetadata(stored), spec };
+  const row: RowInput<WorkloadRows[T]> = { ...omitStoreMetadata(stored), spec };
   tx.put(table, row);
   return { id: stored.id, action: "update" };
 }

@@ -3,10 +3,10 @@ import type {
   ObjectKind,
   ObjectOwner,
   ObjectRemovalRequest,
-  SwarmRows,
   VolumeRow,
+  WorkloadRows,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { deleteNetwork, getNetworkInUseMessage } from "../networks/remove.ts";
@@ -22,11 +22,11 @@ interface Remover<Row> {
    * Returns a message that describes what still uses the object and prevents its removal, or
    * `undefined` if the object is unused.
    */
-  readonly describeUse?: (view: SwarmStateView, row: Row) => string | undefined;
+  readonly describeUse?: (view: WorkloadStateView, row: Row) => string | undefined;
   readonly remove: (tx: Transaction, row: Row) => void;
 }
 
-const REMOVERS: { readonly [Kind in ObjectKind]: Remover<SwarmRows[`${Kind}s`]> } = {
+const REMOVERS: { readonly [Kind in ObjectKind]: Remover<WorkloadRows[`${Kind}s`]> } = {
   network: { describeUse: getNetworkInUseMessage, remove: deleteNetwork },
   secret: {
     describeUse: (view, row) => describeSecretOrConfigUsage(view, "secret", row),
@@ -60,7 +60,7 @@ export function removeObject<Kind extends ObjectKind>(
 }
 
 function describeVolumeUse(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { spec: { Name } }: VolumeRow,
 ): string | undefined {
   const user = listRows(view.services).find(({ spec }) => usesVolume(spec.TaskTemplate, Name));

@@ -7,7 +7,7 @@ import {
   type NetworkRow,
   type NetworkSpec,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
@@ -55,7 +55,7 @@ export function insertNetwork(
 
 /** Warns if the network cannot get its subnets, or if one of them contains a node's address. */
 function listAllocationWarnings(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   network: ReturnType<typeof createNetworkRow>,
 ): readonly string[] {
   const { cluster, nodes } = view;
@@ -124,7 +124,7 @@ function checkIpam(ipam: NetworkIpam | undefined): void {
 }
 
 /** Checks that there is at most one ingress network and that it is not attachable. */
-function checkIngress(view: SwarmStateView, { Ingress, Attachable }: NetworkSpec): void {
+function checkIngress(view: WorkloadStateView, { Ingress, Attachable }: NetworkSpec): void {
   if (!Ingress) return;
   if (Attachable) throw createInvalidSpecError("ingress network cannot be attachable");
   const ingress = listRows(view.networks).find(({ spec }) => spec.Ingress);

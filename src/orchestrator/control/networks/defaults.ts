@@ -1,5 +1,5 @@
 import type { RandomSource } from "../../../lib/platform/index.ts";
-import { generateSwarmId, type NetworkSpec, type SwarmChange } from "../../../model/index.ts";
+import { generateSwarmId, type NetworkSpec, type WorkloadChange } from "../../../model/index.ts";
 import { createNetworkRow } from "./create.ts";
 
 const PLAIN = {
@@ -27,7 +27,7 @@ const DEFAULT_NETWORKS: readonly NetworkSpec[] = [
  * Creates the initial networks of a swarm: `ingress`, and placeholders that let services refer to
  * each engine's `bridge` and `host` networks.
  */
-export function createDefaultNetworks(random: RandomSource): readonly SwarmChange[] {
+export function createDefaultNetworks(random: RandomSource): readonly WorkloadChange[] {
   return DEFAULT_NETWORKS.map((spec) => ({
     table: "networks",
     seen: 0,

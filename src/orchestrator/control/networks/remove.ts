@@ -5,7 +5,7 @@ import {
   isPredefinedNetwork,
   type NetworkRow,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { checkOwner } from "../ownership.ts";
 import { listRows } from "../references.ts";
@@ -28,7 +28,7 @@ export function deleteNetwork(tx: Transaction, network: NetworkRow): void {
  * Returns SwarmKit's error message for a network that is in use, or `undefined` if it is unused.
  */
 export function getNetworkInUseMessage(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { id, spec, containers = [] }: NetworkRow,
 ): string | undefined {
   if (spec.Ingress) {

@@ -8,14 +8,14 @@ import {
   type ScalingResource,
   type ServiceSpec,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createBadRequestError } from "../errors.ts";
 
 const TARGET_OPTIONS = { cpu: "autoscaleCpu", memory: "autoscaleMemory" } as const;
 const RESOURCES: readonly ScalingResource[] = ["cpu", "memory"];
 
 /** Rejects an invalid combination of autoscaling labels, and returns warnings. */
-export function checkAutoscaling(view: SwarmStateView, spec: ServiceSpec): readonly string[] {
+export function checkAutoscaling(view: WorkloadStateView, spec: ServiceSpec): readonly string[] {
   const options = getServiceOptions(spec.Labels);
   const { autoscaleMin, autoscaleMax, autoscaleCpu, autoscaleMemory, autoscaleWindowMs } = options;
   const hasTarget = (autoscaleCpu ?? autoscaleMemory) !== undefined;
@@ -40,7 +40,7 @@ export function checkAutoscaling(view: SwarmStateView, spec: ServiceSpec): reado
 }
 
 function checkTarget(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { Labels, TaskTemplate }: ServiceSpec,
   resource: ScalingResource,
 ): readonly string[] {
@@ -63,7 +63,7 @@ function checkTarget(
   return [`Label ${label} never adds replicas: ${cause} keeps a task from exceeding it by 10%`];
 }
 
-function findLargestCapacity({ nodes }: SwarmStateView, resource: ScalingResource): number {
+function findLargestCapacity({ nodes }: WorkloadStateView, resource: ScalingResource): number {
   let largest = 0;
   for (const [, { description }] of nodes.entries())
     largest = Math.max(largest, getResourceAmount(description?.Resources, resource) ?? 0);

@@ -1,6 +1,6 @@
 import { writeJson } from "../../../lib/util/json.ts";
 import { type ContainerAction, listContainers, type ServiceSpec } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import {
   createBadRequestError,
   createInvalidSpecError,
@@ -9,7 +9,7 @@ import {
 import { MAX_REPLICAS_PER_NODE, MAX_SPEC_BYTES } from "../limits.ts";
 
 /** Rejects a spec whose size or task count is large enough to slow down the whole cluster. */
-export function checkServiceSizeLimits(view: SwarmStateView, spec: ServiceSpec): void {
+export function checkServiceSizeLimits(view: WorkloadStateView, spec: ServiceSpec): void {
   const size = Buffer.byteLength(writeJson(spec as never));
   if (size > MAX_SPEC_BYTES)
     throw createBadRequestError(
@@ -32,7 +32,7 @@ export function checkServiceSizeLimits(view: SwarmStateView, spec: ServiceSpec):
  * Rejects an explicit attachment to the ingress network, as SwarmKit does. Also rejects a service
  * that needs networking but has the network mode `none`.
  */
-export function rejectIngressNetworkAttachment(view: SwarmStateView, spec: ServiceSpec): void {
+export function rejectIngressNetworkAttachment(view: WorkloadStateView, spec: ServiceSpec): void {
   if (spec.TaskTemplate.NetworkMode === "none" && needsNetwork(spec))
     throw createInvalidSpecError(
       'a service with the network mode "none" cannot have networks, ports, or HTTP, TCP or gRPC probes and hooks',
@@ -58,7 +58,7 @@ function needsNetwork({ TaskTemplate: task, EndpointSpec }: ServiceSpec): boolea
   );
 }
 
-export function checkIngressNetworkExists(view: SwarmStateView, spec: ServiceSpec): void {
+export function checkIngressNetworkExists(view: WorkloadStateView, spec: ServiceSpec): void {
   if (!(spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress"))
     return;
   for (const [, network] of view.networks.entries()) if (network.spec.Ingress) return;

@@ -8,7 +8,7 @@ import {
   type ServiceSpec,
   type TaskSpec,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 import { isSameOwner } from "../ownership.ts";
 import { findByName, findNetwork } from "../references.ts";
@@ -25,7 +25,7 @@ export function mapContainers(
  * Replaces network names in a service spec with IDs. The service's `Networks` list is used only if
  * the task template lists no networks.
  */
-export function resolveNetworks(view: SwarmStateView, spec: ServiceSpec): ServiceSpec {
+export function resolveNetworks(view: WorkloadStateView, spec: ServiceSpec): ServiceSpec {
   const resolve = (attachment: NetworkAttachmentConfig): NetworkAttachmentConfig => {
     const name = attachment.Target ?? "";
     const network = findNetwork(view, name);
@@ -39,7 +39,7 @@ export function resolveNetworks(view: SwarmStateView, spec: ServiceSpec): Servic
 }
 
 /** Fills in the IDs of the secrets and configs that a spec refers to by name only. */
-export function resolveSecretAndConfigIds(view: SwarmStateView, spec: ServiceSpec): ServiceSpec {
+export function resolveSecretAndConfigIds(view: WorkloadStateView, spec: ServiceSpec): ServiceSpec {
   const findId = (kind: "secret" | "config", name: string): string => {
     const row = findByName(view, kind, name);
     if (row === undefined) throw createInvalidSpecError(`${kind} not found: ${name}`);
@@ -102,7 +102,7 @@ export function usesVolume({ Volumes = [] }: TaskSpec, name: string): boolean {
  * Checks that the secrets, configs and volumes that a service refers to exist, and that the service
  * may use them.
  */
-export function checkReferencedObjectsExist(view: SwarmStateView, spec: ServiceSpec): void {
+export function checkReferencedObjectsExist(view: WorkloadStateView, spec: ServiceSpec): void {
   const task = spec.TaskTemplate;
   for (const kind of ["secret", "config"] as const) {
     const missing = listFileReferences(task, kind).filter(({ id, name }) => {
@@ -133,7 +133,7 @@ export function checkReferencedObjectsExist(view: SwarmStateView, spec: ServiceS
  * owner could otherwise create it later.
  */
 export function checkKeyValueReference(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { Owner }: Pick<ServiceSpec, "Owner">,
   { Kind, Name }: SecretOrConfigRef,
 ): void {
@@ -146,7 +146,7 @@ export function checkKeyValueReference(
  * Rejects a dependency cycle that includes this service, because the service's tasks could never
  * start.
  */
-export function checkDependencyCycle(view: SwarmStateView, spec: ServiceSpec): void {
+export function checkDependencyCycle(view: WorkloadStateView, spec: ServiceSpec): void {
   const paths = new Map([[spec, [spec.Name]]]);
   for (const [current, path] of paths) {
     for (const { Service } of current.DependsOn ?? []) {

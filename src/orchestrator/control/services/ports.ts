@@ -1,5 +1,5 @@
 import type { PortConfig, ServiceRow, ServiceSpec } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 
 const MAX_PORT = 65_535;
@@ -11,7 +11,7 @@ const portKey = ({ PublishedPort, Protocol }: PortConfig): string => `${Publishe
  * reserved on all nodes; conflicts between two host-mode ports are left to the scheduler.
  * `serviceId` is the service being updated, which cannot conflict with itself.
  */
-export function checkPorts(view: SwarmStateView, spec: ServiceSpec, serviceId: string): void {
+export function checkPorts(view: WorkloadStateView, spec: ServiceSpec, serviceId: string): void {
   for (const { TargetPort = 0, PublishedPort = 0 } of spec.EndpointSpec?.Ports ?? []) {
     const highest = Math.max(TargetPort, PublishedPort);
     if (highest > MAX_PORT)

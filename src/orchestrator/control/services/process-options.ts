@@ -5,7 +5,7 @@ import {
   type NetworkRow,
   type ServiceSpec,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 
 /**
@@ -16,7 +16,7 @@ import { createInvalidSpecError } from "../errors.ts";
  * produce only a warning, because a stack attaches every service to a network.
  */
 export function checkProcessOptions(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   spec: ServiceSpec,
   previous?: ServiceSpec,
 ): readonly string[] {
@@ -39,7 +39,7 @@ export function checkProcessOptions(
   ];
 }
 
-function unsupportedOptions(view: SwarmStateView, spec: ServiceSpec): readonly string[] {
+function unsupportedOptions(view: WorkloadStateView, spec: ServiceSpec): readonly string[] {
   const isolating = processNetworks(view, spec).filter(isolates);
   return [
     ...getUnsupportedProcessOptions(spec.TaskTemplate),
@@ -48,7 +48,7 @@ function unsupportedOptions(view: SwarmStateView, spec: ServiceSpec): readonly s
 }
 
 function processNetworks(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { TaskTemplate: task }: ServiceSpec,
 ): readonly NetworkRow[] {
   if (!isProcessImage(task.ContainerSpec?.Image ?? "")) return [];

@@ -4,7 +4,7 @@ import type {
   ServiceSpec,
   VolumeBinding,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import {
   compileConstraints,
   isStateful,
@@ -44,7 +44,7 @@ export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void
  * eligible, the slot starts unbound and the result includes a warning.
  */
 export function inheritVolumeBindings(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   spec: ServiceSpec,
 ): { readonly row: Pick<ServiceRow, "volumeBindings">; readonly warnings: readonly string[] } {
   const retained = view.cluster?.retainedBindings?.find(

@@ -6,7 +6,7 @@ import {
   type ServiceRow,
   type ServiceSpec,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { buildNewService, omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
 import { checkOwner } from "../ownership.ts";
 import type { Transaction } from "../transaction.ts";
@@ -50,7 +50,7 @@ export function validateService(
 
 /** Checks a spec against the other services, and against the objects that it refers to. */
 export function checkServiceReferences(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   spec: ServiceSpec,
   { id, previous }: { readonly id: string; readonly previous?: ServiceSpec | undefined },
 ): void {

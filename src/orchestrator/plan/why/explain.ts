@@ -4,11 +4,11 @@ import {
   listMissingCapabilities,
   type NodeRow,
   type ServiceRow,
-  type SwarmExplainResponse,
   type TaskPlacementExplanation,
   type TaskRow,
+  type WorkloadExplainResponse,
 } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
 import { NodeLoadTracker } from "../node-loads.ts";
 import { needsScheduling } from "../place.ts";
@@ -28,10 +28,10 @@ export type ExplanationSubject =
  * work, since there may be many.
  */
 export function* explainPlacement(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   subject: ExplanationSubject,
   now: number,
-): Generator<void, SwarmExplainResponse> {
+): Generator<void, WorkloadExplainResponse> {
   const { kind, row } = subject;
   const tasks = listSubjectTasks(view, subject);
   // When truncating, list unscheduled tasks first.
@@ -91,7 +91,7 @@ export function* explainPlacement(
 }
 
 function listSubjectTasks(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { kind, row }: ExplanationSubject,
 ): readonly TaskRow[] {
   switch (kind) {
@@ -106,7 +106,7 @@ function listSubjectTasks(
 
 /** Returns the summary of a service or node, or `undefined` for a single task. */
 function summarize(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { kind, row }: ExplanationSubject,
   tasks: readonly TaskRow[],
 ): string | undefined {
@@ -121,7 +121,7 @@ function summarize(
 }
 
 /** Computes the load on every node. */
-function* buildNodeLoads(view: SwarmStateView): Generator<void, NodeLoadTracker> {
+function* buildNodeLoads(view: WorkloadStateView): Generator<void, NodeLoadTracker> {
   const nodeLoads = new NodeLoadTracker();
   for (const [id, node] of view.nodes.entries()) {
     nodeLoads.putNode(node);
@@ -142,7 +142,7 @@ function hostsFor(
 }
 
 function explainTask(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   task: TaskRow,
   remedies: readonly string[],
 ): TaskPlacementExplanation {
@@ -170,14 +170,14 @@ function getSubjectName(subject: ExplanationSubject): string {
 }
 
 function shortName(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { serviceId, serviceName, slot, nodeId }: TaskRow,
 ): string {
   return `${view.services.get(serviceId)?.spec.Name ?? serviceName}.${slot || nodeId}`;
 }
 
 function summarizeService(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   service: ServiceRow,
   tasks: readonly TaskRow[],
 ): string {

@@ -2,12 +2,12 @@ import type {
   NodeRow,
   PortConfig,
   ServiceRow,
-  SwarmExplainResponse,
   TaskPlacementExplanation,
   TaskRow,
+  WorkloadExplainResponse,
 } from "../../../model/index.ts";
 import { getServiceOptions, SERVICE_OPTION_LABELS } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { explainPlacement } from "./explain.ts";
@@ -34,9 +34,9 @@ export interface PortRoutingQuery {
  * unit of work.
  */
 export function* explainPortRouting(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   query: PortRoutingQuery,
-): Generator<void, SwarmExplainResponse> {
+): Generator<void, WorkloadExplainResponse> {
   const { service, port: requested } = query;
   const { name, id, tasks, omitted } = yield* explainPlacement(
     view,
@@ -66,7 +66,7 @@ function findPort({ endpoint }: ServiceRow, requested: number): PortConfig | und
   );
 }
 
-function describeUnpublished(view: SwarmStateView, { endpoint, spec }: ServiceRow): string {
+function describeUnpublished(view: WorkloadStateView, { endpoint, spec }: ServiceRow): string {
   const published = endpoint.ports.map(
     ({ PublishedPort, TargetPort }) =>
       `${PublishedPort ?? "a port of each node"} for port ${TargetPort}`,
@@ -88,7 +88,7 @@ interface Explained {
 
 /** Explains whether a task accepts connections on the port. Finished tasks are omitted. */
 function explainTaskPort(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   row: TaskRow | undefined,
   { task, port }: { readonly task: TaskPlacementExplanation; readonly port: PortConfig },
 ): readonly Explained[] {

@@ -1,5 +1,5 @@
 import { isTaskNodeUnreachable, type TaskRow } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import type { NodeLoadTracker } from "../node-loads.ts";
 import { needsScheduling } from "../place.ts";
 import { groupBySlot, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
@@ -17,11 +17,11 @@ import { suggestSchedulingFixes } from "./remedies.ts";
  * Generates explanations for tasks that are waiting for the node on which their volumes are stored.
  */
 export class VolumeBindingExplainer {
-  readonly #view: SwarmStateView;
+  readonly #view: WorkloadStateView;
   readonly #now: number;
   readonly #slotsByService = new Map<string, ReadonlyMap<SlotKey, SlotTaskList>>();
 
-  constructor(view: SwarmStateView, now: number) {
+  constructor(view: WorkloadStateView, now: number) {
     this.#view = view;
     this.#now = now;
   }

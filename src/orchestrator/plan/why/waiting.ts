@@ -1,5 +1,5 @@
 import type { ServiceRow, TaskRow } from "../../../model/index.ts";
-import type { SwarmStateView } from "../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
 import { isTaskScheduled } from "../node-loads.ts";
 import { groupBySlot } from "../service-tasks.ts";
@@ -8,7 +8,7 @@ import { describeContainers } from "./containers.ts";
 
 /** Lists the reasons why a service cannot make progress, other than the lack of a suitable node. */
 export function listServiceBlockers(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   service: ServiceRow,
   tasks: readonly TaskRow[],
 ): readonly string[] {
@@ -31,7 +31,7 @@ export function listServiceBlockers(
 }
 
 /** Suggests how to unblock a slot with a stable identity whose previous task is on a down node. */
-export function suggestBlockedSlotFix(view: SwarmStateView, task: TaskRow): readonly string[] {
+export function suggestBlockedSlotFix(view: WorkloadStateView, task: TaskRow): readonly string[] {
   const node = view.nodes.get(task.nodeId);
   if (node?.status.state !== "down" || !isTaskScheduled(task) || isTaskTerminal(task)) return [];
   if (view.services.get(task.serviceId)?.spec.Identity === undefined) return [];

@@ -6,8 +6,8 @@ import {
 } from "../../../model/index.ts";
 import { type AnyKubeObject, TASK_ID_ANNOTATION } from "../../../model/kubernetes/index.ts";
 import { FREE_MANAGED_FIELDS_BYTES, MAX_UPKEEP_REPLICAS, SMALL_EDIT_BYTES } from "../limits.ts";
-import { isTaskAssigned } from "../objects/swarm.ts";
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
+import { isTaskAssigned } from "../objects/workloads.ts";
 import type { ObjectChange } from "../objects/write.ts";
 import { measureObjectRow, measureValue } from "../size.ts";
 import type { StateTables } from "../tables/tables.ts";

@@ -10,10 +10,10 @@ import {
 import {
   type AclTable,
   type BatchWriteResult,
-  SWARM_TABLES,
-  type SwarmTable,
   type TableChange,
   type TaskReport,
+  WORKLOAD_TABLES,
+  type WorkloadTable,
 } from "../../../model/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { CommandOutcome } from "../outcome.ts";
@@ -42,7 +42,7 @@ const reportSchema = record<TaskReport>({
   status: validateListedFields({ state: stringSchema as Schema<never> }),
 });
 
-const swarmWrite = defineWriteCommand<SwarmTable>(17, SWARM_TABLES);
+const swarmWrite = defineWriteCommand<WorkloadTable>(17, WORKLOAD_TABLES);
 
 export const OBJECT_COMMANDS = {
   "swarm.write": {

@@ -1,7 +1,7 @@
 import { getSecretOrConfigKey, type SecretRow, type VolumeRow } from "../../../model/index.ts";
-import { isTaskAssigned } from "./swarm.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { listRowsByIndexGroup, type ObjectTableStore } from "./trees.ts";
+import { isTaskAssigned } from "./workloads.ts";
 
 /**
  * Returns the IDs of the nodes whose assignments include this row. A volume affects the node to

@@ -1,8 +1,13 @@
 import type { Schema } from "../../../lib/util/schema.ts";
-import type { AclRows, ConfigEntryRows, JournalPayload, SwarmRows } from "../../../model/index.ts";
+import type {
+  AclRows,
+  ConfigEntryRows,
+  JournalPayload,
+  WorkloadRows,
+} from "../../../model/index.ts";
 
 /** The row type of each object table. */
-export type ObjectRows = SwarmRows & AclRows & ConfigEntryRows;
+export type ObjectRows = WorkloadRows & AclRows & ConfigEntryRows;
 export type ObjectTableName = keyof ObjectRows;
 
 /**

@@ -1,12 +1,12 @@
 import { stringSchema, validateListedFields } from "../../../lib/util/schema.ts";
 import type { ConfigEntryRow } from "../../../model/index.ts";
 import { ACL_TABLES } from "./acl.ts";
-import { SWARM_TABLE_DEFINITIONS } from "./swarm.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
+import { WORKLOAD_TABLE_DEFINITIONS } from "./workloads.ts";
 
 /** All object tables, in snapshot order. */
 export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<ObjectRows[T]> } = {
-  ...SWARM_TABLE_DEFINITIONS,
+  ...WORKLOAD_TABLE_DEFINITIONS,
   ...ACL_TABLES,
   configEntries: {
     since: 3,

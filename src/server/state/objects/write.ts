@@ -23,9 +23,9 @@ import { WATCH_TOPICS } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
 import { listDependentNodeIds } from "./dependent-nodes.ts";
 import { decodeObjectRow } from "./record.ts";
-import { getReassignedNodeIds } from "./swarm.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { getObjectTable, type ObjectTableStore } from "./trees.ts";
+import { getReassignedNodeIds } from "./workloads.ts";
 
 export type ObjectChange = TableChange<ObjectRows>;
 type Row = ObjectRows[ObjectTableName];

@@ -5,14 +5,14 @@ import type {
   MethodRequest,
   NodeAssignments,
   RpcBackend,
-  SwarmChange,
+  WorkloadChange,
 } from "../../../../src/model/index.ts";
 import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { Fixture, PLACED, secret, task } from "../../server/state/swarm-fixture.ts";
 
-const node = (id: string): SwarmChange => ({
+const node = (id: string): WorkloadChange => ({
   table: "nodes",
   seen: undefined,
   put: { id, spec: { Role: "worker" }, status: {} } as never,
@@ -21,7 +21,7 @@ const using = (id: string) => ({
   ForceUpdate: 0,
   ContainerSpec: { Secrets: [{ SecretID: id, SecretName: id }] },
 });
-const many = (count: number, nodeId: string): readonly SwarmChange[] =>
+const many = (count: number, nodeId: string): readonly WorkloadChange[] =>
   Array.from({ length: count }, (_, at) => task(`many${at}`, { nodeId }));
 
 /** Creates a watcher for node n1 whose server responds without blocking. */
@@ -84,7 +84,7 @@ describe("assignment deltas", () => {
       const EnvSources = ["s0", name].map((Name) => ({ Name: "", Data: { Kind: "secret", Name } }));
       const row = { id: name, spec: { Name: name, Labels: {}, Entries: {} } };
       const bound = { ...row, id: `v${name}`, binding: { nodeId: `n${1 + next(2)}` } };
-      const changes: readonly SwarmChange[] = [
+      const changes: readonly WorkloadChange[] = [
         task(`t${next(3)}`, {
           nodeId: `n${1 + next(2)}`,
           specIndex: step,

@@ -7,7 +7,7 @@ import {
 } from "../../../../src/daemon/roles/certificate-signer.ts";
 import { createCa, createCsr } from "../../../../src/lib/pki/index.ts";
 import type { TlsPeer } from "../../../../src/lib/platform/index.ts";
-import type { SwarmStateView } from "../../../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 
 const NOW = Date.now();
 const peer = (name: string, fault?: string): TlsPeer =>
@@ -24,7 +24,7 @@ async function createSigner({ allowsClientRequests = false, introduces = true })
     getSettings: async ({ node }: { readonly node: string }) => ({ node_name: node }),
   } as unknown as AutoConfigServer;
   const options: CertificateSignerOptions = {
-    view: () => ({ cluster, nodes }) as unknown as SwarmStateView,
+    view: () => ({ cluster, nodes }) as unknown as WorkloadStateView,
     clock: { wall: () => NOW as never },
     datacenter: "dc1",
     domain: "consul",

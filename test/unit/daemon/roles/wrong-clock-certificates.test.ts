@@ -8,7 +8,7 @@ import { createCertificateSigner } from "../../../../src/daemon/roles/certificat
 import type { AgentIdentity } from "../../../../src/daemon/roles/index.ts";
 import { createCa, createCsr, isRenewalDue } from "../../../../src/lib/pki/index.ts";
 import { TlsContext, type UnixMs } from "../../../../src/lib/platform/index.ts";
-import type { SwarmStateView } from "../../../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 
 const DAY_MS = 86_400_000;
 const LIFETIME_MS = 90 * DAY_MS;
@@ -93,7 +93,7 @@ describe("certificates from a wrong clock", () => {
     const cluster = { id: "c", authority, spec: { CAConfig: {} } };
     const nodes = new Map([["n", { agentId: "a", spec: { Role: "worker" } }]]);
     const sign = createCertificateSigner({
-      view: () => ({ cluster, nodes }) as unknown as SwarmStateView,
+      view: () => ({ cluster, nodes }) as unknown as WorkloadStateView,
       clock: { wall: () => behind as UnixMs },
       datacenter: "dc1",
       domain: "consul",

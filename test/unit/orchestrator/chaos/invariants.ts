@@ -4,17 +4,17 @@ import {
   isTaskTerminal,
   shouldTaskRun,
 } from "../../../../src/orchestrator/plan/index.ts";
-import type { SwarmStateView } from "../../../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 
 /** Checks scheduler invariants between consecutive views of the store. */
 export class SchedulerInvariants {
-  #before: SwarmStateView | undefined;
+  #before: WorkloadStateView | undefined;
 
   /**
    * Returns the first violation, or `undefined`. `touched` lists the services and nodes changed by
    * a user or a fault since the last stable state.
    */
-  findViolation(view: SwarmStateView, touched: ReadonlySet<string>): string | undefined {
+  findViolation(view: WorkloadStateView, touched: ReadonlySet<string>): string | undefined {
     const before = this.#before;
     this.#before = view;
     for (const [, task] of view.tasks.entries()) {
@@ -37,7 +37,7 @@ const ASSIGNED = getTaskStateRank("assigned");
  * the scheduler.
  */
 function checkPlacement(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   old: TaskRow | undefined,
   task: TaskRow,
 ): string | undefined {
@@ -60,7 +60,7 @@ function checkPlacement(
 
 /** Detects a healthy task that was stopped although its service and nodes were unchanged. */
 function checkUnexpectedStop(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   touched: ReadonlySet<string>,
   old: TaskRow | undefined,
   task: TaskRow,
@@ -83,7 +83,10 @@ function checkUnexpectedStop(
  * Detects a slot in which too many tasks have the desired state `running`. The update order
  * determines the limit. One extra task is allowed if a lost node has returned.
  */
-function checkSlotCounts(view: SwarmStateView, touched: ReadonlySet<string>): string | undefined {
+function checkSlotCounts(
+  view: WorkloadStateView,
+  touched: ReadonlySet<string>,
+): string | undefined {
   for (const [id, service] of view.services.entries()) {
     const slots = new Map<string, TaskRow[]>();
     for (const task of view.tasksOfService(id)) {
@@ -108,7 +111,7 @@ function checkSlotCounts(view: SwarmStateView, touched: ReadonlySet<string>): st
 }
 
 /** Detects a node with overcommitted memory or a host port assigned twice. */
-function checkCapacity(view: SwarmStateView): string | undefined {
+function checkCapacity(view: WorkloadStateView): string | undefined {
   for (const [id, node] of view.nodes.entries()) {
     const tasks = view
       .tasksOfNode(id)

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { SwarmChange } from "../../../../src/model/index.ts";
+import type { WorkloadChange } from "../../../../src/model/index.ts";
 import { KubeSwarm } from "../kubernetes/support.ts";
 import { type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
 import { checkConverged } from "./kubernetes-invariants.ts";
@@ -67,7 +67,7 @@ async function waitUntilQuiet(swarm: KubeSwarm): Promise<void> {
 
 /** A new leader reconciles every object, so it finds whatever the previous leader has missed. */
 async function checkNewLeaderWritesNothing(swarm: KubeSwarm): Promise<void> {
-  const written: SwarmChange[] = [];
+  const written: WorkloadChange[] = [];
   swarm.overrides = {
     write: (changes, options) => {
       written.push(...changes);
@@ -87,7 +87,7 @@ describe("Kubernetes controllers under random operations", () => {
   });
 
   it("detects an injected bug: pods that are never written", async () => {
-    const tamper = (changes: readonly SwarmChange[]) =>
+    const tamper = (changes: readonly WorkloadChange[]) =>
       changes.filter((change) => !("put" in change && change.put.id.startsWith("Pod/")));
     await assert.rejects(runScenario(1, { tamper }), /has no pod|has no live task/);
   });

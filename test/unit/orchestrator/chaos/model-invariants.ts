@@ -1,18 +1,18 @@
 import {
   isTaskReady,
   type ServiceRow,
-  type SwarmChange,
   type TaskRow,
+  type WorkloadChange,
 } from "../../../../src/model/index.ts";
 import {
   isTaskTerminal,
   needsScheduling,
   shouldTaskRun,
 } from "../../../../src/orchestrator/plan/index.ts";
-import type { SwarmStateView } from "../../../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 
 /** Returns the first violation of identity, volume or affinity rules in a view of the store. */
-export function findModelViolation(view: SwarmStateView): string | undefined {
+export function findModelViolation(view: WorkloadStateView): string | undefined {
   for (const [id, { spec }] of view.services.entries()) {
     const live = view.tasksOfService(id).filter((task) => !isTaskTerminal(task));
     const placed = live.filter(({ status }) => !["new", "pending"].includes(status.state));
@@ -37,8 +37,8 @@ export function findModelViolation(view: SwarmStateView): string | undefined {
  * there is no violation.
  */
 export function findPlanViolation(
-  view: SwarmStateView,
-  changes: readonly SwarmChange[],
+  view: WorkloadStateView,
+  changes: readonly WorkloadChange[],
 ): string | undefined {
   const written = changes.flatMap((change) =>
     change.table === "tasks" && "put" in change ? [change.put as TaskRow] : [],
@@ -56,7 +56,7 @@ export function findPlanViolation(
 }
 
 function checkBudget(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { id, spec }: ServiceRow,
   written: readonly TaskRow[],
 ): string | undefined {
@@ -81,7 +81,7 @@ function checkBudget(
 
 /** Checks the conditions under which a task may be created or scheduled. */
 function checkStart(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { id, spec }: ServiceRow,
   task: TaskRow,
 ): string | undefined {
@@ -111,11 +111,11 @@ function checkStart(
   return isMigrated ? undefined : "starts before its migration has completed";
 }
 
-function isServing(view: SwarmStateView, task: TaskRow): boolean {
+function isServing(view: WorkloadStateView, task: TaskRow): boolean {
   return shouldTaskRun(task) && isTaskReady(task) && isReachable(view, task);
 }
 
-function isReachable(view: SwarmStateView, { nodeId }: TaskRow): boolean {
+function isReachable(view: WorkloadStateView, { nodeId }: TaskRow): boolean {
   return view.nodes.get(nodeId)?.status.state !== "down";
 }
 

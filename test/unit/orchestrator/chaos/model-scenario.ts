@@ -1,4 +1,4 @@
-import type { SwarmChange } from "../../../../src/model/index.ts";
+import type { WorkloadChange } from "../../../../src/model/index.ts";
 import { FakeSwarm, type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
 import { addVolume, budget, evict, listActive, replicas, template } from "../support/workloads.ts";
 import { findModelViolation, findPlanViolation } from "./model-invariants.ts";
@@ -52,7 +52,7 @@ export async function runModelScenario(
       ready: ({ spec }, ranMs) =>
         ranMs >= 300 && spec.ContainerSpec?.Image !== "broken" && (isCalm || random.int(100) > 0),
     },
-    tamper: (planned): readonly SwarmChange[] => {
+    tamper: (planned): readonly WorkloadChange[] => {
       const changes = tamper(planned);
       violation ??= findPlanViolation(swarm.view, changes);
       return changes;

@@ -1,6 +1,6 @@
 import { isTaskReady, type ServiceSpec, type TaskSpec } from "../../../../src/model/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
-import type { SwarmStateView } from "../../../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import type { Behaviour } from "../support/fake-node.ts";
 import { budget, replicas, updateConfig } from "../support/workloads.ts";
 
@@ -64,7 +64,7 @@ export function completeJobs(jobMs: number, ends: Behaviour["ends"]): Behaviour[
  * `undefined` if all services match.
  */
 export function findUnconvergedService(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   names: readonly string[],
 ): string | undefined {
   for (const name of names) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { SwarmChange, TaskRow } from "../../../../src/model/index.ts";
+import type { TaskRow, WorkloadChange } from "../../../../src/model/index.ts";
 import { runModelScenario } from "./model-scenario.ts";
 import { runChaosScenario } from "./scenario.ts";
 
@@ -12,7 +12,7 @@ const SEEDS = Number(process.env["SEEDS"] ?? 6);
 function corrupt(
   when: (task: TaskRow) => boolean,
   how: (task: TaskRow) => readonly TaskRow[],
-): (changes: readonly SwarmChange[]) => readonly SwarmChange[] {
+): (changes: readonly WorkloadChange[]) => readonly WorkloadChange[] {
   return (changes) =>
     changes.flatMap((change) => {
       if (change.table !== "tasks" || !("put" in change) || !when(change.put as TaskRow))
@@ -92,7 +92,7 @@ describe("planners under random operations on the extended workload model", () =
   });
 
   it("detects an injected bug: a volume that is never bound", async () => {
-    const tamper = (changes: readonly SwarmChange[]) =>
+    const tamper = (changes: readonly WorkloadChange[]) =>
       changes.filter(({ table }) => table !== "volumes");
     assert.match((await runModelScenario(1, tamper)) ?? "none", /runs without its volume/);
   });

@@ -1,5 +1,5 @@
 import type { ServiceRow, TaskRow } from "../../../../src/model/index.ts";
-import type { SwarmStateView } from "../../../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import type { FakeNode } from "../support/fake-node.ts";
 
 /**
@@ -16,7 +16,7 @@ export class SlotInvariants {
   readonly #failedOver = new Set<string>();
 
   /** Returns the first violated invariant, or `undefined`. */
-  check(view: SwarmStateView, nodes: Iterable<FakeNode>): string | undefined {
+  check(view: WorkloadStateView, nodes: Iterable<FakeNode>): string | undefined {
     const occupants = new Map<string, string>();
     for (const [id, task] of view.tasks.entries())
       if (view.nodes.get(task.nodeId)?.status.state === "down") this.#failedOver.add(id);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { SwarmExplainResponse } from "../../../../src/model/index.ts";
+import type { WorkloadExplainResponse } from "../../../../src/model/index.ts";
 import { ApiSwarm } from "./support.ts";
 
-async function why(swarm: ApiSwarm, query: string): Promise<SwarmExplainResponse> {
-  return (await swarm.requestOk(`GET /swarm/why?${query}`)) as unknown as SwarmExplainResponse;
+async function why(swarm: ApiSwarm, query: string): Promise<WorkloadExplainResponse> {
+  return (await swarm.requestOk(`GET /swarm/why?${query}`)) as unknown as WorkloadExplainResponse;
 }
 
 describe("GET /swarm/why", () => {
@@ -43,12 +43,12 @@ describe("GET /swarm/why", () => {
       fault: "Cannot listen on it",
     });
     assert.equal(
-      (body as SwarmExplainResponse).summary,
+      (body as WorkloadExplainResponse).summary,
       "1 of 1 replica runs; port 8080 is closed on n1: Cannot listen on it",
     );
     // With only one node, the placement needs no explanation.
     assert.match(
-      (body as SwarmExplainResponse).tasks[0]?.text ?? "",
+      (body as WorkloadExplainResponse).tasks[0]?.text ?? "",
       /^Runs on n1; the service asks for 1 replica$/,
     );
   });
@@ -158,9 +158,9 @@ describe("GET /swarm/why", () => {
     });
     swarm.addService("inner");
     await swarm.run(1_000);
-    const requested = async (query: string, fault = ""): Promise<SwarmExplainResponse> =>
+    const requested = async (query: string, fault = ""): Promise<WorkloadExplainResponse> =>
       (await swarm.request(`GET /swarm/why?${query}`, undefined, { node: "n1", fault }))
-        .body as SwarmExplainResponse;
+        .body as WorkloadExplainResponse;
 
     const { kind, name, summary, tasks } = await requested("port=8080");
     assert.deepEqual(

@@ -1,8 +1,8 @@
 import type { Clock } from "../../../../src/lib/platform/index.ts";
 import type { FrozenTree } from "../../../../src/lib/util/cow-tree.ts";
 import { estimateSize } from "../../../../src/lib/util/estimate-size.ts";
-import { SWARM_TABLES } from "../../../../src/model/index.ts";
-import type { SwarmStateView } from "../../../../src/server/state/index.ts";
+import { WORKLOAD_TABLES } from "../../../../src/model/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import type { KubeSwarm } from "./support.ts";
 
 export interface Cost {
@@ -58,15 +58,15 @@ export class CostMeter {
     this.#cost.longestStep = Math.max(this.#cost.longestStep, this.#step);
   }
 
-  #wrapView(view: SwarmStateView): SwarmStateView {
-    const trees = SWARM_TABLES.flatMap((table) =>
+  #wrapView(view: WorkloadStateView): WorkloadStateView {
+    const trees = WORKLOAD_TABLES.flatMap((table) =>
       table === "clusters" ? [] : [[table, this.#wrapTree(view[table])]],
     );
     return {
       index: view.index,
       cluster: view.cluster,
       ...Object.fromEntries(trees),
-      idOf: (...args: Parameters<SwarmStateView["idOf"]>) => view.idOf(...args),
+      idOf: (...args: Parameters<WorkloadStateView["idOf"]>) => view.idOf(...args),
       tasksOfService: (id: string) => {
         const tasks = view.tasksOfService(id);
         this.#countReads(tasks.length);

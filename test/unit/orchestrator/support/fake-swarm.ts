@@ -5,12 +5,12 @@ import type {
   NodeRow,
   ServiceRow,
   ServiceSpec,
-  SwarmChange,
-  SwarmWriteResult,
   TaskRow,
   TaskUsageSample,
+  WorkloadChange,
+  WorkloadWriteResult,
 } from "../../../../src/model/index.ts";
-import { SWARM_TABLES } from "../../../../src/model/index.ts";
+import { WORKLOAD_TABLES } from "../../../../src/model/index.ts";
 import { ControllerManager } from "../../../../src/orchestrator/controllers.ts";
 import {
   applyServiceSpecUpdate,
@@ -23,8 +23,8 @@ import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import {
   encodeCommand,
   StateStore,
-  type SwarmStateView,
   WatchSet,
+  type WorkloadStateView,
 } from "../../../../src/server/state/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { type Behaviour, FakeNode } from "./fake-node.ts";
@@ -44,7 +44,7 @@ export interface FakeSwarmOptions {
   readonly seed?: number;
   readonly behaviour?: Partial<Behaviour>;
   /** Injects a bug by rewriting the planned changes before they are written. */
-  readonly tamper?: (changes: readonly SwarmChange[]) => readonly SwarmChange[];
+  readonly tamper?: (changes: readonly WorkloadChange[]) => readonly WorkloadChange[];
 }
 
 /** Runs the controllers against an in-memory store, with fake nodes and a manual clock. */
@@ -65,7 +65,7 @@ export class FakeSwarm implements AsyncDisposable {
   controllers!: ControllerManager;
   readonly #reports: StatusReportBatcher;
   #behaviour: Behaviour;
-  readonly #tamper: (changes: readonly SwarmChange[]) => readonly SwarmChange[];
+  readonly #tamper: (changes: readonly WorkloadChange[]) => readonly WorkloadChange[];
   #index = 0;
   #term: Scope | undefined;
 
@@ -78,7 +78,7 @@ export class FakeSwarm implements AsyncDisposable {
     this.electLeader();
   }
 
-  get view(): SwarmStateView {
+  get view(): WorkloadStateView {
     return this.store.swarm.view();
   }
 
@@ -277,17 +277,17 @@ export class FakeSwarm implements AsyncDisposable {
     );
   }
 
-  write(changes: readonly SwarmChange[], whole = false): SwarmWriteResult {
+  write(changes: readonly WorkloadChange[], whole = false): WorkloadWriteResult {
     return this.#apply(
       encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.clock.wall() } }),
     );
   }
 
-  #apply(command: Uint8Array): SwarmWriteResult {
+  #apply(command: Uint8Array): WorkloadWriteResult {
     this.#index += 1;
     const result = this.store.apply(this.#index, command);
     this.store.applied(this.#index);
-    return (result as { readonly value: SwarmWriteResult }).value;
+    return (result as { readonly value: WorkloadWriteResult }).value;
   }
 
   /** Advances the simulation by `ms`. */
@@ -334,7 +334,7 @@ export class FakeSwarm implements AsyncDisposable {
       agentId: "leader",
       usage: { getTaskUsage: (taskId) => this.usage.get(taskId) },
       view: () => this.view,
-      onceChanged: (changed, tables = SWARM_TABLES) => {
+      onceChanged: (changed, tables = WORKLOAD_TABLES) => {
         const watch = new WatchSet();
         this.store.swarm.watch(watch, ...tables);
         return watch.wait(changed);

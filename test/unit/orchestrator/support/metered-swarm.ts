@@ -6,13 +6,13 @@ import type { FrozenTree } from "../../../../src/lib/util/cow-tree.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import {
   type EngineResponse,
-  SWARM_TABLES,
-  type SwarmChange,
   type TaskSpec,
+  WORKLOAD_TABLES,
+  type WorkloadChange,
 } from "../../../../src/model/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../../../../src/server/index.ts";
-import type { SwarmStateView } from "../../../../src/server/state/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import { FakeSwarm } from "./fake-swarm.ts";
 
 /**
@@ -122,15 +122,15 @@ export class MeteredSwarm implements AsyncDisposable {
       after: (ms, run) => manual.after(ms, run),
       soon: (run) => void setImmediate(run),
     };
-    const view = (): SwarmStateView => meterView(context.view(), (rows) => this.#count(rows));
+    const view = (): WorkloadStateView => meterView(context.view(), (rows) => this.#count(rows));
     return { ...context, platform: { ...context.platform, clock }, view };
   }
 }
 
 /** Wraps every table and index of a view. */
-function meterView(view: SwarmStateView, count: (rows: number) => void): SwarmStateView {
+function meterView(view: WorkloadStateView, count: (rows: number) => void): WorkloadStateView {
   const members = Object.entries(view).map(([name, member]: [string, unknown]) => {
-    if (SWARM_TABLES.some((table) => table === name))
+    if (WORKLOAD_TABLES.some((table) => table === name))
       return [name, meterTree(member as FrozenTree<unknown>, count)];
     if (typeof member !== "function") return [name, member];
     const lookUp = (...args: readonly unknown[]): unknown => {
@@ -186,7 +186,7 @@ function addApplication(swarm: FakeSwarm, name: string, port: number): void {
   };
   swarm.write(
     Object.entries(specs).map(
-      ([table, spec]) => ({ table, seen: 0, put: { id: name, spec } }) as SwarmChange,
+      ([table, spec]) => ({ table, seen: 0, put: { id: name, spec } }) as WorkloadChange,
     ),
   );
 }

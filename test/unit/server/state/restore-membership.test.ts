@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import {
   type AclChange,
   MANAGEMENT_POLICY_ID,
-  type SwarmChange,
+  type WorkloadChange,
 } from "../../../../src/model/index.ts";
 import { DEFAULT_SWARM_SPEC } from "../../../../src/orchestrator/control/index.ts";
 import { type Command, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
@@ -13,7 +13,7 @@ class Replica {
   readonly state = new StateStore({ pause });
   #index = 0;
 
-  constructor(swarm: readonly SwarmChange[], acl: readonly AclChange[] = []) {
+  constructor(swarm: readonly WorkloadChange[], acl: readonly AclChange[] = []) {
     this.#apply({ type: "swarm.write", body: { changes: swarm, whole: true, at: 1 } });
     this.#apply({ type: "acl.write", body: { changes: acl, whole: true, at: 1 } });
   }
@@ -52,7 +52,7 @@ class Replica {
   }
 }
 
-function cluster(id: string, subnetSize = 24): SwarmChange {
+function cluster(id: string, subnetSize = 24): WorkloadChange {
   const keys = {
     joinSecrets: { worker: `${id}-w`, manager: `${id}-m` },
     authority: { certificate: `${id}-ca`, key: `${id}-key` },
@@ -71,7 +71,7 @@ function node(
   name: string,
   Role: "manager" | "worker" = "worker",
   Labels = {},
-): SwarmChange {
+): WorkloadChange {
   const status = { state: "ready", message: "", address: "" } as const;
   const spec = { Role, Labels, Availability: "active" } as const;
   return {

@@ -1,8 +1,8 @@
 import type {
-  SwarmChange,
-  SwarmWriteResult,
   TaskReport,
   TaskRow,
+  WorkloadChange,
+  WorkloadWriteResult,
 } from "../../../../src/model/index.ts";
 import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 
@@ -16,27 +16,27 @@ export class Fixture {
   now = 1001;
   #index = 0;
 
-  write(changes: readonly SwarmChange[], whole = false): SwarmWriteResult {
+  write(changes: readonly WorkloadChange[], whole = false): WorkloadWriteResult {
     return this.#apply(
       encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.now + this.#index } }),
     );
   }
 
-  report(...reports: readonly TaskReport[]): SwarmWriteResult {
+  report(...reports: readonly TaskReport[]): WorkloadWriteResult {
     return this.#apply(
       encodeCommand({ type: "swarm.report", body: { reports, at: this.now + this.#index } }),
     );
   }
 
-  #apply(command: Uint8Array): SwarmWriteResult {
+  #apply(command: Uint8Array): WorkloadWriteResult {
     this.#index += 1;
     const result = this.store.apply(this.#index, command);
     this.store.applied(this.#index);
-    return (result as { readonly value: SwarmWriteResult }).value;
+    return (result as { readonly value: WorkloadWriteResult }).value;
   }
 }
 
-export const secret = (id: string, name: string, seen?: number): SwarmChange => ({
+export const secret = (id: string, name: string, seen?: number): WorkloadChange => ({
   table: "secrets",
   seen,
   put: { id, spec: { Name: name, Labels: {} } },
@@ -70,7 +70,7 @@ export const PLACED: TaskPut = {
   notBefore: undefined,
   reason: undefined,
 };
-export const task = (id: string, more: Partial<TaskPut> = {}): SwarmChange => ({
+export const task = (id: string, more: Partial<TaskPut> = {}): WorkloadChange => ({
   table: "tasks",
   seen: undefined,
   put: { ...PLACED, ...more, id },

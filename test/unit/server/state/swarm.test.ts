@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { applyAssignmentChanges, type SwarmChange } from "../../../../src/model/index.ts";
+import { applyAssignmentChanges, type WorkloadChange } from "../../../../src/model/index.ts";
 import { StateStore, WatchSet } from "../../../../src/server/state/index.ts";
 import { Fixture, PLACED, pause, secret, type TaskPut, task } from "./swarm-fixture.ts";
 
@@ -144,7 +144,7 @@ describe("the orchestrator's tables", () => {
 
   it("report the members of a node's networks and wake the node only when the members change", () => {
     const { store, write } = bound(new Fixture());
-    const network = (id: string): SwarmChange => ({
+    const network = (id: string): WorkloadChange => ({
       table: "networks",
       seen: undefined,
       put: {

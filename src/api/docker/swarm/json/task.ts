@@ -1,13 +1,13 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 import type { PortConfig, TaskRow } from "../../../../model/index.ts";
-import type { SwarmStateView } from "../../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 import { serializeAttachedNetwork } from "./network.ts";
 import { serializePorts, serializeTaskSpec } from "./service.ts";
 
 /** Serializes a task for `GET /tasks/{id}`. */
 export function serializeTask(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   row: TaskRow,
 ): Readonly<Record<string, unknown>> {
   const { Runtime: _, ...spec } = serializeTaskSpec(row.spec);

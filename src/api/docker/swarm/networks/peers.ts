@@ -3,7 +3,7 @@ import { stripPrefixLength } from "../../../../lib/util/subnet.ts";
 import type { NetworkRow, NodeRow, TaskRow } from "../../../../model/index.ts";
 import { formatTaskName } from "../../../../orchestrator/index.ts";
 import { isTaskTerminal } from "../../../../orchestrator/plan/index.ts";
-import type { SwarmStateView } from "../../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../../server/state/index.ts";
 
 interface ServiceOnNetwork {
   readonly VIP: string;
@@ -22,7 +22,7 @@ interface ServiceOnNetwork {
  * Yields after each task.
  */
 export function* serializeNetworkPeers(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   network: NetworkRow,
   verbose: boolean,
 ): Generator<void, Readonly<Record<string, unknown>>> {
@@ -46,7 +46,7 @@ export function* serializeNetworkPeers(
 }
 
 function addTask(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   network: NetworkRow,
   task: TaskRow,
   service: ServiceOnNetwork | undefined,

@@ -6,7 +6,7 @@ import {
   type Subnet,
 } from "../../../../lib/util/subnet.ts";
 import type { NetworkRow } from "../../../../model/index.ts";
-import type { SwarmStateView } from "../../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../../server/state/index.ts";
 
 interface SubnetStatus {
   readonly IPsInUse: number;
@@ -18,7 +18,7 @@ interface SubnetStatus {
  * after each address.
  */
 export function* serializeNetworkStatus(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   network: NetworkRow,
 ): Generator<void, object> {
   const assigned = yield* listAssignedAddresses(view, network);
@@ -33,7 +33,7 @@ export function* serializeNetworkStatus(
 }
 
 function* listAssignedAddresses(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { id, containers = [] }: NetworkRow,
 ): Generator<void, readonly string[]> {
   const assigned = containers.map(({ address }) => address);

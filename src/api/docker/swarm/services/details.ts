@@ -11,7 +11,7 @@ import {
   type ServiceSpec,
 } from "../../../../model/index.ts";
 import { findService } from "../../../../orchestrator/index.ts";
-import type { SwarmStateView } from "../../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { buildResponse, type SwarmReadHandler } from "../request-context.ts";
 import { getServiceModeName, getServiceStatus } from "./read.ts";
 
@@ -69,7 +69,7 @@ function getImage({ TaskTemplate }: ServiceSpec): string {
 }
 
 function* listRoutes(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { spec, endpoint }: ServiceRow,
 ): Generator<void, readonly ServiceRoute[]> {
   const labeled = parseRoutesFromLabels(spec.Labels).map(({ host, path, port }) =>
@@ -107,7 +107,7 @@ function selectsService(
 
 /** Lists an endpoint's DNS name, its published ports and the ingress rules that lead to it. */
 function* listEndpointRoutes(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   spec: ServiceEndpointSpec,
 ): Generator<void, readonly ServiceRoute[]> {
   const rules: RouteRule[] = [];
@@ -130,7 +130,7 @@ function* listEndpointRoutes(
   });
 }
 
-function listVolumes(view: SwarmStateView, service: ServiceRow): readonly object[] {
+function listVolumes(view: WorkloadStateView, service: ServiceRow): readonly object[] {
   return listContainers(service.spec.TaskTemplate)
     .flatMap(({ Mounts = [] }) => Mounts)
     .map((mount) => {
@@ -147,7 +147,7 @@ function listVolumes(view: SwarmStateView, service: ServiceRow): readonly object
 
 /** Returns what a mount refers to and, for a local volume, the nodes that hold its data. */
 function resolveMount(
-  view: SwarmStateView,
+  view: WorkloadStateView,
   { id, spec, volumeBindings = {} }: ServiceRow,
   { Type: type = "bind", Source: source = "" }: Mount,
 ): { readonly type: string; readonly source: string; readonly nodes?: readonly string[] } {

@@ -8,7 +8,7 @@ import {
   type TaskRow,
 } from "../../../../model/index.ts";
 import { shouldTaskRun } from "../../../../orchestrator/plan/index.ts";
-import type { SwarmStateView } from "../../../../server/state/index.ts";
+import type { WorkloadStateView } from "../../../../server/state/index.ts";
 
 interface TaskCounts {
   readonly running: number;
@@ -21,7 +21,7 @@ interface TaskCounts {
 export type TaskCountsByService = TreeView<TaskCounts>;
 
 interface CountedView {
-  readonly view: SwarmStateView;
+  readonly view: WorkloadStateView;
   readonly counts: FrozenTree<TaskCounts>;
   /** The number of unfinished tasks of a global service on a node, by counts key and node ID. */
   readonly wanted: FrozenTree<number>;
@@ -45,7 +45,7 @@ export class ServiceTaskCounter {
   #latest: CountedView | undefined;
 
   /** Counts the tasks in a view, yielding after each one. Several counts may be in progress. */
-  *count(view: SwarmStateView): Generator<void, TaskCountsByService> {
+  *count(view: WorkloadStateView): Generator<void, TaskCountsByService> {
     const base = this.#latest;
     const tally = {
       counts: base ? CowTree.from(base.counts) : new CowTree<TaskCounts>(),

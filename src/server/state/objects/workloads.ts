@@ -2,10 +2,10 @@ import { expectObject, type Schema, stringSchema } from "../../../lib/util/schem
 import type {
   NetworkRow,
   NodeRow,
-  SwarmRows,
-  SwarmTable,
   TaskRow,
   TaskState,
+  WorkloadRows,
+  WorkloadTable,
 } from "../../../model/index.ts";
 import { getSecretOrConfigKey, listSecretAndConfigRefs } from "../../../model/index.ts";
 import { WATCH_TOPICS } from "../topics.ts";
@@ -27,7 +27,9 @@ const byName = {
 const NONE: readonly string[] = [];
 
 /** The orchestrator's tables. */
-export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[T]> } = {
+export const WORKLOAD_TABLE_DEFINITIONS: {
+  readonly [T in WorkloadTable]: ObjectTable<WorkloadRows[T]>;
+} = {
   clusters: byName,
   nodes: {
     schema: (value, path) => expectObject(expectObject(value, path)["spec"], `${path}.spec`),

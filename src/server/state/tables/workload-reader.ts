@@ -14,14 +14,14 @@ import {
   type RouteRow,
   type SecretRow,
   type ServiceRow,
-  type SwarmRows,
-  type SwarmTable,
   type TaskRow,
   type VolumeRow,
+  type WorkloadRows,
+  type WorkloadTable,
 } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
-import { isTaskAssigned, isTaskNetworkReachable } from "../objects/swarm.ts";
 import { buildNameIndexKey, listRowsByIndexGroup } from "../objects/trees.ts";
+import { isTaskAssigned, isTaskNetworkReachable } from "../objects/workloads.ts";
 import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
@@ -31,7 +31,7 @@ import type { StateTables } from "./tables.ts";
  * An immutable point-in-time view of all orchestrator objects, used by planners and the API. Two
  * views can be diffed table by table.
  */
-export interface SwarmStateView {
+export interface WorkloadStateView {
   /** Index of the last applied command of any type. */
   readonly index: number;
   /** The cluster object, or `undefined` if no swarm has been initialized. */
@@ -62,7 +62,7 @@ export interface SwarmStateView {
    * Kubernetes service with this cluster IP.
    */
   idOf(
-    table: Exclude<SwarmTable, "clusters" | "nodes" | "tasks">,
+    table: Exclude<WorkloadTable, "clusters" | "nodes" | "tasks">,
     name: string,
   ): string | undefined;
 }
@@ -70,7 +70,7 @@ export interface SwarmStateView {
 const NOTHING = { tasks: [], secrets: [], configs: [], networks: [] } as const;
 
 /** Reads the orchestrator's objects. */
-export class SwarmReader {
+export class WorkloadReader {
   readonly #source: TableReadContext & { readonly lastIndex: number };
 
   /**
@@ -91,7 +91,7 @@ export class SwarmReader {
   }
 
   /** Returns a view of the current state. */
-  view(): SwarmStateView {
+  view(): WorkloadStateView {
     const { tables, lastIndex } = this.#source;
     const { rows, names, groups } = tables.objects;
     const tasks = rows.tasks.freeze();
@@ -133,7 +133,7 @@ export class SwarmReader {
    * Adds a watch on these tables without reading any rows. This is for callers that detect changes
    * by comparing views.
    */
-  watch(watch: WatchSet, ...tables: readonly SwarmTable[]): void {
+  watch(watch: WatchSet, ...tables: readonly WorkloadTable[]): void {
     watchTopics(this.#source, watch, ...tables.map(WATCH_TOPICS.objects));
   }
 
@@ -142,18 +142,22 @@ export class SwarmReader {
   }
 
   /** Returns all rows of a table, ordered by ID, or just the index if `indexOnly` is set. */
-  list<T extends SwarmTable>(
+  list<T extends WorkloadTable>(
     table: T,
     watch?: WatchSet,
     indexOnly = false,
     scan?: PageScan,
-  ): IndexedResult<readonly SwarmRows[T][]> {
+  ): IndexedResult<readonly WorkloadRows[T][]> {
     return this.#indexed(
       WATCH_TOPICS.objects(table),
       watch,
       indexOnly
         ? []
-        : collectRows(this.#source.tables.objects.rows[table] as CowTree<SwarmRows[T]>, "", scan),
+        : collectRows(
+            this.#source.tables.objects.rows[table] as CowTree<WorkloadRows[T]>,
+            "",
+            scan,
+          ),
     );
   }
 

@@ -1,8 +1,8 @@
-import { KvorumError } from "../../../lib/util/errors.ts";
-import { parseWriteOptions } from "../reads.ts";
-import { NO_BODY, queryParam, type Route } from "../route.ts";
-import { jsonResponse } from "../route-response.ts";
-import { withWorkloadAccess } from "../workload-access.ts";
+import { KvorumError } from "../../../../lib/util/errors.ts";
+import { parseWriteOptions } from "../../reads.ts";
+import { NO_BODY, queryParam, type Route } from "../../route.ts";
+import { jsonResponse } from "../../route-response.ts";
+import { withWorkloadAccess } from "../../workload-access.ts";
 
 /** Kvorum extension that summarizes the cluster's health for the web UI. */
 export const overviewRoutes: readonly Route[] = [

@@ -1,13 +1,13 @@
-import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import {
   DEFAULT_USAGE_WINDOW_MS,
   MAX_USAGE_WINDOW_MS,
   USAGE_INTERVAL_MS,
-} from "../../../model/index.ts";
-import { parseDurationParamMs, parseWriteOptions } from "../reads.ts";
-import type { HttpApiRequest } from "../request.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { jsonResponse, type RouteResponse } from "../route-response.ts";
+} from "../../../../model/index.ts";
+import { parseDurationParamMs, parseWriteOptions } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { jsonResponse, type RouteResponse } from "../../route-response.ts";
 
 const DATACENTER = queryParam(
   "dc",

@@ -1,14 +1,14 @@
-import { runPageSteps } from "../../../lib/platform/index.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
-import { writeJson } from "../../../lib/util/json.ts";
-import { createBadRequestError } from "../errors.ts";
-import { DEFAULT_UI_LIST_ROWS, MAX_UI_LIST_ROWS } from "../limits.ts";
-import { findUiListHandler, UiPageBuilder, type UiPageOptions } from "../lists/index.ts";
-import { parseUint } from "../numbers.ts";
-import { READ_PARAMETERS, withReadErrorHeaders } from "../reads.ts";
-import type { HttpApiRequest } from "../request.ts";
-import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { buildQueryMetaHeaders, jsonResponse } from "../route-response.ts";
+import { runPageSteps } from "../../../../lib/platform/index.ts";
+import { KvorumError } from "../../../../lib/util/errors.ts";
+import { writeJson } from "../../../../lib/util/json.ts";
+import { createBadRequestError } from "../../errors.ts";
+import { DEFAULT_UI_LIST_ROWS, MAX_UI_LIST_ROWS } from "../../limits.ts";
+import { findUiListHandler, UiPageBuilder, type UiPageOptions } from "../../lists/index.ts";
+import { parseUint } from "../../numbers.ts";
+import { READ_PARAMETERS, withReadErrorHeaders } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { buildQueryMetaHeaders, jsonResponse } from "../../route-response.ts";
 
 /**
  * Lists for the web UI. The agent searches, sorts and paginates them, so that the browser never

@@ -1,24 +1,24 @@
-import { KvorumError } from "../../../lib/util/errors.ts";
-import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import { KvorumError } from "../../../../lib/util/errors.ts";
+import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
   ANONYMOUS_SECRET,
   type EngineRequest,
   type EngineResponse,
   streamResponseBody,
-} from "../../../model/index.ts";
-import { requirePermission } from "../agent-acl.ts";
-import { createJsonBodyRule, decodeBody } from "../body.ts";
-import { getEngineApiPath } from "../privileges.ts";
-import { parseReadOptions, parseWriteOptions, readFromBackend } from "../reads.ts";
-import type { HttpApiRequest } from "../request.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+} from "../../../../model/index.ts";
+import { requirePermission } from "../../agent-acl.ts";
+import { createJsonBodyRule, decodeBody } from "../../body.ts";
+import { getEngineApiPath } from "../../privileges.ts";
+import { parseReadOptions, parseWriteOptions, readFromBackend } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 import {
   buildQueryMetaHeaders,
   bytesResponse,
   emptyResponse,
   jsonResponse,
   type RouteResponse,
-} from "../route-response.ts";
+} from "../../route-response.ts";
 
 const SUMMARIES: Readonly<Record<"GET" | "POST" | "DELETE", string>> = {
   GET: "Read the cluster's services, tasks, nodes, secrets, configs and networks in Docker Engine API format",
@@ -124,7 +124,7 @@ async function handleEngineRequest(
             })
           ).meta,
         );
-  const { sendSwarmRequest } = await import("../../docker/swarm/index.ts");
+  const { sendSwarmRequest } = await import("../../../docker/swarm/index.ts");
   const response = await sendSwarmRequest(
     context.backend,
     request,

@@ -1,26 +1,26 @@
-import { type Clock, type JsonStream, runPageStep } from "../../../lib/platform/index.ts";
-import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { type PageStream, prependPages } from "../../../lib/util/page-stream.ts";
-import { SchemaError } from "../../../lib/util/schema.ts";
+import { type Clock, type JsonStream, runPageStep } from "../../../../lib/platform/index.ts";
+import { BadRequestError } from "../../../../lib/util/errors.ts";
+import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
+import { type PageStream, prependPages } from "../../../../lib/util/page-stream.ts";
+import { SchemaError } from "../../../../lib/util/schema.ts";
 import {
   type ApplyRequest,
   applyRequestSchema,
   ControlError,
   NAMESPACE_TABLES,
   type NamespaceContents,
-} from "../../../model/index.ts";
-import { createJsonBodyRule, decodeBody } from "../body.ts";
-import { HTTP_STATUS_BY_ERROR_CODE } from "../errors.ts";
+} from "../../../../model/index.ts";
+import { createJsonBodyRule, decodeBody } from "../../body.ts";
+import { HTTP_STATUS_BY_ERROR_CODE } from "../../errors.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
   readListFromBackend,
   WRITE_PARAMETERS,
-} from "../reads.ts";
-import { NO_BODY, pathParam, type Route } from "../route.ts";
-import { buildQueryMetaHeaders, jsonResponse } from "../route-response.ts";
+} from "../../reads.ts";
+import { NO_BODY, pathParam, type Route } from "../../route.ts";
+import { buildQueryMetaHeaders, jsonResponse } from "../../route-response.ts";
 
 /** Routes that read and change the workload model directly. */
 export const workloadRoutes: readonly Route[] = [

@@ -1,5 +1,5 @@
-import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
-import type { JsonValue } from "../../../lib/util/json.ts";
+import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
+import type { JsonValue } from "../../../../lib/util/json.ts";
 import {
   list,
   optional,
@@ -7,7 +7,7 @@ import {
   type Schema,
   SchemaError,
   stringSchema,
-} from "../../../lib/util/schema.ts";
+} from "../../../../lib/util/schema.ts";
 import {
   createStreamTransport,
   encodeJsonFrame,
@@ -15,12 +15,12 @@ import {
   type StreamFrame,
   type StreamTransport,
   streamRequestSchema,
-} from "../../../model/index.ts";
-import { createJsonBodyRule, decodeBody } from "../body.ts";
-import { parseWriteOptions, WRITE_PARAMETERS } from "../reads.ts";
-import type { HttpApiRequest } from "../request.ts";
-import { pathParam, type Route } from "../route.ts";
-import { jsonResponse } from "../route-response.ts";
+} from "../../../../model/index.ts";
+import { createJsonBodyRule, decodeBody } from "../../body.ts";
+import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { pathParam, type Route } from "../../route.ts";
+import { jsonResponse } from "../../route-response.ts";
 
 interface OperationBody {
   readonly key: string;

@@ -1,7 +1,7 @@
-import { inputQueue } from "../../../lib/platform/index.ts";
-import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
-import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import { inputQueue } from "../../../../lib/platform/index.ts";
+import { findInvalidBase64Offset } from "../../../../lib/util/base64.ts";
+import { BadRequestError } from "../../../../lib/util/errors.ts";
+import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
   booleanSchema,
   dictionary,
@@ -11,20 +11,20 @@ import {
   SchemaError,
   stringSchema,
   throwSchemaError,
-} from "../../../lib/util/schema.ts";
-import { unwrapControlResult } from "../../../model/index.ts";
-import type { ClusterClient, UploadedProject } from "../../compose/index.ts";
-import { requirePermission } from "../agent-acl.ts";
-import { createJsonBodyRule, decodeBody } from "../body.ts";
+} from "../../../../lib/util/schema.ts";
+import { unwrapControlResult } from "../../../../model/index.ts";
+import type { ClusterClient, UploadedProject } from "../../../compose/index.ts";
+import { requirePermission } from "../../agent-acl.ts";
+import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
   readFromBackend,
   WRITE_PARAMETERS,
-} from "../reads.ts";
-import type { HttpApiRequest } from "../request.ts";
-import type { Route, RouteContext } from "../route.ts";
-import { jsonResponse, type RouteResponse } from "../route-response.ts";
+} from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import type { Route, RouteContext } from "../../route.ts";
+import { jsonResponse, type RouteResponse } from "../../route-response.ts";
 import { decodeApplyRequest } from "./workload.ts";
 
 interface ComposeRequest extends UploadedProject {
@@ -96,7 +96,7 @@ async function handleComposeRequest(
     requirePermission(authorizer, authorizer.allowsGlobal("operator", "write"));
   }
   const request = decodeBody(call.body, decodeComposeRequest, "invalid JSON: ");
-  const compose = await import("../../compose/index.ts");
+  const compose = await import("../../../compose/index.ts");
   const cluster = createClusterClient(call, context);
   try {
     const workload = await compose.translateUploadedProject(request, inputQueue);

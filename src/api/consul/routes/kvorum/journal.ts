@@ -1,12 +1,12 @@
-import { formatGoJsonTime } from "../../../lib/platform/index.ts";
-import { assertNever, crashOnBug } from "../../../lib/util/assert.ts";
+import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
+import { assertNever, crashOnBug } from "../../../../lib/util/assert.ts";
 import {
   byteStringToBase64,
   byteStringToUtf8,
   utf8ToByteString,
-} from "../../../lib/util/byte-string.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+} from "../../../../lib/util/byte-string.ts";
+import { getErrorMessage } from "../../../../lib/util/errors.ts";
+import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
   isEventAboutService,
   JOURNAL_EVENT_KINDS,
@@ -14,21 +14,21 @@ import {
   type JournalPage,
   type JournalPayload,
   type MethodRequest,
-} from "../../../model/index.ts";
-import { createBadRequestError } from "../errors.ts";
-import { formatStreamEndEvent, SLOW_CLIENT_EVENT } from "../event-stream.ts";
+} from "../../../../model/index.ts";
+import { createBadRequestError } from "../../errors.ts";
+import { formatStreamEndEvent, SLOW_CLIENT_EVENT } from "../../event-stream.ts";
 import {
   DEFAULT_JOURNAL_PAGE_SIZE,
   JOURNAL_FOLLOW_PAGE_SIZE,
   MAX_JOURNAL_PAGE_SIZE,
   STREAM_HEARTBEAT_MS,
-} from "../limits.ts";
-import { parseUint } from "../numbers.ts";
-import { parseWriteOptions } from "../reads.ts";
-import type { HttpApiRequest } from "../request.ts";
-import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
-import { bytesResponse, type EventStreamBody, jsonResponse } from "../route-response.ts";
-import { withWorkloadAccess } from "../workload-access.ts";
+} from "../../limits.ts";
+import { parseUint } from "../../numbers.ts";
+import { parseWriteOptions } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { NO_BODY, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { bytesResponse, type EventStreamBody, jsonResponse } from "../../route-response.ts";
+import { withWorkloadAccess } from "../../workload-access.ts";
 
 type JournalRequest = MethodRequest<"Journal.Read">;
 

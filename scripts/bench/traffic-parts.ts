@@ -6,7 +6,7 @@ import { createServer } from "node:net";
 import { type PortForwardingMode, TrafficRouter } from "../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../src/lib/platform/index.ts";
 import { Scope } from "../../src/lib/util/scope.ts";
-import type { RoutingTableUpdate, ServiceRoutingInfo } from "../../src/model/index.ts";
+import type { RoutingTableUpdate, ServiceRoutingInfo } from "../../src/model/workload/index.ts";
 import { until } from "../../test/support/until.ts";
 
 const PORT = 8500;

@@ -1,4 +1,3 @@
-export { isProcessImage } from "../lib/util/process-image.ts";
 export * from "./acl.ts";
 export type * from "./acl-calls.ts";
 export { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
@@ -67,49 +66,3 @@ export * from "./usage/methods.ts";
 export * from "./usage/series.ts";
 export * from "./usage/types.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";
-export * from "./workload/apply.ts";
-export {
-  applyAssignmentChanges,
-  applyAssignmentDelta,
-  diffAssignments,
-  getAssignedDependencyIds,
-  getTaskDependencyIds,
-} from "./workload/assignment-changes.ts";
-export * from "./workload/autoscaling.ts";
-export * from "./workload/calls.ts";
-export * from "./workload/capabilities.ts";
-export type * from "./workload/container.ts";
-export * from "./workload/control.ts";
-export * from "./workload/control-methods.ts";
-export {
-  buildTaskName,
-  expandContainerSpec,
-  expandPayload,
-  type SpecTemplateContext,
-} from "./workload/expand.ts";
-export type {
-  RebalancePlan,
-  TaskPlacementExplanation,
-  VolumeReleaseResponse,
-  WorkloadExplainResponse,
-} from "./workload/explanation.ts";
-export { generateSwarmId, isSwarmId } from "./workload/ids.ts";
-export * from "./workload/instances.ts";
-export type * from "./workload/logs.ts";
-export * from "./workload/network-options.ts";
-export * from "./workload/node-labels.ts";
-export type * from "./workload/ownership.ts";
-export { getUnsupportedProcessOptions, isProcessUlimit } from "./workload/process-options.ts";
-export * from "./workload/route-label.ts";
-export * from "./workload/routing.ts";
-export * from "./workload/rows.ts";
-export { applyRequestSchema } from "./workload/schemas/objects.ts";
-export { serviceSpecSchema } from "./workload/schemas/service.ts";
-export * from "./workload/service-options.ts";
-export type * from "./workload/spec.ts";
-export * from "./workload/streams.ts";
-export * from "./workload/task-failures.ts";
-export * from "./workload/task-features.ts";
-export * from "./workload/task-stream.ts";
-export * from "./workload/tmpfs-options.ts";
-export type * from "./workload/traffic.ts";

@@ -9,7 +9,7 @@ import {
   type NodeRole,
   type NodeRow,
   type WorkloadChange,
-} from "../model/index.ts";
+} from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { MAX_ADMISSION_BATCH, MAX_QUEUED_JOIN_REQUESTS } from "./limits.ts";

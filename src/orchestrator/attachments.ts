@@ -1,6 +1,6 @@
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../lib/util/errors.ts";
-import type { AttachedContainer, NetworkRow } from "../model/index.ts";
+import type { AttachedContainer, NetworkRow } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { ControllerManager } from "./controllers.ts";
 import { MAX_REPORT_ATTEMPTS } from "./limits.ts";

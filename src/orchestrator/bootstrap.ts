@@ -1,5 +1,5 @@
 import { createCa } from "../lib/pki/index.ts";
-import { type ClusterRow, generateSwarmId } from "../model/index.ts";
+import { type ClusterRow, generateSwarmId } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { createDefaultNetworks, DEFAULT_SWARM_SPEC } from "./control/index.ts";
 

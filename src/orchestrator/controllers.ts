@@ -1,7 +1,7 @@
 import { parseAddress, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import type { WorkloadChange } from "../model/index.ts";
+import type { WorkloadChange } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { spawnOnWallClock } from "./clock-restart.ts";

@@ -10,7 +10,7 @@ import {
   type SecretSpec,
   type ServiceRow,
   toRouteSpec,
-} from "../model/index.ts";
+} from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 
 interface RouteSource {

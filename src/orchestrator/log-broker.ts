@@ -1,6 +1,6 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { TaskLogChunk } from "../model/index.ts";
+import type { TaskLogChunk } from "../model/workload/index.ts";
 import { LOG_SESSION_IDLE_TIMEOUT_MS, MAX_LOG_BUFFER_BYTES, MAX_LOG_SESSIONS } from "./limits.ts";
 
 /**

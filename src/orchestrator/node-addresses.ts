@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { diffTrees } from "../lib/util/cow-diff.ts";
-import type { NodeAddresses } from "../model/index.ts";
+import type { NodeAddresses } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 
 /**

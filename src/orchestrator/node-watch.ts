@@ -1,6 +1,6 @@
 import { diffTrees } from "../lib/util/cow-diff.ts";
 import type { FrozenTree } from "../lib/util/cow-tree.ts";
-import type { NodeRow } from "../model/index.ts";
+import type { NodeRow } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import {

@@ -1,5 +1,5 @@
 import { estimateSize } from "../lib/util/estimate-size.ts";
-import type { WorkloadChange } from "../model/index.ts";
+import type { WorkloadChange } from "../model/workload/index.ts";
 import { MAX_ENTRY_CHANGES, MAX_ENTRY_SPEC_BYTES } from "./limits.ts";
 
 /** The changes for one log entry. */

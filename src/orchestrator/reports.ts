@@ -8,7 +8,7 @@ import {
   type TaskReport,
   type TaskRow,
   type TaskStatus,
-} from "../model/index.ts";
+} from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import {

@@ -15,7 +15,7 @@ import {
   type ServiceEndpointSpec,
   type TaskRoutingInfo,
   type TaskRow,
-} from "../model/index.ts";
+} from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { shouldTaskRun } from "./plan/index.ts";
 

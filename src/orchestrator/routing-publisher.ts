@@ -5,7 +5,7 @@ import {
   generateSwarmId,
   type RoutingTableUpdate,
   type RoutingUpdateRequest,
-} from "../model/index.ts";
+} from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import {
   ROUTING_ACK_TIMEOUT_MS,

@@ -10,7 +10,7 @@ import {
   type ServiceRow,
   type TaskRoutingInfo,
   type TaskRow,
-} from "../model/index.ts";
+} from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { IngressResolver } from "./ingress-resolver.ts";
 import { isTaskTerminal } from "./plan/index.ts";

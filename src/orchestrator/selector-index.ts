@@ -1,4 +1,4 @@
-import type { Labels } from "../model/index.ts";
+import type { Labels } from "../model/workload/index.ts";
 
 const NO_IDS: ReadonlySet<string> = new Set();
 

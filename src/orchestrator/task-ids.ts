@@ -1,5 +1,5 @@
 import type { RandomSource } from "../lib/platform/index.ts";
-import { generateSwarmId } from "../model/index.ts";
+import { generateSwarmId } from "../model/workload/index.ts";
 import { MAX_RANDOM_TASK_IDS_PER_BATCH, TASK_ID_BATCH_PREFIX_LENGTH } from "./limits.ts";
 
 /**

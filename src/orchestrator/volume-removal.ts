@@ -3,7 +3,7 @@ import { diffTrees } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import type { NodeReport, VolumeRow, WorkloadChange } from "../model/index.ts";
+import type { NodeReport, VolumeRow, WorkloadChange } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";

@@ -1,10 +1,6 @@
 import { assertNever } from "../lib/util/assert.ts";
-import {
-  findRolloutFailure,
-  type JournalPage,
-  type JournalPayload,
-  type MethodRequest,
-} from "../model/index.ts";
+import type { JournalPage, JournalPayload, MethodRequest } from "../model/index.ts";
+import { findRolloutFailure } from "../model/workload/index.ts";
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";

@@ -1,8 +1,8 @@
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import type { PageStream } from "../lib/util/page-stream.ts";
 import type { Scope } from "../lib/util/scope.ts";
+import type { ClusterProblem, OverviewNode, Rollout, TaskUsageSource } from "../model/index.ts";
 import type {
-  ClusterProblem,
   ControlMethod,
   ControlRequest,
   ControlResponseValue,
@@ -12,10 +12,8 @@ import type {
   NodeAdmissionRequest,
   NodeAdmissionResult,
   NodeReport,
-  OverviewNode,
   PendingTaskStream,
   ReceivedFrames,
-  Rollout,
   RoutingTableUpdate,
   RoutingUpdateRequest,
   StreamFrame,
@@ -23,11 +21,10 @@ import type {
   StreamSendResult,
   TaskLogChunk,
   TaskReport,
-  TaskUsageSource,
   WorkloadChange,
   WorkloadTable,
   WorkloadWriteResult,
-} from "../model/index.ts";
+} from "../model/workload/index.ts";
 import type { Member } from "./member.ts";
 import type { WorkloadStateView, WriteOrigin } from "./state/index.ts";
 

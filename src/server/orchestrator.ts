@@ -4,7 +4,7 @@ import {
   WORKLOAD_TABLES,
   type WorkloadChange,
   type WorkloadWriteResult,
-} from "../model/index.ts";
+} from "../model/workload/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "./context.ts";
 import { EarlyFailureDetector } from "./early-failure-detector.ts";
 import type { MemberSource } from "./interfaces.ts";

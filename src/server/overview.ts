@@ -6,7 +6,7 @@ import type {
   OverviewNode,
   OverviewQuorum,
 } from "../model/index.ts";
-import { TASK_CHECK_NAME } from "../model/index.ts";
+import { TASK_CHECK_NAME } from "../model/workload/index.ts";
 import type { ServerContext } from "./context.ts";
 import {
   MAX_OVERVIEW_ITEMS,

@@ -1,4 +1,4 @@
-import type { WorkloadChange, WorkloadWriteResult } from "../model/index.ts";
+import type { WorkloadChange, WorkloadWriteResult } from "../model/workload/index.ts";
 
 /**
  * Writes a non-atomic batch in order, as log entries that each change at most one Kubernetes object

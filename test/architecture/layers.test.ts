@@ -3,7 +3,14 @@ import { posix } from "node:path";
 import { describe, it } from "node:test";
 import { findCycles } from "./cycles.ts";
 import { listProjectFiles, parseImports, readProjectFile } from "./files.ts";
-import { ALLOWED_IMPORTS, BASE_MODULES, findModule, LAYERS, PURE_MODULES } from "./modules.ts";
+import {
+  ALLOWED_IMPORTS,
+  BASE_MODULES,
+  EXTRA_ENTRY_POINTS,
+  findModule,
+  LAYERS,
+  PURE_MODULES,
+} from "./modules.ts";
 
 const sources = listProjectFiles().filter(
   (path) => path.startsWith("src/") && path.endsWith(".ts"),
@@ -81,6 +88,9 @@ function checkImport(path: string, specifier: string): readonly string[] {
   if (imported === importer || (BASE_MODULES.includes(imported) && importer !== "ui")) return [];
   if (!ALLOWED_IMPORTS[importer]?.includes(imported))
     return [`${path}: ${importer} may not import ${imported}`];
-  const isPublic = imported === `${importer}/core` || target === `src/${imported}/index.ts`;
+  const isPublic =
+    imported === `${importer}/core` ||
+    target === `src/${imported}/index.ts` ||
+    EXTRA_ENTRY_POINTS.includes(target);
   return isPublic ? [] : [`${path} must import ${imported} through its index.ts`];
 }

@@ -15,6 +15,9 @@ export const LAYERS = [
 /** Shared modules. Any module except the UI may import their files directly. */
 export const BASE_MODULES = ["lib/util", "lib/template"];
 
+/** Files other than a module's own `index.ts` that other modules may import. */
+export const EXTRA_ENTRY_POINTS = ["src/model/workload/index.ts"];
+
 /** The other modules that each module may import. Imports go through the module's `index.ts`. */
 export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "lib/template": [],

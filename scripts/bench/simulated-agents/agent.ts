@@ -13,7 +13,7 @@ import { type KnownServer, ServerList } from "../../../src/daemon/roles/server-l
 import type { Platform } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { NodeDescription } from "../../../src/model/index.ts";
+import type { NodeDescription } from "../../../src/model/workload/index.ts";
 import { retryRequest } from "./retry.ts";
 
 export interface AgentOptions {

@@ -1,4 +1,4 @@
-import type { ServiceSpec } from "../../../src/model/index.ts";
+import type { ServiceSpec } from "../../../src/model/workload/index.ts";
 
 /** Task density of the 2016 community scale test of Docker Swarm: 96,287 tasks on 2,384 nodes. */
 export const TASKS_PER_NODE = 96_287 / 2_384;

@@ -7,7 +7,7 @@ import {
   type TaskLogOptions,
   type TaskRow,
   type TaskStatus,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { ContainerAttemptId } from "./interfaces.ts";
 
 /**

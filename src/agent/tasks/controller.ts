@@ -2,7 +2,7 @@ import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/index.ts";
+import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/workload/index.ts";
 import { formatExitError, isImageError, isTransient } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
 import { toTaskInstance } from "./instance.ts";

@@ -14,8 +14,8 @@ import type {
   Labels,
   MissingCapabilities,
   NodeDescription,
-} from "../../model/index.ts";
-import { TASK_FEATURE_LEVEL } from "../../model/index.ts";
+} from "../../model/workload/index.ts";
+import { TASK_FEATURE_LEVEL } from "../../model/workload/index.ts";
 import { getObjectField } from "./docker/container-state.ts";
 import type { EngineInfo, EngineMonitor } from "./docker/monitor.ts";
 import { NODE_DESCRIPTION_REFRESH_MS, RETRY_MAX_MS } from "./limits.ts";

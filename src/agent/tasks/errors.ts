@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { ContainerWaitReason } from "../../model/index.ts";
+import type { ContainerWaitReason } from "../../model/workload/index.ts";
 
 export interface TaskErrorOptions {
   readonly cause?: unknown;

@@ -6,7 +6,7 @@ import {
   type NodeDescription,
   type Probe,
   type SpecTemplateContext,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import type { ContainerAssignment, TaskAssignment } from "./interfaces.ts";
 import { MAX_ENV_EXPANSION_LENGTH, MAX_HOSTNAME_LENGTH } from "./limits.ts";

@@ -1,6 +1,11 @@
 import { posix } from "node:path";
 import type { DirectoryContent, PrivateFileWriter } from "../../lib/platform/index.ts";
-import { listContainers, type Mount, type TaskSpec, type TaskVolume } from "../../model/index.ts";
+import {
+  listContainers,
+  type Mount,
+  type TaskSpec,
+  type TaskVolume,
+} from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment } from "./interfaces.ts";
 import { resolveValueSource, type TaskFields } from "./task-data.ts";

@@ -6,7 +6,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { NODE_SHUTDOWN_REASON } from "../../model/index.ts";
+import { NODE_SHUTDOWN_REASON } from "../../model/workload/index.ts";
 import type { TaskExit } from "./interfaces.ts";
 import { HOST_STATE_CACHE_MS, HOST_STATE_TIMEOUT_MS } from "./limits.ts";
 

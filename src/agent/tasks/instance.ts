@@ -1,4 +1,4 @@
-import type { Labels } from "../../model/index.ts";
+import type { Labels } from "../../model/workload/index.ts";
 import type { TaskAssignment, TaskInstance, TaskRuntimeInfo } from "./interfaces.ts";
 
 /** Prefix of the internal labels that Docker's tools put on services. */

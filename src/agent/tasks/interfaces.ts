@@ -1,4 +1,5 @@
 import type { JsonObject } from "../../lib/util/json.ts";
+import type { ReadResponse } from "../../model/index.ts";
 import type {
   ContainerSpec,
   ContainerStatus,
@@ -8,11 +9,10 @@ import type {
   NodeAssignments,
   NodeReport,
   PortConfig,
-  ReadResponse,
   TaskField,
   TaskLogOptions,
   TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 
 /** The server API that the task runner uses. */
 export interface TaskDispatcherClient {

@@ -1,4 +1,4 @@
-import { buildTaskName, type TaskRow } from "../../model/index.ts";
+import { buildTaskName, type TaskRow } from "../../model/workload/index.ts";
 
 const PREFIX = "com.docker.swarm";
 export const LABEL_TASK_ID = `${PREFIX}.task.id`;

@@ -1,6 +1,6 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { NodeDescription, TaskStatus } from "../../model/index.ts";
+import type { NodeDescription, TaskStatus } from "../../model/workload/index.ts";
 import type { TaskDispatcherClient } from "./interfaces.ts";
 import {
   MAX_STATUSES_PER_REPORT,

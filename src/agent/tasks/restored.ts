@@ -1,7 +1,7 @@
 // Decides what to do with a task that a snapshot restore has assigned again. The stored status is
 // the one from the backup, and the node knows what has happened to the task since.
 
-import type { TaskRow, TaskStatus } from "../../model/index.ts";
+import type { TaskRow, TaskStatus } from "../../model/workload/index.ts";
 import { formatExitError } from "./errors.ts";
 import type { TaskOutcome } from "./outcomes.ts";
 import { isShutdownDesired, isTerminalTaskState } from "./steps.ts";

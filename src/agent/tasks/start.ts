@@ -18,7 +18,7 @@ import {
   type TaskLogOptions,
   type TaskRow,
   type TaskStream,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { LocalTaskLister } from "../usage/index.ts";
 import { findContainerSpec, selectContainerAttempt } from "./container-attempts.ts";
 import { NodeDescriber } from "./description.ts";

@@ -1,4 +1,4 @@
-import { TASK_STATES, type TaskState } from "../../model/index.ts";
+import { TASK_STATES, type TaskState } from "../../model/workload/index.ts";
 
 /** A task's next action: a plain state transition, a driver operation, or waiting for a change. */
 export type TaskStep =

@@ -7,7 +7,7 @@ import {
   type SecretOrConfigRef,
   type TaskField,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment, TaskSandbox } from "./interfaces.ts";
 

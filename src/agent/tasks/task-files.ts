@@ -1,6 +1,6 @@
 import type { PrivateFileWriter } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { type ContainerSpec, expandPayload } from "../../model/index.ts";
+import { type ContainerSpec, expandPayload } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import type { ExpandedSpec } from "./expand-spec.ts";
 import type { TaskAssignment } from "./interfaces.ts";

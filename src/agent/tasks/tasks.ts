@@ -10,7 +10,7 @@ import {
   type TaskRow,
   type TaskStatus,
   type VolumeRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { TaskController, type TaskControllerOptions } from "./controller.ts";
 import { isTransient } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";

@@ -1,4 +1,4 @@
-import { isProcessImage, type TaskRow, type TaskStatus } from "../../model/index.ts";
+import { isProcessImage, type TaskRow, type TaskStatus } from "../../model/workload/index.ts";
 import type { TaskUsageTargets, UsageTarget } from "../usage/index.ts";
 import { getProcessId } from "./process/record.ts";
 import type { TaskManager } from "./tasks.ts";

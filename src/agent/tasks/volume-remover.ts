@@ -1,7 +1,7 @@
 import type { Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { VolumeRow } from "../../model/index.ts";
+import type { VolumeRow } from "../../model/workload/index.ts";
 import { isTransient } from "./errors.ts";
 
 export interface VolumeRemoverOptions {

@@ -1,5 +1,5 @@
 import type { DockerClient } from "../../lib/docker-client/index.ts";
-import type { TaskRow } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 
 /** Where to read the usage of one running container of a task. */
 export type UsageTarget = { readonly name: string } & (

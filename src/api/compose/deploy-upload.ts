@@ -5,7 +5,7 @@ import {
   type ApplyRequest,
   ControlError,
   type NamespaceContents,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { Diagnostic } from "./diagnostics.ts";
 import {
   isProjectObject,

@@ -10,7 +10,7 @@ import type {
   ServiceSpec,
   TaskSpec,
   VolumeSpec,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import {
   type ComposeError,
   createComposeError,

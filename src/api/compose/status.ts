@@ -1,5 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { type ServiceRow, TASK_STATES, type TaskRow } from "../../model/index.ts";
+import { type ServiceRow, TASK_STATES, type TaskRow } from "../../model/workload/index.ts";
 
 export interface ServiceProgress {
   /**

@@ -10,8 +10,6 @@ import type {
   AgentMember,
   CheckDefinition,
   CheckTransition,
-  EngineRequest,
-  EngineResponse,
   KubernetesEndpoint,
   LocalCheck,
   LocalService,
@@ -20,6 +18,7 @@ import type {
   RpcBackend,
   ServiceDefinition,
 } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import type { CallerAuthorizationPolicy } from "../callers/index.ts";
 import type { ConnectionLimits } from "./connection-limits.ts";
 import type { HttpsCredentials, HttpsOptions } from "./https.ts";

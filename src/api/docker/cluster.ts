@@ -1,4 +1,4 @@
-import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { initSwarm } from "./init-swarm.ts";
 import type { LocalSwarmStatus, SwarmNodeApi } from "./interfaces.ts";
 import { createEngineApiError, PAGE_NOT_FOUND } from "./response.ts";

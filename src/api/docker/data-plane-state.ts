@@ -1,5 +1,9 @@
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
-import type { EngineRequest, EngineResponse, KernelNetworkState } from "../../model/index.ts";
+import type {
+  EngineRequest,
+  EngineResponse,
+  KernelNetworkState,
+} from "../../model/workload/index.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 
 /**

@@ -1,5 +1,5 @@
 import { type ErrorCode, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import { createEngineApiError } from "./response.ts";
 
 const STATUS: Partial<Record<ErrorCode, number>> = {

@@ -1,6 +1,6 @@
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import { getNotManagerReason } from "./cluster.ts";
 import { toEngineErrorResponse } from "./errors.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";

@@ -1,5 +1,5 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 
 /**

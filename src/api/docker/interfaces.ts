@@ -6,7 +6,7 @@ import type {
   LogSource,
   TaskLogEvent,
   TaskLogOptions,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { CallerAuthorizationPolicy } from "../callers/index.ts";
 
 /** This node's local view of the swarm, as reported by `GET /info`. */

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import { withDataPlaneState } from "./data-plane-state.ts";
 import { API_VERSION } from "./limits.ts";

@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { type Clock, type JsonStream, sendJsonStream } from "../../lib/platform/index.ts";
 import { type JsonValue, writeJson } from "../../lib/util/json.ts";
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import type { ApiServerInfo } from "./node-engine.ts";
 import { isOlderApiVersion } from "./swarm/index.ts";
 

@@ -2,8 +2,8 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { EngineResponse } from "../../model/index.ts";
 import { streamResponseBody } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import { waitForIndex } from "./blocking-query.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import {

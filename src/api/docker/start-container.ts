@@ -1,7 +1,7 @@
 import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import { CONTAINER_START_TIMEOUT_MS } from "./limits.ts";
 import { findSwarmNetwork } from "./networks.ts";
 import { createEngineApiError, createEngineApiResponse } from "./response.ts";

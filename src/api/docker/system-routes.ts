@@ -1,6 +1,6 @@
 import type { Logger, Platform } from "../../lib/platform/index.ts";
 import type { KvorumError } from "../../lib/util/errors.ts";
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import type { EventLog } from "./events/log.ts";
 import { getSystemInfo } from "./info.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";

@@ -1,7 +1,7 @@
 import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { parseJson, parseSingleJsonValue } from "../../lib/util/json-parse.ts";
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import { createEngineApiResponse } from "./response.ts";
 
 const TASK_LABEL = "com.docker.swarm.task.id";

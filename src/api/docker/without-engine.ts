@@ -1,7 +1,7 @@
 import { arch, cpus, hostname, release, totalmem } from "node:os";
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { EngineResponse } from "../../model/index.ts";
 import { KVORUM_VERSION } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import { API_VERSION, MIN_API_VERSION } from "./limits.ts";
 import type { ApiServerInfo } from "./node-engine.ts";
 import { createEngineApiError, createEngineApiResponse } from "./response.ts";

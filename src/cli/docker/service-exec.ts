@@ -2,7 +2,7 @@ import { constants } from "node:os";
 import { runInBackground } from "../../lib/util/background.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { ExecAction, TaskStream } from "../../model/index.ts";
+import type { ExecAction, TaskStream } from "../../model/workload/index.ts";
 import type { Terminal } from "../command.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";

@@ -5,7 +5,7 @@ import {
   jsonFrameSchema,
   type StreamRequest,
   TaskStream,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { EngineResponseError } from "./engine-api.ts";
 
 const outcomeSchema = oneOf("sent", "full", "closed");

@@ -1,6 +1,6 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { NodeAclCredentials } from "../../model/index.ts";
+import type { NodeAclCredentials } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, RETRY_DELAY_AFTER_REJECTION_MS } from "./limits.ts";
 import { fetchJoinTokenVersion } from "./node-calls.ts";

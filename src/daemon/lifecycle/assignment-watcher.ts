@@ -1,14 +1,13 @@
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { raceWithAbortSignal } from "../../lib/util/abort.ts";
+import type { ReadResponse, RpcBackend } from "../../model/index.ts";
 import {
   applyAssignmentChanges,
   applyAssignmentDelta,
   getAssignedDependencyIds,
   type NodeAssignments,
-  type ReadResponse,
-  type RpcBackend,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { fetchAssignments } from "./node-calls.ts";
 
 export interface AssignmentWatcherOptions {

@@ -4,7 +4,7 @@ import {
   generateSwarmId,
   type NodeAclCredentials,
   type NodeAdmissionRequest,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import { parseCertificateLifetimeMs } from "../roles/index.ts";
 import type { ManagerAddresses } from "./addresses.ts";

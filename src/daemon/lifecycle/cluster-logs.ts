@@ -1,15 +1,14 @@
 import type { Clock, RandomSource } from "../../lib/platform/index.ts";
+import { type RpcBackend, TASK_LOG_REQUEST_EVENT } from "../../model/index.ts";
 import {
   generateSwarmId,
   type LogSource,
   type NodeRow,
-  type RpcBackend,
-  TASK_LOG_REQUEST_EVENT,
   type TaskLogChunk,
   type TaskLogEvent,
   type TaskLogOptions,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { LOG_IDLE_TIMEOUT_MS, LOG_POLL_TIMEOUT_MS } from "./limits.ts";
 import { encodeLogRequest } from "./log-event.ts";
 

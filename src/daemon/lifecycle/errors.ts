@@ -1,4 +1,4 @@
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 
 /** A rejected Engine API request, with its HTTP status and Docker's error message. */
 export class SwarmRequestError extends Error {

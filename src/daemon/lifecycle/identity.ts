@@ -1,7 +1,7 @@
 import { type CertificateAuthority, isRenewalDue, issueCertificate } from "../../lib/pki/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { getAgentCa, type NodeRole } from "../../model/index.ts";
+import { getAgentCa, type NodeRole } from "../../model/workload/index.ts";
 import {
   type AgentIdentity,
   buildCertificateIssueRequest,

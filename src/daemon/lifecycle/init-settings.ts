@@ -1,4 +1,4 @@
-import type { NodeAdmissionRequest } from "../../model/index.ts";
+import type { NodeAdmissionRequest } from "../../model/workload/index.ts";
 import { type ClusterOptions, DEFAULT_ADDRESS_POOL } from "../../orchestrator/index.ts";
 import { getIpFamily } from "../config/index.ts";
 import { SwarmRequestError } from "./errors.ts";

@@ -1,5 +1,5 @@
 import { isJsonObject } from "../../lib/util/json.ts";
-import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { assertCanListen, checkDataPathAddress, resolveManagerAddresses } from "./addresses.ts";
 import { createBootstrapMembership } from "./bootstrap-membership.ts";
 import { SwarmRequestError } from "./errors.ts";

@@ -7,7 +7,11 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
-import { type ClusterRow, getAgentCa, type NodeAdmissionRequest } from "../../model/index.ts";
+import {
+  type ClusterRow,
+  getAgentCa,
+  type NodeAdmissionRequest,
+} from "../../model/workload/index.ts";
 import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import {
   buildCertificateIssueRequest,

@@ -5,7 +5,7 @@ import { connect, type TLSSocket } from "node:tls";
 import { getCertificateDigest, type JoinToken } from "../../lib/pki/index.ts";
 import { connectToHost, describeDialError, parseAddress } from "../../lib/platform/index.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
-import type { NodeAdmissionRequest } from "../../model/index.ts";
+import type { NodeAdmissionRequest } from "../../model/workload/index.ts";
 import { SwarmRequestError } from "./errors.ts";
 import type { SwarmJoinResponse } from "./join-response.ts";
 import { JOIN_REQUEST_TIMEOUT_MS, MAX_JOIN_RESPONSE_BYTES } from "./limits.ts";

@@ -1,4 +1,4 @@
-import type { NodeAclCredentials, NodeRole } from "../../model/index.ts";
+import type { NodeAclCredentials, NodeRole } from "../../model/workload/index.ts";
 
 /** The response to a join request with a valid secret. */
 export interface SwarmJoinResponse {

@@ -1,6 +1,6 @@
 import { createCsr, parseJoinToken } from "../../lib/pki/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import {
   checkDataPathAddress,
   DEFAULT_MANAGER_PORT,

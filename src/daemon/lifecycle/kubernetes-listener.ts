@@ -5,11 +5,11 @@ import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
-  type ClusterRow,
   isWildcardAddress,
   KUBERNETES_SERVER_NAME,
   type KubernetesEndpoint,
 } from "../../model/index.ts";
+import type { ClusterRow } from "../../model/workload/index.ts";
 import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import type { RunningServer } from "../roles/index.ts";
 import {

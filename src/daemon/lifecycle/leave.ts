@@ -1,4 +1,4 @@
-import type { EngineResponse } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import { SwarmRequestError } from "./errors.ts";
 import { countManagers } from "./servers.ts";
 import type { SwarmNode } from "./swarm-node.ts";

@@ -5,7 +5,7 @@ import {
   type SwarmNodeApi,
 } from "../../api/docker/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { isLocalSwarmRoute } from "./local-routes.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { EngineRequest } from "../../model/index.ts";
+import type { EngineRequest } from "../../model/workload/index.ts";
 
 const LOCAL_ROUTES = new Set([
   "POST /swarm/init",

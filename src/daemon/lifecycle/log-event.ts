@@ -1,6 +1,6 @@
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
-import type { LogSource, TaskLogOptions } from "../../model/index.ts";
+import type { LogSource, TaskLogOptions } from "../../model/workload/index.ts";
 
 export interface LogRequestEvent {
   /** The ID of the log session to which nodes send their logs. */

@@ -2,12 +2,8 @@ import type { TaskOutput, TaskRunner } from "../../agent/tasks/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
-import {
-  type LogLine,
-  type RpcBackend,
-  TASK_LOG_REQUEST_EVENT,
-  type TaskLogChunk,
-} from "../../model/index.ts";
+import { type RpcBackend, TASK_LOG_REQUEST_EVENT } from "../../model/index.ts";
+import type { LogLine, TaskLogChunk } from "../../model/workload/index.ts";
 import { LOG_CHUNK_BYTES, LOG_READER_CHECK_INTERVAL_MS } from "./limits.ts";
 import { decodeLogRequest } from "./log-event.ts";
 

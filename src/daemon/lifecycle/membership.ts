@@ -2,7 +2,11 @@ import { join } from "node:path";
 import type { FileSystem } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
-import type { NodeAclCredentials, NodeAdmissionRequest, NodeRole } from "../../model/index.ts";
+import type {
+  NodeAclCredentials,
+  NodeAdmissionRequest,
+  NodeRole,
+} from "../../model/workload/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import type { AgentIdentity } from "../roles/index.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";

@@ -1,6 +1,6 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { NodeAdmissionResult } from "../../model/index.ts";
+import type { NodeAdmissionResult } from "../../model/workload/index.ts";
 import { ADMISSION_TIMEOUT_MS } from "./limits.ts";
 
 /**

@@ -1,12 +1,6 @@
 import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
-import type {
-  NodeAssignments,
-  NodeNetworks,
-  NodeReport,
-  ReadOptions,
-  ReadResponse,
-  RpcBackend,
-} from "../../model/index.ts";
+import type { ReadOptions, ReadResponse, RpcBackend } from "../../model/index.ts";
+import type { NodeAssignments, NodeNetworks, NodeReport } from "../../model/workload/index.ts";
 import { MAX_ASSIGNMENT_STALENESS_MS } from "./limits.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;

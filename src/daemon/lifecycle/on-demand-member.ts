@@ -1,7 +1,7 @@
 import type { SwarmMember } from "../../api/consul/index.ts";
 import { isLogsRequest } from "../../api/docker/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
 import { isLocalSwarmRoute } from "./local-routes.ts";
 import type { NodeRuntime } from "./node-runtime.ts";

@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { EngineRequest } from "../../model/index.ts";
+import type { EngineRequest } from "../../model/workload/index.ts";
 import { bootstrapSwarm, type ClusterOptions } from "../../orchestrator/index.ts";
 import {
   ACTIVATION_TABLES,

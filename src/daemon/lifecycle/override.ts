@@ -1,4 +1,4 @@
-import type { NodeAclCredentials } from "../../model/index.ts";
+import type { NodeAclCredentials } from "../../model/workload/index.ts";
 import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import type { MembershipState } from "./membership.ts";
 

@@ -4,14 +4,8 @@ import type { TaskInstance, TaskRegistrar } from "../../agent/tasks/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import {
-  type CheckDefinition,
-  isSwarmId,
-  type LocalService,
-  type ServiceDefinition,
-  TASK_CHECK_NAME,
-  type TaskRow,
-} from "../../model/index.ts";
+import type { CheckDefinition, LocalService, ServiceDefinition } from "../../model/index.ts";
+import { isSwarmId, TASK_CHECK_NAME, type TaskRow } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { MAX_DRAIN_RPC_WAIT_MS } from "./limits.ts";
 

@@ -1,7 +1,11 @@
 import { type Logger, type Platform, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { AssignedNode, NodeAdmissionRequest, NodeAdmissionResult } from "../../model/index.ts";
+import type {
+  AssignedNode,
+  NodeAdmissionRequest,
+  NodeAdmissionResult,
+} from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { AssignmentWatcher } from "./assignment-watcher.ts";
 import { ADMISSION_RETRY_MS, RETRY_DELAY_AFTER_REJECTION_MS } from "./limits.ts";

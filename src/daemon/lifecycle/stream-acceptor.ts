@@ -2,13 +2,12 @@ import type { TaskRunner } from "../../agent/tasks/index.ts";
 import type { Logger } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
+import { type RpcBackend, TASK_STREAM_REQUEST_EVENT } from "../../model/index.ts";
 import {
   createStreamTransport,
   type PendingTaskStream,
-  type RpcBackend,
-  TASK_STREAM_REQUEST_EVENT,
   TaskStream,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 
 export interface TaskStreamAcceptorOptions {
   readonly nodeId: string;

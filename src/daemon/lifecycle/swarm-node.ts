@@ -13,6 +13,7 @@ import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
+import type { RpcBackend } from "../../model/index.ts";
 import {
   type AssignedNode,
   type ClusterEvent,
@@ -20,10 +21,9 @@ import {
   type LogSource,
   type NodeAdmissionResult,
   type NodeRole,
-  type RpcBackend,
   type TaskLogEvent,
   type TaskLogOptions,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { watchClusterEvents } from "../../orchestrator/index.ts";
 import type { NetInterface } from "../config/index.ts";
 import { type RunningClient, type RunningServer, recoverCluster } from "../roles/index.ts";

@@ -1,7 +1,8 @@
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { listNetworks, sendSwarmRequest } from "../../api/docker/swarm/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { EngineRequest, EngineResponse, RpcBackend } from "../../model/index.ts";
+import type { RpcBackend } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
 import { convertSwarmErrorsToResponse } from "./errors.ts";
 import { initSwarm } from "./init.ts";

@@ -9,7 +9,7 @@ import { type Logger, type RealPlatform, sleepUnlessAborted } from "../../lib/pl
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { NodeDescription, TaskRow } from "../../model/index.ts";
+import type { NodeDescription, TaskRow } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { getTaskDirectory } from "./activation.ts";
 import type { AssignmentWatcher } from "./assignment-watcher.ts";

@@ -11,7 +11,7 @@ import {
   mapTaskContainers,
   type NodeAssignments,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 
 const STANDARD_SOCKETS = ["/var/run/docker.sock", "/run/docker.sock"];
 

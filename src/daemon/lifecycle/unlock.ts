@@ -1,6 +1,6 @@
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { SwarmRequestError } from "./errors.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import type { SwarmNode } from "./swarm-node.ts";

@@ -13,7 +13,7 @@ import {
   getAgentCa,
   getTrustedCaCertificates,
   type NodeRole,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { type StateStore, WatchSet, type WorkloadStateView } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { type AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";

@@ -1,11 +1,11 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import { iterateResources } from "../../model/index.ts";
 import {
   type AutoscalingExplanation,
-  iterateResources,
   SERVICE_OPTION_LABELS,
   type ServiceRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";

@@ -1,13 +1,13 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import {
-  type AutoscaleRecord,
-  type AutoscalingExplanation,
-  listResources,
-  type ServiceRow,
-  type WorkloadChange,
-} from "../../model/index.ts";
+import { listResources } from "../../model/index.ts";
+import type {
+  AutoscaleRecord,
+  AutoscalingExplanation,
+  ServiceRow,
+  WorkloadChange,
+} from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
 import { omitStoreMetadata } from "../plan/index.ts";

@@ -1,5 +1,5 @@
 import { formatDurationMs } from "../../lib/util/duration.ts";
-import type { ScalingResource } from "../../model/index.ts";
+import type { ScalingResource } from "../../model/workload/index.ts";
 import type { ScalingConstraint, ScalingDecision } from "./decide.ts";
 import type { ScalingPolicy } from "./policy.ts";
 import type { MetricReading } from "./recommend.ts";

@@ -1,4 +1,3 @@
-import { getResourceAmount, type ScalingResource } from "../../model/index.ts";
 import {
   findSupportedMetric,
   type HorizontalPodAutoscaler,
@@ -8,6 +7,7 @@ import {
   type PodSpec,
   parseQuantity,
 } from "../../model/kubernetes/index.ts";
+import { getResourceAmount, type ScalingResource } from "../../model/workload/index.ts";
 import { toResources } from "../kubernetes/translate/units.ts";
 import {
   DEFAULT_SCALE_DOWN_RULES,

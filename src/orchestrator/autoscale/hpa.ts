@@ -1,9 +1,10 @@
-import { getResource, listResources, type ServiceRow } from "../../model/index.ts";
+import { getResource, listResources } from "../../model/index.ts";
 import {
   type HorizontalPodAutoscaler,
   isScalableKind,
   type ScalableObject,
 } from "../../model/kubernetes/index.ts";
+import type { ServiceRow } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { ChangeBatch } from "../kubernetes/change-batch.ts";
 import { recordEvent, recordWarning } from "../kubernetes/events.ts";

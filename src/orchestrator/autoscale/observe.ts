@@ -1,12 +1,11 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
+import type { TaskUsageSample, TaskUsageSource } from "../../model/index.ts";
 import {
   getTaskReadyTime,
   isTaskNodeUnreachable,
   type ServiceRow,
   type TaskRow,
-  type TaskUsageSample,
-  type TaskUsageSource,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
 import type { ScalingInput } from "./decide.ts";

@@ -2,7 +2,7 @@ import {
   type AutoscalingTargetValue,
   DEFAULT_SCALING_TOLERANCE,
   type ScalingResource,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { DEFAULT_SCALE_DOWN_WINDOW_MS } from "./limits.ts";
 
 /** The settings of an autoscaler, from a service's labels or a HorizontalPodAutoscaler. */

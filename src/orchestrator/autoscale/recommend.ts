@@ -1,4 +1,5 @@
-import { resolveAutoscalingTarget, type TaskUsageSample } from "../../model/index.ts";
+import type { TaskUsageSample } from "../../model/index.ts";
+import { resolveAutoscalingTarget } from "../../model/workload/index.ts";
 import type { ScalingMetric, ScalingPolicy } from "./policy.ts";
 
 export type TaskObservation =

@@ -3,7 +3,7 @@ import {
   getServiceOptions,
   type ServiceRow,
   type WorkloadChange,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { ScalingDecision } from "./decide.ts";
 import { SERVICE_SCALE_UP_WINDOW_MS } from "./limits.ts";
 import { DEFAULT_SCALE_DOWN_RULES, DEFAULT_SCALE_UP_RULES, type ScalingPolicy } from "./policy.ts";

@@ -5,7 +5,7 @@ import {
   type ControlRequest,
   generateSwarmId,
   getAgentCa,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { createOutOfSequenceError } from "./errors.ts";

@@ -1,4 +1,4 @@
-import { ControlError, type ObjectReference } from "../../model/index.ts";
+import { ControlError, type ObjectReference } from "../../model/workload/index.ts";
 
 export const createBadRequestError = (message: string): ControlError =>
   new ControlError("bad-request", message);

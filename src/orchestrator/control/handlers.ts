@@ -5,7 +5,7 @@ import {
   type ControlRequest,
   type ControlResponseValue,
   type ControlResult,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { applyWorkload } from "./apply/apply.ts";
 import { setClusterRestrictedMode, updateCluster } from "./cluster.ts";

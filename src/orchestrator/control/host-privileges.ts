@@ -8,7 +8,7 @@ import {
   type ServiceSpec,
   type VolumeSpec,
   type WorkloadChange,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 
 /**

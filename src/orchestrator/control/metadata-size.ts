@@ -1,6 +1,6 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { writeJson } from "../../lib/util/json.ts";
-import type { WorkloadChange } from "../../model/index.ts";
+import type { WorkloadChange } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createBadRequestError } from "./errors.ts";
 import { MAX_SPEC_BYTES } from "./limits.ts";

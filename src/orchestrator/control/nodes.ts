@@ -1,4 +1,4 @@
-import type { ControlRequest, NodeRow } from "../../model/index.ts";
+import type { ControlRequest, NodeRow } from "../../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../../server/index.ts";
 import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
 import { createOutOfSequenceError, createPreconditionError } from "./errors.ts";

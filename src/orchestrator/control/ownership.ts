@@ -3,7 +3,7 @@ import {
   type ObjectKind,
   type ObjectOwner,
   type OwnershipMetadata,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 
 type OwnedSpec = OwnershipMetadata & { readonly Name: string };
 

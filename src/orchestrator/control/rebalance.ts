@@ -1,5 +1,5 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
-import type { ControlRequest, RebalancePlan } from "../../model/index.ts";
+import type { ControlRequest, RebalancePlan } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata, previewRebalancing } from "../plan/index.ts";

@@ -6,7 +6,7 @@ import type {
   ServiceRow,
   TaskRow,
   WorkloadRows,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createBadRequestError, createNotFoundError } from "./errors.ts";
 

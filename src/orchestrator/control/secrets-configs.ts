@@ -5,7 +5,7 @@ import {
   type ControlRequest,
   generateSwarmId,
   type SecretSpec,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createInvalidSpecError, createNotFoundError, createOutOfSequenceError } from "./errors.ts";
 import { MAX_CONFIG_BYTES, MAX_SECRET_BYTES } from "./limits.ts";

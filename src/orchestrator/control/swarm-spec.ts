@@ -1,4 +1,4 @@
-import { parseDurationLabel, type SwarmSpec } from "../../model/index.ts";
+import { parseDurationLabel, type SwarmSpec } from "../../model/workload/index.ts";
 import { RESTART_GRACE_LABEL } from "../plan/index.ts";
 import { createBadRequestError, createInvalidSpecError } from "./errors.ts";
 

@@ -1,6 +1,7 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
-import type { RowInput, WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/index.ts";
+import type { RowInput } from "../../model/index.ts";
+import type { WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createOutOfSequenceError } from "./errors.ts";

@@ -1,10 +1,7 @@
 import type { RandomSource } from "../../lib/platform/index.ts";
-import {
-  buildResourceDeleteChange,
-  buildResourcePutChange,
-  type WorkloadChange,
-} from "../../model/index.ts";
+import { buildResourceDeleteChange, buildResourcePutChange } from "../../model/index.ts";
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
+import type { WorkloadChange } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { MultiMap } from "./multi-map.ts";
 import { listIndexKeys } from "./topics.ts";

@@ -1,10 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import {
-  buildResourceId,
-  generateSwarmId,
-  matchesNodeSelectors,
-  type VolumeRow,
-} from "../../model/index.ts";
+import { buildResourceId } from "../../model/index.ts";
 import {
   DEFAULT_CLASS_ANNOTATION,
   getOwnEntry,
@@ -12,6 +7,11 @@ import {
   type PersistentVolumeClaim,
   parseQuantity,
 } from "../../model/kubernetes/index.ts";
+import {
+  generateSwarmId,
+  matchesNodeSelectors,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { recordWarning } from "./events.ts";
 import {

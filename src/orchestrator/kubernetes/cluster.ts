@@ -1,6 +1,6 @@
 import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
-import { ENDPOINT_NETWORK, generateSwarmId, type NetworkSpec } from "../../model/index.ts";
 import { DEFAULT_CLASS_ANNOTATION } from "../../model/kubernetes/index.ts";
+import { ENDPOINT_NETWORK, generateSwarmId, type NetworkSpec } from "../../model/workload/index.ts";
 import { createNetworkRow } from "../control/networks/create.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES } from "./topics.ts";

@@ -1,6 +1,7 @@
 import { isQuotaError } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
-import type { BatchWriteConflict, WorkloadChange } from "../../model/index.ts";
+import type { BatchWriteConflict } from "../../model/index.ts";
+import type { WorkloadChange } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { MAX_BYTES_PER_WRITE, MAX_CHANGES_PER_WRITE } from "./limits.ts";
 

@@ -1,7 +1,7 @@
 import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { WORKLOAD_TABLES } from "../../model/index.ts";
+import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";

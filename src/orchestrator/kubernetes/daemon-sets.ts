@@ -1,5 +1,5 @@
-import { matchesNodeSelectors } from "../../model/index.ts";
 import type { DaemonSet } from "../../model/kubernetes/index.ts";
+import { matchesNodeSelectors } from "../../model/workload/index.ts";
 import { omitZeroCounters } from "./objects.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";

@@ -1,5 +1,5 @@
-import type { SecretSpec } from "../../model/index.ts";
 import type { ConfigMap, Secret, StringMap } from "../../model/kubernetes/index.ts";
+import type { SecretSpec } from "../../model/workload/index.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 

@@ -1,4 +1,3 @@
-import type { TaskRow } from "../../model/index.ts";
 import {
   type Condition,
   type Deployment,
@@ -8,6 +7,7 @@ import {
   parseTime,
   type ReplicaSet,
 } from "../../model/kubernetes/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import { recordEvent } from "./events.ts";
 import {
   findCondition,

@@ -1,5 +1,5 @@
-import type { RouteRule, RouteSpec } from "../../model/index.ts";
 import type { Ingress, IngressBackend } from "../../model/kubernetes/index.ts";
+import type { RouteRule, RouteSpec } from "../../model/workload/index.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { getEndpointName } from "./services.ts";

@@ -1,11 +1,5 @@
 import { getPeriodStart } from "../../lib/util/wall-time.ts";
-import {
-  getReplicaOrdinal,
-  getResourceId,
-  mapTaskContainers,
-  type TaskRow,
-  type TaskSpec,
-} from "../../model/index.ts";
+import { getResourceId } from "../../model/index.ts";
 import {
   type Condition,
   formatTime,
@@ -13,6 +7,12 @@ import {
   type PodTemplateSpec,
   parseTime,
 } from "../../model/kubernetes/index.ts";
+import {
+  getReplicaOrdinal,
+  mapTaskContainers,
+  type TaskRow,
+  type TaskSpec,
+} from "../../model/workload/index.ts";
 import { recordEvent } from "./events.ts";
 import { findCondition, omitZeroCounters, setConditionTransitionTimes } from "./objects.ts";
 import { findService } from "./orphans.ts";

@@ -1,5 +1,5 @@
-import { getNodeLabels } from "../../model/index.ts";
 import type { LoadBalancerStatus } from "../../model/kubernetes/index.ts";
+import { getNodeLabels } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster } from "../plan/index.ts";
 import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";

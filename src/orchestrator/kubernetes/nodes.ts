@@ -1,17 +1,17 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
-  getNodeLabels,
-  type NodeRow,
-  type NodeSpec,
-  normalizeArchitecture,
-} from "../../model/index.ts";
-import {
   canonicalizeQuantity,
   getOwnEntry,
   KUBERNETES_VERSION,
   type Node,
   type StringMap,
 } from "../../model/kubernetes/index.ts";
+import {
+  getNodeLabels,
+  type NodeRow,
+  type NodeSpec,
+  normalizeArchitecture,
+} from "../../model/workload/index.ts";
 import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import {

@@ -1,5 +1,4 @@
 import { createHash } from "node:crypto";
-import type { ObjectOwner } from "../../model/index.ts";
 import type {
   Condition,
   Event,
@@ -8,6 +7,7 @@ import type {
   OwnerReference,
 } from "../../model/kubernetes/index.ts";
 import { formatTime, KIND_NAMES, parseTime, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import type { ObjectOwner } from "../../model/workload/index.ts";
 import { EVENT_TTL_MS } from "./limits.ts";
 
 const HASH_LENGTH = 10;

@@ -1,10 +1,11 @@
-import { getInstanceName, getResourceId, type ServiceRow } from "../../model/index.ts";
+import { getResourceId } from "../../model/index.ts";
 import {
   isResourceKind,
   type KubeObject,
   type OwnerReference,
   type Pod,
 } from "../../model/kubernetes/index.ts";
+import { getInstanceName, type ServiceRow } from "../../model/workload/index.ts";
 import { findController, isTerminating } from "./objects.ts";
 import { findPodTask, isPodOfTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";

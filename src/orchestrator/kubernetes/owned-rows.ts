@@ -1,6 +1,7 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
-import { buildResourceId, type WorkloadRows } from "../../model/index.ts";
+import { buildResourceId } from "../../model/index.ts";
+import type { WorkloadRows } from "../../model/workload/index.ts";
 
 /** The tables whose rows can be generated from Kubernetes objects. */
 export const OWNED_TABLES = [

@@ -1,5 +1,5 @@
-import type { TaskRow } from "../../model/index.ts";
 import type { ContainerStatus, Pod } from "../../model/kubernetes/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import { type EventReport, recordEvent, recordWarning } from "./events.ts";
 import { findCondition } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";

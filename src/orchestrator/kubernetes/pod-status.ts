@@ -1,12 +1,4 @@
 import {
-  type ContainerExit,
-  type ContainerWaitReason,
-  isTaskNodeUnreachable,
-  isTaskReady,
-  type ContainerStatus as TaskContainerStatus,
-  type TaskRow,
-} from "../../model/index.ts";
-import {
   type Condition,
   type Container,
   type ContainerState,
@@ -17,6 +9,14 @@ import {
   type PodSpec,
   type PodStatus,
 } from "../../model/kubernetes/index.ts";
+import {
+  type ContainerExit,
+  type ContainerWaitReason,
+  isTaskNodeUnreachable,
+  isTaskReady,
+  type ContainerStatus as TaskContainerStatus,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { isTaskTerminal, needsScheduling } from "../plan/index.ts";
 import { setConditionTransitionTimes, toConditionStatus } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";

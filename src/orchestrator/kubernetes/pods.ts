@@ -1,13 +1,6 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import {
-  getInstanceName,
-  getTaskLabels,
-  getTaskReadyTime,
-  isTaskNodeUnreachable,
-  type TaskRow,
-} from "../../model/index.ts";
-import {
   type KubeObject,
   listContainers,
   type Pod,
@@ -16,6 +9,13 @@ import {
   TASK_ID_ANNOTATION,
 } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
+import {
+  getInstanceName,
+  getTaskLabels,
+  getTaskReadyTime,
+  isTaskNodeUnreachable,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { evictTask, isTaskTerminal, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
 import { PROPAGATION_FINALIZERS } from "./garbage.ts";
 import {

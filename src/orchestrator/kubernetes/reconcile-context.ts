@@ -1,14 +1,6 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { matchesLabelRequirements } from "../../lib/util/label-selector.ts";
 import {
-  generateSwarmId,
-  type NodeRow,
-  type ServiceRow,
-  type TaskRow,
-  type WorkloadChange,
-  type WorkloadRows,
-} from "../../model/index.ts";
-import {
   isResourceKind,
   type Kind,
   type KubeObject,
@@ -17,6 +9,14 @@ import {
   type LoadBalancerStatus,
   toLabelRequirements,
 } from "../../model/kubernetes/index.ts";
+import {
+  generateSwarmId,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+  type WorkloadChange,
+  type WorkloadRows,
+} from "../../model/workload/index.ts";
 import type { ChangeBatch } from "./change-batch.ts";
 import { MAX_CHANGES_PER_WRITE, MAX_PASSES_PER_OWNER } from "./limits.ts";
 import { ObjectEditor } from "./object-editor.ts";

@@ -1,10 +1,10 @@
-import type { TaskRow } from "../../model/index.ts";
 import type {
   PodTemplateSpec,
   ReplicaSet,
   ReplicaStatus,
   ReplicationController,
 } from "../../model/kubernetes/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import { omitZeroCounters } from "./objects.ts";
 import { countPods, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";

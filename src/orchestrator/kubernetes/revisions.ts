@@ -1,4 +1,3 @@
-import type { TaskRow } from "../../model/index.ts";
 import {
   type DaemonSet,
   getOwnEntry,
@@ -10,6 +9,7 @@ import {
   omitFields,
   toObjectOrEmpty,
 } from "../../model/kubernetes/schema/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import { hashValue, toControllerReference } from "./objects.ts";
 import { filterByRevision } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";

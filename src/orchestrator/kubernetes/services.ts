@@ -1,5 +1,6 @@
-import type { EndpointPort, ResourceRow, ServiceEndpointSpec } from "../../model/index.ts";
+import type { ResourceRow } from "../../model/index.ts";
 import type { Service, ServicePort } from "../../model/kubernetes/index.ts";
+import type { EndpointPort, ServiceEndpointSpec } from "../../model/workload/index.ts";
 import { syncEndpointObjects } from "./endpoint-slices.ts";
 import { recordWarning } from "./events.ts";
 import { toObjectOwner } from "./objects.ts";

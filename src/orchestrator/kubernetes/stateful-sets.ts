@@ -1,5 +1,5 @@
-import { getReplicaOrdinal, type TaskSpec } from "../../model/index.ts";
 import type { PodTemplateSpec, StatefulSet } from "../../model/kubernetes/index.ts";
+import { getReplicaOrdinal, type TaskSpec } from "../../model/workload/index.ts";
 import { findDefaultStorageClassName } from "./claims.ts";
 import {
   findController,

@@ -4,10 +4,10 @@ import {
   buildResourceId,
   buildResourcePrefix,
   getResource,
-  type NodeRow,
   type ResourceRow,
 } from "../../model/index.ts";
 import type { AnyKubeObject, LoadBalancerStatus } from "../../model/kubernetes/index.ts";
+import type { NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { MultiMap } from "./multi-map.ts";
 import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";

@@ -1,5 +1,5 @@
-import type { ServiceRow } from "../../model/index.ts";
 import type { AnyKubeObject, Kind, PersistentVolume } from "../../model/kubernetes/index.ts";
+import type { ServiceRow } from "../../model/workload/index.ts";
 import { findController, isTerminating } from "./objects.ts";
 import type { OwnedTable } from "./owned-rows.ts";
 import { toProtocol } from "./translate/container.ts";

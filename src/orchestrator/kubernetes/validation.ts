@@ -1,5 +1,9 @@
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { ControlError, getUnsupportedProcessOptions, type ServiceSpec } from "../../model/index.ts";
+import {
+  ControlError,
+  getUnsupportedProcessOptions,
+  type ServiceSpec,
+} from "../../model/workload/index.ts";
 import { MAX_SPEC_BYTES } from "../control/limits.ts";
 import { checkServiceSpec } from "../control/services/checks.ts";
 import {

@@ -1,16 +1,16 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
+  getWorkloadServiceName,
+  type KubeObject,
+  type PodTemplateSpec,
+} from "../../model/kubernetes/index.ts";
+import {
   generateSwarmId,
   type ServiceRow,
   type ServiceSpec,
   type TaskRow,
   type TaskSpec,
-} from "../../model/index.ts";
-import {
-  getWorkloadServiceName,
-  type KubeObject,
-  type PodTemplateSpec,
-} from "../../model/kubernetes/index.ts";
+} from "../../model/workload/index.ts";
 import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
 import { recordEvent, recordWarning } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";

@@ -1,15 +1,14 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
+import type { ClusterProblem, ProblemCode } from "../../model/index.ts";
 import {
-  type ClusterProblem,
   type ContainerStatus,
   findLatestFailure,
   getContainerName,
   listContainers,
   listTaskFailures,
-  type ProblemCode,
   type TaskFailure,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import {
   hasSlotExhaustedRestarts,
   isRunning,

@@ -1,15 +1,11 @@
-import {
-  type ClusterProblem,
-  getResource,
-  iterateResources,
-  type ServiceRow,
-} from "../../model/index.ts";
+import { type ClusterProblem, getResource, iterateResources } from "../../model/index.ts";
 import {
   type Deployment,
   isResourceKind,
   type KubeObject,
   parseTime,
 } from "../../model/kubernetes/index.ts";
+import type { ServiceRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { getTaskRevision } from "../kubernetes/translate/task.ts";
 import { getTemplateRevision } from "../kubernetes/workloads.ts";

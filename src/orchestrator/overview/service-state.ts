@@ -1,12 +1,11 @@
+import type { ClusterProblem, ProblemCode } from "../../model/index.ts";
 import {
-  type ClusterProblem,
   isTaskNodeUnreachable,
   isTaskReady,
   type NodeRow,
-  type ProblemCode,
   type ServiceRow,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
   groupBySlot,

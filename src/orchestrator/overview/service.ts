@@ -1,12 +1,11 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
+import type { ClusterProblem, Rollout } from "../../model/index.ts";
 import {
-  type ClusterProblem,
   findLatestFailure,
   findRolloutFailure,
   isTaskReady,
   listTaskFailures,
-  type Rollout,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { findUnmetDependency, hasSlotExhaustedRestarts, needsScheduling } from "../plan/index.ts";
 import { getFailureDetails, listTaskFailureProblems } from "./failures.ts";
 import { RECENT_ROLLBACK_WINDOW_MS, TASK_STARTUP_GRACE_PERIOD_MS } from "./limits.ts";

@@ -1,13 +1,11 @@
-import {
-  type ClusterProblem,
-  isTaskReady,
-  type NodeRow,
-  type OverviewNode,
-  type OverviewResources,
-  type OverviewTaskGroup,
-  type Rollout,
-  type TaskRow,
+import type {
+  ClusterProblem,
+  OverviewNode,
+  OverviewResources,
+  OverviewTaskGroup,
+  Rollout,
 } from "../../model/index.ts";
+import { isTaskReady, type NodeRow, type TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster, isTaskScheduled, isTaskTerminal } from "../plan/index.ts";

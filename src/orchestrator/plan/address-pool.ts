@@ -5,7 +5,7 @@ import {
   parseSubnet,
   type Subnet,
 } from "../../lib/util/subnet.ts";
-import type { NetworkIpam } from "../../model/index.ts";
+import type { NetworkIpam } from "../../model/workload/index.ts";
 
 /**
  * Allocates addresses from one subnet in round-robin order, so a released address is reused last.

@@ -5,7 +5,7 @@ import {
   type TaskAffinity,
   type TaskRow,
   type TaskSpec,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 
 /**
  * A group of scheduled tasks that belong to the same version of a service. They all have the same

@@ -14,7 +14,7 @@ import {
   type NetworkIpam,
   type NetworkRow,
   OVERLAY_OPTIONS,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { FIRST_VXLAN_ID } from "./limits.ts";
 import type { NetworkAllocator } from "./networks.ts";

@@ -1,5 +1,5 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
-import { getTaskReadyTime, isTaskReady, type TaskRow } from "../../model/index.ts";
+import { getTaskReadyTime, isTaskReady, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
 import { getUpdateConfig } from "./update-config.ts";

@@ -1,5 +1,5 @@
-import type { ServiceRow, TaskRow } from "../../model/index.ts";
-import { getServiceOptions } from "../../model/index.ts";
+import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
+import { getServiceOptions } from "../../model/workload/index.ts";
 import { getSpreadValues } from "./candidates.ts";
 import { findFailingFilter } from "./filters.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";

@@ -1,5 +1,5 @@
 import { Heap, type HeapItem } from "../../lib/util/heap.ts";
-import type { NodeRow, Placement } from "../../model/index.ts";
+import type { NodeRow, Placement } from "../../model/workload/index.ts";
 import type { NodeFailurePredicate } from "./failure-history.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { NodeRanking } from "./strategy.ts";

@@ -8,7 +8,7 @@ import {
   type NodeCapability,
   type NodeRow,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 
 /** A capability that a task needs. `value` is matched against `MissingCapability.except`. */
 export interface CapabilityRequirement {

@@ -1,5 +1,5 @@
 import { containsSubnet, parseSubnet } from "../../lib/util/subnet.ts";
-import { matchesNodeSelectors, type NodeRow, type Placement } from "../../model/index.ts";
+import { matchesNodeSelectors, type NodeRow, type Placement } from "../../model/workload/index.ts";
 import { type PlacementConstraint, parseConstraint } from "./constraint.ts";
 
 export type NodePredicate = (node: NodeRow) => boolean;

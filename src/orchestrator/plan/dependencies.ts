@@ -4,7 +4,7 @@ import {
   type ServiceDependency,
   type ServiceRow,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isTaskScheduled } from "./node-loads.ts";
 import { groupBySlot, type SlotTaskList } from "./service-tasks.ts";

@@ -4,7 +4,7 @@ import type {
   TaskDecisionSource,
   TaskRow,
   WorkloadChange,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
 import {

@@ -7,7 +7,7 @@ import type {
   TaskNetwork,
   TaskRow,
   TaskSpec,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getPublishedPortKey } from "./published-ports.ts";
 

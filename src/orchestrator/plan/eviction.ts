@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 /**

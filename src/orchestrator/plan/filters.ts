@@ -5,7 +5,7 @@ import {
   normalizeArchitecture,
   type Placement,
   type Platform,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { satisfiesAffinity } from "./affinity.ts";
 import { findMissingCapability } from "./capabilities.ts";
 import { getFreeGenericResources } from "./generic-resources.ts";

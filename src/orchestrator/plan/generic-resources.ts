@@ -1,4 +1,4 @@
-import type { GenericResource } from "../../model/index.ts";
+import type { GenericResource } from "../../model/workload/index.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 

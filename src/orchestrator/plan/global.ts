@@ -1,4 +1,4 @@
-import type { NodeRow } from "../../model/index.ts";
+import type { NodeRow } from "../../model/workload/index.ts";
 import { compilePlacement } from "./constraint-match.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isNodeSchedulable } from "./filters.ts";

@@ -1,5 +1,5 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
-import { isTaskReady, type TaskRow } from "../../model/index.ts";
+import { isTaskReady, type TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { findFailingFilter } from "./filters.ts";

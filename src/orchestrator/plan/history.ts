@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity } from "./identity.ts";
 import { MAX_TASK_HISTORY, TASK_ORPHAN_TIMEOUT_MS } from "./limits.ts";

@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft, StopReason } from "./draft.ts";
 import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";

@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { listEligibleNodes } from "./global.ts";
 import { isSlotOccupied } from "./identity.ts";

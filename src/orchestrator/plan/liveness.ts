@@ -1,4 +1,4 @@
-import type { NodeRow, TaskRow } from "../../model/index.ts";
+import type { NodeRow, TaskRow } from "../../model/workload/index.ts";
 import { PENDING_TASK_STOP_TIMEOUT_MS } from "./limits.ts";
 import { isTaskScheduled } from "./node-loads.ts";
 import { getTaskStateRank, isTaskTerminal, shouldTaskRun } from "./states.ts";

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { NetworkRow } from "../../model/index.ts";
+import type { NetworkRow } from "../../model/workload/index.ts";
 import { AddressPool } from "./address-pool.ts";
 
 interface Network {

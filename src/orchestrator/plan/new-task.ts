@@ -4,7 +4,7 @@ import {
   type TaskRestartHistory,
   type TaskRow,
   type TaskState,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isTaskScheduled } from "./node-loads.ts";
 import { getSlotKey } from "./service-tasks.ts";

@@ -1,4 +1,4 @@
-import type { GenericResource, NodeRow, TaskRow } from "../../model/index.ts";
+import type { GenericResource, NodeRow, TaskRow } from "../../model/workload/index.ts";
 import { AffinityIndex } from "./affinity.ts";
 import { listHostPortClaims } from "./published-ports.ts";
 import { getTaskStateRank, shouldTaskRun } from "./states.ts";

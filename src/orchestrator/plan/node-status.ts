@@ -1,4 +1,4 @@
-import type { NodeRow, NodeState, NodeStatusCode } from "../../model/index.ts";
+import type { NodeRow, NodeState, NodeStatusCode } from "../../model/workload/index.ts";
 
 type Status = NodeRow["status"];
 

@@ -1,5 +1,5 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
-import type { NodeRow, SwarmSpec, WorkloadChange } from "../../model/index.ts";
+import type { NodeRow, SwarmSpec, WorkloadChange } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MAX_MISSED_HEARTBEATS } from "./limits.ts";

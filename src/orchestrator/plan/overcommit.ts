@@ -1,4 +1,4 @@
-import type { GenericResource, TaskRow } from "../../model/index.ts";
+import type { GenericResource, TaskRow } from "../../model/workload/index.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import { shouldTaskRun } from "./states.ts";
 

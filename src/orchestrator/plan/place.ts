@@ -1,5 +1,5 @@
 import { BugError } from "../../lib/util/assert.ts";
-import { listPersistentVolumes, type NodeRow, type TaskRow } from "../../model/index.ts";
+import { listPersistentVolumes, type NodeRow, type TaskRow } from "../../model/workload/index.ts";
 import { CandidateNodeQueue } from "./candidates.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";

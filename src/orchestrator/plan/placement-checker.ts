@@ -7,7 +7,7 @@ import {
   type ServiceRow,
   type TaskDecisionSource,
   type TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
 import { isTaskScheduled, type NodeLoadTracker, type SchedulerNodeInfo } from "./node-loads.ts";
 import { hasLeftCluster } from "./node-status.ts";

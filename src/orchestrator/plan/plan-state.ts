@@ -1,4 +1,9 @@
-import type { NodeRow, ServiceRow, TaskDecisionSource, TaskRow } from "../../model/index.ts";
+import type {
+  NodeRow,
+  ServiceRow,
+  TaskDecisionSource,
+  TaskRow,
+} from "../../model/workload/index.ts";
 import {
   FAILOVER_BACKLOG_THRESHOLD,
   MAX_CONCURRENT_FAILOVERS_PER_NODE,

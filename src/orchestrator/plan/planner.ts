@@ -7,8 +7,8 @@ import type {
   TaskRow,
   VolumeRow,
   WorkloadChange,
-} from "../../model/index.ts";
-import { getServiceOptions } from "../../model/index.ts";
+} from "../../model/workload/index.ts";
+import { getServiceOptions } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { isSubjectToAffinityRules } from "./affinity.ts";
 import { allocateNetwork } from "./allocate-network.ts";

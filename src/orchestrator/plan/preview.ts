@@ -1,4 +1,4 @@
-import type { RebalancePlan, TaskRow } from "../../model/index.ts";
+import type { RebalancePlan, TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import { MAX_REBALANCE_PREVIEW_MOVES } from "./limits.ts";

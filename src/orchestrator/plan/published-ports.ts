@@ -1,4 +1,4 @@
-import type { PortConfig, ServiceRow } from "../../model/index.ts";
+import type { PortConfig, ServiceRow } from "../../model/workload/index.ts";
 import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "./limits.ts";
 
 /** Returns the key under which a published port must be unique, such as `8080/tcp`. */

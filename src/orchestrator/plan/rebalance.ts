@@ -1,5 +1,5 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
-import { getServiceOptions, isTaskReady } from "../../model/index.ts";
+import { getServiceOptions, isTaskReady } from "../../model/workload/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import type { ServiceDraft } from "./draft.ts";
 import {

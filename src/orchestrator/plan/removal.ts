@@ -1,4 +1,4 @@
-import type { TaskRow, WorkloadChange } from "../../model/index.ts";
+import type { TaskRow, WorkloadChange } from "../../model/workload/index.ts";
 import type { PlanContext } from "./draft.ts";
 import type { PlanState } from "./plan-state.ts";
 import { getTaskStateRank, isTaskTerminal } from "./states.ts";

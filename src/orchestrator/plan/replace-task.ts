@@ -1,4 +1,4 @@
-import type { TaskDecisionSource, TaskRow, TaskState } from "../../model/index.ts";
+import type { TaskDecisionSource, TaskRow, TaskState } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { addTask } from "./new-task.ts";
 import { isTaskScheduled } from "./node-loads.ts";

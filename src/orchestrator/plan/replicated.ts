@@ -1,4 +1,4 @@
-import { isTaskReady } from "../../model/index.ts";
+import { isTaskReady } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { planStatefulReplicas } from "./identity.ts";

@@ -1,5 +1,5 @@
 import { getDelayEnd, isWithinWindow } from "../../lib/util/wall-time.ts";
-import type { ServiceRow, TaskRestartHistory, TaskRow } from "../../model/index.ts";
+import type { ServiceRow, TaskRestartHistory, TaskRow } from "../../model/workload/index.ts";
 import {
   DEFAULT_RESTART_DELAY_MS,
   DEFAULT_UPDATE_MONITOR_MS,

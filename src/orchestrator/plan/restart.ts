@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";

@@ -6,8 +6,8 @@ import type {
   ServiceVersion,
   TaskRow,
   UpdateStatus,
-} from "../../model/index.ts";
-import { getServiceOptions } from "../../model/index.ts";
+} from "../../model/workload/index.ts";
+import { getServiceOptions } from "../../model/workload/index.ts";
 import { DEFAULT_UPDATE_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
 import { getJobSchedule } from "./schedule.ts";
 import { classifySpecChange, haveSameWorkload, type SpecChangeKind } from "./spec-changes.ts";

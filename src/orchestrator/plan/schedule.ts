@@ -1,6 +1,6 @@
 import { getScheduleBaseTime } from "../../lib/util/wall-time.ts";
-import type { ServiceRow, TaskRow } from "../../model/index.ts";
-import { getServiceOptions } from "../../model/index.ts";
+import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
+import { getServiceOptions } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { MAX_CONCURRENT_JOB_RUNS } from "./limits.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";

@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 
 /** Identifies a slot: the replica number, or the node ID for a global service. */
 export type SlotKey = number | string;

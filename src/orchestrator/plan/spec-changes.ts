@@ -1,5 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { PortConfig, ServiceSpec, TaskSpec } from "../../model/index.ts";
+import type { PortConfig, ServiceSpec, TaskSpec } from "../../model/workload/index.ts";
 
 /**
  * The effect of a service update on existing tasks.

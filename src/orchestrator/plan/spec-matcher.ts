@@ -1,5 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { listTaskPorts, type ServiceRow, type TaskRow } from "../../model/index.ts";
+import { listTaskPorts, type ServiceRow, type TaskRow } from "../../model/workload/index.ts";
 import { compilePlacement, type NodePredicate } from "./constraint-match.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
 import type { NodeLookup } from "./node-loads.ts";

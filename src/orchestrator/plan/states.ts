@@ -1,4 +1,4 @@
-import { TASK_STATES, type TaskRow, type TaskState } from "../../model/index.ts";
+import { TASK_STATES, type TaskRow, type TaskState } from "../../model/workload/index.ts";
 
 const RANK: ReadonlyMap<TaskState, number> = new Map(TASK_STATES.map((state, at) => [state, at]));
 

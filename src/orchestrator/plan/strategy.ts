@@ -1,5 +1,5 @@
-import type { ServiceRow } from "../../model/index.ts";
-import { getServiceOptions } from "../../model/index.ts";
+import type { ServiceRow } from "../../model/workload/index.ts";
+import { getServiceOptions } from "../../model/workload/index.ts";
 import { getAffinityPenalty } from "./affinity.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";

@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable, hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isNodeSchedulable } from "./filters.ts";

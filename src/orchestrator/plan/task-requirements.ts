@@ -4,7 +4,7 @@ import type {
   Platform,
   PortConfig,
   TaskRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { AffinityTerm } from "./affinity.ts";
 import {
   type CapabilityClusterState,

@@ -4,7 +4,7 @@ import {
   type ServiceSpec,
   type TaskRow,
   type UpdateConfig,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 
 /** Swarm's default update config. */
 const DEFAULT_CONFIG: UpdateConfig = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first" };

@@ -1,4 +1,4 @@
-import { isTaskReady, type TaskRow, type UpdateConfig } from "../../model/index.ts";
+import { isTaskReady, type TaskRow, type UpdateConfig } from "../../model/workload/index.ts";
 import { getAvailableTime } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { DEFAULT_UPDATE_MONITOR_MS } from "./limits.ts";

@@ -1,4 +1,4 @@
-import type { ServiceRow } from "../../model/index.ts";
+import type { ServiceRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { createUpdateStatus } from "./revisions.ts";
 

@@ -1,5 +1,5 @@
-import type { ServiceRow, UpdateConfig } from "../../model/index.ts";
-import { getServiceOptions } from "../../model/index.ts";
+import type { ServiceRow, UpdateConfig } from "../../model/workload/index.ts";
+import { getServiceOptions } from "../../model/workload/index.ts";
 import { hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "./limits.ts";

@@ -4,7 +4,7 @@ import {
   type VolumeBinding,
   type VolumeRow,
   type WorkloadChange,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 
 /** The node that holds the data of a slot or a volume object. */

@@ -7,7 +7,7 @@ import {
   type TaskRow,
   type TaskSpec,
   type VolumeBinding,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getPresumedRunningDeadline, hasTaskEverStarted } from "./liveness.ts";
 import type { NodeLoadTracker, NodeLookup, SchedulerNodeInfo } from "./node-loads.ts";

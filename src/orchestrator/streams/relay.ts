@@ -9,7 +9,7 @@ import {
   type StreamFrame,
   type StreamRequest,
   type StreamSendResult,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import {
   MAX_STREAM_BUFFER_BYTES,
   MAX_STREAM_NOTIFY_ATTEMPTS,

@@ -1,5 +1,5 @@
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { getInstanceName, type StreamRequest, type TaskRow } from "../../model/index.ts";
+import { getInstanceName, type StreamRequest, type TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { requiresHostPrivileges } from "../control/host-privileges.ts";
 import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";

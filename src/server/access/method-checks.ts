@@ -1,13 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
-  buildControlMethodTable,
-  type EngineRequest,
   type MethodName,
   type PreparedQuery,
   REMOTE_EXEC_EVENT,
   TASK_LOG_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
+import { buildControlMethodTable, type EngineRequest } from "../../model/workload/index.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,

@@ -1,4 +1,4 @@
-import { getInstanceName, type StreamRequest } from "../../model/index.ts";
+import { getInstanceName, type StreamRequest } from "../../model/workload/index.ts";
 import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 import { canAccessKubernetesResources } from "./resources.ts";
 

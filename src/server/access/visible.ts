@@ -3,13 +3,13 @@ import type {
   CatalogNode,
   CatalogNodeDetails,
   Check,
-  EngineResponse,
   InstanceWithChecks,
   PreparedQuery,
   ResolvedPreparedQuery,
   ServiceInstance,
   ServiceWithNode,
 } from "../../model/index.ts";
+import type { EngineResponse } from "../../model/workload/index.ts";
 import type { AuthorizationContext } from "./authorization.ts";
 
 /**

@@ -6,7 +6,7 @@ import {
   type SecretRow,
   type ServiceRow,
   type ServiceSpec,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import {
   type IndexedResult,
   MIN_LIGHT_ROW_BYTES,

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { NodeAdmissionRequest, NodeReport } from "../../model/index.ts";
+import type { NodeAdmissionRequest, NodeReport } from "../../model/workload/index.ts";
 
 // Validates input from nodes. This matters because a node's address and tunnel key are written to
 // the WireGuard configuration of its peers.

@@ -1,12 +1,11 @@
 import { createHash } from "node:crypto";
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { AclChange, MethodRequest } from "../../model/index.ts";
 import type {
-  AclChange,
-  MethodRequest,
   NodeAclCredentials,
   NodeAdmissionResult,
   NodeRow,
-} from "../../model/index.ts";
+} from "../../model/workload/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
 import { allocateTokenIds } from "./acl/tokens.ts";

@@ -1,16 +1,15 @@
-import type { KeyRange } from "../../model/index.ts";
-import {
-  type CatalogNode,
-  EMPTY_ASSIGNMENTS,
-  getTrustedCaCertificates,
-  type InstancePage,
-  type InstanceWithChecks,
-  type MethodName,
-  type MethodRequest,
-  type MethodResponse,
-  type MethodsByHandlerRole,
-  type ReadResponse,
+import type {
+  CatalogNode,
+  InstancePage,
+  InstanceWithChecks,
+  KeyRange,
+  MethodName,
+  MethodRequest,
+  MethodResponse,
+  MethodsByHandlerRole,
+  ReadResponse,
 } from "../../model/index.ts";
+import { EMPTY_ASSIGNMENTS, getTrustedCaCertificates } from "../../model/workload/index.ts";
 import type { AuthorizationContext } from "../access/authorization.ts";
 import { sortByNetworkDistance } from "../near.ts";
 import type {

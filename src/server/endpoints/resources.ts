@@ -2,16 +2,18 @@ import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   buildResourcePrefix,
-  type ClusterRow,
   getResource,
   type MethodRequest,
   type MethodResponse,
   type ResourceTarget,
   type ResourceWriteResult,
-  type WorkloadChange,
-  type WorkloadWriteResult,
 } from "../../model/index.ts";
 import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import type {
+  ClusterRow,
+  WorkloadChange,
+  WorkloadWriteResult,
+} from "../../model/workload/index.ts";
 import { canRunHostAccessPods } from "../access/resources.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { ResourceStoreContext } from "../resource-store/index.ts";

@@ -1,13 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
-  buildControlMethodTable,
-  type ControlMethod,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
   type MethodsByHandlerRole,
   TASK_STREAM_REQUEST_EVENT,
 } from "../../model/index.ts";
+import { buildControlMethodTable, type ControlMethod } from "../../model/workload/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import { watchRetainedMemory } from "../large-reads.ts";

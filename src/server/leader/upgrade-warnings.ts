@@ -1,5 +1,5 @@
 import { requiresBothCronDays, TimeSlicer } from "../../lib/platform/index.ts";
-import { getServiceOptions } from "../../model/index.ts";
+import { getServiceOptions } from "../../model/workload/index.ts";
 import type { ServerContext } from "../context.ts";
 
 /** Logs each stored object that an earlier version accepted and that now behaves differently. */

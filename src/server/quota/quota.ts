@@ -3,7 +3,8 @@ import type { Counter, Logger, Platform } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage, type KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { KvWriteOp, ServerStats, StoreCapacity, WorkloadChange } from "../../model/index.ts";
+import type { KvWriteOp, ServerStats, StoreCapacity } from "../../model/index.ts";
+import type { WorkloadChange } from "../../model/workload/index.ts";
 import type { ServerSettings } from "../interfaces.ts";
 import {
   type CommandBodies,

@@ -1,12 +1,8 @@
 import type { Platform } from "../../lib/platform/index.ts";
-import type {
-  ResourceTarget,
-  ResourceWriteResult,
-  WorkloadChange,
-  WorkloadWriteResult,
-} from "../../model/index.ts";
+import type { ResourceTarget, ResourceWriteResult } from "../../model/index.ts";
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import { createConflictError, StatusError } from "../../model/kubernetes/schema/index.ts";
+import type { WorkloadChange, WorkloadWriteResult } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
 import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
 

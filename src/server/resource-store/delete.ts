@@ -8,7 +8,6 @@ import {
   type ResourceDeleteOptions,
   type ResourceRow,
   type ResourceWriteResult,
-  type WorkloadChange,
 } from "../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -23,6 +22,7 @@ import {
   createNotFoundError,
   StatusError,
 } from "../../model/kubernetes/schema/index.ts";
+import type { WorkloadChange } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
 import { planAndCommitWrite, type ResourceStoreContext } from "./context.ts";
 

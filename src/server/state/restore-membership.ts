@@ -1,12 +1,6 @@
 import type { CowTree } from "../../lib/util/cow-tree.ts";
-import {
-  type AclTokenRow,
-  type ClusterRow,
-  MANAGEMENT_POLICY_ID,
-  type NodeRow,
-  type ObjectRow,
-  TASK_STATES,
-} from "../../model/index.ts";
+import { type AclTokenRow, MANAGEMENT_POLICY_ID, type ObjectRow } from "../../model/index.ts";
+import { type ClusterRow, type NodeRow, TASK_STATES } from "../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
 import type { Steps } from "./steps.ts";
 import type { StateTables } from "./tables/tables.ts";

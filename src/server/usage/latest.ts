@@ -5,13 +5,12 @@ import {
   type NodeCapacity,
   type NodeMetric,
   type NodeUsage,
-  type ServiceRow,
   type ServiceUsage,
   sumUsage,
-  type TaskRow,
   type TaskUsage,
   type TaskUsageSample,
 } from "../../model/index.ts";
+import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
 import { getAgentName, type UsageStore } from "./store.ts";
 

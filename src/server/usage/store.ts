@@ -9,11 +9,11 @@ import {
   type NodeSample,
   NodeUsageBuffer,
   sumUsage,
-  type TaskRow,
   type TaskUsageSample,
   type TaskUsageSource,
   USAGE_INTERVAL_MS,
 } from "../../model/index.ts";
+import type { TaskRow } from "../../model/workload/index.ts";
 import type { Member } from "../member.ts";
 import type { WorkloadStateView } from "../state/index.ts";
 import { MAX_ENDED_TASK_HISTORIES, NODE_EXPIRY_CHECK_INTERVAL_MS } from "./limits.ts";

@@ -7,7 +7,11 @@ import type { OverlayNetworkManager } from "../../../src/agent/network/overlay/i
 import { openLocalOverlay } from "../../../src/daemon/lifecycle/local-overlay.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { NetworkRow, NodeNetworks, TaskRoutingInfo } from "../../../src/model/index.ts";
+import type {
+  NetworkRow,
+  NodeNetworks,
+  TaskRoutingInfo,
+} from "../../../src/model/workload/index.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 import {

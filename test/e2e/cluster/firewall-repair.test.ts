@@ -9,7 +9,11 @@ import {
 } from "../../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { RoutingTableUpdate, ServiceRoutingInfo, TaskRow } from "../../../src/model/index.ts";
+import type {
+  RoutingTableUpdate,
+  ServiceRoutingInfo,
+  TaskRow,
+} from "../../../src/model/workload/index.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 

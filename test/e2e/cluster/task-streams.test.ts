@@ -7,7 +7,7 @@ import { buffer, text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
 import { Client } from "../../../src/api/client/index.ts";
 import { openHttpStream } from "../../../src/cli/docker/stream-api.ts";
-import type { StreamRequest } from "../../../src/model/index.ts";
+import type { StreamRequest } from "../../../src/model/workload/index.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";

@@ -10,7 +10,7 @@ import {
   type NetworkRow,
   type SecretRow,
   type TaskRow,
-} from "../../../src/model/index.ts";
+} from "../../../src/model/workload/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";

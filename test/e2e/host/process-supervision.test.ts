@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import type { ContainerSpec, TaskRow } from "../../../src/model/index.ts";
+import type { ContainerSpec, TaskRow } from "../../../src/model/workload/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";

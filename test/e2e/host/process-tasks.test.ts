@@ -11,7 +11,7 @@ import type {
   TaskLogOptions,
   TaskRow,
   TaskStatus,
-} from "../../../src/model/index.ts";
+} from "../../../src/model/workload/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";

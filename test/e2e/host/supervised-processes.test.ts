@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import type { ContainerSpec } from "../../../src/model/index.ts";
+import type { ContainerSpec } from "../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";

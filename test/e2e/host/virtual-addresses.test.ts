@@ -14,7 +14,7 @@ import {
   type RealPlatform,
 } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { ServiceRoutingInfo } from "../../../src/model/index.ts";
+import type { ServiceRoutingInfo } from "../../../src/model/workload/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";

@@ -1,5 +1,10 @@
 import { createEngineAdapter } from "../../../src/api/docker/swarm/index.ts";
-import type { EngineResponse, NodeRow, TaskRow, WorkloadChange } from "../../../src/model/index.ts";
+import type {
+  EngineResponse,
+  NodeRow,
+  TaskRow,
+  WorkloadChange,
+} from "../../../src/model/workload/index.ts";
 import { createOrchestrator } from "../../../src/orchestrator/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import type { OrchestratorFactory } from "../../../src/server/index.ts";

@@ -4,7 +4,7 @@ import {
   expandContainerSpec,
   expandPayload,
   type SpecTemplateContext,
-} from "../../../src/model/index.ts";
+} from "../../../src/model/workload/index.ts";
 
 const CONTEXT: SpecTemplateContext = {
   service: { id: "s1", name: "web", labels: { a: "b" } },

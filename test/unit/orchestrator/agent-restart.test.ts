@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { NodeRow, SwarmSpec } from "../../../src/model/index.ts";
+import type { NodeRow, SwarmSpec } from "../../../src/model/workload/index.ts";
 import { admitNode } from "../../../src/orchestrator/admissions.ts";
 import {
   getNodeStatusCode,

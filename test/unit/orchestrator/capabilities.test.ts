@@ -6,7 +6,7 @@ import {
   type NodeDescription,
   type TaskRow,
   type WorkloadExplainResponse,
-} from "../../../src/model/index.ts";
+} from "../../../src/model/workload/index.ts";
 import { shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { VersionedRoutingTable } from "../../../src/orchestrator/routing-table.ts";

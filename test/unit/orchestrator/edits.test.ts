@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ContainerSpec, ServiceSpec, TaskRow, TaskSpec } from "../../../src/model/index.ts";
-import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
+import type {
+  ContainerSpec,
+  ServiceSpec,
+  TaskRow,
+  TaskSpec,
+} from "../../../src/model/workload/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/workload/index.ts";
 import { promoteService } from "../../../src/orchestrator/plan/index.ts";
 import { classifySpecChange } from "../../../src/orchestrator/plan/spec-changes.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";

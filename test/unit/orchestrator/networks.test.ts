@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { NetworkSpec } from "../../../src/model/index.ts";
+import type { NetworkSpec } from "../../../src/model/workload/index.ts";
 import { NetworkAttachmentManager } from "../../../src/orchestrator/attachments.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
-import type { ServiceSpec, WorkloadChange } from "../../../src/model/index.ts";
+import type { ServiceSpec, WorkloadChange } from "../../../src/model/workload/index.ts";
 import { admitNode } from "../../../src/orchestrator/admissions.ts";
 import { describeTask } from "../../../src/orchestrator/plan/why/describe-task.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isTaskReady, type ServiceDependency } from "../../../src/model/index.ts";
+import { isTaskReady, type ServiceDependency } from "../../../src/model/workload/index.ts";
 import { isTaskTerminal } from "../../../src/orchestrator/plan/index.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";
 import {

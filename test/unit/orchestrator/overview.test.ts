@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ClusterProblem, ContainerStatus, TaskStatus } from "../../../src/model/index.ts";
+import type { ClusterProblem } from "../../../src/model/index.ts";
+import type { ContainerStatus, TaskStatus } from "../../../src/model/workload/index.ts";
 import { WorkloadSummaryCache } from "../../../src/orchestrator/overview/cache.ts";
 import {
   RECENT_FAILURE_WINDOW_MS,

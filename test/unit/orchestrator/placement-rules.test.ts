@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { LabelSelector, TaskAffinity, TaskSpec } from "../../../src/model/index.ts";
+import type { LabelSelector, TaskAffinity, TaskSpec } from "../../../src/model/workload/index.ts";
 import { AddressPool } from "../../../src/orchestrator/plan/address-pool.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 import {

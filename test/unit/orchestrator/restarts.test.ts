@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ServiceSpec, TaskSpec } from "../../../src/model/index.ts";
+import type { ServiceSpec, TaskSpec } from "../../../src/model/workload/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { READ_ROUTES } from "../../../src/api/docker/swarm/routes.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
-import type { WorkloadChange, WorkloadTable } from "../../../src/model/index.ts";
+import type { WorkloadChange, WorkloadTable } from "../../../src/model/workload/index.ts";
 import { MAX_ENTRY_CHANGES } from "../../../src/orchestrator/limits.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 import { buildTaskSpec, MeteredSwarm } from "./support/metered-swarm.ts";

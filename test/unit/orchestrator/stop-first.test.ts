@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ServiceMode } from "../../../src/model/index.ts";
-import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
+import type { ServiceMode } from "../../../src/model/workload/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/workload/index.ts";
 import { shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 

@@ -7,7 +7,7 @@ import {
   type ServiceEndpointSpec,
   type TaskRow,
   type TaskSpec,
-} from "../../../src/model/index.ts";
+} from "../../../src/model/workload/index.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
 import { VersionedRoutingTable } from "../../../src/orchestrator/routing-table.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RoutingTable } from "../../../src/agent/network/proxy/table.ts";
-import type { RoutingTableUpdate } from "../../../src/model/index.ts";
+import type { RoutingTableUpdate } from "../../../src/model/workload/index.ts";
 import {
   MAX_RETAINED_ROUTING_CHANGES,
   ROUTING_WATCHER_IDLE_TIMEOUT_MS,

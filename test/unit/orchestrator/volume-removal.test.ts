@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { VolumeRow, WorkloadChange } from "../../../src/model/index.ts";
+import type { VolumeRow, WorkloadChange } from "../../../src/model/workload/index.ts";
 import {
   deleteOrphanedVolumes,
   deleteRemovedVolumes,

@@ -5,8 +5,8 @@ import type {
   ServiceSpec,
   TaskSpec,
   WorkloadExplainResponse,
-} from "../../../src/model/index.ts";
-import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
+} from "../../../src/model/workload/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/workload/index.ts";
 import { omitStoreMetadata, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm } from "./control/support.ts";
 import type { FakeSwarmOptions } from "./support/fake-swarm.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import { SERVICE_OPTION_LABELS } from "../../../src/model/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../src/model/workload/index.ts";
 import { createDefaultNetworks } from "../../../src/orchestrator/control/networks/defaults.ts";
 import { startKubernetesControllers } from "../../../src/orchestrator/kubernetes/start.ts";
 import { until } from "../../support/until.ts";

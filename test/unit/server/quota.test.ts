@@ -4,8 +4,9 @@ import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { isQuotaError } from "../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { ServerStats, WorkloadChange } from "../../../src/model/index.ts";
+import type { ServerStats } from "../../../src/model/index.ts";
 import { TASK_ID_ANNOTATION } from "../../../src/model/kubernetes/index.ts";
+import type { WorkloadChange } from "../../../src/model/workload/index.ts";
 import { getDefaultQuotaBytes } from "../../../src/server/quota/capacity.ts";
 import { StoreQuota, type StoreQuotaOptions } from "../../../src/server/quota/quota.ts";
 import {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { WorkloadChange } from "../../../src/model/index.ts";
+import type { WorkloadChange } from "../../../src/model/workload/index.ts";
 import { writeWithDistinctVersions } from "../../../src/server/resource-versions.ts";
 
 function remove(id: string): WorkloadChange {

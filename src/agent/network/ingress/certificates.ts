@@ -1,7 +1,7 @@
 import { createSecureContext, type SecureContext } from "node:tls";
 import type { Logger } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { IngressCertificate } from "../../../model/index.ts";
+import type { IngressCertificate } from "../../../model/workload/index.ts";
 import { listHostPatterns } from "./route-matcher.ts";
 
 /** Selects a certificate by server name (SNI). */

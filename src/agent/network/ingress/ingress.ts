@@ -1,6 +1,10 @@
 import { createServer } from "node:http";
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
-import type { IngressProxyConfig, IngressRoute, ServiceRoutingInfo } from "../../../model/index.ts";
+import type {
+  IngressProxyConfig,
+  IngressRoute,
+  ServiceRoutingInfo,
+} from "../../../model/workload/index.ts";
 import {
   getRouteBackends,
   type IngressOptions,

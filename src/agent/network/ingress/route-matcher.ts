@@ -1,4 +1,4 @@
-import type { IngressRoute } from "../../../model/index.ts";
+import type { IngressRoute } from "../../../model/workload/index.ts";
 
 /** Lists the host patterns that match a host name, from the most specific to the least. */
 export function listHostPatterns(host: string): readonly string[] {

@@ -6,7 +6,7 @@ import {
   isEncryptedNetwork,
   type NetworkRow,
   OVERLAY_OPTIONS,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { OVERLAY_DRIVER } from "./names.ts";
 
 /** Keys under which Docker Engine passes a network's driver options and its `internal` flag. */

@@ -1,4 +1,4 @@
-import type { NodeNetworks } from "../../../model/index.ts";
+import type { NodeNetworks } from "../../../model/workload/index.ts";
 import { deriveMacAddress, getVxlanName } from "./names.ts";
 
 /** The location of an overlay address: its node and its MAC address. */

@@ -1,5 +1,5 @@
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
-import type { NetworkRow, NodeNetworks } from "../../../model/index.ts";
+import type { NetworkRow, NodeNetworks } from "../../../model/workload/index.ts";
 import { ignoreCommandFailure, Reconciler } from "../host/index.ts";
 import type { EngineNetwork } from "./engine-network.ts";
 import { deriveContainerMac } from "./forwarding-table.ts";

@@ -1,4 +1,4 @@
-import type { KernelNetworkState } from "../../../model/index.ts";
+import type { KernelNetworkState } from "../../../model/workload/index.ts";
 import { getBridgeVirtualIps } from "./device-plan.ts";
 import type { KernelNetworkClient } from "./kernel.ts";
 import { getBridgeName, getVxlanName, OVERLAY_NAMESPACE } from "./names.ts";

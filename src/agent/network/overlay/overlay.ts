@@ -11,6 +11,7 @@ import { assert } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
+import type { ReadResponse } from "../../../model/index.ts";
 import {
   isEncryptedNetwork,
   type KernelNetworkState,
@@ -19,8 +20,7 @@ import {
   type NodeNetworks,
   OVERLAY_OPTIONS,
   parseMtuOption,
-  type ReadResponse,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { Reconciler } from "../host/index.ts";
 import { OverlayDeviceManager } from "./devices.ts";
 import {

@@ -4,7 +4,7 @@ import type {
   EndpointRoutingInfo,
   ServiceRoutingInfo,
   TaskRoutingInfo,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type {
   IptablesChains,
   IptablesHook,

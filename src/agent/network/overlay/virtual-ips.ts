@@ -1,5 +1,5 @@
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
-import type { RoutingTableUpdate } from "../../../model/index.ts";
+import type { RoutingTableUpdate } from "../../../model/workload/index.ts";
 import {
   type IptablesTables,
   planIptablesChanges,

@@ -2,7 +2,7 @@ import {
   ENDPOINT_DOMAIN,
   type ServiceRoutingInfo,
   type TaskRoutingInfo,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { VirtualIpBalancer } from "./interfaces.ts";
 
 const SERVICE_SUFFIX = `.svc.${ENDPOINT_DOMAIN}`;

@@ -3,7 +3,7 @@ import type {
   IngressRoute,
   RoutingTableUpdate,
   ServiceRoutingInfo,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { ProxyBackend } from "./balancer.ts";
 import type { IngressOptions, IngressProxy } from "./interfaces.ts";
 import { getBackends } from "./table.ts";

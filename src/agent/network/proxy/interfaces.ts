@@ -4,7 +4,7 @@ import type {
   RoutingTableUpdate,
   RoutingUpdateRequest,
   ServiceRoutingInfo,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 
 /** The cluster operations that the proxy depends on. */
 export interface RoutingTableClient {

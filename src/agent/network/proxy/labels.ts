@@ -1,4 +1,4 @@
-import { getServiceOptions, type Labels } from "../../../model/index.ts";
+import { getServiceOptions, type Labels } from "../../../model/workload/index.ts";
 import { DEFAULT_DRAIN_TIMEOUT_MS } from "./limits.ts";
 import type { ProxyProtocol } from "./proxy-header.ts";
 

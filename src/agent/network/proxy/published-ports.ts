@@ -1,7 +1,11 @@
 import type { Clock, Logger, Metrics, Network, RandomSource } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import type { PortConfig, RoutingTableUpdate, ServiceRoutingInfo } from "../../../model/index.ts";
+import type {
+  PortConfig,
+  RoutingTableUpdate,
+  ServiceRoutingInfo,
+} from "../../../model/workload/index.ts";
 import { RoundRobinBalancer } from "./balancer.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { KernelRoute } from "./kernel-rules.ts";

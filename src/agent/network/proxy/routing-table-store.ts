@@ -3,7 +3,7 @@ import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { IngressRoute, ServiceRoutingInfo } from "../../../model/index.ts";
+import type { IngressRoute, ServiceRoutingInfo } from "../../../model/workload/index.ts";
 import { ROUTING_TABLE_SAVE_DELAY_MS } from "./limits.ts";
 
 export interface RoutingTableStoreOptions {

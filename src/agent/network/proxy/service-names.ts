@@ -5,7 +5,7 @@ import {
   type NetworkRow,
   type ServiceRoutingInfo,
   type TaskRoutingInfo,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { VirtualIpBalancer } from "./interfaces.ts";
 import { diffTasks } from "./task-changes.ts";
 

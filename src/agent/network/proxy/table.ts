@@ -3,7 +3,7 @@ import type {
   RoutingTableUpdate,
   ServiceRoutingInfo,
   TaskRoutingInfo,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { ProxyBackend } from "./balancer.ts";
 import { EndpointDnsResolver } from "./endpoint-dns.ts";
 import type { VirtualIpBalancer } from "./interfaces.ts";

@@ -1,4 +1,4 @@
-import type { ServiceRoutingInfo, TaskRoutingInfo } from "../../../model/index.ts";
+import type { ServiceRoutingInfo, TaskRoutingInfo } from "../../../model/workload/index.ts";
 
 /**
  * Compares two versions of a service, and returns the tasks that were removed and added. Unchanged

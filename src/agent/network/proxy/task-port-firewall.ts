@@ -1,6 +1,6 @@
 import type { Clock, Logger, ProcessRunner } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import type { NodeAddresses, PortConfig, TaskRow } from "../../../model/index.ts";
+import type { NodeAddresses, PortConfig, TaskRow } from "../../../model/workload/index.ts";
 import {
   canonicalizeCidr,
   EMPTY_IPTABLES_RULE_SET,

@@ -11,7 +11,7 @@ import {
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { RoutingTableUpdate, TaskRow } from "../../../model/index.ts";
+import type { RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
 import { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { EndpointDnsResolver } from "./endpoint-dns.ts";
 import { IngressController } from "./ingress-controller.ts";

@@ -4,7 +4,7 @@ import {
   type JsonObject,
   type JsonValue,
 } from "../../../lib/util/json.ts";
-import type { PortConfig } from "../../../model/index.ts";
+import type { PortConfig } from "../../../model/workload/index.ts";
 import type { TaskRuntimeInfo } from "../interfaces.ts";
 import { LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 

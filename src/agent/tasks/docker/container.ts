@@ -4,7 +4,7 @@ import {
   listContainers,
   type PortConfig,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { buildTaskLabels, LABEL_CONTAINER } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";

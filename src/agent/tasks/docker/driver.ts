@@ -9,7 +9,7 @@ import type {
   NodeDescription,
   TaskRow,
   VolumeRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { findContainerSpec } from "../container-attempts.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import {

@@ -5,7 +5,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import type { ContainerSpec, TaskRow } from "../../../model/index.ts";
+import type { ContainerSpec, TaskRow } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import { PULL_TIMEOUT_MS, REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";

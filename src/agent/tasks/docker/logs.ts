@@ -5,7 +5,7 @@ import {
   type DockerStreamFrame,
 } from "../../../lib/docker-client/index.ts";
 import { parseJsonTime } from "../../../lib/platform/index.ts";
-import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
+import type { LogLine, TaskLogOptions } from "../../../model/workload/index.ts";
 
 const SPACE = 32;
 const LINE_END = 10;

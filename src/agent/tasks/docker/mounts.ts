@@ -6,7 +6,7 @@ import {
   getTmpfsOptions,
   type Mount,
   type TaskVolume,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { getFileVolumePath, normalizeSubpath } from "../file-volumes.ts";
 import type { TaskAssignment } from "../interfaces.ts";

@@ -1,4 +1,4 @@
-import { buildTaskName, type TaskRow, type VolumeRow } from "../../../model/index.ts";
+import { buildTaskName, type TaskRow, type VolumeRow } from "../../../model/workload/index.ts";
 import type { ContainerAttemptId } from "../interfaces.ts";
 
 /** Returns a container's name. It ends with the task ID, which `findTaskId` relies on. */

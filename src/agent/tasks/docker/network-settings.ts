@@ -1,7 +1,7 @@
 import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";
+import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider } from "../interfaces.ts";
 

@@ -4,7 +4,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import type { NetworkRow } from "../../../model/index.ts";
+import type { NetworkRow } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";

@@ -3,7 +3,7 @@ import type { FileSystem, Logger, PrivateFileWriter } from "../../../lib/platfor
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import { isSwarmId } from "../../../model/index.ts";
+import { isSwarmId } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID } from "../labels.ts";
 import { getObjectField, isSandbox } from "./container-state.ts";

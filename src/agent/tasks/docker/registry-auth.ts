@@ -1,6 +1,6 @@
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import type { ContainerSpec } from "../../../model/index.ts";
+import type { ContainerSpec } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { findSecretOrConfigEntries } from "../task-data.ts";

@@ -4,7 +4,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import type { ContainerSpec, TaskRow } from "../../../model/index.ts";
+import type { ContainerSpec, TaskRow } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX } from "../labels.ts";
 import { SANDBOX_POOL_RESIZE_DELAY_MS, SANDBOX_RETRY_MS } from "../limits.ts";

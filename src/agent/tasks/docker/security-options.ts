@@ -4,7 +4,7 @@ import {
   listContainers,
   type NodeDescription,
   type TaskSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 
 /**

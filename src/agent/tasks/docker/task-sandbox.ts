@@ -7,7 +7,7 @@ import {
   type Mount,
   type NodeDescription,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { expandTemplates } from "../expand-spec.ts";
 import { listMountedVolumes } from "../file-volumes.ts";

@@ -1,6 +1,6 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import type { TaskVolume, VolumeRow } from "../../../model/index.ts";
+import type { TaskVolume, VolumeRow } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { listMountedVolumes } from "../file-volumes.ts";
 import type { TaskAssignment } from "../interfaces.ts";

@@ -20,7 +20,7 @@ import {
   type MissingCapabilities,
   needsContainerSupervisor,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { getContainerSpec } from "../expand-spec.ts";
 import type {

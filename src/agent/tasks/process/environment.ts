@@ -1,5 +1,5 @@
 import type { UserAccount } from "../../../lib/platform/index.ts";
-import { buildTaskName, type PortConfig, type TaskRow } from "../../../model/index.ts";
+import { buildTaskName, type PortConfig, type TaskRow } from "../../../model/workload/index.ts";
 import { buildGenericResourceEnv } from "../docker/container.ts";
 import type { ExpandedSpec } from "../expand-spec.ts";
 

@@ -9,7 +9,7 @@ import {
   isProcessUlimit,
   type NodeDescription,
   type PortConfig,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { type ExpandedSpec, expandTaskSpec, getContainerSpec } from "../expand-spec.ts";
 import type { TaskAssignment } from "../interfaces.ts";

@@ -1,5 +1,5 @@
 import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import type { Healthcheck } from "../../../model/index.ts";
+import type { Healthcheck } from "../../../model/workload/index.ts";
 import {
   HEALTH_INTERVAL_MS,
   HEALTH_RETRIES,

@@ -3,7 +3,7 @@ import {
   type LogFileAccessor,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
-import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
+import type { LogLine, TaskLogOptions } from "../../../model/workload/index.ts";
 import {
   LOG_POLL_INTERVAL_MS,
   LOG_TIMESTAMP_INTERVAL_MS,

@@ -1,5 +1,5 @@
 import { type Network, parseAddress, type RandomSource } from "../../../lib/platform/index.ts";
-import type { ContainerSpec, PortConfig } from "../../../model/index.ts";
+import type { ContainerSpec, PortConfig } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { PROCESS_PORT_RANGE_END, PROCESS_PORT_RANGE_START } from "../limits.ts";
 

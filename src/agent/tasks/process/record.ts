@@ -1,7 +1,7 @@
 import type { DetachedProcess, FileSystem } from "../../../lib/platform/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import type { PortConfig, TaskRow } from "../../../model/index.ts";
+import type { PortConfig, TaskRow } from "../../../model/workload/index.ts";
 import type { ContainerAttemptId } from "../interfaces.ts";
 
 /** The persisted state of a process, which the agent needs after a restart. */

@@ -6,7 +6,7 @@ import {
   listContainers,
   type PortConfig,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type {
   ContainerAssignment,
   SandboxDriver,

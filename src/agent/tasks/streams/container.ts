@@ -6,7 +6,7 @@ import {
 } from "../../../lib/docker-client/index.ts";
 import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
-import type { ContainerSpec, ExecAction, StreamFrame } from "../../../model/index.ts";
+import type { ContainerSpec, ExecAction, StreamFrame } from "../../../model/workload/index.ts";
 import { type ContainerStreamTarget, forwardOutput, type StreamSession } from "./session.ts";
 
 /** The engine may close the output before it has recorded the exit code. */

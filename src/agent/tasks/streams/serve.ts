@@ -10,7 +10,7 @@ import type {
   StreamRequest,
   TaskLogOptions,
   TaskStream,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { connectToTaskPort } from "./connect.ts";
 import { attachToContainer, execInContainer } from "./container.ts";
 import {

@@ -1,6 +1,6 @@
 import type { Readable, Writable } from "node:stream";
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
-import type { ContainerSpec, PortConfig, StreamFrame } from "../../../model/index.ts";
+import type { ContainerSpec, PortConfig, StreamFrame } from "../../../model/workload/index.ts";
 import type { ExecContext } from "../process/exec-context.ts";
 
 export interface ContainerStreamTarget {

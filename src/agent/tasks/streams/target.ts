@@ -1,6 +1,10 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type ContainerSpec, getContainerName, type TaskRow } from "../../../model/index.ts";
+import {
+  type ContainerSpec,
+  getContainerName,
+  type TaskRow,
+} from "../../../model/workload/index.ts";
 import { selectContainerAttempt } from "../container-attempts.ts";
 import type { SandboxDriver, TaskAssignment } from "../interfaces.ts";
 import {

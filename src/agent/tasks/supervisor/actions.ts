@@ -9,7 +9,7 @@ import {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { ContainerAction, PortReference } from "../../../model/index.ts";
+import type { ContainerAction, PortReference } from "../../../model/workload/index.ts";
 import { checkGrpcHealth } from "../../discovery/index.ts";
 import { TaskError } from "../errors.ts";
 import type { ActionTimeoutOptions, ContainerAssignment, TaskDriver } from "../interfaces.ts";

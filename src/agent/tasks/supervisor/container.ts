@@ -7,7 +7,7 @@ import {
   type ContainerStatus,
   getContainerName,
   type TaskSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import type { HostShutdownTracker } from "../host-shutdown.ts";
 import type { ContainerAssignment, ContainerAttempt, TaskDriver, TaskExit } from "../interfaces.ts";

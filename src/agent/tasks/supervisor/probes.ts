@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { ContainerAction, Probe } from "../../../model/index.ts";
+import type { ContainerAction, Probe } from "../../../model/workload/index.ts";
 import { CheckThresholds } from "../../discovery/index.ts";
 import { expandProbe } from "../expand-spec.ts";
 import type { ActionTimeoutOptions, ContainerAssignment } from "../interfaces.ts";

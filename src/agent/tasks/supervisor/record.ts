@@ -1,7 +1,7 @@
 import type { FileSystem } from "../../../lib/platform/index.ts";
 import { isJsonArray, isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import type { ContainerStatus } from "../../../model/index.ts";
+import type { ContainerStatus } from "../../../model/workload/index.ts";
 
 export interface ContainerRecord {
   readonly status: ContainerStatus;

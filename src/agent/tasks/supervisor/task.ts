@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { listContainers } from "../../../model/index.ts";
+import { listContainers } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import type { FileVolumeWriter } from "../file-volumes.ts";
 import type {

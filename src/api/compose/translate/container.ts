@@ -1,6 +1,6 @@
 import { withDefaultTag } from "../../../lib/util/image-reference.ts";
 import { normalizeCapabilities } from "../../../lib/util/linux-capabilities.ts";
-import type { ContainerSpec, Healthcheck } from "../../../model/index.ts";
+import type { ContainerSpec, Healthcheck } from "../../../model/workload/index.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeService } from "../schema/service.ts";
 import { getKeyLocation } from "../schema/source-info.ts";

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Labels } from "../../../model/index.ts";
+import type { Labels } from "../../../model/workload/index.ts";
 import type { DiagnosticCollector } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeResource } from "../schema/file.ts";

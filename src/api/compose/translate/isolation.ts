@@ -1,4 +1,4 @@
-import type { Privileges, TaskSpec } from "../../../model/index.ts";
+import type { Privileges, TaskSpec } from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import { omitEmpty, type ServiceTranslationContext } from "./context.ts";

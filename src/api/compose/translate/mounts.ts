@@ -1,6 +1,6 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { Mount } from "../../../model/index.ts";
+import type { Mount } from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import { dedupeMergedList } from "../project/merge.ts";
 import type { ComposeMount } from "../schema/mounts.ts";

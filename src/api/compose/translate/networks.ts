@@ -1,4 +1,4 @@
-import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/index.ts";
+import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/workload/index.ts";
 import { createComposeError, type DiagnosticCollector } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeNetwork } from "../schema/file.ts";

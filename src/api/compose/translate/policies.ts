@@ -1,4 +1,9 @@
-import type { RestartPolicy, ServiceMode, TaskSpec, UpdateConfig } from "../../../model/index.ts";
+import type {
+  RestartPolicy,
+  ServiceMode,
+  TaskSpec,
+  UpdateConfig,
+} from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import type { ComposeUpdateConfig } from "../schema/deploy.ts";
 import type { ComposeService } from "../schema/service.ts";

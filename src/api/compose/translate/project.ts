@@ -1,4 +1,4 @@
-import type { NetworkSpec, SecretSpec, ServiceSpec } from "../../../model/index.ts";
+import type { NetworkSpec, SecretSpec, ServiceSpec } from "../../../model/workload/index.ts";
 import { type Diagnostic, DiagnosticCollector, type SourceLocation } from "../diagnostics.ts";
 import { sortByDependencies } from "../project/dependencies.ts";
 import type { ComposeProject } from "../project/load.ts";

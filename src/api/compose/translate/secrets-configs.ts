@@ -1,7 +1,7 @@
 // Translates secrets and configs.
 import { scrypt } from "node:crypto";
 import { promisify } from "node:util";
-import type { ContainerSpec, SecretSpec } from "../../../model/index.ts";
+import type { ContainerSpec, SecretSpec } from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeFileSource } from "../schema/file.ts";

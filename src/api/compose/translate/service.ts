@@ -1,4 +1,9 @@
-import type { PortConfig, ServiceDependency, ServiceSpec, TaskSpec } from "../../../model/index.ts";
+import type {
+  PortConfig,
+  ServiceDependency,
+  ServiceSpec,
+  TaskSpec,
+} from "../../../model/workload/index.ts";
 import { listDependencies } from "../project/dependencies.ts";
 import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";

@@ -1,10 +1,10 @@
+import type { ReadMeta } from "../../../model/index.ts";
 import {
   isTaskNodeUnreachable,
   type NodeRow,
-  type ReadMeta,
   type ServiceRow,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { parseReadOptions, readFromBackend, readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";

@@ -1,6 +1,6 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import type { ClusterEvent } from "../../../model/index.ts";
+import type { ClusterEvent } from "../../../model/workload/index.ts";
 import { MAX_RETAINED_EVENTS } from "../limits.ts";
 
 /** An event with its Unix time in nanoseconds. */

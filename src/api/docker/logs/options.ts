@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { TaskLogOptions } from "../../../model/index.ts";
+import type { TaskLogOptions } from "../../../model/workload/index.ts";
 import { parseEngineTimestamp } from "../events/time.ts";
 
 /** Selects the log lines to return and their format. */

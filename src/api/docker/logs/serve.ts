@@ -3,7 +3,12 @@ import type { ServerResponse } from "node:http";
 import { encodeDockerFrame } from "../../../lib/docker-client/index.ts";
 import { type Clock, formatGoJsonTime } from "../../../lib/platform/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
-import type { EngineResponse, LogLine, LogSource, TaskLogEvent } from "../../../model/index.ts";
+import type {
+  EngineResponse,
+  LogLine,
+  LogSource,
+  TaskLogEvent,
+} from "../../../model/workload/index.ts";
 import { getNotManagerReason } from "../cluster.ts";
 import type { SwarmNodeApi } from "../interfaces.ts";
 import { MAX_CACHED_LOG_PREFIXES } from "../limits.ts";

@@ -1,14 +1,12 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
+import type { MethodRequest, RpcBackend, WriteOptions } from "../../../model/index.ts";
 import {
   type ControlResult,
   type ControlRpcClient,
   type EngineRequest,
   type EngineResponse,
-  type MethodRequest,
-  type RpcBackend,
   unwrapControlResult,
-  type WriteOptions,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { EngineAdapterFactory } from "../../../orchestrator/index.ts";
 import { toDockerErrorResponse } from "./errors.ts";
 import { buildResponse } from "./request-context.ts";

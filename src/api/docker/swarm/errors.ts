@@ -1,4 +1,8 @@
-import { ControlError, type ControlErrorCode, type EngineResponse } from "../../../model/index.ts";
+import {
+  ControlError,
+  type ControlErrorCode,
+  type EngineResponse,
+} from "../../../model/workload/index.ts";
 
 /**
  * An error for a Docker request whose HTTP status does not correspond to any `ControlErrorCode`.

@@ -1,6 +1,10 @@
 import { formatGoJsonTime, TimeSlicer } from "../../../lib/platform/index.ts";
-import type { ServiceRow, TaskRow, WorkloadExplainResponse } from "../../../model/index.ts";
-import { ControlError } from "../../../model/index.ts";
+import type {
+  ServiceRow,
+  TaskRow,
+  WorkloadExplainResponse,
+} from "../../../model/workload/index.ts";
+import { ControlError } from "../../../model/workload/index.ts";
 import {
   createBadRequestError,
   createNotFoundError,

@@ -1,7 +1,7 @@
 import { formatGoTypeError } from "../../../lib/util/go-type-error.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
-import type { Labels } from "../../../model/index.ts";
+import type { Labels } from "../../../model/workload/index.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
 import { SwarmApiError } from "./errors.ts";
 import type { RoutedRequest } from "./request-context.ts";

@@ -2,7 +2,7 @@ import { type Clock, TimeSlicer } from "../../../lib/platform/index.ts";
 import type { FrozenTree } from "../../../lib/util/cow-tree.ts";
 import { type JsonValue, writeLargeJson } from "../../../lib/util/json.ts";
 import { prependPages } from "../../../lib/util/page-stream.ts";
-import type { EngineResponse } from "../../../model/index.ts";
+import type { EngineResponse } from "../../../model/workload/index.ts";
 import { LIST_CHUNK_BYTES, LIST_ROWS_PER_STEP } from "./limits.ts";
 import { buildResponse, type SwarmReadContext } from "./request-context.ts";
 

@@ -1,4 +1,8 @@
-import { listMissingCapabilities, type NodeRow, type NodeSpec } from "../../../model/index.ts";
+import {
+  listMissingCapabilities,
+  type NodeRow,
+  type NodeSpec,
+} from "../../../model/workload/index.ts";
 import {
   createBadRequestError,
   findNode,

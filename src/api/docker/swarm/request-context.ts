@@ -5,7 +5,7 @@ import type {
   ControlResponseValue,
   EngineRequest,
   EngineResponse,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { Autoscaler, PublishedPortStatusSource } from "../../../orchestrator/index.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { ChunkStreamOpener, OrchestratorContext } from "../../../server/index.ts";

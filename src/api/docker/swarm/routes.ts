@@ -1,4 +1,4 @@
-import type { EngineRequest } from "../../../model/index.ts";
+import type { EngineRequest } from "../../../model/workload/index.ts";
 import { createNotFoundError } from "../../../orchestrator/index.ts";
 import { createInternalServerError } from "./errors.ts";
 import { handleExplainRequest } from "./explain.ts";

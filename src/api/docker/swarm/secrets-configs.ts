@@ -1,4 +1,9 @@
-import type { ConfigRow, EngineResponse, SecretRow, SecretSpec } from "../../../model/index.ts";
+import type {
+  ConfigRow,
+  EngineResponse,
+  SecretRow,
+  SecretSpec,
+} from "../../../model/workload/index.ts";
 import { createBadRequestError, findSecretOrConfig } from "../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "./api-version.ts";
 import { matchesFilter, matchesLabelFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";

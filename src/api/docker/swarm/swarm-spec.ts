@@ -1,6 +1,6 @@
 import type { JsonObject } from "../../../lib/util/json.ts";
-import type { SwarmSpec } from "../../../model/index.ts";
-import { ControlError } from "../../../model/index.ts";
+import type { SwarmSpec } from "../../../model/workload/index.ts";
+import { ControlError } from "../../../model/workload/index.ts";
 import { createBadRequestError, DEFAULT_SWARM_SPEC } from "../../../orchestrator/index.ts";
 import { decodeGoJson, type InferGoSchemaType } from "./schemas/go-schema.ts";
 import { swarmSpecUpdateSchema } from "./schemas/objects.ts";

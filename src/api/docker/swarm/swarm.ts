@@ -1,5 +1,5 @@
 import { formatJoinToken, parseCaInfo } from "../../../lib/pki/index.ts";
-import type { ClusterRow } from "../../../model/index.ts";
+import type { ClusterRow } from "../../../model/workload/index.ts";
 import {
   createBadRequestError,
   getManagerMembership,

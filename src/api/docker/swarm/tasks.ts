@@ -1,4 +1,4 @@
-import { TASK_STATES, type TaskRow } from "../../../model/index.ts";
+import { TASK_STATES, type TaskRow } from "../../../model/workload/index.ts";
 import { findNode, findService, findTask, formatTaskName } from "../../../orchestrator/index.ts";
 import { haveSameWorkload } from "../../../orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";

@@ -3,7 +3,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { nonNegativeIntSchema, record } from "../../../lib/util/schema.ts";
-import type { StreamFrame, TaskStream } from "../../../model/index.ts";
+import type { StreamFrame, TaskStream } from "../../../model/workload/index.ts";
 import type { RemoteCommandRequest } from "./requests.ts";
 import { writeToClient } from "./websocket.ts";
 

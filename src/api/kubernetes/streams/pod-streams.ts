@@ -3,8 +3,12 @@ import type { Duplex } from "node:stream";
 import { createWebSocketStream } from "ws";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { openTaskStream, type StreamRequest, type TaskStream } from "../../../model/index.ts";
 import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
+import {
+  openTaskStream,
+  type StreamRequest,
+  type TaskStream,
+} from "../../../model/workload/index.ts";
 import type { KubernetesApiOptions, PodStreamRequest, PodStreamServer } from "../interfaces.ts";
 import { REMOTE_COMMAND_PROTOCOLS, serveRemoteCommand } from "./command.ts";
 import { PORT_FORWARD_PROTOCOL, PortForwarder } from "./port-forward.ts";

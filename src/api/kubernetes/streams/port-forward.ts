@@ -1,7 +1,7 @@
 import type { Duplex } from "node:stream";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
-import type { StreamFrame, TaskStream } from "../../../model/index.ts";
+import type { StreamFrame, TaskStream } from "../../../model/workload/index.ts";
 import { MAX_FORWARDED_CONNECTIONS } from "./limits.ts";
 import { encodeSpdyData, SpdyCodec, type SpdyFrame } from "./spdy.ts";
 import { writeToClient } from "./websocket.ts";

@@ -1,7 +1,7 @@
 import { parseRfc3339Time } from "../../../lib/platform/index.ts";
-import type { StreamRequest, TaskLogOptions } from "../../../model/index.ts";
 import { listContainers, type Pod, TASK_ID_ANNOTATION } from "../../../model/kubernetes/index.ts";
 import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
+import type { StreamRequest, TaskLogOptions } from "../../../model/workload/index.ts";
 import type { PodStreamRequest } from "../interfaces.ts";
 import { parseBoolQueryParam } from "../request.ts";
 

@@ -2,7 +2,7 @@
 import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import { type ComposeProject, isTaskLive } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
-import type { ApplyRequest, TaskRow } from "../../../model/index.ts";
+import type { ApplyRequest, TaskRow } from "../../../model/workload/index.ts";
 import type { FlagSet } from "../../flags.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { printProjectLogs } from "./logs.ts";

@@ -8,7 +8,7 @@ import type {
   ApplyRequest,
   ApplyResult,
   ServiceSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import {
   type EngineApiClient,
   type EngineRequestOptions,

@@ -7,7 +7,7 @@ import {
 } from "../../../api/compose/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { mapConcurrently } from "../../../lib/util/map-concurrently.ts";
-import { isProcessImage } from "../../../model/index.ts";
+import { isProcessImage } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { findRegistryAuth } from "../registry-auth.ts";
 import { buildImage } from "./build.ts";

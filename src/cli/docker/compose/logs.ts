@@ -1,7 +1,7 @@
 import { DockerFrameReader } from "../../../lib/docker-client/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { ServiceRow } from "../../../model/index.ts";
+import type { ServiceRow } from "../../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
 import { parseLogTime } from "../log-time.ts";

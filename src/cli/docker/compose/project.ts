@@ -14,7 +14,7 @@ import {
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { toFileError } from "../../../lib/util/file-error.ts";
-import type { NamespaceContents, ServiceRow } from "../../../model/index.ts";
+import type { NamespaceContents, ServiceRow } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";

@@ -1,7 +1,7 @@
 import { isTaskLive, listNewestTasks } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { PortConfig, ServiceRow, TaskRow } from "../../../model/index.ts";
+import type { PortConfig, ServiceRow, TaskRow } from "../../../model/workload/index.ts";
 import type { DockerCommand } from "../command.ts";
 import { compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
 import { printList } from "../format.ts";

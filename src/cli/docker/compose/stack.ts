@@ -11,7 +11,7 @@ import {
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import type { AppliedObject } from "../../../model/index.ts";
+import type { AppliedObject } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { waitForServiceConvergence } from "../converge.ts";
 import { getObjectAtPath, getStringAtPath } from "../json.ts";

@@ -7,7 +7,7 @@ import {
   translateProject,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { ApplyRequest, NamespaceContents } from "../../../model/index.ts";
+import type { ApplyRequest, NamespaceContents } from "../../../model/workload/index.ts";
 import type { FlagSet } from "../../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";

@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import { getServiceProgress, type ServiceProgress } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
-import type { NamespaceContents, ServiceRow } from "../../../model/index.ts";
+import type { NamespaceContents, ServiceRow } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import { getComposeServiceName } from "./project.ts";

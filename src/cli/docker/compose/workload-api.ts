@@ -11,7 +11,7 @@ import {
   ControlError,
   type ControlFailure,
   type NamespaceContents,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import { getStringAtPath } from "../json.ts";

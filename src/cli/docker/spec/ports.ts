@@ -1,4 +1,4 @@
-import type { PortConfig } from "../../../model/index.ts";
+import type { PortConfig } from "../../../model/workload/index.ts";
 import { parseCsvFields } from "./values.ts";
 
 const PROTOCOLS = ["tcp", "udp", "sctp"] as const;

@@ -1,6 +1,6 @@
 import type { Client, Indexed } from "../../../api/client/index.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import type { ApplyResult, NamespaceContents } from "../../../model/index.ts";
+import type { ApplyResult, NamespaceContents } from "../../../model/workload/index.ts";
 import { type ReadOptions, type RequestOptions, read, send } from "./request.ts";
 
 /** A Compose project. The agent reads none of its own files or variables for it. */

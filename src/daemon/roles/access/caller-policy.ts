@@ -1,7 +1,8 @@
 import { hostname } from "node:os";
 import type { CallerAuthorizationPolicy } from "../../../api/callers/index.ts";
 import { parseCidrs } from "../../../lib/util/subnet.ts";
-import type { ClusterRow, RpcBackend } from "../../../model/index.ts";
+import type { RpcBackend } from "../../../model/index.ts";
+import type { ClusterRow } from "../../../model/workload/index.ts";
 import type { StateStore } from "../../../server/state/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { NodeOptions } from "../options.ts";

@@ -3,14 +3,13 @@ import { CERTIFICATE_BACKDATE_MS } from "../../../lib/pki/index.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type MaybeAsync, toAwaitable } from "../../../lib/util/maybe-async.ts";
-import {
-  type ClusterRow,
-  EMPTY_ASSIGNMENTS,
-  type MethodName,
-  type MethodRequest,
-  type MethodResponse,
-  type RpcBackend,
+import type {
+  MethodName,
+  MethodRequest,
+  MethodResponse,
+  RpcBackend,
 } from "../../../model/index.ts";
+import { type ClusterRow, EMPTY_ASSIGNMENTS } from "../../../model/workload/index.ts";
 import { type StateStore, WatchSet } from "../../../server/state/index.ts";
 import {
   createAdminOnlyRule,

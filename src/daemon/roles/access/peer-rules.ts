@@ -1,11 +1,10 @@
 import {
-  buildControlMethodTable,
-  type EngineRequest,
   type MethodName,
   type MethodRequest,
   REMOTE_EXEC_EVENT,
   USER_EVENT_PREFIX,
 } from "../../../model/index.ts";
+import { buildControlMethodTable, type EngineRequest } from "../../../model/workload/index.ts";
 
 /**
  * The authorization rule that a server applies when a worker calls an RPC method. ACLs also apply.

@@ -6,7 +6,7 @@ import {
   type ObjectKind,
   type OwnershipMetadata,
   type WorkloadRows,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { createBadRequestError, wrapErrorsWithObjectRef } from "../errors.ts";
 import { MAX_APPLY_OBJECTS } from "../limits.ts";
 import { checkOwner, withOwnership } from "../ownership.ts";

@@ -1,5 +1,9 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { type FieldChange, omitCredentials, type ServiceSpec } from "../../../model/index.ts";
+import {
+  type FieldChange,
+  omitCredentials,
+  type ServiceSpec,
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_DIFF_VALUE_LENGTH } from "../limits.ts";
 

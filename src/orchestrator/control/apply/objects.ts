@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import type { RowInput } from "../../../model/index.ts";
 import {
   type AppliedObject,
   ControlError,
@@ -9,13 +10,12 @@ import {
   OVERLAY_OPTIONS,
   type RouteRow,
   type RouteSpec,
-  type RowInput,
   type SecretRow,
   type SecretSpec,
   type VolumeRow,
   type VolumeSpec,
   type WorkloadRows,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
 import { createInvalidSpecError, createPreconditionError } from "../errors.ts";
 import { insertNetwork } from "../networks/create.ts";

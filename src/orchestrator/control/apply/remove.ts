@@ -5,7 +5,7 @@ import type {
   ObjectRemovalRequest,
   VolumeRow,
   WorkloadRows,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";

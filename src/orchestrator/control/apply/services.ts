@@ -4,7 +4,7 @@ import {
   type ServiceRow,
   type ServiceSpec,
   serviceSpecSchema,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { applyServiceSpecUpdate } from "../../plan/index.ts";
 import { wrapErrorsWithObjectRef } from "../errors.ts";
 import { retainAutoscaledReplicas } from "../services/autoscaling.ts";

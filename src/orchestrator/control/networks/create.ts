@@ -6,7 +6,7 @@ import {
   type NetworkIpam,
   type NetworkRow,
   type NetworkSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
 import { createInvalidSpecError } from "../errors.ts";

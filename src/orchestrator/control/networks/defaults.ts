@@ -1,5 +1,9 @@
 import type { RandomSource } from "../../../lib/platform/index.ts";
-import { generateSwarmId, type NetworkSpec, type WorkloadChange } from "../../../model/index.ts";
+import {
+  generateSwarmId,
+  type NetworkSpec,
+  type WorkloadChange,
+} from "../../../model/workload/index.ts";
 import { createNetworkRow } from "./create.ts";
 
 const PLAIN = {

@@ -3,7 +3,7 @@ import {
   type NetworkSpec,
   OVERLAY_OPTIONS,
   parseMtuOption,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 
 /** IPv6 needs an MTU of 1280 inside the network; VXLAN and WireGuard add at most 150 bytes. */

@@ -4,7 +4,7 @@ import {
   type ControlRequest,
   isPredefinedNetwork,
   type NetworkRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { checkOwner } from "../ownership.ts";

@@ -7,7 +7,7 @@ import {
   resolveAutoscalingTarget,
   type ScalingResource,
   type ServiceSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createBadRequestError } from "../errors.ts";
 

@@ -15,7 +15,7 @@ import {
   type SpecTemplateContext,
   type TaskSpec,
   type UpdateConfig,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { isJob, parseConstraint } from "../../plan/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";

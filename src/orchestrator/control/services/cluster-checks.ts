@@ -1,5 +1,9 @@
 import { writeJson } from "../../../lib/util/json.ts";
-import { type ContainerAction, listContainers, type ServiceSpec } from "../../../model/index.ts";
+import {
+  type ContainerAction,
+  listContainers,
+  type ServiceSpec,
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import {
   createBadRequestError,

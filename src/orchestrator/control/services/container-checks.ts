@@ -8,7 +8,7 @@ import type {
   PortReference,
   Privileges,
   TaskSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 
 const MAX_OOM_SCORE = 1_000;

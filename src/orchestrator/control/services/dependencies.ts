@@ -7,7 +7,7 @@ import {
   type SecretOrConfigRef,
   type ServiceSpec,
   type TaskSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 import { isSameOwner } from "../ownership.ts";

@@ -6,7 +6,7 @@ import {
   parseOptionLabel,
   SERVICE_OPTION_LABELS,
   type ServiceSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { getJobSchedule, isJob } from "../../plan/index.ts";
 import { createBadRequestError } from "../errors.ts";
 

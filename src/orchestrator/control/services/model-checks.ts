@@ -5,7 +5,7 @@ import {
   type ServiceSpec,
   type TaskSpec,
   type UpdateConfig,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import {
   assertSpecCondition,
   checkContainerOptions,

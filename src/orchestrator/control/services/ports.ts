@@ -1,4 +1,4 @@
-import type { PortConfig, ServiceRow, ServiceSpec } from "../../../model/index.ts";
+import type { PortConfig, ServiceRow, ServiceSpec } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 

@@ -4,7 +4,7 @@ import {
   isProcessImage,
   type NetworkRow,
   type ServiceSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 

@@ -7,7 +7,7 @@ import {
   type TaskRow,
   type VolumeBinding,
   type VolumeReleaseResponse,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import {
   findSlotVolumeNode,
   groupBySlot,

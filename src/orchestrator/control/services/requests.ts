@@ -6,7 +6,7 @@ import {
   omitCredentials,
   type ServiceRow,
   type ServiceSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import {
   applyServiceSpecUpdate,
   omitStoreMetadata,

@@ -3,7 +3,7 @@ import type {
   ServiceRow,
   ServiceSpec,
   VolumeBinding,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import {
   compileConstraints,

@@ -5,7 +5,7 @@ import {
   listContainers,
   type ServiceRow,
   type ServiceSpec,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { buildNewService, omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
 import { checkOwner } from "../ownership.ts";

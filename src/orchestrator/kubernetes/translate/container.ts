@@ -1,18 +1,18 @@
 import type {
-  ContainerAction,
-  ContainerPort,
-  ContainerSpec,
-  EnvSource,
-  Resources,
-  Probe as TaskProbe,
-} from "../../../model/index.ts";
-import type {
   Container,
   EnvVar,
   Probe,
   ProbeHandler,
   Protocol,
 } from "../../../model/kubernetes/index.ts";
+import type {
+  ContainerAction,
+  ContainerPort,
+  ContainerSpec,
+  EnvSource,
+  Resources,
+  Probe as TaskProbe,
+} from "../../../model/workload/index.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "../limits.ts";
 import { type PodContext, resolveFieldRef, resolveResourceVariable } from "./downward-api.ts";
 import { translateSecurityContext } from "./security.ts";

@@ -1,4 +1,3 @@
-import type { EnvSource, TaskField } from "../../../model/index.ts";
 import {
   type FieldSelector,
   getOwnEntry,
@@ -8,6 +7,7 @@ import {
   type ResourceFieldSelector,
   type StringMap,
 } from "../../../model/kubernetes/index.ts";
+import type { EnvSource, TaskField } from "../../../model/workload/index.ts";
 
 /** A pod template and the namespace in which it runs. */
 export interface PodContext extends PodTemplateSpec {

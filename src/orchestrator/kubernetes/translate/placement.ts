@@ -1,4 +1,3 @@
-import type { LabelSelector, Placement, TaskAffinity } from "../../../model/index.ts";
 import {
   type NodeSelector,
   type PodAffinity,
@@ -6,6 +5,7 @@ import {
   type PodSpec,
   toLabelRequirements,
 } from "../../../model/kubernetes/index.ts";
+import type { LabelSelector, Placement, TaskAffinity } from "../../../model/workload/index.ts";
 
 const HOSTNAME_LABEL = "kubernetes.io/hostname";
 

@@ -1,5 +1,5 @@
-import type { ContainerSpec, Privileges } from "../../../model/index.ts";
 import type { Container, PodSpec, SecurityContext } from "../../../model/kubernetes/index.ts";
+import type { ContainerSpec, Privileges } from "../../../model/workload/index.ts";
 
 /** Translates a container's security context, with the pod's settings as defaults. */
 export function translateSecurityContext(

@@ -1,11 +1,15 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { type ContainerSpec, generateSwarmId, type TaskSpec } from "../../../model/index.ts";
 import {
   getOwnEntry,
   type Namespace,
   type PodSpec,
   type Service,
 } from "../../../model/kubernetes/index.ts";
+import {
+  type ContainerSpec,
+  generateSwarmId,
+  type TaskSpec,
+} from "../../../model/workload/index.ts";
 import { MAX_INLINE_SERVICE_LINKS } from "../limits.ts";
 import { qualifyName, toObjectOwner } from "../objects.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";

@@ -1,18 +1,18 @@
 import {
-  type ContainerSpec,
-  isProcessImage,
-  type PortConfig,
-  type Resources,
-  type ServiceSpec,
-  type TaskSpec,
-} from "../../../model/index.ts";
-import {
   type Container,
   listContainers,
   type PodSpec,
   type PodTemplateSpec,
   type StringMap,
 } from "../../../model/kubernetes/index.ts";
+import {
+  type ContainerSpec,
+  isProcessImage,
+  type PortConfig,
+  type Resources,
+  type ServiceSpec,
+  type TaskSpec,
+} from "../../../model/workload/index.ts";
 import { ensurePodNetwork } from "../cluster.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";

@@ -1,5 +1,5 @@
-import type { Resources } from "../../../model/index.ts";
 import { parseQuantity, type ResourceList } from "../../../model/kubernetes/index.ts";
+import type { Resources } from "../../../model/workload/index.ts";
 
 export function secondsToNanos(seconds: number): number {
   return seconds * 1e9;

@@ -1,5 +1,5 @@
-import type { UpdateConfig } from "../../../model/index.ts";
 import { type RollingUpdate, resolvePercentage } from "../../../model/kubernetes/index.ts";
+import type { UpdateConfig } from "../../../model/workload/index.ts";
 import { secondsToNanos } from "./units.ts";
 
 type Budget = NonNullable<UpdateConfig["Budget"]>;

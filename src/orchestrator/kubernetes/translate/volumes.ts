@@ -1,4 +1,3 @@
-import type { FileSource, Mount, SecretOrConfigRef, TaskVolume } from "../../../model/index.ts";
 import {
   type DownwardApiProjection,
   type KeyProjection,
@@ -7,6 +6,12 @@ import {
   type Volume,
   type VolumeMount,
 } from "../../../model/kubernetes/index.ts";
+import type {
+  FileSource,
+  Mount,
+  SecretOrConfigRef,
+  TaskVolume,
+} from "../../../model/workload/index.ts";
 import { qualifyName } from "../objects.ts";
 import { type PodContext, resolveFieldRef, resolveResourceFieldRef } from "./downward-api.ts";
 

@@ -4,7 +4,7 @@ import {
   type ContainerWaitReason,
   listContainers,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 
 const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
   creating: "is being created",

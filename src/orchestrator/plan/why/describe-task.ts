@@ -3,7 +3,7 @@ import {
   type NodeRow,
   type TaskDecisionSource,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { needsScheduling } from "../place.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { describeContainers } from "./containers.ts";

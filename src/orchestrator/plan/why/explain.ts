@@ -7,7 +7,7 @@ import {
   type TaskPlacementExplanation,
   type TaskRow,
   type WorkloadExplainResponse,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
 import { NodeLoadTracker } from "../node-loads.ts";

@@ -5,8 +5,8 @@ import type {
   TaskPlacementExplanation,
   TaskRow,
   WorkloadExplainResponse,
-} from "../../../model/index.ts";
-import { getServiceOptions, SERVICE_OPTION_LABELS } from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
+import { getServiceOptions, SERVICE_OPTION_LABELS } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";

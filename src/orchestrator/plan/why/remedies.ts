@@ -2,7 +2,7 @@ import {
   CAPABILITY_DISPLAY_NAMES,
   type LabelSelector,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { satisfiesAffinity } from "../affinity.ts";
 import { findMissingCapability } from "../capabilities.ts";
 import { parseConstraint } from "../constraint.ts";

@@ -1,4 +1,4 @@
-import { isTaskNodeUnreachable, type TaskRow } from "../../../model/index.ts";
+import { isTaskNodeUnreachable, type TaskRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import type { NodeLoadTracker } from "../node-loads.ts";
 import { needsScheduling } from "../place.ts";

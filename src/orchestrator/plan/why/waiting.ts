@@ -1,4 +1,4 @@
-import type { ServiceRow, TaskRow } from "../../../model/index.ts";
+import type { ServiceRow, TaskRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
 import { isTaskScheduled } from "../node-loads.ts";

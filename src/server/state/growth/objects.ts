@@ -1,10 +1,6 @@
-import {
-  MANAGEMENT_POLICY_ID,
-  type ObjectRow,
-  type RowInput,
-  type TaskRow,
-} from "../../../model/index.ts";
+import { MANAGEMENT_POLICY_ID, type ObjectRow, type RowInput } from "../../../model/index.ts";
 import { type AnyKubeObject, TASK_ID_ANNOTATION } from "../../../model/kubernetes/index.ts";
+import type { TaskRow } from "../../../model/workload/index.ts";
 import { FREE_MANAGED_FIELDS_BYTES, MAX_UPKEEP_REPLICAS, SMALL_EDIT_BYTES } from "../limits.ts";
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
 import { isTaskAssigned } from "../objects/workloads.ts";

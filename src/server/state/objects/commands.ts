@@ -7,14 +7,12 @@ import {
   stringSchema,
   validateListedFields,
 } from "../../../lib/util/schema.ts";
+import type { AclTable, BatchWriteResult, TableChange } from "../../../model/index.ts";
 import {
-  type AclTable,
-  type BatchWriteResult,
-  type TableChange,
   type TaskReport,
   WORKLOAD_TABLES,
   type WorkloadTable,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { CommandOutcome } from "../outcome.ts";
 import { packSharedFields, unpackSharedFields } from "./shared.ts";

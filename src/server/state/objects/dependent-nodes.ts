@@ -1,4 +1,8 @@
-import { getSecretOrConfigKey, type SecretRow, type VolumeRow } from "../../../model/index.ts";
+import {
+  getSecretOrConfigKey,
+  type SecretRow,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { listRowsByIndexGroup, type ObjectTableStore } from "./trees.ts";
 import { isTaskAssigned } from "./workloads.ts";

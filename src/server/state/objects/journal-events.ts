@@ -1,11 +1,10 @@
+import type { DeploymentChange, JournalPayload } from "../../../model/index.ts";
 import {
-  type DeploymentChange,
-  type JournalPayload,
   listTaskFailures,
   type ServiceRow,
   type TaskFailure,
   type TaskRow,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
 
 /**

@@ -1,10 +1,6 @@
 import type { Schema } from "../../../lib/util/schema.ts";
-import type {
-  AclRows,
-  ConfigEntryRows,
-  JournalPayload,
-  WorkloadRows,
-} from "../../../model/index.ts";
+import type { AclRows, ConfigEntryRows, JournalPayload } from "../../../model/index.ts";
+import type { WorkloadRows } from "../../../model/workload/index.ts";
 
 /** The row type of each object table. */
 export type ObjectRows = WorkloadRows & AclRows & ConfigEntryRows;

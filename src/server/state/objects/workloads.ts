@@ -6,8 +6,8 @@ import type {
   TaskState,
   WorkloadRows,
   WorkloadTable,
-} from "../../../model/index.ts";
-import { getSecretOrConfigKey, listSecretAndConfigRefs } from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
+import { getSecretOrConfigKey, listSecretAndConfigRefs } from "../../../model/workload/index.ts";
 import { WATCH_TOPICS } from "../topics.ts";
 import { listServiceEvents, listTaskEvents } from "./journal-events.ts";
 import { RESOURCE_TABLE } from "./resources.ts";

@@ -15,10 +15,8 @@ import type {
   ResourceChange,
   RowInput,
   TableChange,
-  TaskReport,
-  TaskRow,
-  TaskStatus,
 } from "../../../model/index.ts";
+import type { TaskReport, TaskRow, TaskStatus } from "../../../model/workload/index.ts";
 import { WATCH_TOPICS } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
 import { listDependentNodeIds } from "./dependent-nodes.ts";

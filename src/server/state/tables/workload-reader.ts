@@ -1,4 +1,5 @@
 import { type CowTree, type FrozenTree, getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
+import type { ResourceRow } from "../../../model/index.ts";
 import {
   type AssignedNode,
   type ClusterRow,
@@ -10,7 +11,6 @@ import {
   type NodeAssignments,
   type NodeNetworks,
   type NodeRow,
-  type ResourceRow,
   type RouteRow,
   type SecretRow,
   type ServiceRow,
@@ -18,7 +18,7 @@ import {
   type VolumeRow,
   type WorkloadRows,
   type WorkloadTable,
-} from "../../../model/index.ts";
+} from "../../../model/workload/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { buildNameIndexKey, listRowsByIndexGroup } from "../objects/trees.ts";
 import { isTaskAssigned, isTaskNetworkReachable } from "../objects/workloads.ts";

@@ -1,5 +1,5 @@
 import type { MethodName } from "../../../../src/model/index.ts";
-import { CONTROL_METHODS } from "../../../../src/model/index.ts";
+import { CONTROL_METHODS } from "../../../../src/model/workload/index.ts";
 import { DEFAULT_SWARM_SPEC } from "../../../../src/orchestrator/index.ts";
 import { NODE, type SampleTargets } from "./guarded-server.ts";
 

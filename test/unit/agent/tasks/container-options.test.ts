@@ -10,7 +10,7 @@ import {
 } from "../../../../src/agent/tasks/docker/security-options.ts";
 import { expandProbe, expandTaskSpec } from "../../../../src/agent/tasks/expand-spec.ts";
 import { getTaskFields } from "../../../../src/agent/tasks/task-data.ts";
-import type { ContainerSpec, NodeDescription } from "../../../../src/model/index.ts";
+import type { ContainerSpec, NodeDescription } from "../../../../src/model/workload/index.ts";
 import { task } from "./servers.ts";
 import { dataRow, supervisedTask } from "./supervised.ts";
 

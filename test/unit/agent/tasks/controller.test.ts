@@ -4,7 +4,7 @@ import { TaskController } from "../../../../src/agent/tasks/controller.ts";
 import { TaskError } from "../../../../src/agent/tasks/errors.ts";
 import type { TaskDriver, TaskRuntimeInfo } from "../../../../src/agent/tasks/interfaces.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
-import type { TaskStatus } from "../../../../src/model/index.ts";
+import type { TaskStatus } from "../../../../src/model/workload/index.ts";
 import { until } from "../../../support/until.ts";
 import { task } from "./servers.ts";
 

@@ -3,7 +3,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { ENGINE_OUTAGE_THRESHOLD_MS } from "../../../../src/agent/tasks/limits.ts";
-import { buildTaskName, type NodeDescription, type TaskRow } from "../../../../src/model/index.ts";
+import {
+  buildTaskName,
+  type NodeDescription,
+  type TaskRow,
+} from "../../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { MockEngine } from "./mock-engine.ts";

@@ -3,7 +3,7 @@ import { after, describe, it } from "node:test";
 import type { OverlayNetworkProvider } from "../../../../src/agent/tasks/interfaces.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject } from "../../../../src/lib/util/json.ts";
-import { buildTaskName, type NetworkRow } from "../../../../src/model/index.ts";
+import { buildTaskName, type NetworkRow } from "../../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { REGISTRY_TIMEOUT_MS } from "../../../../src/agent/tasks/limits.ts";
-import type { TaskRow, TaskStatus } from "../../../../src/model/index.ts";
+import type { TaskRow, TaskStatus } from "../../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";

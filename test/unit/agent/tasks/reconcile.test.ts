@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { buildTaskLabels } from "../../../../src/agent/tasks/labels.ts";
 import { RECONCILE_INTERVAL_MS } from "../../../../src/agent/tasks/limits.ts";
-import { buildTaskName, type TaskRow } from "../../../../src/model/index.ts";
+import { buildTaskName, type TaskRow } from "../../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";

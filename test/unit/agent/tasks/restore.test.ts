@@ -3,7 +3,11 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { isShutdownDesired, isTerminalTaskState } from "../../../../src/agent/tasks/steps.ts";
-import { isTaskReady, listTaskFailures, type TaskRow } from "../../../../src/model/index.ts";
+import {
+  isTaskReady,
+  listTaskFailures,
+  type TaskRow,
+} from "../../../../src/model/workload/index.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";

@@ -1,12 +1,12 @@
 import type { TaskDispatcherClient } from "../../../../src/agent/tasks/index.ts";
+import type { ReadResponse } from "../../../../src/model/index.ts";
 import type {
   NodeAssignments,
   NodeReport,
-  ReadResponse,
   TaskRow,
   TaskState,
   TaskStatus,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 import { until } from "../../../support/until.ts";
 
 export const NODE = "node00000000000000000test1";

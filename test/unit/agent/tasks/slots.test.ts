@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import type { TaskRow } from "../../../../src/model/index.ts";
+import type { TaskRow } from "../../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { TestNode } from "./node.ts";

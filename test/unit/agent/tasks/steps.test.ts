@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { getNextTaskStep, isLaterTaskState } from "../../../../src/agent/tasks/steps.ts";
-import { TASK_STATES, type TaskState } from "../../../../src/model/index.ts";
+import { TASK_STATES, type TaskState } from "../../../../src/model/workload/index.ts";
 
 describe("getNextTaskStep", () => {
   const step = (state: TaskState, desired: TaskState): string => {

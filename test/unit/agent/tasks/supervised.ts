@@ -7,7 +7,7 @@ import type {
   TaskRow,
   TaskSpec,
   TaskStatus,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 import { until } from "../../../support/until.ts";
 import type { TestNode } from "./node.ts";
 import { type FakeServers, task } from "./servers.ts";

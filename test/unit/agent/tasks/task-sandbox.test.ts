@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { needsSandboxContainer } from "../../../../src/agent/tasks/docker/task-sandbox.ts";
-import type { Mount, TaskRow, TaskSpec } from "../../../../src/model/index.ts";
+import type { Mount, TaskRow, TaskSpec } from "../../../../src/model/workload/index.ts";
 import { supervisedTask } from "./supervised.ts";
 
 const NETWORK = { networkId: "n", aliases: [], addresses: ["10.0.0.5/24"] };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ComposeError, type TranslatedProject } from "../../../../src/api/compose/index.ts";
 import { formatBuildFlags } from "../../../../src/cli/docker/compose/build.ts";
-import { applyRequestSchema } from "../../../../src/model/index.ts";
+import { applyRequestSchema } from "../../../../src/model/workload/index.ts";
 import { RESTRICTING_KEYS, SPECIFICATION_KEYS } from "./specification-keys.ts";
 import { readCompose, readStack } from "./support.ts";
 

@@ -8,7 +8,7 @@ import {
   type TranslatedProject,
   translateProject,
 } from "../../../../src/api/compose/index.ts";
-import type { ContainerSpec, ServiceSpec } from "../../../../src/model/index.ts";
+import type { ContainerSpec, ServiceSpec } from "../../../../src/model/workload/index.ts";
 
 export type Files = Readonly<Record<string, string>>;
 export const DIRECTORY = "/srv/shop";

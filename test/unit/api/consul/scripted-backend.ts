@@ -28,7 +28,7 @@ import type {
   ServiceInstance,
   Session,
 } from "../../../../src/model/index.ts";
-import { buildControlMethodTable } from "../../../../src/model/index.ts";
+import { buildControlMethodTable } from "../../../../src/model/workload/index.ts";
 import {
   SAMPLE_AUTOPILOT,
   sampleCheck,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, it } from "node:test";
-import type { ClusterEvent } from "../../../../src/model/index.ts";
+import type { ClusterEvent } from "../../../../src/model/workload/index.ts";
 import { until } from "../../../support/until.ts";
 import { Door } from "./support.ts";
 

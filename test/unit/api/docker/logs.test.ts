@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { encodeDockerFrame } from "../../../../src/lib/docker-client/index.ts";
-import type { TaskLogEvent } from "../../../../src/model/index.ts";
+import type { TaskLogEvent } from "../../../../src/model/workload/index.ts";
 import { Door } from "./support.ts";
 
 const lines = (taskId: string, stream: "stdout" | "stderr", text: string): TaskLogEvent => ({

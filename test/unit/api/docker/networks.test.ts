@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { EngineRequest, EngineResponse } from "../../../../src/model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../../../src/model/workload/index.ts";
 import { Door } from "./support.ts";
 
 const OVERLAY = {

@@ -16,7 +16,7 @@ import type {
   EngineRequest,
   EngineResponse,
   TaskLogEvent,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 
 export interface TestResponse {
   readonly status: number;

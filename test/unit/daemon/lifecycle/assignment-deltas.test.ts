@@ -1,12 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
-import type {
-  MethodRequest,
-  NodeAssignments,
-  RpcBackend,
-  WorkloadChange,
-} from "../../../../src/model/index.ts";
+import type { MethodRequest, RpcBackend } from "../../../../src/model/index.ts";
+import type { NodeAssignments, WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";

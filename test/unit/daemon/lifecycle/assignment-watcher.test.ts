@@ -3,14 +3,12 @@ import { describe, it } from "node:test";
 import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { SyncFuture } from "../../../../src/lib/util/maybe-async.ts";
+import type { ReadOptions, ReadResponse, RpcBackend } from "../../../../src/model/index.ts";
 import type {
   AssignedNode,
   NodeAssignments,
-  ReadOptions,
-  ReadResponse,
-  RpcBackend,
   TaskRow,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 
 interface RecordedCall {
   readonly options: ReadOptions;

@@ -5,14 +5,14 @@ import { streamClusterTaskLogs } from "../../../../src/daemon/lifecycle/cluster-
 import { LogSender } from "../../../../src/daemon/lifecycle/log-sender.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
 import type {
   LogLine,
   NodeRow,
-  RpcBackend,
   TaskLogEvent,
   TaskLogOptions,
   TaskRow,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 import { TaskLogBroker } from "../../../../src/orchestrator/log-broker.ts";
 import { TickingClock } from "../../../support/ticking-clock.ts";
 import { until } from "../../../support/until.ts";

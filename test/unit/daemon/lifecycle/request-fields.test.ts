@@ -6,7 +6,7 @@ import { parseInitSettings } from "../../../../src/daemon/lifecycle/init-setting
 import { joinSwarm } from "../../../../src/daemon/lifecycle/join.ts";
 import { EngineRequestBody } from "../../../../src/daemon/lifecycle/request-body.ts";
 import type { SwarmNode } from "../../../../src/daemon/lifecycle/swarm-node.ts";
-import type { EngineRequest } from "../../../../src/model/index.ts";
+import type { EngineRequest } from "../../../../src/model/workload/index.ts";
 import { FakeSwarm } from "../../api/docker/support.ts";
 
 const ACCEPTED = /the request was accepted/;

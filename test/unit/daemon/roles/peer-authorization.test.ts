@@ -4,12 +4,8 @@ import type { PeerAuthorizer, RpcPeer, RpcTransport } from "../../../../src/clus
 import { enforcePeerAuthorization } from "../../../../src/daemon/roles/access/peer-authorization.ts";
 import { CERTIFICATE_BACKDATE_MS } from "../../../../src/lib/pki/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import {
-  EMPTY_ASSIGNMENTS,
-  type MethodName,
-  RPC_METHODS,
-  type RpcBackend,
-} from "../../../../src/model/index.ts";
+import { type MethodName, RPC_METHODS, type RpcBackend } from "../../../../src/model/index.ts";
+import { EMPTY_ASSIGNMENTS } from "../../../../src/model/workload/index.ts";
 import { StateStore, type WatchSet } from "../../../../src/server/state/index.ts";
 import { classifyMethod, type MethodClass } from "../../../e2e/cluster/gate/classification.ts";
 import { buildRpcSample } from "../../../e2e/cluster/gate/rpc-samples.ts";

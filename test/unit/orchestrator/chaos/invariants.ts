@@ -1,4 +1,4 @@
-import type { NodeRow, TaskRow } from "../../../../src/model/index.ts";
+import type { NodeRow, TaskRow } from "../../../../src/model/workload/index.ts";
 import {
   getTaskStateRank,
   isTaskTerminal,

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
-import { getInstanceName, getResource, type TaskRow } from "../../../../src/model/index.ts";
+import { getResource } from "../../../../src/model/index.ts";
 import {
   isResourceKind,
   matchesSelector,
   type Pod,
   TASK_ID_ANNOTATION,
 } from "../../../../src/model/kubernetes/index.ts";
+import { getInstanceName, type TaskRow } from "../../../../src/model/workload/index.ts";
 import { isPodFinished, isPodReady } from "../../../../src/orchestrator/kubernetes/pod-status.ts";
 import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { KubeSwarm } from "../kubernetes/support.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { WorkloadChange } from "../../../../src/model/index.ts";
+import type { WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { KubeSwarm } from "../kubernetes/support.ts";
 import { type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
 import { checkConverged } from "./kubernetes-invariants.ts";

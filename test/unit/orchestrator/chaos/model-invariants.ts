@@ -3,7 +3,7 @@ import {
   type ServiceRow,
   type TaskRow,
   type WorkloadChange,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 import {
   isTaskTerminal,
   needsScheduling,

@@ -1,4 +1,4 @@
-import type { WorkloadChange } from "../../../../src/model/index.ts";
+import type { WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { FakeSwarm, type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
 import { addVolume, budget, evict, listActive, replicas, template } from "../support/workloads.ts";
 import { findModelViolation, findPlanViolation } from "./model-invariants.ts";

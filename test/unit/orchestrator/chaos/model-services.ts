@@ -1,4 +1,8 @@
-import { isTaskReady, type ServiceSpec, type TaskSpec } from "../../../../src/model/index.ts";
+import {
+  isTaskReady,
+  type ServiceSpec,
+  type TaskSpec,
+} from "../../../../src/model/workload/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import type { Behaviour } from "../support/fake-node.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { TaskRow, WorkloadChange } from "../../../../src/model/index.ts";
+import type { TaskRow, WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { runModelScenario } from "./model-scenario.ts";
 import { runChaosScenario } from "./scenario.ts";
 

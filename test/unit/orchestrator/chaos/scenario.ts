@@ -1,5 +1,5 @@
-import type { ServiceSpec } from "../../../../src/model/index.ts";
-import { SERVICE_OPTION_LABELS } from "../../../../src/model/index.ts";
+import type { ServiceSpec } from "../../../../src/model/workload/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../../src/model/workload/index.ts";
 import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm, type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
 import { SchedulerInvariants } from "./invariants.ts";

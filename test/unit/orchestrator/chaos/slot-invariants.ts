@@ -1,4 +1,4 @@
-import type { ServiceRow, TaskRow } from "../../../../src/model/index.ts";
+import type { ServiceRow, TaskRow } from "../../../../src/model/workload/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import type { FakeNode } from "../support/fake-node.ts";
 

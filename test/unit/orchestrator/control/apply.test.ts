@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { applyRequestSchema, unwrapControlResult } from "../../../../src/model/index.ts";
+import { applyRequestSchema, unwrapControlResult } from "../../../../src/model/workload/index.ts";
 import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
 import { findByName } from "../../../../src/orchestrator/control/references.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { getServiceOptions, serviceSpecSchema } from "../../../../src/model/index.ts";
+import { getServiceOptions, serviceSpecSchema } from "../../../../src/model/workload/index.ts";
 import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
 import { ApiSwarm } from "./support.ts";
 

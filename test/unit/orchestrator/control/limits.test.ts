@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SERVICE_OPTION_LABELS } from "../../../../src/model/index.ts";
+import { SERVICE_OPTION_LABELS } from "../../../../src/model/workload/index.ts";
 import { ApiSwarm, minimalService } from "./support.ts";
 
 const Labels = Object.fromEntries(

@@ -1,6 +1,6 @@
 import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
-import type { EngineResponse } from "../../../../src/model/index.ts";
-import { CONTROL_METHODS, type ControlRequest } from "../../../../src/model/index.ts";
+import type { EngineResponse } from "../../../../src/model/workload/index.ts";
+import { CONTROL_METHODS, type ControlRequest } from "../../../../src/model/workload/index.ts";
 import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
 import { FakeSwarm } from "../support/fake-swarm.ts";
 

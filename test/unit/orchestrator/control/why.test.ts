@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { WorkloadExplainResponse } from "../../../../src/model/index.ts";
+import type { WorkloadExplainResponse } from "../../../../src/model/workload/index.ts";
 import { ApiSwarm } from "./support.ts";
 
 async function why(swarm: ApiSwarm, query: string): Promise<WorkloadExplainResponse> {

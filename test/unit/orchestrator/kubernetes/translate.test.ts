@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ContainerSpec } from "../../../../src/model/index.ts";
+import type { ContainerSpec } from "../../../../src/model/workload/index.ts";
 import { KubeSwarm } from "./support.ts";
 
 /** Creates a pod with one container, and returns the container spec of its task. */

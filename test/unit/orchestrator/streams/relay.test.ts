@@ -6,7 +6,7 @@ import {
   MAX_STREAM_SEND_BYTES,
   type StreamFrame,
   TaskStream,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 import {
   MAX_STREAM_BUFFER_BYTES,
   MAX_STREAM_NOTIFY_ATTEMPTS,

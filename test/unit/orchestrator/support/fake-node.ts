@@ -1,5 +1,10 @@
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
-import type { NodeReport, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
+import type {
+  NodeReport,
+  TaskRow,
+  TaskState,
+  TaskStatus,
+} from "../../../../src/model/workload/index.ts";
 import {
   getTaskStateRank,
   isTaskTerminal,

@@ -1,16 +1,16 @@
 import type { Platform } from "../../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import type { TaskUsageSample } from "../../../../src/model/index.ts";
 import type {
   NodeRow,
   ServiceRow,
   ServiceSpec,
   TaskRow,
-  TaskUsageSample,
   WorkloadChange,
   WorkloadWriteResult,
-} from "../../../../src/model/index.ts";
-import { WORKLOAD_TABLES } from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
+import { WORKLOAD_TABLES } from "../../../../src/model/workload/index.ts";
 import { ControllerManager } from "../../../../src/orchestrator/controllers.ts";
 import {
   applyServiceSpecUpdate,

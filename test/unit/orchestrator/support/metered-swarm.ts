@@ -9,7 +9,7 @@ import {
   type TaskSpec,
   WORKLOAD_TABLES,
   type WorkloadChange,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../../../../src/server/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";

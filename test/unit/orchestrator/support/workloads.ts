@@ -4,7 +4,7 @@ import {
   type TaskRow,
   type TaskSpec,
   type UpdateConfig,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 import {
   evictTask,
   explainPlacement,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ContainerStatus, ServiceRow, TaskRow } from "../../../../src/model/index.ts";
+import type { ContainerStatus, ServiceRow, TaskRow } from "../../../../src/model/workload/index.ts";
 import {
   listServiceEvents,
   listTaskEvents,

@@ -1,10 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import {
-  type AclChange,
-  MANAGEMENT_POLICY_ID,
-  type WorkloadChange,
-} from "../../../../src/model/index.ts";
+import { type AclChange, MANAGEMENT_POLICY_ID } from "../../../../src/model/index.ts";
+import type { WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { DEFAULT_SWARM_SPEC } from "../../../../src/orchestrator/control/index.ts";
 import { type Command, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 import { PLACED, pause, task } from "./swarm-fixture.ts";

@@ -3,7 +3,7 @@ import type {
   TaskRow,
   WorkloadChange,
   WorkloadWriteResult,
-} from "../../../../src/model/index.ts";
+} from "../../../../src/model/workload/index.ts";
 import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 
 export const pause = async (): Promise<void> => undefined;

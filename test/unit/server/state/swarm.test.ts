@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { applyAssignmentChanges, type WorkloadChange } from "../../../../src/model/index.ts";
+import {
+  applyAssignmentChanges,
+  type WorkloadChange,
+} from "../../../../src/model/workload/index.ts";
 import { StateStore, WatchSet } from "../../../../src/server/state/index.ts";
 import { Fixture, PLACED, pause, secret, type TaskPut, task } from "./swarm-fixture.ts";
 

@@ -12,7 +12,7 @@ import {
   stringSchema,
   throwSchemaError,
 } from "../../../../lib/util/schema.ts";
-import { unwrapControlResult } from "../../../../model/index.ts";
+import { unwrapControlResult } from "../../../../model/workload/index.ts";
 import type { ClusterClient, UploadedProject } from "../../../compose/index.ts";
 import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";

@@ -1,11 +1,7 @@
 import { KvorumError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
-import {
-  ANONYMOUS_SECRET,
-  type EngineRequest,
-  type EngineResponse,
-  streamResponseBody,
-} from "../../../../model/index.ts";
+import { ANONYMOUS_SECRET, streamResponseBody } from "../../../../model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../../../model/workload/index.ts";
 import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { getEngineApiPath } from "../../privileges.ts";

@@ -15,7 +15,7 @@ import {
   type StreamFrame,
   type StreamTransport,
   streamRequestSchema,
-} from "../../../../model/index.ts";
+} from "../../../../model/workload/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";

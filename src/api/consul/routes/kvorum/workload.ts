@@ -9,7 +9,7 @@ import {
   ControlError,
   NAMESPACE_TABLES,
   type NamespaceContents,
-} from "../../../../model/index.ts";
+} from "../../../../model/workload/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { HTTP_STATUS_BY_ERROR_CODE } from "../../errors.ts";
 import {

@@ -1,5 +1,5 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
-import type { NetworkIpam, NetworkRow } from "../../../../model/index.ts";
+import type { NetworkIpam, NetworkRow } from "../../../../model/workload/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 

@@ -1,4 +1,4 @@
-import type { NodeDescription, NodeRow } from "../../../../model/index.ts";
+import type { NodeDescription, NodeRow } from "../../../../model/workload/index.ts";
 import { getNodeHostname, type ManagerMembership } from "../../../../orchestrator/index.ts";
 import { omitZeroValues, serializeObjectMeta } from "./common.ts";
 

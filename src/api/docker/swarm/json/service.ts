@@ -6,8 +6,8 @@ import type {
   ServiceSpec,
   TaskSpec,
   UpdateStatus,
-} from "../../../../model/index.ts";
-import { getTmpfsOptions, getTmpfsOptionsLabel } from "../../../../model/index.ts";
+} from "../../../../model/workload/index.ts";
+import { getTmpfsOptions, getTmpfsOptionsLabel } from "../../../../model/workload/index.ts";
 import { selectKnownFields } from "../schemas/go-schema.ts";
 import { endpointSpecGoSchema, serviceSpecGoSchema, taskSpecGoSchema } from "../schemas/service.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";

@@ -1,5 +1,5 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
-import type { PortConfig, TaskRow } from "../../../../model/index.ts";
+import type { PortConfig, TaskRow } from "../../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 import { serializeAttachedNetwork } from "./network.ts";

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { stripPrefixLength } from "../../../../lib/util/subnet.ts";
-import type { NetworkRow, NodeRow, TaskRow } from "../../../../model/index.ts";
+import type { NetworkRow, NodeRow, TaskRow } from "../../../../model/workload/index.ts";
 import { formatTaskName } from "../../../../orchestrator/index.ts";
 import { isTaskTerminal } from "../../../../orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";

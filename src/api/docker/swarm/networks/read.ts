@@ -3,7 +3,7 @@ import {
   type EngineResponse,
   isPredefinedNetwork,
   type NetworkRow,
-} from "../../../../model/index.ts";
+} from "../../../../model/workload/index.ts";
 import { requireNetwork } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import {

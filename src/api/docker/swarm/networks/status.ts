@@ -5,7 +5,7 @@ import {
   parseSubnet,
   type Subnet,
 } from "../../../../lib/util/subnet.ts";
-import type { NetworkRow } from "../../../../model/index.ts";
+import type { NetworkRow } from "../../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 
 interface SubnetStatus {

@@ -1,4 +1,4 @@
-import type { LabelSelector, NetworkIpam, NetworkSpec } from "../../../../model/index.ts";
+import type { LabelSelector, NetworkIpam, NetworkSpec } from "../../../../model/workload/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
 import { createInternalServerError, SwarmApiError } from "../errors.ts";
 import { parseFilters } from "../filters.ts";

@@ -5,7 +5,7 @@ import {
   type Mount,
   type Privileges,
   TMPFS_OPTIONS,
-} from "../../../../model/index.ts";
+} from "../../../../model/workload/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
 import type { ContainerSpecInput, MountInput } from "../schemas/service.ts";
 

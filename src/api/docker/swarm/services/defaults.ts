@@ -1,4 +1,4 @@
-import type { ServiceSpec, UpdateConfig } from "../../../../model/index.ts";
+import type { ServiceSpec, UpdateConfig } from "../../../../model/workload/index.ts";
 
 const SECOND = 1e9;
 const UPDATE: UpdateConfig = {

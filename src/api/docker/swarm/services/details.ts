@@ -9,7 +9,7 @@ import {
   type ServiceEndpointSpec,
   type ServiceRow,
   type ServiceSpec,
-} from "../../../../model/index.ts";
+} from "../../../../model/workload/index.ts";
 import { findService } from "../../../../orchestrator/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { buildResponse, type SwarmReadHandler } from "../request-context.ts";

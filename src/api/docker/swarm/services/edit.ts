@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
-import type { ContainerSpec, ServiceSpec } from "../../../../model/index.ts";
+import type { ContainerSpec, ServiceSpec } from "../../../../model/workload/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { omitTaskVolumeMounts, serializeServiceSpec } from "../json/service.ts";
 import { decodeGoJson, selectKnownFields } from "../schemas/go-schema.ts";

@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
-import type { EngineRequest, ServiceSpec } from "../../../../model/index.ts";
+import type { EngineRequest, ServiceSpec } from "../../../../model/workload/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { decodeGoJson, selectKnownFields } from "../schemas/go-schema.ts";
 import type { ServiceSpecInput } from "../schemas/service.ts";

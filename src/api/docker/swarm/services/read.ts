@@ -1,5 +1,5 @@
 import { TimeSlicer } from "../../../../lib/platform/index.ts";
-import type { ServiceRow, ServiceSpec } from "../../../../model/index.ts";
+import type { ServiceRow, ServiceSpec } from "../../../../model/workload/index.ts";
 import { findService } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import {

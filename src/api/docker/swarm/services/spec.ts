@@ -7,7 +7,7 @@ import type {
   ServiceSpec,
   TaskSpec,
   UpdateConfig,
-} from "../../../../model/index.ts";
+} from "../../../../model/workload/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
 import type { ServiceSpecInput, TaskSpecInput } from "../schemas/service.ts";
 import { normalizeContainerSpec } from "./container.ts";

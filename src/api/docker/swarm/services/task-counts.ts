@@ -6,7 +6,7 @@ import {
   type NodeRow,
   type ServiceRow,
   type TaskRow,
-} from "../../../../model/index.ts";
+} from "../../../../model/workload/index.ts";
 import { shouldTaskRun } from "../../../../orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 

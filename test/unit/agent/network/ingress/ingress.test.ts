@@ -11,7 +11,10 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import type { TLSSocket } from "node:tls";
 import { WebSocket, WebSocketServer } from "ws";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
-import type { IngressProxyConfig, TaskRoutingInfo } from "../../../../../src/model/index.ts";
+import type {
+  IngressProxyConfig,
+  TaskRoutingInfo,
+} from "../../../../../src/model/workload/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
 import { CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../../support/tls.ts";

@@ -6,7 +6,7 @@ import {
   planForwardingChanges,
 } from "../../../../../src/agent/network/overlay/forwarding-table.ts";
 import { deriveMacAddress } from "../../../../../src/agent/network/overlay/names.ts";
-import type { NetworkRow, NodeNetworks } from "../../../../../src/model/index.ts";
+import type { NetworkRow, NodeNetworks } from "../../../../../src/model/workload/index.ts";
 
 const NODES = {
   a: { address: "192.0.2.1", tunnelKey: "" },

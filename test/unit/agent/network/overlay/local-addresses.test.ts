@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ContainerAddressTracker } from "../../../../../src/agent/network/overlay/local-addresses.ts";
-import type { NodeNetworks } from "../../../../../src/model/index.ts";
+import type { NodeNetworks } from "../../../../../src/model/workload/index.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 
 const attachNode = (): Promise<void> => Promise.resolve();

@@ -11,7 +11,7 @@ import {
   buildServiceVirtualIps,
   isServiceChain,
 } from "../../../../../src/agent/network/overlay/service-rules.ts";
-import type { ServiceRoutingInfo } from "../../../../../src/model/index.ts";
+import type { ServiceRoutingInfo } from "../../../../../src/model/workload/index.ts";
 
 const NOTHING = adoptExistingServiceRules({}).chains;
 const planChanges = (before: IptablesTables, after: IptablesTables): readonly string[] =>

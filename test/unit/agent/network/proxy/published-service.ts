@@ -9,7 +9,7 @@ import type {
   RoutingTableUpdate,
   ServiceRoutingInfo,
   TaskRoutingInfo,
-} from "../../../../../src/model/index.ts";
+} from "../../../../../src/model/workload/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { TickingClock } from "../../../../support/ticking-clock.ts";
 import { until } from "../../../../support/until.ts";

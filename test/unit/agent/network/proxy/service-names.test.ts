@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ServiceNameResolver } from "../../../../../src/agent/network/proxy/service-names.ts";
-import type { ServiceRoutingInfo, TaskRoutingInfo } from "../../../../../src/model/index.ts";
+import type {
+  ServiceRoutingInfo,
+  TaskRoutingInfo,
+} from "../../../../../src/model/workload/index.ts";
 
 type Attachment = readonly [networkId: string, address: string, ...aliases: string[]];
 

@@ -12,7 +12,7 @@ import type {
   RoutingUpdateRequest,
   ServiceRoutingInfo,
   TaskRoutingInfo,
-} from "../../../../../src/model/index.ts";
+} from "../../../../../src/model/workload/index.ts";
 import { TickingClock } from "../../../../support/ticking-clock.ts";
 import { until } from "../../../../support/until.ts";
 

@@ -1,0 +1,47 @@
+export { isProcessImage } from "../../lib/util/process-image.ts";
+export * from "./apply.ts";
+export {
+  applyAssignmentChanges,
+  applyAssignmentDelta,
+  diffAssignments,
+  getAssignedDependencyIds,
+  getTaskDependencyIds,
+} from "./assignment-changes.ts";
+export * from "./autoscaling.ts";
+export * from "./calls.ts";
+export * from "./capabilities.ts";
+export type * from "./container.ts";
+export * from "./control.ts";
+export * from "./control-methods.ts";
+export {
+  buildTaskName,
+  expandContainerSpec,
+  expandPayload,
+  type SpecTemplateContext,
+} from "./expand.ts";
+export type {
+  RebalancePlan,
+  TaskPlacementExplanation,
+  VolumeReleaseResponse,
+  WorkloadExplainResponse,
+} from "./explanation.ts";
+export { generateSwarmId, isSwarmId } from "./ids.ts";
+export * from "./instances.ts";
+export type * from "./logs.ts";
+export * from "./network-options.ts";
+export * from "./node-labels.ts";
+export type * from "./ownership.ts";
+export { getUnsupportedProcessOptions, isProcessUlimit } from "./process-options.ts";
+export * from "./route-label.ts";
+export * from "./routing.ts";
+export * from "./rows.ts";
+export { applyRequestSchema } from "./schemas/objects.ts";
+export { serviceSpecSchema } from "./schemas/service.ts";
+export * from "./service-options.ts";
+export type * from "./spec.ts";
+export * from "./streams.ts";
+export * from "./task-failures.ts";
+export * from "./task-features.ts";
+export * from "./task-stream.ts";
+export * from "./tmpfs-options.ts";
+export type * from "./traffic.ts";

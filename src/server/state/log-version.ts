@@ -6,7 +6,8 @@
  * - 1: the orchestrator and ACLs (commands 17 to 19).
  * - 2: the cluster version, and the fields listed in `field-versions.ts`.
  * - 3: the extended workload model, Kubernetes resources, and newer Consul objects.
+ * - 4: volume objects for all front ends, with holds and stale copies.
  *
  * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */
-export const LOG_VERSION = 3;
+export const LOG_VERSION = 4;

@@ -27,8 +27,6 @@ const CONFIG = {
   performance: { raft_multiplier: 3 },
   autopilot: { server_stabilization_time: "100ms", cleanup_dead_servers: false },
 };
-/** The build whose data format is still the current one. It can always rejoin. */
-const CURRENT_FORMAT_BUILD = "0bacf2ec";
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 
 /** Three servers of an earlier release under write load, with an old and a new client agent. */
@@ -174,7 +172,7 @@ async function upgradeOneServer(scenario: Scenario): Promise<void> {
   await scenario.restartBySnapshot(second, old);
   await scenario.checkCli(old, upgraded);
   assert.equal(cluster.running.length, 3);
-  const format = scenario.build === CURRENT_FORMAT_BUILD ? 4 : 1;
+  const format = scenario.build === "0bacf2ec" ? 4 : 1;
   assert.deepEqual(cluster.servers.map(readFormat), [format, format, format]);
 
   // The old build must still open the data directory of a server that was leader while running the
@@ -186,7 +184,7 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   const { cluster, old } = scenario;
   for (const server of cluster.servers) await scenario.restart(server, PROGRAM);
   await until("every server raises its format", () =>
-    cluster.servers.every((server) => readFormat(server) === 4),
+    cluster.servers.every((server) => readFormat(server) === 5),
   );
   await scenario.checkClients();
   await scenario.checkCli(old, scenario.server(1));
@@ -199,11 +197,9 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   await cli(PROGRAM, leader, "network", "create", "--driver=overlay", "upgraded");
 
   scenario.start(stopped, old);
-  if (scenario.build !== CURRENT_FORMAT_BUILD) {
-    await until("the old build exits", () => !stopped.running);
-    assert.match(stopped.logTail(5), /format 4 is newer than/);
-    scenario.start(stopped, PROGRAM);
-  }
+  await until("the old build exits", () => !stopped.running);
+  assert.match(stopped.logTail(5), /format 5 is newer than/);
+  scenario.start(stopped, PROGRAM);
   await waitUntilHealthy(cluster);
 }
 
@@ -239,7 +235,7 @@ describe("a rolling upgrade", { concurrency: true }, () => {
       await withLogs([...cluster.servers, ...scenario.clients], async () => {
         await upgradeOneServer(scenario);
         await upgradeAllServers(scenario);
-        if (build !== CURRENT_FORMAT_BUILD) await checkOldServerIsRejected(scenario);
+        await checkOldServerIsRejected(scenario);
         await scenario.writers.stop();
         await scenario.writers.check();
       });

@@ -15,7 +15,7 @@ export function watchClusterEvents(
   store: StateStore,
   emit: (event: ClusterEvent) => void,
 ): Disposable {
-  let before = store.swarm.view();
+  let before = store.workloads.view();
   return watchWorkloadTables(store, TABLES, (now) => {
     const changes = diffClusterEvents(before, now);
     before = now;
@@ -32,9 +32,9 @@ export function watchWorkloadTables(
   let armed: Disposable;
   const arm = (): void => {
     const watch = new WatchSet();
-    store.swarm.watch(watch, ...tables);
+    store.workloads.watch(watch, ...tables);
     armed = watch.wait(() => {
-      const now = store.swarm.view();
+      const now = store.workloads.view();
       arm();
       changed(now);
     });

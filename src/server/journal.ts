@@ -68,10 +68,10 @@ function prepareEvent({ state, settings }: ServerContext, what: JournalPayload):
         ? { ...what, value: undefined, before: undefined }
         : what;
     case "task":
-      return { ...what, node: state.swarm.view().nodes.get(what.node)?.agentName || what.node };
+      return { ...what, node: state.workloads.view().nodes.get(what.node)?.agentName || what.node };
     case "deployment": {
       if (what.change !== "paused" && !what.change.startsWith("rollback")) return what;
-      const view = state.swarm.view();
+      const view = state.workloads.view();
       const service = view.services.get(view.idOf("services", what.service) ?? "");
       const failure = service && findRolloutFailure(service, view.tasksOfService(service.id));
       return failure === undefined ? what : { ...what, cause: failure.message };

@@ -28,10 +28,10 @@ export function createOrchestratorContext(
     datacenter: settings.datacenter,
     agentId: settings.id,
     usage: context.usage,
-    view: () => state.swarm.view(),
+    view: () => state.workloads.view(),
     onceChanged: (changed, tables = PLANNED_TABLES) => {
       const watch = new WatchSet();
-      state.swarm.watch(watch, ...tables);
+      state.workloads.watch(watch, ...tables);
       return watch.wait(changed);
     },
     write: (batch, options) => {
@@ -47,7 +47,7 @@ export function createOrchestratorContext(
           context,
           "swarm.write",
           {
-            changes: reportsToChanges(state.swarm.view(), reports),
+            changes: reportsToChanges(state.workloads.view(), reports),
             whole: false,
             at,
           },

@@ -200,7 +200,7 @@ function createContext({
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
     usage: new UsageStore({
       clock,
-      view: () => hub.state.swarm.view(),
+      view: () => hub.state.workloads.view(),
       members: () => memberList.members(),
     }),
   };

@@ -20,8 +20,8 @@ export function areWorkloadsActive(view: WorkloadStateView): boolean {
 
 /** Reads `areWorkloadsActive` for a blocking query, which returns only on activation. */
 export function readWorkloadsActive(state: StateStore, watch?: WatchSet): IndexedResult<boolean> {
-  if (watch !== undefined) state.swarm.watch(watch, ...ACTIVATION_TABLES);
-  const value = areWorkloadsActive(state.swarm.view());
+  if (watch !== undefined) state.workloads.watch(watch, ...ACTIVATION_TABLES);
+  const value = areWorkloadsActive(state.workloads.view());
   return { index: value ? 2 : 1, value };
 }
 
@@ -35,7 +35,7 @@ export async function activateSampling(
   orchestrator: OrchestratorService | undefined,
   token: string,
 ): Promise<void> {
-  if (orchestrator?.activate === undefined || areWorkloadsActive(state.swarm.view())) return;
+  if (orchestrator?.activate === undefined || areWorkloadsActive(state.workloads.view())) return;
   const authorizer = access.settings.enabled ? access.tokens.authorizer(token) : undefined;
   if (authorizer?.allowsGlobal("operator", "read") === false) return;
   await orchestrator.activate();

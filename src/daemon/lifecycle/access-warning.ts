@@ -12,7 +12,7 @@ export function getInsecureAccessWarning(
   agent: RunningServer | RunningClient,
   membership: SwarmMembership | undefined,
 ): string | undefined {
-  const cluster = "state" in agent ? agent.state.swarm.cluster().value : undefined;
+  const cluster = "state" in agent ? agent.state.workloads.cluster().value : undefined;
   // Warn only about clusters that were created with `swarm init`. A cluster that was formed from
   // configuration files has no swarm-issued certificate.
   if (cluster === undefined || membership?.identity === undefined) return undefined;

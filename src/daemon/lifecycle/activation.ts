@@ -58,12 +58,12 @@ function watchLocalState(state: StateStore, signal: AbortSignal): Promise<void> 
     let subscription: Disposable | undefined;
     const check = (): void => {
       subscription?.[Symbol.dispose]();
-      if (signal.aborted || areWorkloadsActive(state.swarm.view())) {
+      if (signal.aborted || areWorkloadsActive(state.workloads.view())) {
         resolve();
         return;
       }
       const watch = new WatchSet();
-      state.swarm.watch(watch, ...ACTIVATION_TABLES);
+      state.workloads.watch(watch, ...ACTIVATION_TABLES);
       subscription = watch.wait(check);
     };
     signal.addEventListener("abort", check, { once: true });

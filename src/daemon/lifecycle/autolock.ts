@@ -74,7 +74,7 @@ export class AutolockManager implements Disposable {
 
   async #apply(): Promise<void> {
     const { agent, encryption, logger, signal } = this.#options;
-    const { cluster } = agent.state.swarm.view();
+    const { cluster } = agent.state.workloads.view();
     if (cluster !== undefined && !signal.aborted)
       await setUnlockKey(encryption, cluster.unlockKey, logger);
   }

@@ -55,7 +55,7 @@ export async function renewNodeCertificate(
   role: NodeRole,
   clock: Pick<Clock, "wall">,
 ): Promise<AgentIdentity> {
-  const cluster = "raft" in agent ? agent.state.swarm.view().cluster : undefined;
+  const cluster = "raft" in agent ? agent.state.workloads.view().cluster : undefined;
   if (cluster !== undefined) {
     const { id: agentId, datacenter } = agent;
     const issued = await issueNodeCertificate(getAgentCa(cluster), {

@@ -128,7 +128,7 @@ function beforeHandshake(server: Server, prepare: () => Promise<void>): void {
  * record through replication. Rejects with code `unavailable` if the signal aborts.
  */
 function waitForCluster({ state }: RunningServer, signal: AbortSignal): Promise<ClusterRow> {
-  const existing = state.swarm.view().cluster;
+  const existing = state.workloads.view().cluster;
   if (existing !== undefined) return Promise.resolve(existing);
   return new Promise((resolve, reject) => {
     const end = (): void => {
@@ -169,7 +169,7 @@ function createCertificateRefresher(
     | undefined;
   let inUse: Credentials | undefined;
   return async () => {
-    const cluster = agent.state.swarm.view().cluster ?? first;
+    const cluster = agent.state.workloads.view().cluster ?? first;
     const now = platform.clock.wall();
     const maxAgeMs = (JOIN_CERTIFICATE_LIFETIME_DAYS / 2) * DAY_MS;
     if (
@@ -257,7 +257,7 @@ async function signJoinCertificate(
   request: unknown,
   { role, agentId }: Pick<SwarmJoinResponse, "role"> & Pick<NodeAdmissionRequest, "agentId">,
 ): Promise<SwarmJoinResponse["signed"]> {
-  const { cluster } = agent.state.swarm.view();
+  const { cluster } = agent.state.workloads.view();
   if (!secured() || typeof request !== "string" || cluster === undefined) return undefined;
   const { datacenter } = agent;
   const fields = buildCertificateIssueRequest({

@@ -73,7 +73,7 @@ export class KubernetesListener implements AsyncDisposable {
   }
 
   get #cluster(): ClusterRow | undefined {
-    return this.#agent.state.swarm.cluster().value;
+    return this.#agent.state.workloads.cluster().value;
   }
 
   #check(): void {

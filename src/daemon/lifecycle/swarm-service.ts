@@ -83,7 +83,7 @@ async function forwardToLeader(
     await agent.access?.checkSwarm(token, "events");
     return listNetworks({
       context: { platform: { clock } },
-      view: agent.state.swarm.view(),
+      view: agent.state.workloads.view(),
       request,
       query: new URLSearchParams(request.query),
     });

@@ -37,7 +37,7 @@ export function advertiseClusterId(lan: GossipService, state: StateStore): Dispo
   let subscription: Disposable;
   const update = (): void => {
     const watch = new WatchSet();
-    const id = state.swarm.cluster(watch).value?.id;
+    const id = state.workloads.cluster(watch).value?.id;
     subscription = watch.wait(update);
     const { tags } = lan.localMember();
     if (id !== undefined && tags.get(CLUSTER_ID_TAG) !== id && !lan.stopped)

@@ -223,7 +223,7 @@ export function serveCertificateRequests({
   const logger = platform.log.logger.named("server");
   rpc.signCertificates(
     createCertificateSigner({
-      view: () => state.swarm.view(),
+      view: () => state.workloads.view(),
       clock: platform.clock,
       datacenter: config.datacenter,
       domain: config.dns.domain,
@@ -235,9 +235,9 @@ export function serveCertificateRequests({
   let subscription: Disposable | undefined;
   const update = (): void => {
     const watch = new WatchSet();
-    state.swarm.watch(watch, "clusters");
+    state.workloads.watch(watch, "clusters");
     subscription = watch.wait(update);
-    const { cluster } = state.swarm.view();
+    const { cluster } = state.workloads.view();
     if (cluster !== undefined)
       runInBackground(security.trust(getTrustedCaCertificates(cluster)), (error) =>
         logger.warn("Failed to trust the cluster's CA", { error: getErrorMessage(error) }),

@@ -347,7 +347,7 @@ function checkTaskOwner(
   { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string },
 ): void {
   checkKnownNode(requester, {
-    nodeId: requester.state.swarm.view().tasks.get(taskId)?.nodeId ?? nodeId,
+    nodeId: requester.state.workloads.view().tasks.get(taskId)?.nodeId ?? nodeId,
   });
 }
 
@@ -359,7 +359,7 @@ function checkKnownNode(
   { authorizer, state }: AuthorizationContext,
   { nodeId }: { readonly nodeId: string },
 ): void {
-  const name = state.swarm.view().nodes.get(nodeId)?.agentName;
+  const name = state.workloads.view().nodes.get(nodeId)?.agentName;
   requirePermission(
     name === undefined
       ? authorizer.allowsGlobal("operator", "write")
@@ -376,6 +376,6 @@ function checkSwarmNode(
   nodeId: string,
   access: "read" | "write",
 ): void {
-  const name = state.swarm.view().nodes.get(nodeId)?.agentName;
+  const name = state.workloads.view().nodes.get(nodeId)?.agentName;
   if (name !== undefined) requirePermission(authorizer.allows("node", name, access));
 }

@@ -49,7 +49,7 @@ function canRegisterTask(
   node: string,
   { id, name }: { readonly id: string; readonly name: string },
 ): boolean {
-  const { tasks, nodes } = state.swarm.view();
+  const { tasks, nodes } = state.workloads.view();
   const task = tasks.get(id);
   return (
     task?.serviceName === name &&

@@ -68,7 +68,7 @@ type ResourceMethod =
 export const RESOURCE_ACL_CHECKS: { readonly [M in ResourceMethod]: MethodAclChecks<M> } = {
   "Kubernetes.Enable": {
     enter: ({ authorizer, state }, { rotate }) => {
-      const isEnabled = state.swarm.cluster().value?.kubernetes !== undefined;
+      const isEnabled = state.workloads.cluster().value?.kubernetes !== undefined;
       requirePermission((isEnabled && !rotate) || authorizer.allowsGlobal("operator", "write"));
     },
   },

@@ -12,7 +12,7 @@ export function checkStreamAccess(
   { request }: { readonly request: StreamRequest },
 ): void {
   const access = request.action.kind === "logs" ? "read" : "write";
-  const { tasks, services } = state.swarm.view();
+  const { tasks, services } = state.workloads.view();
   const task = tasks.get(request.taskId);
   const namespace = task?.spec.Namespace ?? "";
   // Check that Kubernetes owns the task, because a Compose project can have the same name as a

@@ -17,7 +17,7 @@ function canReadNodeUsage(requester: AuthorizationContext, node: string): boolea
  */
 function canReadWorkload({ authorizer, state }: AuthorizationContext, serviceId: string): boolean {
   if (authorizer.allowsGlobal("operator", "read")) return true;
-  const { Owner, Namespace = "" } = state.swarm.view().services.get(serviceId)?.spec ?? {};
+  const { Owner, Namespace = "" } = state.workloads.view().services.get(serviceId)?.spec ?? {};
   // Check the owner, because a Compose project can have the same name as a Kubernetes namespace.
   const isPod = Owner?.FrontEnd === "kubernetes" && Namespace !== "";
   return isPod && authorizer.allows("kubernetes_namespace", Namespace, "read");
@@ -41,13 +41,13 @@ function redactNode<T extends { readonly node: string }>(
 }
 
 function checkServiceRead(requester: AuthorizationContext, idOrName: string): void {
-  const row = findService(requester.state.swarm.view(), idOrName);
+  const row = findService(requester.state.workloads.view(), idOrName);
   const service = { id: row?.id ?? "", name: row?.spec.Name ?? idOrName };
   requirePermission(canReadServiceUsage(requester, service));
 }
 
 function checkNodeRead(requester: AuthorizationContext, idOrName: string): void {
-  const name = requester.state.swarm.view().nodes.get(idOrName)?.agentName ?? idOrName;
+  const name = requester.state.workloads.view().nodes.get(idOrName)?.agentName ?? idOrName;
   requirePermission(canReadNodeUsage(requester, name));
 }
 

@@ -23,13 +23,15 @@ type VisitedRow = readonly [key: string, shown: object | undefined];
 
 /** Reads the objects of a namespace, without secret values and registry credentials. */
 export function readNamespace(
-  { swarm }: StateStore,
+  { workloads }: StateStore,
   namespace: string,
   watch?: WatchSet,
   scan?: PageScan,
 ): IndexedResult<NamespaceContents> {
-  const index = Math.max(...NAMESPACE_TABLES.map((table) => swarm.list(table, watch, true).index));
-  const view = swarm.view();
+  const index = Math.max(
+    ...NAMESPACE_TABLES.map((table) => workloads.list(table, watch, true).index),
+  );
+  const view = workloads.view();
   const readTable = (table: Table, position: number): readonly [Table, readonly object[]] => {
     // A page starts at a key that consists of the table's position, a slash and the row's key.
     const prefix = `${position}/`;

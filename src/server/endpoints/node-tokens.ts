@@ -51,7 +51,7 @@ export function readJoinTokenVersion(
   nodeId: string,
   watch?: WatchSet,
 ): IndexedResult<string> {
-  const { index, value: cluster } = state.swarm.cluster(watch);
+  const { index, value: cluster } = state.workloads.cluster(watch);
   const node = getNode(state, nodeId);
   if (cluster === undefined || node === undefined) return { index, value: "" };
   return {
@@ -99,6 +99,6 @@ async function issueNodeToken(
   };
 }
 
-function getNode({ swarm }: StateStore, nodeId: string): NodeRow | undefined {
-  return swarm.view().nodes.get(nodeId);
+function getNode({ workloads }: StateStore, nodeId: string): NodeRow | undefined {
+  return workloads.view().nodes.get(nodeId);
 }

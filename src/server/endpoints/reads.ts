@@ -110,7 +110,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Acl.Self": readSelfToken,
   "Acl.Resolve": readTokenPermissions,
   "Swarm.Assignments": (state, { nodeId, changesOnly, held, options }, watch) => {
-    const found = state.swarm.assignments(
+    const found = state.workloads.assignments(
       nodeId,
       watch,
       changesOnly === true ? options.minIndex : 0,
@@ -121,7 +121,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     return found.value.node === undefined ? { ...found, value: EMPTY_ASSIGNMENTS } : found;
   },
   "Swarm.Authorities": (state, _request, watch) => {
-    const { index, value: cluster } = state.swarm.cluster(watch);
+    const { index, value: cluster } = state.workloads.cluster(watch);
     return { index, value: cluster === undefined ? [] : getTrustedCaCertificates(cluster) };
   },
   "Kubernetes.Allowed": () => ({ index: 1, value: true }),
@@ -129,21 +129,21 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Kubernetes.Changes": readResourceChanges,
   "Swarm.Active": (state, _request, watch) => readWorkloadsActive(state, watch),
   "Swarm.Restricted": (state, _request, watch) => {
-    const { index, value: cluster } = state.swarm.cluster(watch);
+    const { index, value: cluster } = state.workloads.cluster(watch);
     // If the cluster row does not exist yet, report administration as restricted, which is the
     // default for a new cluster.
     return { index, value: cluster === undefined || cluster.restricted === true };
   },
   "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinTokenVersion(state, nodeId, watch),
-  "Swarm.Networks": (state, { nodeId }, watch) => state.swarm.nodeNetworks(nodeId, watch),
+  "Swarm.Networks": (state, { nodeId }, watch) => state.workloads.nodeNetworks(nodeId, watch),
   "Workload.List": (state, { namespace }, watch, scan) =>
     readNamespace(state, namespace, watch, scan),
   "Swarm.Services": (state, { indexOnly }, watch, scan) =>
-    state.swarm.list("services", watch, indexOnly, scan),
+    state.workloads.list("services", watch, indexOnly, scan),
   "Swarm.Tasks": (state, { indexOnly }, watch, scan) =>
-    state.swarm.list("tasks", watch, indexOnly, scan),
+    state.workloads.list("tasks", watch, indexOnly, scan),
   "Swarm.Nodes": (state, { indexOnly }, watch, scan) =>
-    state.swarm.list("nodes", watch, indexOnly, scan),
+    state.workloads.list("nodes", watch, indexOnly, scan),
   "Query.Get": (state, { id }, watch) => {
     checkQueryId(id);
     const { index, value } = state.queries.get(id, watch);

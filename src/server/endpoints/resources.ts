@@ -77,7 +77,7 @@ export async function enableKubernetes(
 /** Waits for the cluster row, which the first leader writes shortly after its election. */
 async function waitForCluster({ state, platform }: ServerContext): Promise<ClusterRow> {
   for (let waitedMs = 0; waitedMs < CLUSTER_WAIT_MS; waitedMs += CLUSTER_POLL_MS) {
-    const cluster = state.swarm.cluster().value;
+    const cluster = state.workloads.cluster().value;
     if (cluster !== undefined) return cluster;
     await sleepUnlessAborted(platform.clock, CLUSTER_POLL_MS);
   }
@@ -107,7 +107,7 @@ function createStoreContext(context: ServerContext, token: string): ResourceStor
   const { platform, state, access } = context;
   return {
     platform,
-    view: () => state.swarm.view(),
+    view: () => state.workloads.view(),
     commit: (changes) => commit(context, changes),
     newUid: () => generateUuid(platform.random),
     allowsHost: canRunHostAccessPods(access.tokens.authorizer(token)),

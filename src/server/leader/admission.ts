@@ -60,7 +60,7 @@ export async function admitServer(
  * a valid log and gossip key, and would otherwise rejoin automatically.
  */
 function rejectRemovedServer({ state }: ServerContext, id: string): void {
-  if (state.swarm.view().cluster?.removedAgents?.[id] !== undefined)
+  if (state.workloads.view().cluster?.removedAgents?.[id] !== undefined)
     throw new KvorumError(
       "permission-denied",
       "The server was removed from the swarm. It must leave and then rejoin with a join token",

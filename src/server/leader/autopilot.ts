@@ -220,7 +220,7 @@ export class Autopilot {
    */
   async #removeDemoted(): Promise<void> {
     const { raft, state, settings, logger } = this.#context;
-    const { cluster, nodes } = state.swarm.view();
+    const { cluster, nodes } = state.workloads.view();
     const inTouch = this.#reachableServers();
     const isDemoted = (agentId: string): boolean =>
       [...nodes.entries()].some(

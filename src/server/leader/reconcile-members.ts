@@ -192,7 +192,7 @@ export class MemberReconciler {
   #removedAgents(): Readonly<Record<string, number>> | undefined {
     const { settings, state } = this.#context;
     return settings.usesSwarmCertificates === true
-      ? state.swarm.cluster().value?.removedAgents
+      ? state.workloads.cluster().value?.removedAgents
       : undefined;
   }
 

@@ -11,7 +11,7 @@ export async function logUpgradeWarnings(context: ServerContext): Promise<void> 
       logger.warn("Check this auth method", { name: method.id, problem });
     await slicer.next();
   }
-  for (const { spec } of state.swarm.list("services").value) {
+  for (const { spec } of state.workloads.list("services").value) {
     const { schedule = "" } = getServiceOptions(spec.Labels);
     if (requiresBothCronDays(schedule))
       logger.warn(

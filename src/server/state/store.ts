@@ -82,7 +82,7 @@ export class StateStore implements TableReadContext {
   readonly dump = new CatalogDumpReader(this);
   readonly queries = new QueryReader(this);
   readonly coordinates = new CoordinateReader(this);
-  readonly swarm = new WorkloadReader(this);
+  readonly workloads = new WorkloadReader(this);
   readonly resources = new ResourceReader(this);
   readonly acl = new AclReader(this);
   readonly configEntries = new ConfigEntryReader(this);

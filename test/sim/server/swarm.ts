@@ -143,7 +143,7 @@ export class SwarmWorkload {
 
   /** Returns a mismatch between the desired and actual state, or `undefined`. */
   fault(): string | undefined {
-    const view = this.#leader()?.state?.swarm.view();
+    const view = this.#leader()?.state?.workloads.view();
     if (view === undefined) return "there is no leader";
     const containers = new Set([...this.#nodes.values()].flatMap(({ running }) => running));
     for (const [name, wish] of this.#expected) {
@@ -271,7 +271,7 @@ export class SwarmWorkload {
   }
 
   #checkSlots(): void {
-    const view = this.#leader()?.state?.swarm.view();
+    const view = this.#leader()?.state?.workloads.view();
     const violation =
       view && (this.#slots.check(view, this.#nodes.values()) ?? findModelViolation(view));
     if (violation !== undefined) this.#scheduler.fail("slots", violation);

@@ -32,7 +32,7 @@ function createLoneLeader(removedAgents: Readonly<Record<string, number>>) {
     servers: [leader.id, other.id],
   };
   const context = {
-    state: { swarm: { view: () => ({ cluster: { removedAgents } }) } },
+    state: { workloads: { view: () => ({ cluster: { removedAgents } }) } },
     members: { servers: () => [leader, other] },
     raft: {
       status: () => ({ configuration: { servers: [leader] }, peers: [] }),

@@ -70,8 +70,8 @@ describe("loss of leader contact", () => {
       | BlockingQueryRequirement
       | undefined
     )[]) {
-      const read = (watch?: Parameters<typeof state.swarm.list>[1]) =>
-        state.swarm.list("tasks", watch);
+      const read = (watch?: Parameters<typeof state.workloads.list>[1]) =>
+        state.workloads.list("tasks", watch);
       blocking.wait({ minIndex: 5, waitMs: 1_000, requirement, read, onCancel: undefined }).on(
         () => undefined,
         (error) => ended.push(`${requirement}: ${(error as { readonly code?: string }).code}`),

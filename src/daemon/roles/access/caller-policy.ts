@@ -20,7 +20,7 @@ export function buildCallerPolicy(
   const corsHeader = Object.entries(config.http.responseHeaders).find(
     ([name]) => name.toLowerCase() === "access-control-allow-origin",
   );
-  const localCluster = (): ClusterRow | undefined => state?.swarm.cluster().value;
+  const localCluster = (): ClusterRow | undefined => state?.workloads.cluster().value;
   let lastKnown: boolean | undefined;
   return {
     ownNames: getOwnHostNames(config).map(normalizeName),

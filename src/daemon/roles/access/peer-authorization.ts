@@ -40,12 +40,12 @@ export function enforcePeerAuthorization(
 ): Disposable {
   const guard = new SwarmPeerGuard(options);
   rpc.guard(guard);
-  const { swarm } = options.state;
+  const { workloads } = options.state;
   let subscription: Disposable;
   let known: ClusterRow["removedAgents"];
   const disconnectRemoved = (): void => {
     const watch = new WatchSet();
-    const removed = swarm.cluster(watch).value?.removedAgents;
+    const removed = workloads.cluster(watch).value?.removedAgents;
     subscription = watch.wait(disconnectRemoved);
     if (removed !== known)
       rpc.disconnect((peer) => guard.getRevocation(peer) === "revoked", REMOVED);
@@ -110,7 +110,7 @@ class SwarmPeerGuard implements PeerAuthorizer {
   }
 
   get #cluster(): ClusterRow | undefined {
-    return this.#options.state.swarm.cluster().value;
+    return this.#options.state.workloads.cluster().value;
   }
 
   #rejectRemoved(peer: RpcPeer): void {
@@ -175,7 +175,7 @@ class SwarmPeerGuard implements PeerAuthorizer {
     { nodeId, taskId = "", allowsUnknown }: PeerAuthorizationRule & { readonly kind: "node" },
     agentId: string | undefined,
   ): void {
-    const { nodes, tasks } = this.#options.state.swarm.view();
+    const { nodes, tasks } = this.#options.state.workloads.view();
     const node = nodes.get(nodeId);
     if (node === undefined && allowsUnknown) return;
     // This server may not have applied the node's admission yet. Return `unavailable` so that the

@@ -35,7 +35,7 @@ function createFixture({ takesDeltas = true } = {}) {
     _method: string,
     { changesOnly, held, options }: MethodRequest<"Swarm.Assignments">,
   ) => {
-    const { value, index } = fixture.store.swarm.assignments(
+    const { value, index } = fixture.store.workloads.assignments(
       "n1",
       undefined,
       changesOnly ? options.minIndex : 0,
@@ -90,9 +90,9 @@ describe("assignment deltas", () => {
         { table: "secrets", seen: undefined, delete: name },
         { table: "volumes", seen: undefined, put: bound as never },
       ];
-      const before = fixture.store.swarm.assignments("n1");
+      const before = fixture.store.workloads.assignments("n1");
       fixture.write(changes.filter(() => next(3) === 0));
-      const { value, index } = fixture.store.swarm.assignments("n1");
+      const { value, index } = fixture.store.workloads.assignments("n1");
       if (index === before.index) assert.deepEqual(toVersions(value), toVersions(before.value));
       if (next(2) === 0)
         assert.deepEqual(toVersions(await read()), toVersions(value), `step ${step}`);
@@ -109,7 +109,7 @@ describe("assignment deltas", () => {
       for (let step = 0; step < 1_500; step++) {
         const number = next(6);
         const id = `t${number}`;
-        const seen = fixture.store.swarm.view().tasks.get(id)?.modifyIndex ?? 0;
+        const seen = fixture.store.workloads.view().tasks.get(id)?.modifyIndex ?? 0;
         const kind = next(5);
         if (kind === 0) fixture.write([{ table: "tasks", seen: undefined, delete: id }]);
         else if (kind === 1)
@@ -117,7 +117,7 @@ describe("assignment deltas", () => {
         else if (kind === 2)
           assert.deepEqual(
             summary(await read()),
-            summary(fixture.store.swarm.assignments("n1").value),
+            summary(fixture.store.workloads.assignments("n1").value),
             `step ${step}`,
           );
         else

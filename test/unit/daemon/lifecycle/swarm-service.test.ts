@@ -33,7 +33,7 @@ describe("a manager without a leader", () => {
       raft: {},
       ownBackend,
       tokens: { forRequests: "" },
-      state: { swarm: { view: () => swarm.view } },
+      state: { workloads: { view: () => swarm.view } },
     };
     const port = createSwarmService({ agent, clock: realClock } as unknown as SwarmNode);
     const request = (path: string, query = "") =>

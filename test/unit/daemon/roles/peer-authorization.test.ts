@@ -36,8 +36,8 @@ function createGuard({ restricted, acls = false, certificates = true }: Setup): 
     ["foreign", { nodeId: "m" }],
   ]);
   const empty = new StateStore({ pause: async () => undefined });
-  const swarm = {
-    cluster: (watch?: WatchSet) => ({ ...empty.swarm.cluster(watch), value: cluster }),
+  const workloads = {
+    cluster: (watch?: WatchSet) => ({ ...empty.workloads.cluster(watch), value: cluster }),
     view: () => ({ nodes, tasks }),
   };
   const guards: PeerAuthorizer[] = [];
@@ -45,7 +45,7 @@ function createGuard({ restricted, acls = false, certificates = true }: Setup): 
     guard: (guard: PeerAuthorizer) => void guards.push(guard),
     disconnect: () => undefined,
   } as unknown as RpcTransport;
-  const state = { swarm, lastIndex: 1 } as unknown as StateStore;
+  const state = { workloads, lastIndex: 1 } as unknown as StateStore;
   enforcePeerAuthorization(rpc, {
     state,
     aclsDenyByDefault: acls,

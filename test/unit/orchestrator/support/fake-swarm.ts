@@ -79,7 +79,7 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   get view(): WorkloadStateView {
-    return this.store.swarm.view();
+    return this.store.workloads.view();
   }
 
   /** Simulates a leader change. */
@@ -307,7 +307,7 @@ export class FakeSwarm implements AsyncDisposable {
 
   async #stepNode(node: FakeNode): Promise<void> {
     if (!node.alive || !node.connected) return;
-    const { tasks } = this.store.swarm.assignments(node.id).value;
+    const { tasks } = this.store.workloads.assignments(node.id).value;
     const report = node.step(tasks, this.clock.now(), this.clock.wall());
     if (report !== undefined) await this.#reports.take(report);
   }
@@ -336,7 +336,7 @@ export class FakeSwarm implements AsyncDisposable {
       view: () => this.view,
       onceChanged: (changed, tables = WORKLOAD_TABLES) => {
         const watch = new WatchSet();
-        this.store.swarm.watch(watch, ...tables);
+        this.store.workloads.watch(watch, ...tables);
         return watch.wait(changed);
       },
       write: async (changes, { whole }) => this.write(this.#tamper(changes), whole),

@@ -286,7 +286,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
   });
 
   async function admit(address: string): Promise<{ readonly nodeId: string }> {
-    const secret = node.state.swarm.view().cluster?.joinSecrets.worker ?? "";
+    const secret = node.state.workloads.view().cluster?.joinSecrets.worker ?? "";
     const admission = {
       secret,
       agentName: address,
@@ -315,6 +315,6 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     ])
       await assert.rejects(report(key), { code: "bad-request" }, key);
     await report(valid);
-    assert.equal(node.state.swarm.view().nodes.get(nodeId)?.tunnelKey, valid);
+    assert.equal(node.state.workloads.view().nodes.get(nodeId)?.tunnelKey, valid);
   });
 });

@@ -37,7 +37,7 @@ class Replica {
   }
 
   ids(table: "nodes" | "tasks"): readonly string[] {
-    return this.state.swarm.list(table).value.map(({ id }) => id);
+    return this.state.workloads.list(table).value.map(({ id }) => id);
   }
 
   get tokenIds(): readonly string[] {
@@ -117,10 +117,10 @@ function token(id: string, swarmNode?: string): AclChange {
 describe("a restore that keeps the membership", () => {
   it("keeps the cluster's identity and keys, and takes its settings from the backup", () => {
     const running = new Replica([cluster("new")]);
-    const before = running.state.swarm.view().cluster;
+    const before = running.state.workloads.view().cluster;
     running.restore(new Replica([cluster("old", 26)]));
     const spec = { ...DEFAULT_SWARM_SPEC, Labels: { origin: "old" } };
-    assert.deepEqual(running.state.swarm.list("clusters").value, [
+    assert.deepEqual(running.state.workloads.list("clusters").value, [
       { ...before, spec, subnetSize: 26, modifyIndex: running.state.lastIndex },
     ]);
   });
@@ -139,7 +139,7 @@ describe("a restore that keeps the membership", () => {
       ]),
     );
     assert.deepEqual(running.ids("nodes"), ["n1", "n2"]);
-    assert.deepEqual(running.state.swarm.view().nodes.get("n1")?.spec, {
+    assert.deepEqual(running.state.workloads.view().nodes.get("n1")?.spec, {
       Role: "worker",
       Availability: "active",
       Labels: { rack: "b", disk: "ssd" },
@@ -155,8 +155,11 @@ describe("a restore that keeps the membership", () => {
     const tasks = [task("here", { nodeId: "n1" }), task("lost", { nodeId: "gone" }), finished];
     running.restore(new Replica([cluster("c"), node("n1", "h1"), node("gone", "h2"), ...tasks]));
     assert.deepEqual(running.ids("tasks"), ["finished", "here"]);
-    const changed = running.state.swarm.assignments("n1", undefined, running.state.lastIndex - 1)
-      .value.tasks;
+    const changed = running.state.workloads.assignments(
+      "n1",
+      undefined,
+      running.state.lastIndex - 1,
+    ).value.tasks;
     assert.deepEqual([changed.length, changed[0]?.id], [1, "here"]);
   });
 
@@ -182,7 +185,7 @@ describe("a restore in the format of older servers", () => {
     const running = new Replica([cluster("new"), node("n1", "h1")]);
     running.restore(new Replica([cluster("old"), node("o1", "h1")]), {});
     assert.deepEqual(
-      [running.state.swarm.view().cluster?.id, running.ids("nodes")],
+      [running.state.workloads.view().cluster?.id, running.ids("nodes")],
       ["old", ["o1"]],
     );
   });

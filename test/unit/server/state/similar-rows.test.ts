@@ -45,7 +45,7 @@ describe("similar rows", () => {
   it("share equal objects within a batch", () => {
     const fixture = new Fixture();
     fixture.write([task("a"), task("b")]);
-    const [a, b] = fixture.store.swarm.list("tasks").value;
+    const [a, b] = fixture.store.workloads.list("tasks").value;
     assert.ok(a !== undefined && a.status === b?.status && a.networks === b.networks);
   });
 });

@@ -12,7 +12,7 @@ describe("the orchestrator's tables", () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db")]);
     write([secret("a", "db", 1)]);
-    const view = store.swarm.view();
+    const view = store.workloads.view();
     assert.deepEqual(view.secrets.get("a"), {
       id: "a",
       spec: { Name: "db", Labels: {} },
@@ -43,7 +43,7 @@ describe("the orchestrator's tables", () => {
       ],
     );
     assert.deepEqual(
-      store.swarm.list("secrets").value.map(({ spec }) => spec.Name),
+      store.workloads.list("secrets").value.map(({ spec }) => spec.Name),
       ["db", "new"],
     );
   });
@@ -52,12 +52,12 @@ describe("the orchestrator's tables", () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db")]);
     assert.equal(write([secret("b", "other", 0), secret("a", "db", 9)], true).conflicts.length, 1);
-    assert.equal(store.swarm.list("secrets").value.length, 1);
+    assert.equal(store.workloads.list("secrets").value.length, 1);
     assert.deepEqual(
       write([secret("b", "db", 0), { table: "secrets", seen: 1, delete: "a" }], true).conflicts,
       [],
     );
-    assert.equal(store.swarm.view().idOf("secrets", "db"), "b");
+    assert.equal(store.workloads.view().idOf("secrets", "db"), "b");
   });
 
   it("wake a node's agent for assignment changes but not for its own status reports", () => {
@@ -66,7 +66,7 @@ describe("the orchestrator's tables", () => {
     let woken = 0;
     const wait = (): void => {
       const watch = new WatchSet();
-      store.swarm.assignments("n1", watch);
+      store.workloads.assignments("n1", watch);
       watch.wait(() => woken++);
     };
     wait();
@@ -92,13 +92,15 @@ describe("the orchestrator's tables", () => {
     wait();
     write([{ table: "tasks", seen: undefined, delete: "t1" }]);
     assert.equal(woken, 2);
-    assert.deepEqual(store.swarm.assignments("n1").value.tasks, []);
+    assert.deepEqual(store.workloads.assignments("n1").value.tasks, []);
   });
 
   it("share equal specs among the tasks of a batch", () => {
     const fixture = new Fixture();
     fixture.write([task("a"), task("b"), task("c", { spec: { ForceUpdate: 1 } })]);
-    const [a, b, c] = ["a", "b", "c"].map((id) => fixture.store.swarm.view().tasks.get(id)?.spec);
+    const [a, b, c] = ["a", "b", "c"].map(
+      (id) => fixture.store.workloads.view().tasks.get(id)?.spec,
+    );
     assert.deepEqual([a, c], [{ ForceUpdate: 0 }, { ForceUpdate: 1 }]);
     assert.equal(a, b);
   });
@@ -112,7 +114,11 @@ describe("the orchestrator's tables", () => {
       { at: 1, why: "stale" },
       { at: 2, why: "missing" },
     ]);
-    const { spec, status: after, modifyIndex } = fixture.store.swarm.view().tasks.get("a") ?? {};
+    const {
+      spec,
+      status: after,
+      modifyIndex,
+    } = fixture.store.workloads.view().tasks.get("a") ?? {};
     assert.deepEqual(
       { spec, after, modifyIndex },
       { spec: PLACED.spec, after: status, modifyIndex: 2 },
@@ -121,26 +127,32 @@ describe("the orchestrator's tables", () => {
 
   it("send a node incremental changes from which it can rebuild its assignments", () => {
     const fixture = new Fixture();
-    const { swarm } = fixture.store;
+    const { workloads } = fixture.store;
     fixture.write([
       task("a", { nodeId: "n1" }),
       task("b", { nodeId: "n1" }),
       task("c", { nodeId: "n1" }),
     ]);
-    const known = swarm.assignments("n1");
+    const known = workloads.assignments("n1");
     assert.deepEqual(
-      applyAssignmentChanges(known.value, swarm.assignments("n1", undefined, known.index).value),
+      applyAssignmentChanges(
+        known.value,
+        workloads.assignments("n1", undefined, known.index).value,
+      ),
       known.value,
     );
 
     fixture.report({ taskId: "b", seen: 1, status: { ...PLACED.status, state: "running" } });
     fixture.write([{ table: "tasks", seen: undefined, delete: "c" }, task("d", { nodeId: "n1" })]);
-    const { value: changes } = swarm.assignments("n1", undefined, known.index);
+    const { value: changes } = workloads.assignments("n1", undefined, known.index);
     assert.deepEqual(
       changes.tasks.map(({ id }) => id),
       ["b", "d"],
     );
-    assert.deepEqual(applyAssignmentChanges(known.value, changes), swarm.assignments("n1").value);
+    assert.deepEqual(
+      applyAssignmentChanges(known.value, changes),
+      workloads.assignments("n1").value,
+    );
     // A node with a different base state must request the full assignments.
     assert.equal(applyAssignmentChanges({ ...known.value, tasks: [] }, changes), undefined);
   });
@@ -181,10 +193,10 @@ describe("the orchestrator's tables", () => {
       task("t2", on("x", "n2", "10.0.0.3/24", "fd00::3/64")),
     ]);
     const members = (): unknown =>
-      store.swarm.nodeNetworks("n1").value.networks.map((one) => [one.network.id, one.members]);
+      store.workloads.nodeNetworks("n1").value.networks.map((one) => [one.network.id, one.members]);
     assert.deepEqual(members(), [["x", { n1: ["10.0.0.2"], n2: ["10.0.0.3 fd00::3"] }]]);
     const watch = new WatchSet();
-    store.swarm.nodeNetworks("n1", watch);
+    store.workloads.nodeNetworks("n1", watch);
     let woken = 0;
     watch.wait(() => woken++);
     write([
@@ -209,12 +221,12 @@ describe("the orchestrator's tables", () => {
     const { store, write } = bound(new Fixture());
     write([task("t1", { nodeId: "n1", status: { ...PLACED.status, state: "pending" } })]);
     const watch = new WatchSet();
-    assert.deepEqual(store.swarm.assignments("n1", watch).value.tasks, []);
+    assert.deepEqual(store.workloads.assignments("n1", watch).value.tasks, []);
     let woken = 0;
     watch.wait(() => woken++);
     write([task("t1", { nodeId: "n1" })]);
     assert.equal(woken, 1);
-    assert.equal(store.swarm.assignments("n1").value.tasks.length, 1);
+    assert.equal(store.workloads.assignments("n1").value.tasks.length, 1);
   });
 
   it("are restored from a snapshot with their indexes", async () => {
@@ -224,7 +236,7 @@ describe("the orchestrator's tables", () => {
     const other = new StateStore({ pause });
     await other.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: 1 });
     assert.equal(other.stateHash(), store.stateHash());
-    const view = other.swarm.view();
+    const view = other.workloads.view();
     assert.equal(view.idOf("secrets", "db"), "a");
     assert.deepEqual(
       [view.tasksOfNode("n1"), view.tasksOfService("s1")].map((rows) => rows.map(({ id }) => id)),

@@ -45,3 +45,5 @@ export * from "./task-features.ts";
 export * from "./task-stream.ts";
 export * from "./tmpfs-options.ts";
 export type * from "./traffic.ts";
+export type { MountStorage, TaskStorage, VolumeStorage } from "./view/storage.ts";
+export * from "./view/task.ts";

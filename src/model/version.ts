@@ -3,5 +3,5 @@
  * catalog.
  */
 export const CONSUL_VERSION = "1.8.7";
-/** Kvorum's version, which must match `package.json`. */
-export const KVORUM_VERSION = "0.1.0";
+/** Kvorum's version, which must match `package.json`. A new data format needs a new version. */
+export const KVORUM_VERSION = "0.2.0";

@@ -9,16 +9,21 @@ import { promisify } from "node:util";
 import { cannotRun } from "./missing.ts";
 
 /**
- * The commits of earlier releases that run in one cluster with this build, oldest first. They write
- * the log versions 0, 1 and 3.
+ * The commits of earlier builds. They all report version 0.1.0, so each is named after the newest
+ * data format that it writes.
  */
-export const OLD_BUILDS = ["2c957f3", "d1cff22", "0bacf2ec"] as const;
-/**
- * The commits of earlier releases that include an orchestrator. They write the log versions 1, 2
- * and 3.
- */
-export const ORCHESTRATOR_BUILDS = ["d1cff22", "2cb7a45", "0bacf2ec"] as const;
-export type OldBuild = (typeof OLD_BUILDS | typeof ORCHESTRATOR_BUILDS)[number];
+const COMMITS = {
+  "format-1": "2c957f3",
+  "format-2": "d1cff22",
+  "format-3": "2cb7a45",
+  "format-4": "0bacf2ec",
+} as const;
+export type OldBuild = keyof typeof COMMITS;
+
+/** The earlier builds that the rolling upgrade test starts from, oldest first. */
+export const OLD_BUILDS: readonly OldBuild[] = ["format-1", "format-2", "format-4"];
+/** The earlier builds that include an orchestrator. */
+export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = ["format-2", "format-3", "format-4"];
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const CACHE_HOME = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
@@ -32,7 +37,8 @@ const run = promisify(execFile);
  * Returns the path of `bin/kvorum` of an earlier release, building it from git history on first
  * use. If the clone lacks the commit, marks the test as unable to run and returns `undefined`.
  */
-export async function oldProgram(t: TestContext, commit: OldBuild): Promise<string | undefined> {
+export async function oldProgram(t: TestContext, build: OldBuild): Promise<string | undefined> {
+  const commit = COMMITS[build];
   const directory = await buildOldRelease(commit);
   if (directory !== undefined) return join(directory, "bin", "kvorum");
   cannotRun(t, `commit ${commit} in the git history, for upgrade tests (git fetch --unshallow)`);
@@ -43,7 +49,7 @@ export async function oldProgram(t: TestContext, commit: OldBuild): Promise<stri
  * Returns the directory of the built release, or `undefined` if the clone lacks the commit.
  * Concurrent callers build in separate directories, and the first atomic rename wins.
  */
-export async function buildOldRelease(commit: OldBuild): Promise<string | undefined> {
+async function buildOldRelease(commit: string): Promise<string | undefined> {
   const target = join(CACHE, commit);
   if (existsSync(target)) return target;
   if (!(await hasCommit(commit))) return undefined;
@@ -66,7 +72,7 @@ export async function buildOldRelease(commit: OldBuild): Promise<string | undefi
   }
 }
 
-function hasCommit(commit: OldBuild): Promise<boolean> {
+function hasCommit(commit: string): Promise<boolean> {
   return run("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: ROOT }).then(
     () => true,
     () => false,

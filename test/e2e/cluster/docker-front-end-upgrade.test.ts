@@ -16,7 +16,7 @@ const SPEC = {
 describe("Docker requests during a rolling upgrade", { timeout: 300_000 }, () => {
   for (const upgraded of ["agent", "leader"])
     it(`create, update and remove a service when only the ${upgraded} is upgraded`, async (t) => {
-      const old = await oldProgram(t, "2cb7a45");
+      const old = await oldProgram(t, "format-3");
       if (old === undefined) return;
       const directory = createTempDirectory("front-end");
       const subnet = await freeLoopback();

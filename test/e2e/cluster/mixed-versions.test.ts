@@ -68,7 +68,7 @@ class Scenario {
 
   start(agent: ServerProcess, program: string): void {
     agent.executable = program;
-    const hasOrchestrator = program === PROGRAM || this.build !== "2c957f3";
+    const hasOrchestrator = program === PROGRAM || this.build !== "format-1";
     agent.start(hasOrchestrator ? ["-engine=none"] : []);
   }
 
@@ -167,12 +167,12 @@ async function upgradeOneServer(scenario: Scenario): Promise<void> {
   await transferLeadership(cluster, upgraded);
   await scenario.checkClients();
   const created = await tryCli(PROGRAM, upgraded, "network", "create", "--driver=overlay", "mixed");
-  if (scenario.build === "2c957f3") assert.match(created.stderr, UPGRADE_REQUIRED);
+  if (scenario.build === "format-1") assert.match(created.stderr, UPGRADE_REQUIRED);
   else assert(created.ok, created.stderr);
   await scenario.restartBySnapshot(second, old);
   await scenario.checkCli(old, upgraded);
   assert.equal(cluster.running.length, 3);
-  const format = scenario.build === "0bacf2ec" ? 4 : 1;
+  const format = scenario.build === "format-4" ? 4 : 1;
   assert.deepEqual(cluster.servers.map(readFormat), [format, format, format]);
 
   // The old build must still open the data directory of a server that was leader while running the
@@ -229,7 +229,7 @@ describe("a rolling upgrade", { concurrency: true }, () => {
     }, async (t) => {
       const old = await oldProgram(t, build);
       if (old === undefined) return;
-      const config = build === "2c957f3" ? CONFIG : { ...CONFIG, engine: "none" };
+      const config = build === "format-1" ? CONFIG : { ...CONFIG, engine: "none" };
       await using cluster = await Cluster.form({ servers: 3, program: old, config });
       await using scenario = new Scenario(cluster, build, old);
       await withLogs([...cluster.servers, ...scenario.clients], async () => {

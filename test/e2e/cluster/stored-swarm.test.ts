@@ -116,7 +116,7 @@ async function checkWorks(server: ServerProcess, { appToken }: Expected): Promis
   });
 }
 
-describe("an encrypted swarm stored by d1cff22", { timeout: 300_000 }, () => {
+describe("an encrypted swarm stored in data format 2", { timeout: 300_000 }, () => {
   it("is fully loaded with its unlock key", async () => {
     await withArchive(["data"], async (server, expected) => {
       server.start();

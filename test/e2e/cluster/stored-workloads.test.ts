@@ -87,16 +87,21 @@ async function checkWorkloads(server: ServerProcess, expected: Expected): Promis
   });
 }
 
-inNamespace("opens the workloads stored by 0bacf2ec", { file: import.meta.url, tools: [] }, () => {
-  before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
+inNamespace(
+  "opens the workloads stored in data format 4",
+  { file: import.meta.url, tools: [] },
+  () => {
+    before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-  it("loads the data directory, and changes no object", () => withArchive("data", checkWorkloads));
+    it("loads the data directory, and changes no object", () =>
+      withArchive("data", checkWorkloads));
 
-  it("restores the backup into a new cluster", () =>
-    withArchive("backup.snap", async (server, expected) => {
-      const output = await cli(PROGRAM, server, "init");
-      server.api.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output);
-      await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
-      await checkWorkloads(server, expected);
-    }));
-});
+    it("restores the backup into a new cluster", () =>
+      withArchive("backup.snap", async (server, expected) => {
+        const output = await cli(PROGRAM, server, "init");
+        server.api.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output);
+        await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
+        await checkWorkloads(server, expected);
+      }));
+  },
+);

@@ -273,7 +273,7 @@ describe("a secure, encrypted cluster of the previous release", () => {
   it("is upgraded under load, rotates its keys, and is restored onto new machines", {
     timeout: 350_000,
   }, async (t) => {
-    const old = await oldProgram(t, "d1cff22");
+    const old = await oldProgram(t, "format-2");
     if (old === undefined) return;
     const directory = createTempDirectory("backup");
     t.after(() => removeDirectory(directory));

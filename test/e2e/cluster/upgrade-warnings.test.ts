@@ -9,7 +9,7 @@ import { until } from "../../support/until.ts";
 import { cli, withLogs } from "./upgrade-support.ts";
 
 it("names the stored auth methods and schedules that an upgrade affects", async (t) => {
-  const old = await oldProgram(t, "d1cff22");
+  const old = await oldProgram(t, "format-2");
   if (old === undefined) return;
   const master = randomUUID();
   const acl = { enabled: true, default_policy: "deny", tokens: { master, default: master } };

@@ -78,7 +78,7 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
   it("adopts devices and rules without disturbing containers", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
-    const program = await oldProgram(t, "d1cff22");
+    const program = await oldProgram(t, "format-2");
     if (program === undefined) return;
     network = new Network(2);
     hosts = network.hosts.map((host, index) => {

@@ -127,7 +127,7 @@ describe("a web service and a database deployed by the previous release", () => 
   it("survive an upgrade, two updates, a reboot and a partition without losing a write", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
-    const program = await oldProgram(t, "d1cff22");
+    const program = await oldProgram(t, "format-2");
     if (program === undefined) return;
 
     const directory = createTempDirectory("db");

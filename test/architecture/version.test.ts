@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { LATEST_DATA_FORMAT_VERSION } from "../../src/cluster/storage/format.ts";
+import { KVORUM_VERSION } from "../../src/model/index.ts";
+import { readProjectFile } from "./files.ts";
+
+/** The newest data format of each version. Add a line for a new version, and never change one. */
+const DATA_FORMATS: Readonly<Record<string, number>> = {
+  "0.1.0": 4,
+  "0.2.0": 5,
+};
+
+describe("the version", () => {
+  it("rises when the data format does", () => {
+    assert.equal(
+      DATA_FORMATS[KVORUM_VERSION],
+      LATEST_DATA_FORMAT_VERSION,
+      `Data format ${LATEST_DATA_FORMAT_VERSION} needs a new version. Raise KVORUM_VERSION, and add it to DATA_FORMATS`,
+    );
+  });
+
+  it("has a section in the changelog", () => {
+    assert.ok(readProjectFile("CHANGELOG.md").includes(`\n## ${KVORUM_VERSION}\n`));
+  });
+});

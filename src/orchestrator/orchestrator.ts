@@ -118,6 +118,14 @@ export function createOrchestrator(
       autoscaler.start(term);
     },
     control,
+    async writeObject(request, allowsHost) {
+      const { writeObject } = await import("./kubernetes/registry/index.ts");
+      return writeObject(context, request, allowsHost);
+    },
+    async deleteObject(request) {
+      const { deleteObject } = await import("./kubernetes/registry/index.ts");
+      return deleteObject(context, request);
+    },
     request: onceReady(createEngineAdapter({ context, ports: traffic, autoscaler, control })),
     // Wait until the leader has applied all earlier writes. Otherwise it would drop reports for
     // tasks that are not in its store yet.

@@ -1,7 +1,14 @@
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import type { PageStream } from "../lib/util/page-stream.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import type { ClusterProblem, OverviewNode, Rollout, TaskUsageSource } from "../model/index.ts";
+import type {
+  ClusterProblem,
+  MethodRequest,
+  OverviewNode,
+  ResourceWriteResult,
+  Rollout,
+  TaskUsageSource,
+} from "../model/index.ts";
 import type {
   ControlMethod,
   ControlRequest,
@@ -34,8 +41,8 @@ export type ChunkStreamOpener = (
 ) => PageStream<Uint8Array>;
 
 /**
- * The orchestrator's interface to the server, which calls it only on the leader. Provided by the
- * `node` module.
+ * The orchestrator's interface to the server, which calls it only on the leader. `daemon`
+ * supplies it.
  */
 export interface OrchestratorService {
   /**
@@ -62,6 +69,12 @@ export interface OrchestratorService {
     request: ControlRequest<M>,
     checkHost?: () => void,
   ): Promise<ControlResult<ControlResponseValue<M>>>;
+  /** Validates and stores a Kubernetes object. `allowsHost` permits pods with host access. */
+  writeObject(
+    request: MethodRequest<"Kubernetes.Write">,
+    allowsHost: boolean,
+  ): Promise<ResourceWriteResult>;
+  deleteObject(request: MethodRequest<"Kubernetes.Delete">): Promise<ResourceWriteResult>;
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
   /**
    * Summarizes the services and nodes, or resolves with `undefined` if there is no swarm. Unlike

@@ -89,6 +89,8 @@ export function createOnDemandOrchestrator(
       await activate();
       return (await get()).control(method, request, checkHost);
     },
+    writeObject: async (request, allowsHost) => (await load()).writeObject(request, allowsHost),
+    deleteObject: async (request) => (await load()).deleteObject(request),
     summarize: async () =>
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,
     report: async (report) => (await get()).report(report),

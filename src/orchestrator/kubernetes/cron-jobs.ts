@@ -1,13 +1,13 @@
 import { getScheduleBaseTime } from "../../lib/util/wall-time.ts";
 import { type CronJob, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
-import { withJobSelector } from "../../server/resource-store/index.ts";
 import { getNextRunTime } from "../next-run.ts";
 import { recordEvent } from "./events.ts";
 import { findJobOutcome } from "./jobs.ts";
 import { MAX_CRON_LOOKBACK_MS } from "./limits.ts";
 import { toControllerReference } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import { withJobSelector } from "./registry/prepare.ts";
 import type { Steps } from "./steps.ts";
 
 const MINUTE_MS = 60_000;

@@ -6,19 +6,11 @@ import {
   type MethodRequest,
   type MethodResponse,
   type ResourceTarget,
-  type ResourceWriteResult,
 } from "../../model/index.ts";
 import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
-import type {
-  ClusterRow,
-  WorkloadChange,
-  WorkloadWriteResult,
-} from "../../model/workload/index.ts";
-import { canRunHostAccessPods } from "../access/resources.ts";
+import type { ClusterRow } from "../../model/workload/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
-import type { ResourceStoreContext } from "../resource-store/index.ts";
 import type { IndexedResult, PageScan, StateStore, WatchSet } from "../state/index.ts";
-import { generateUuid } from "../uuid.ts";
 
 const TOKEN_BYTES = 32;
 const CLUSTER_WAIT_MS = 10_000;
@@ -67,9 +59,10 @@ export async function enableKubernetes(
     return { token: enabled && defaultPolicy === "deny" ? "" : cluster.kubernetes.token };
   const token = Buffer.from(context.platform.random.bytes(TOKEN_BYTES)).toString("base64url");
   const put = { ...cluster, kubernetes: { token } };
-  const { conflicts } = await commit(context, [
-    { table: "clusters", seen: cluster.modifyIndex, put },
-  ]);
+  const changes = [{ table: "clusters", seen: cluster.modifyIndex, put }] as const;
+  const at = context.platform.clock.wall();
+  const outcome = await propose(context, "swarm.write", { changes, whole: true, at });
+  const { conflicts } = unwrapWriteOutcome(outcome);
   const options = { datacenter: "", token: "" };
   return enableKubernetes(context, { rotate: rotate && conflicts.length > 0, options });
 }
@@ -85,39 +78,4 @@ async function waitForCluster({ state, platform }: ServerContext): Promise<Clust
     "unavailable",
     "The cluster has no CA yet; check that all servers are upgraded",
   );
-}
-
-export async function writeResource(
-  context: ServerContext,
-  request: MethodRequest<"Kubernetes.Write">,
-): Promise<ResourceWriteResult> {
-  const { writeObject } = await import("../resource-store/index.ts");
-  return writeObject(createStoreContext(context, request.options.token), request);
-}
-
-export async function removeResource(
-  context: ServerContext,
-  request: MethodRequest<"Kubernetes.Delete">,
-): Promise<ResourceWriteResult> {
-  const { deleteObject } = await import("../resource-store/index.ts");
-  return deleteObject(createStoreContext(context, request.options.token), request);
-}
-
-function createStoreContext(context: ServerContext, token: string): ResourceStoreContext {
-  const { platform, state, access } = context;
-  return {
-    platform,
-    view: () => state.workloads.view(),
-    commit: (changes) => commit(context, changes),
-    newUid: () => generateUuid(platform.random),
-    allowsHost: canRunHostAccessPods(access.tokens.authorizer(token)),
-  };
-}
-
-async function commit(
-  context: ServerContext,
-  changes: readonly WorkloadChange[],
-): Promise<WorkloadWriteResult> {
-  const at = context.platform.clock.wall();
-  return unwrapWriteOutcome(await propose(context, "swarm.write", { changes, whole: true, at }));
 }

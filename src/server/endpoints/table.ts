@@ -7,6 +7,7 @@ import {
   TASK_STREAM_REQUEST_EVENT,
 } from "../../model/index.ts";
 import { buildControlMethodTable, type ControlMethod } from "../../model/workload/index.ts";
+import { canRunHostAccessPods } from "../access/resources.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import { watchRetainedMemory } from "../large-reads.ts";
@@ -44,7 +45,7 @@ import {
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
 import { fetchRaftServerStates, traceEntry } from "./raft.ts";
-import { enableKubernetes, removeResource, writeResource } from "./resources.ts";
+import { enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
 
@@ -202,8 +203,12 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     await orchestrator?.activate?.();
     return enableKubernetes(context, request);
   },
-  "Kubernetes.Write": ({ context }, request) => writeResource(context, request),
-  "Kubernetes.Delete": ({ context }, request) => removeResource(context, request),
+  "Kubernetes.Write": (deps, request) =>
+    requireOrchestrator(deps).writeObject(
+      request,
+      canRunHostAccessPods(deps.context.access.tokens.authorizer(request.options.token)),
+    ),
+  "Kubernetes.Delete": (deps, request) => requireOrchestrator(deps).deleteObject(request),
   "Operator.RaftConfiguration": ({ context }) => getRaftConfiguration(context),
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),

@@ -17,7 +17,7 @@ import {
   StatusError,
   type ValueType,
 } from "../../../../src/model/kubernetes/schema/index.ts";
-import { validateObject } from "../../../../src/server/resource-store/validation/index.ts";
+import { validateObject } from "../../../../src/orchestrator/kubernetes/registry/validation/index.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
 /** Request bodies of kubectl 1.34.3 and Helm 4.2.0, with their JSON form. */

@@ -3,6 +3,8 @@ import { Readable } from "node:stream";
 import { after, before, describe, it } from "node:test";
 import { KIND_NAMES, RESOURCE_KINDS } from "../../../../src/model/kubernetes/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
+import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import type { OrchestratorFactory } from "../../../../src/server/index.ts";
 import {
   APPS,
   buildDeployment,
@@ -17,11 +19,17 @@ const TABLE = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" };
 const listInvalidFields = (reply: Reply): readonly unknown[] =>
   toArrayOrEmpty(reply.at("details.causes")).map((cause) => getNestedField(cause, "field"));
 
+/** Creates an orchestrator that stores objects, and runs no controller that could change them. */
+const createWithoutControllers: OrchestratorFactory = (context) => ({
+  ...createOrchestrator(context),
+  start() {},
+});
+
 describe("Kubernetes API", () => {
   let cluster: TestCluster;
   let api: TestApi;
   before(async () => {
-    cluster = await TestCluster.start(1);
+    cluster = await TestCluster.start(1, undefined, { orchestrator: createWithoutControllers });
     api = await TestApi.start(cluster.leader);
   });
   after(async () => {
@@ -234,7 +242,9 @@ describe("Kubernetes API", () => {
 
 describe("Kubernetes watches in a cluster", () => {
   it("survive a leader change, and expire after a snapshot restore", async () => {
-    await using cluster = await TestCluster.start(3);
+    await using cluster = await TestCluster.start(3, undefined, {
+      orchestrator: createWithoutControllers,
+    });
     const [follower] = cluster.followers;
     assert(follower !== undefined);
     await using api = await TestApi.start(follower);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { listWarnings } from "../../../../src/api/kubernetes/warnings.ts";
 import type { AnyKubeObject } from "../../../../src/model/kubernetes/index.ts";
-import { validateObject } from "../../../../src/server/resource-store/validation/index.ts";
+import { validateObject } from "../../../../src/orchestrator/kubernetes/registry/validation/index.ts";
 import { listServiceEvents } from "../../../../src/server/state/objects/journal-events.ts";
 import { until } from "../../../support/until.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "../kubernetes/support.ts";

@@ -6,12 +6,12 @@ import type {
   SelectorRequirement,
   StringMap,
   TemplateMeta,
-} from "../../../model/kubernetes/index.ts";
+} from "../../../../model/kubernetes/index.ts";
 import {
   toArrayOrEmpty,
   toObjectOrEmpty,
   type ValueType,
-} from "../../../model/kubernetes/schema/index.ts";
+} from "../../../../model/kubernetes/schema/index.ts";
 import { MAX_ANNOTATION_BYTES } from "../limits.ts";
 import type { FieldErrorCollector, StringValidator } from "./checker.ts";
 import {

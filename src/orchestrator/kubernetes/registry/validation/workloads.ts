@@ -1,5 +1,5 @@
-import { getNextCronTime } from "../../../lib/platform/index.ts";
-import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { getNextCronTime } from "../../../../lib/platform/index.ts";
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import {
   type CronJob,
   type DaemonSet,
@@ -14,8 +14,8 @@ import {
   type ReplicationController,
   type StatefulSet,
   toLabelRequirements,
-} from "../../../model/kubernetes/index.ts";
-import { getNestedField, omitFields } from "../../../model/kubernetes/schema/index.ts";
+} from "../../../../model/kubernetes/index.ts";
+import { getNestedField, omitFields } from "../../../../model/kubernetes/schema/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateCountOrPercentage, validateSelector } from "./common.ts";
 import { validateClaimSpec } from "./data.ts";

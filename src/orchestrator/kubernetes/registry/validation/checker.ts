@@ -1,5 +1,5 @@
-import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import type { FieldError } from "../../../model/kubernetes/schema/index.ts";
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import type { FieldError } from "../../../../model/kubernetes/schema/index.ts";
 
 /** Returns why a string is invalid, or `undefined` if it is valid. */
 export type StringValidator = (text: string) => string | undefined;

@@ -8,7 +8,7 @@ import {
   parseQuantity,
   type ResourceFieldSelector,
   type ResourceRequirements,
-} from "../../../model/kubernetes/index.ts";
+} from "../../../../model/kubernetes/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validatePort } from "./common.ts";
 import {

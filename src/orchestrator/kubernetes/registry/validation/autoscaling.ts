@@ -4,7 +4,7 @@ import {
   type HpaResourceSource,
   type HpaScalingRules,
   parseQuantity,
-} from "../../../model/kubernetes/index.ts";
+} from "../../../../model/kubernetes/index.ts";
 import { MAX_HPA_PERIOD_SECONDS, MAX_HPA_WINDOW_SECONDS } from "../limits.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 

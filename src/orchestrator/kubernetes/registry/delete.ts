@@ -1,4 +1,4 @@
-import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   buildResourceDeleteChange,
   buildResourcePutChange,
@@ -8,23 +8,23 @@ import {
   type ResourceDeleteOptions,
   type ResourceRow,
   type ResourceWriteResult,
-} from "../../model/index.ts";
+} from "../../../model/index.ts";
 import {
   type AnyKubeObject,
   formatTime,
   matchesSelector,
   type Pod,
   parseTime,
-} from "../../model/kubernetes/index.ts";
+} from "../../../model/kubernetes/index.ts";
 import {
   createConflictError,
   createForbiddenError,
   createNotFoundError,
   StatusError,
-} from "../../model/kubernetes/schema/index.ts";
-import type { WorkloadChange } from "../../model/workload/index.ts";
-import type { WorkloadStateView } from "../state/index.ts";
-import { planAndCommitWrite, type ResourceStoreContext } from "./context.ts";
+} from "../../../model/kubernetes/schema/index.ts";
+import type { WorkloadChange } from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { planAndCommitWrite, type RegistryContext } from "./context.ts";
 
 type DeleteRequest = Omit<MethodRequest<"Kubernetes.Delete">, "options">;
 
@@ -42,7 +42,7 @@ const MAX_GRACE_SECONDS = 10 * 365 * 86_400;
 
 /** Removes an object, or marks it as terminating if a controller or finalizer has work to do. */
 export function deleteObject(
-  context: ResourceStoreContext,
+  context: RegistryContext,
   request: DeleteRequest,
 ): Promise<ResourceWriteResult> {
   const { target, deletion, evict } = request;

@@ -1,5 +1,5 @@
-import type { Ingress, IngressBackend, Service } from "../../../model/kubernetes/index.ts";
-import { getNestedField, toArrayOrEmpty } from "../../../model/kubernetes/schema/index.ts";
+import type { Ingress, IngressBackend, Service } from "../../../../model/kubernetes/index.ts";
+import { getNestedField, toArrayOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateLabels, validatePort } from "./common.ts";
 import {

@@ -1,4 +1,4 @@
-import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import type {
   DownwardApiProjection,
   KeyProjection,
@@ -6,8 +6,8 @@ import type {
   PodSpec,
   PodTemplateSpec,
   Volume,
-} from "../../../model/kubernetes/index.ts";
-import { getNestedField, omitFields } from "../../../model/kubernetes/schema/index.ts";
+} from "../../../../model/kubernetes/index.ts";
+import { getNestedField, omitFields } from "../../../../model/kubernetes/schema/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import {
   validateLabels,

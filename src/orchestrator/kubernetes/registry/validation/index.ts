@@ -1,9 +1,9 @@
-import type { AnyKubeObject, Kind, KubeObjectOfKind } from "../../../model/kubernetes/index.ts";
+import type { AnyKubeObject, Kind, KubeObjectOfKind } from "../../../../model/kubernetes/index.ts";
 import {
   type FieldError,
   getNestedField,
   getSchemaForKind,
-} from "../../../model/kubernetes/schema/index.ts";
+} from "../../../../model/kubernetes/schema/index.ts";
 import { validateAutoscaler } from "./autoscaling.ts";
 import { FieldErrorCollector } from "./checker.ts";
 import { validateMetadata, validateSchema } from "./common.ts";

@@ -5,8 +5,8 @@ import type {
   PodSpec,
   SecurityContext,
   TemplateMeta,
-} from "../../../model/kubernetes/index.ts";
-import { getNestedField } from "../../../model/kubernetes/schema/index.ts";
+} from "../../../../model/kubernetes/index.ts";
+import { getNestedField } from "../../../../model/kubernetes/schema/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 
 const UNENFORCEABLE = "Kvorum cannot enforce this setting";

@@ -1,19 +1,19 @@
-import type { RandomSource } from "../../lib/platform/index.ts";
-import { assert } from "../../lib/util/assert.ts";
+import type { RandomSource } from "../../../lib/platform/index.ts";
+import { assert } from "../../../lib/util/assert.ts";
 import {
   containsAddress,
   formatSubnetAddress,
   getSubnetSize,
   parseSubnet,
-} from "../../lib/util/subnet.ts";
-import { buildResourceId, getResource } from "../../model/index.ts";
-import { SERVICE_SUBNET, type Service, type ServicePort } from "../../model/kubernetes/index.ts";
+} from "../../../lib/util/subnet.ts";
+import { buildResourceId, getResource } from "../../../model/index.ts";
+import { SERVICE_SUBNET, type Service, type ServicePort } from "../../../model/kubernetes/index.ts";
 import {
   createInvalidObjectError,
   omitFields,
   StatusError,
-} from "../../model/kubernetes/schema/index.ts";
-import type { WorkloadStateView } from "../state/index.ts";
+} from "../../../model/kubernetes/schema/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
 import { FieldErrorCollector } from "./validation/checker.ts";
 

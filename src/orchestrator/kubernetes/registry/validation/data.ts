@@ -1,4 +1,4 @@
-import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import {
   type ConfigMap,
   getOwnEntry,
@@ -7,8 +7,8 @@ import {
   parseQuantity,
   type Secret,
   type StringMap,
-} from "../../../model/kubernetes/index.ts";
-import { getNestedField, omitFields } from "../../../model/kubernetes/schema/index.ts";
+} from "../../../../model/kubernetes/index.ts";
+import { getNestedField, omitFields } from "../../../../model/kubernetes/schema/index.ts";
 import { MAX_DATA_BYTES } from "../limits.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateConfigMapKey } from "./names.ts";

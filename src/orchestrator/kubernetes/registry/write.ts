@@ -1,4 +1,4 @@
-import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   buildResourceDeleteChange,
   buildResourcePutChange,
@@ -7,14 +7,14 @@ import {
   type ResourceRow,
   type ResourceTarget,
   type ResourceWriteResult,
-} from "../../model/index.ts";
+} from "../../../model/index.ts";
 import {
   type AnyKubeObject,
   findHostAccessSetting,
   findPodSpec,
   getApiVersion,
   RESOURCE_KINDS,
-} from "../../model/kubernetes/index.ts";
+} from "../../../model/kubernetes/index.ts";
 import {
   createAlreadyExistsError,
   createBadRequestError,
@@ -29,10 +29,10 @@ import {
   normalizeObject,
   omitFields,
   toObjectOrEmpty,
-} from "../../model/kubernetes/schema/index.ts";
-import type { WorkloadStateView } from "../state/index.ts";
+} from "../../../model/kubernetes/schema/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
-import { planAndCommitWrite, type ResourceStoreContext, type WritePlan } from "./context.ts";
+import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
 import { MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
 import {
@@ -50,16 +50,20 @@ type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
  * nothing is committed.
  */
 export function writeObject(
-  context: ResourceStoreContext,
+  context: RegistryContext,
   request: WriteRequest,
+  allowsHost: boolean,
 ): Promise<ResourceWriteResult> {
-  return planAndCommitWrite(context, request, (view) => planWrite(context, view, request));
+  return planAndCommitWrite(context, request, (view) =>
+    planWrite(context, view, request, allowsHost),
+  );
 }
 
 function planWrite(
-  context: ResourceStoreContext,
+  context: RegistryContext,
   view: WorkloadStateView,
   request: WriteRequest,
+  allowsHost: boolean,
 ): WritePlan {
   const { target, seen } = request;
   const input = decodeInput(request.object, target);
@@ -76,7 +80,7 @@ function planWrite(
       : prepared;
   const errors = validateObject(allocated, before);
   if (errors.length > 0) throw createInvalidObjectError(target, errors);
-  if (!context.allowsHost) rejectHostAccess(target, allocated, before);
+  if (!allowsHost) rejectHostAccess(target, allocated, before);
   return planUpdate(bumpGenerationIfSpecChanged(allocated, before), seen, row);
 }
 

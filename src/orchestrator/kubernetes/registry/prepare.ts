@@ -1,5 +1,5 @@
-import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { listResources } from "../../model/index.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { listResources } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
   DEFAULT_CLASS_ANNOTATION,
@@ -8,15 +8,16 @@ import {
   type Job,
   type Kind,
   type PersistentVolumeClaim,
-} from "../../model/kubernetes/index.ts";
+} from "../../../model/kubernetes/index.ts";
 import {
   decodeObject,
   getNestedField,
   getSchemaForKind,
   omitFields,
-} from "../../model/kubernetes/schema/index.ts";
-import type { WorkloadStateView } from "../state/index.ts";
-import type { ResourceStoreContext } from "./context.ts";
+} from "../../../model/kubernetes/schema/index.ts";
+import { generateUuid } from "../../../server/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import type { RegistryContext } from "./context.ts";
 
 /** Metadata that only the server sets. */
 const SYSTEM_FIELDS = [
@@ -49,13 +50,13 @@ const INITIAL_PHASES: Partial<Record<Kind, string>> = {
 
 /** Sets the fields that the server owns in a new object. */
 export function prepareCreate(
-  context: ResourceStoreContext,
+  context: RegistryContext,
   view: WorkloadStateView,
   input: AnyKubeObject,
 ): AnyKubeObject {
   const metadata = {
     ...omitFields(input.metadata, ...SYSTEM_FIELDS),
-    uid: context.newUid(),
+    uid: generateUuid(context.platform.random),
     creationTimestamp: formatTime(context.platform.clock.wall()),
   };
   const object = withStatus({ ...input, metadata }, buildInitialStatus(input));

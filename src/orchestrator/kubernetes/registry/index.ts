@@ -1,0 +1,2 @@
+export { deleteObject } from "./delete.ts";
+export { writeObject } from "./write.ts";

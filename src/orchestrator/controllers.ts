@@ -1,12 +1,23 @@
-import { parseAddress, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
+import {
+  parseAddress,
+  type RandomSource,
+  sleepUnlessAborted,
+  TimeSlicer,
+} from "../lib/platform/index.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import type { WorkloadChange } from "../model/workload/index.ts";
+import { generateSwarmId, type WorkloadChange } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { spawnOnWallClock } from "./clock-restart.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
-import { MAX_PLAN_CHANGES, PLANNER_RETRY_DELAY_MS, QUOTA_RETRY_DELAY_MS } from "./limits.ts";
+import {
+  MAX_PLAN_CHANGES,
+  MAX_RANDOM_TASK_IDS_PER_BATCH,
+  PLANNER_RETRY_DELAY_MS,
+  QUOTA_RETRY_DELAY_MS,
+  TASK_ID_BATCH_PREFIX_LENGTH,
+} from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
 import { NodeChangeTracker } from "./node-watch.ts";
 import {
@@ -16,7 +27,6 @@ import {
   Planner,
 } from "./plan/index.ts";
 import { omitServicesWithBindings, type PlanBatch, splitPlan } from "./plan-batches.ts";
-import { TaskIdGenerator } from "./task-ids.ts";
 
 /**
  * Reconciles nodes, services and tasks with their desired state while this server is the leader.
@@ -209,4 +219,30 @@ function toAgentView(member: Member | undefined): AgentGossipState | undefined {
   return member === undefined
     ? undefined
     : { id: member.id, address: parseAddress(member.address).host, status: member.status };
+}
+
+/**
+ * Generates task IDs. IDs in a large batch share a prefix to keep them adjacent in the store, so a
+ * write copies only a few tree nodes instead of one per task.
+ */
+class TaskIdGenerator {
+  readonly #random: Pick<RandomSource, "int">;
+  #count = 0;
+  #prefix = "";
+
+  constructor(random: Pick<RandomSource, "int">) {
+    this.#random = random;
+  }
+
+  beginBatch(): void {
+    this.#count = 0;
+    this.#prefix = "";
+  }
+
+  next(): string {
+    const id = generateSwarmId(this.#random, this.#prefix);
+    if (++this.#count === MAX_RANDOM_TASK_IDS_PER_BATCH)
+      this.#prefix = id.slice(0, TASK_ID_BATCH_PREFIX_LENGTH);
+    return id;
+  }
 }

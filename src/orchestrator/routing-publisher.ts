@@ -1,18 +1,21 @@
+import { createHash } from "node:crypto";
 import { sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
 import { runInBackground } from "../lib/util/background.ts";
+import { diffTrees } from "../lib/util/cow-diff.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import {
   generateSwarmId,
+  type NodeAddresses,
   type RoutingTableUpdate,
   type RoutingUpdateRequest,
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import {
   ROUTING_ACK_TIMEOUT_MS,
   ROUTING_FIRST_POLL_GRACE_MS,
   ROUTING_WATCHER_IDLE_TIMEOUT_MS,
 } from "./limits.ts";
-import { NodeAddressList } from "./node-addresses.ts";
 import { VersionedRoutingTable } from "./routing-table.ts";
 
 /** The routing state of a node that load-balances traffic. */
@@ -271,4 +274,38 @@ export class RoutingTablePublisher {
 
 function wake(waiting: ReadonlySet<() => void>): void {
   for (const done of [...waiting]) done();
+}
+
+/**
+ * Lists the addresses of the cluster's nodes. The digest depends only on the addresses, so agents
+ * do not download the list again after a leader change.
+ */
+class NodeAddressList {
+  #nodes: WorkloadStateView["nodes"] | undefined;
+  #list: Required<NodeAddresses> = { digest: "", addresses: [] };
+
+  /**
+   * Returns the node addresses and their digest. The addresses are omitted if the caller's `digest`
+   * is still current.
+   */
+  since({ nodes }: Pick<WorkloadStateView, "nodes">, digest: string): NodeAddresses {
+    if (this.#hasChanged(nodes)) {
+      const unique = new Set([...nodes.entries()].map(([, { status }]) => status.address));
+      const addresses = [...unique].filter((address) => address !== "").sort();
+      this.#list = {
+        digest: createHash("sha256").update(addresses.join()).digest("base64url"),
+        addresses,
+      };
+    }
+    this.#nodes = nodes;
+    return digest === this.#list.digest ? { digest } : this.#list;
+  }
+
+  #hasChanged(nodes: WorkloadStateView["nodes"]): boolean {
+    if (this.#nodes === undefined) return true;
+    if (this.#nodes === nodes) return false;
+    for (const { before, after } of diffTrees(this.#nodes, nodes))
+      if (before?.status.address !== after?.status.address) return true;
+    return false;
+  }
 }

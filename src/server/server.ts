@@ -6,6 +6,7 @@ import {
   type MethodName,
   type MethodRequest,
   type MethodResponse,
+  type ReadOptions,
   RPC_METHODS,
   type RpcBackend,
   type StreamingRpcMethods,
@@ -50,7 +51,6 @@ import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
 import { ReadStreamLimiter } from "./read-streams.ts";
 import { ReadRouter } from "./reads.ts";
-import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
 import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
 
@@ -429,4 +429,18 @@ class Dispatcher {
       ? this.#snapshots.restore(request)
       : context.rpc.restoreSnapshot(target, request);
   }
+}
+
+/** Returns the request's target datacenter, or an empty string for the local one. */
+function getRequestDatacenter(request: object): string {
+  const { options, datacenter } = request as {
+    readonly options?: { readonly datacenter: string };
+    readonly datacenter?: string;
+  };
+  return options?.datacenter ?? datacenter ?? "";
+}
+
+/** Returns the consistency mode of a read, or an empty string for other requests. */
+function getRequestConsistency(request: object): string {
+  return (request as { readonly options?: Partial<ReadOptions> }).options?.consistency ?? "";
 }

@@ -6,7 +6,6 @@ import {
   type LocalCheck,
   type LocalService,
 } from "../../model/index.ts";
-import { IdMultimap } from "./id-multimap.ts";
 import { CHECK_HISTORY_MAX_ENTRIES } from "./limits.ts";
 
 /** A local service or check with its catalog sync state. */
@@ -425,4 +424,26 @@ function watch(watchers: Map<string, Set<() => void>>, id: string, run: () => vo
       if (set.size === 0 && watchers.get(id) === set) watchers.delete(id);
     },
   };
+}
+
+/** A multimap from group to IDs. Empty groups are deleted. */
+class IdMultimap {
+  readonly #groups = new Map<string, Set<string>>();
+
+  add(group: string, id: string): void {
+    const ids = this.#groups.get(group);
+    if (ids === undefined) this.#groups.set(group, new Set([id]));
+    else ids.add(id);
+  }
+
+  delete(group: string, id: string): void {
+    const ids = this.#groups.get(group);
+    ids?.delete(id);
+    if (ids?.size === 0) this.#groups.delete(group);
+  }
+
+  /** Returns the group's IDs in insertion order. */
+  get(group: string): readonly string[] {
+    return [...(this.#groups.get(group) ?? [])];
+  }
 }

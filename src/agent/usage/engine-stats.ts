@@ -2,7 +2,9 @@ import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { computeWorkingSetBytes, type UsageCounters } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { ENGINE_STATS_TIMEOUT_MS } from "./limits.ts";
+
+/** Timeout for a request to the engine's stats API. Older engines respond once per second. */
+const ENGINE_STATS_TIMEOUT_MS = 4_000;
 
 /**
  * Queries a container's counters from the engine. Returns `undefined` if it cannot provide them.

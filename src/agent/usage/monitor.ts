@@ -15,10 +15,20 @@ import {
 } from "../../model/index.ts";
 import { toUsageGauges } from "./gauges.ts";
 import type { LocalTaskLister } from "./interfaces.ts";
-import { ON_DEMAND_SAMPLE_DELAY_MS, REPORT_JITTER_PER_MEMBER_MS } from "./limits.ts";
 import { computeNodeMetrics } from "./rates.ts";
 import { UsageReporter, type UsageReporterOptions } from "./reporter.ts";
 import { TaskSampler } from "./task-sampler.ts";
+
+/**
+ * Delay between an event, such as a task assignment, and the usage sample that it triggers. Also
+ * the interval between an agent's first two readings.
+ */
+const ON_DEMAND_SAMPLE_DELAY_MS = 1_000;
+/**
+ * Jitter per cluster member for the first usage report to a new leader. The maximum jitter is this
+ * value times the number of members.
+ */
+const REPORT_JITTER_PER_MEMBER_MS = 10;
 
 export interface UsageMonitorOptions extends UsageReporterOptions {
   readonly meter: ResourceUsageReader;

@@ -3,8 +3,12 @@ import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import { type ContainerUsage, getTaskDisplayName, type TaskSample } from "../../model/index.ts";
 import { fetchContainerStats } from "./engine-stats.ts";
 import type { LocalTaskLister, TaskUsageTargets, UsageTarget } from "./interfaces.ts";
-import { CONTAINER_STATS_BATCH_SIZE, ENGINE_STATS_CONCURRENCY } from "./limits.ts";
 import { computeRate, roundCpuCores } from "./rates.ts";
+
+/** Number of containers to sample before yielding to the event loop. One batch takes about 3 ms. */
+const CONTAINER_STATS_BATCH_SIZE = 32;
+/** Maximum number of concurrent requests to the engine's stats API. */
+const ENGINE_STATS_CONCURRENCY = 32;
 
 interface Reading extends UsageCounters {
   readonly at: number;

@@ -17,7 +17,11 @@ import {
   WatchParameters,
   type WatchPlan,
 } from "./core/index.ts";
-import { HTTP_HANDLER_TIMEOUT_MS, MAX_WATCHES_PER_AGENT } from "./limits.ts";
+
+/** Maximum watches per agent. Each holds a blocking query on the agent's HTTP API. */
+const MAX_WATCHES_PER_AGENT = 1_024;
+/** Default timeout of an HTTP handler. Matches Consul. */
+const HTTP_HANDLER_TIMEOUT_MS = 10_000;
 
 /** The action to run when a watch fires. */
 export type WatchHandler =

@@ -6,8 +6,10 @@ import type {
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { WatchHandler } from "./definition.ts";
-import { HANDLER_OUTPUT_MAX_BYTES } from "./limits.ts";
 import type { WatchHandlerInput } from "./run.ts";
+
+/** Number of trailing bytes of handler output to log. Matches Consul. */
+const HANDLER_OUTPUT_MAX_BYTES = 4 * 1024;
 
 export interface WatchHandlerDeps {
   /** Undefined if the platform lacks the capability, in which case such handlers log an error. */

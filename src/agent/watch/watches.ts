@@ -13,8 +13,18 @@ import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts"
 import { WatchStateMachine } from "./core/index.ts";
 import type { AgentWatch } from "./definition.ts";
 import { runWatchHandler } from "./handlers.ts";
-import { MAX_CONCURRENT_HANDLERS, SLOW_HANDLER_THRESHOLD_MS } from "./limits.ts";
 import { runWatch, type WatchDeps } from "./run.ts";
+
+/**
+ * Maximum concurrent handlers, since they share the machine with the agent. Further ones are
+ * queued.
+ */
+const MAX_CONCURRENT_HANDLERS = 32;
+/**
+ * A handler that runs longer than this is assumed to be blocked and no longer counts toward the
+ * concurrency limit.
+ */
+const SLOW_HANDLER_THRESHOLD_MS = 1_000;
 
 /** A client that queries the agent with a fixed token. */
 export interface WatchClient extends Disposable {

@@ -1,7 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
+import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { parseJson, parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { streamResponseBody } from "../../model/index.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
 import { waitForIndex } from "./blocking-query.ts";
@@ -32,6 +35,7 @@ import { proxyToEngine } from "./proxy.ts";
 import {
   buildEngineApiHeaders,
   createEngineApiError,
+  createEngineApiResponse,
   sendEngineList,
   sendEngineResponse,
 } from "./response.ts";
@@ -39,8 +43,9 @@ import { isContainerStartRequest, startContainer } from "./start-container.ts";
 import { isOlderApiVersion } from "./swarm/index.ts";
 import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
 import { type EngineRequestTarget, parseEngineRequestTarget } from "./target.ts";
-import { hasTaskContainerFilter, listContainersWithTaskFilter } from "./task-containers.ts";
 import { FALLBACK_SERVER_INFO, respondWithoutEngine } from "./without-engine.ts";
+
+const TASK_LABEL = "com.docker.swarm.task.id";
 
 /** Returns whether the agent handles a request itself instead of proxying it to the engine. */
 export function isHandledByAgent(method: string, path: string): boolean {
@@ -264,4 +269,40 @@ function sendPing(response: ServerResponse): void {
 /** Maps `HEAD` to `GET`, since both use the same handler. */
 function asGet(method: string): string {
   return method === "HEAD" ? "GET" : method;
+}
+
+/**
+ * Returns whether the request is `GET /containers/json` with an `is-task` filter. The agent must
+ * apply that filter itself, because Docker Engine does not recognize Kvorum's containers as tasks.
+ */
+function hasTaskContainerFilter(method: string, path: string, query: string): boolean {
+  return method === "GET" && path === "/containers/json" && query.includes("is-task");
+}
+
+/** Lists containers filtered by `is-task`. Engine errors are passed through. */
+async function listContainersWithTaskFilter(
+  engine: DockerClient,
+  query: string,
+): Promise<EngineResponse> {
+  const params = new URLSearchParams(query);
+  const filters = parseSingleJsonValue(params.get("filters") ?? "{}");
+  const { "is-task": isTask, ...others } = isJsonObject(filters) ? filters : {};
+  params.set("filters", writeJson(others));
+  const { status, body } = await engine.call({ method: "GET", path: `/containers/json?${params}` });
+  const found = parseJson(body.toString("utf8"));
+  if (status !== 200 || !isJsonArray(found)) return createEngineApiResponse(status, found);
+  const wanted = new Set(
+    (isJsonArray(isTask) ? isTask : Object.keys(isJsonObject(isTask) ? isTask : {})).map((text) =>
+      /^(1|t|true)$/i.test(String(text)),
+    ),
+  );
+  return createEngineApiResponse(
+    200,
+    found.filter((container) => wanted.size === 0 || wanted.has(isTaskContainer(container))),
+  );
+}
+
+function isTaskContainer(container: JsonValue): boolean {
+  const labels = isJsonObject(container) ? container["Labels"] : undefined;
+  return isJsonObject(labels) && labels[TASK_LABEL] !== undefined;
 }

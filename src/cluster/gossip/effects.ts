@@ -1,8 +1,8 @@
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { winsNameConflict } from "./conflict.ts";
 import type { NetworkCoordinateCache } from "./coordinates.ts";
 import {
+  type GossipAddress,
   type GossipEffect,
   type RelayMessage,
   type SerfEffect,
@@ -12,7 +12,11 @@ import {
 import type { GossipPoolDeps } from "./deps.ts";
 import type { GossipDriver, GossipDriverHooks } from "./driver.ts";
 import { EventFeed } from "./feed.ts";
-import { handleInternalQuery, INTERNAL_QUERY_PREFIX } from "./internal-queries.ts";
+import {
+  handleInternalQuery,
+  INTERNAL_QUERY_PREFIX,
+  NAME_CONFLICT_QUERY_NAME,
+} from "./internal-queries.ts";
 import { formatGossipAddress } from "./ip.ts";
 import type { PushPullManager } from "./join.ts";
 import { toPoolMember } from "./members.ts";
@@ -371,5 +375,38 @@ export class GossipEffectExecutor implements GossipDriverHooks {
       if (!(error instanceof KvorumError)) throw error;
       if (!this.#deps.scope.closed) this.#deps.log.debug(message, { name, error: error.message });
     });
+  }
+}
+
+/**
+ * Resolves a name conflict by querying the pool. Returns true if most of the responding members map
+ * the name to this node's address, or if no member responds.
+ */
+async function winsNameConflict(
+  queries: QueryManager,
+  name: string,
+  own: GossipAddress,
+): Promise<boolean> {
+  let responses = 0;
+  let matching = 0;
+  using run = queries.send({ name: NAME_CONFLICT_QUERY_NAME, payload: Buffer.from(name) });
+  for await (const { ack, payload } of run) {
+    if (ack) continue;
+    const seen = parseConflictAddress(payload);
+    if (seen === undefined) continue;
+    responses++;
+    if (seen.port === own.port && Buffer.from(seen.ip).equals(own.ip)) matching++;
+  }
+  return responses === 0 || matching >= Math.floor(responses / 2) + 1;
+}
+
+function parseConflictAddress(payload: Uint8Array): GossipAddress | undefined {
+  try {
+    const message = decodeSerfMessage(payload);
+    if (message.kind !== "conflict" || message.member === undefined) return undefined;
+    return { ip: message.member.addr ?? new Uint8Array(), port: message.member.port };
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error;
+    return undefined;
   }
 }

@@ -1,5 +1,6 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { getAdvertisedReconnectTimeoutMs } from "./consul/tags.ts";
 import { NetworkCoordinateCache } from "./coordinates.ts";
 import {
@@ -8,12 +9,12 @@ import {
   estimateConvergenceMs,
   estimateRttSeconds,
   type GossipAddress,
+  type SerfQueryMessage,
   type StreamMessage,
 } from "./core/index.ts";
 import type { GossipPoolDeps } from "./deps.ts";
 import { GossipDriver } from "./driver.ts";
 import { GossipEffectExecutor } from "./effects.ts";
-import { matchesQueryFilters } from "./filters.ts";
 import { formatGossipAddress } from "./ip.ts";
 import { PushPullManager } from "./join.ts";
 import { KeyManager } from "./key-manager.ts";
@@ -30,7 +31,6 @@ import { QueryManager } from "./queries.ts";
 import { rejoinGossipPool } from "./rejoin.ts";
 import type { LamportClocks } from "./snapshot.ts";
 import { SortedMemberCache } from "./sorted-members.ts";
-import { getPoolStats } from "./stats.ts";
 import type {
   GossipService,
   GossipUserEvent,
@@ -44,8 +44,9 @@ import type {
   RunningQuery,
   SuspectedMemberInfo,
 } from "./types.ts";
+import { WireError } from "./wire/error.ts";
 import { encodeMessage } from "./wire/memberlist.ts";
-import { decodeTags, encodeSerfMessage } from "./wire/serf.ts";
+import { decodeQueryFilter, decodeTags, encodeSerfMessage } from "./wire/serf.ts";
 
 /**
  * Protocol versions advertised by Consul 1.8.7: memberlist 1 to 5 (current 2) and Serf 2 to 5
@@ -419,5 +420,59 @@ export class GossipPool implements GossipService {
       begin();
     });
     this.#effects.waiting.delete(what);
+  }
+}
+
+/** Returns pool statistics with Serf's key names. */
+function getPoolStats(
+  { gossip, serf }: GossipDriver,
+  coordinates: NetworkCoordinateCache,
+  encrypted: boolean,
+): Readonly<Record<string, string>> {
+  const members = serf.members();
+  const { clocks, queued } = serf;
+  const count = (status: string): string =>
+    String(members.filter((member) => member.status === status).length);
+  return {
+    coordinate_resets: String(coordinates.resets),
+    encrypted: String(encrypted),
+    event_queue: String(queued.events),
+    event_time: String(clocks.event),
+    failed: count("failed"),
+    health_score: String(gossip.healthScore),
+    intent_queue: String(queued.intents),
+    left: count("left"),
+    member_time: String(clocks.member),
+    members: String(members.length),
+    query_queue: String(queued.queries),
+    query_time: String(clocks.query),
+  };
+}
+
+/**
+ * Returns whether all of a query's filters match a node's name and tags. A malformed filter matches
+ * nothing.
+ */
+function matchesQueryFilters(
+  filters: SerfQueryMessage["filters"],
+  name: string,
+  tags: ReadonlyMap<string, string>,
+): boolean {
+  return (filters ?? []).every((each) => matches(each, name, tags));
+}
+
+function matches(
+  bytes: Uint8Array | undefined,
+  name: string,
+  tags: ReadonlyMap<string, string>,
+): boolean {
+  try {
+    const filter = decodeQueryFilter(bytes);
+    if (filter === undefined) return false;
+    if (filter.kind === "nodes") return filter.names.includes(name);
+    return Re2Pattern.parse(filter.expression)?.test(tags.get(filter.tag) ?? "") ?? false;
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error;
+    return false;
   }
 }

@@ -1,4 +1,10 @@
-import type { Connection, ConnectionHandlers, Listener, Logger } from "../../lib/platform/index.ts";
+import type {
+  Clock,
+  Connection,
+  ConnectionHandlers,
+  Listener,
+  Logger,
+} from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
@@ -24,10 +30,10 @@ import { DeadlineScheduler } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
 import { type ConnectionPurpose, type HelloMessage, validatePeerHello } from "./hello.ts";
 import * as limits from "./limits.ts";
+import { PROTOCOL_ERROR_LOG_INTERVAL_MS, PROTOCOL_ERROR_LOG_MAX_HOSTS } from "./limits.ts";
 import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
 import { PeerRegistry } from "./peers.ts";
-import { ProtocolErrorLog } from "./protocol-error-log.ts";
 import { snapshotRestoreResponseSchema } from "./requests.ts";
 import {
   mayRequestCertificate,
@@ -440,5 +446,33 @@ export class RpcTransport implements AsyncDisposable {
     this.#dialer.closed(link, error);
     if (link.hello !== undefined && link.purpose === "cluster")
       this.#peers.detach(link, link.hello.id);
+  }
+}
+
+/**
+ * Logs connections from peers that use another protocol, such as Consul agents in the same gossip
+ * pool. Logging is rate-limited per host, because such peers reconnect repeatedly.
+ */
+class ProtocolErrorLog {
+  readonly #clock: Pick<Clock, "now">;
+  readonly #logger: Logger;
+  readonly #lastLoggedAt = new Map<string, number>();
+
+  constructor(clock: Pick<Clock, "now">, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  report(remote: string, reason: string): void {
+    const host = remote.slice(0, remote.lastIndexOf(":"));
+    const now = this.#clock.now();
+    if (
+      now - (this.#lastLoggedAt.get(host) ?? Number.NEGATIVE_INFINITY) <
+      PROTOCOL_ERROR_LOG_INTERVAL_MS
+    )
+      return;
+    if (this.#lastLoggedAt.size >= PROTOCOL_ERROR_LOG_MAX_HOSTS) this.#lastLoggedAt.clear();
+    this.#lastLoggedAt.set(host, now);
+    this.#logger.warn("Connection closed", { remote, error: reason });
   }
 }

@@ -1,7 +1,6 @@
 import { ConfigError } from "./decode.ts";
 import type { NetInterface, NetworkInterfaceLister } from "./interfaces.ts";
 import { getIpFamily, isUnspecifiedAddress, joinHostPort, stripIpBrackets } from "./ip.ts";
-import { MAX_ADDRESSES_IN_ERROR_MESSAGE } from "./limits.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { PortSettings } from "./runtime.ts";
 import {
@@ -9,6 +8,11 @@ import {
   extractPipelines,
   getPrivateAddresses,
 } from "./sockaddr/template.ts";
+
+/**
+ * Maximum number of candidate addresses to list in an error. A container host may have hundreds.
+ */
+const MAX_ADDRESSES_IN_ERROR_MESSAGE = 10;
 
 export interface AgentAddresses {
   readonly bindAddr: string;

@@ -6,11 +6,16 @@ import { decodeText } from "../../lib/util/text-file.ts";
 import { buildConfig, type HostInfo } from "./build.ts";
 import { ConfigError, decodeConfig } from "./decode.ts";
 import { convertFlagsToSettings, type FlagValues } from "./flags.ts";
-import { MAX_CONFIG_FILE_BYTES } from "./limits.ts";
 import type { ConfigSource } from "./merge.ts";
 import { ConfigReader } from "./reader.ts";
 import type { RuntimeConfig } from "./runtime.ts";
 import type { SettingsTree } from "./settings.ts";
+
+/**
+ * Maximum size of a configuration file. The largest real files, with thousands of services, are a
+ * few megabytes.
+ */
+const MAX_CONFIG_FILE_BYTES = 64 * 1024 * 1024;
 
 /** File system access for loading configuration. */
 export interface ConfigFileSystem {

@@ -1,7 +1,7 @@
+import { stat } from "node:fs/promises";
 import type { SwarmMember } from "../../api/consul/index.ts";
 import { addLocalNetworkState, readLogs, startEngineApiServer } from "../../api/docker/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { findLocalEngine } from "./local-engine.ts";
 import { openLocalOverlay } from "./local-overlay.ts";
 import {
   getInitialAccessToken,
@@ -11,6 +11,8 @@ import {
 import type { RestartableAgent } from "./restartable-agent.ts";
 import { SwarmNode, type SwarmNodeDeps } from "./swarm-node.ts";
 import { createSwarmService, isUnlockKeyRequest } from "./swarm-service.ts";
+
+const DEFAULT_SOCKET = "/var/run/docker.sock";
 
 export interface NodeRuntimeOptions
   extends Pick<SwarmNodeDeps, "file" | "platform" | "interfaces" | "environment" | "encryption"> {
@@ -68,4 +70,23 @@ export async function prepareNodeRuntime(
           : startEngineApiServer({ api, engine: engine ?? "", port: createApi(node), platform }),
     };
   };
+}
+
+/**
+ * Returns the local container engine's address: the configured one, else `DOCKER_HOST`, else the
+ * default socket. Returns `undefined` if there is none.
+ */
+async function findLocalEngine(
+  configured: string,
+  dockerHost: string | undefined,
+): Promise<string | undefined> {
+  if (configured === "none") return undefined;
+  if (configured !== "") return configured;
+  if (dockerHost !== undefined && dockerHost !== "") return dockerHost;
+  try {
+    return (await stat(DEFAULT_SOCKET)).isSocket() ? `unix://${DEFAULT_SOCKET}` : undefined;
+  } catch {
+    // A socket that is missing or inaccessible cannot be used.
+    return undefined;
+  }
 }

@@ -1,16 +1,17 @@
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { listNetworks, sendSwarmRequest } from "../../api/docker/swarm/index.ts";
+import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
-import { convertSwarmErrorsToResponse } from "./errors.ts";
+import { convertSwarmErrorsToResponse, SwarmRequestError } from "./errors.ts";
 import { initSwarm } from "./init.ts";
 import { joinSwarm } from "./join.ts";
-import { leaveSwarm } from "./leave.ts";
+import { EngineRequestBody } from "./request-body.ts";
+import { countManagers } from "./servers.ts";
 import type { SwarmNode } from "./swarm-node.ts";
 import { waitForTableIndex } from "./table-index.ts";
-import { unlockSwarm } from "./unlock.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 
@@ -87,5 +88,67 @@ async function forwardToLeader(
       request,
       query: new URLSearchParams(request.query),
     });
+  }
+}
+
+/**
+ * Handles `POST /swarm/leave`: leaves the cluster and deletes its local state. Throws
+ * `SwarmRequestError` for a manager or a locked node unless `force` is set.
+ */
+async function leaveSwarm(
+  node: SwarmNode,
+  { force }: { readonly force: boolean },
+): Promise<EngineResponse> {
+  const { state, manager } = node.state();
+  if (state === "inactive") throw new SwarmRequestError(503, "This node is not part of a swarm");
+  if (state === "locked" && !force)
+    throw new SwarmRequestError(
+      503,
+      "Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this message.",
+    );
+  if (manager && !force)
+    throw new SwarmRequestError(
+      503,
+      `You are attempting to leave the swarm on a node that is participating as a manager. ${describeConsequence(node)}`,
+    );
+  await node.leaveCluster();
+  return { status: 200, body: undefined };
+}
+
+function describeConsequence(node: SwarmNode): string {
+  const { reachable, unreachable, leader } = countManagers(node.agent);
+  const all = reachable + unreachable;
+  if (leader && all === 1)
+    return "Removing the last manager erases all current state of the swarm. Use `--force` to ignore this message.";
+  const quorum = Math.floor(all / 2) + 1;
+  const lost = leader && reachable - 1 < quorum;
+  return `${
+    lost
+      ? `Removing this node leaves ${reachable - 1} managers out of ${all}. Without a Raft quorum your swarm will be inaccessible. `
+      : ""
+  }The only way to restore a swarm that has lost consensus is to reinitialize it with \`--force-new-cluster\`. Use \`--force\` to suppress this message.`;
+}
+
+/**
+ * Handles `POST /swarm/unlock`: unlocks a manager's data directory and rejoins its cluster. Throws
+ * `SwarmRequestError` with Docker's message.
+ */
+async function unlockSwarm(node: SwarmNode, request: EngineRequest): Promise<EngineResponse> {
+  const { encryption } = node;
+  if (node.state().state !== "locked" || encryption === undefined)
+    throw new SwarmRequestError(409, "swarm is not locked");
+  if (!tryUnlock(encryption, new EngineRequestBody(request.body).text("UnlockKey")))
+    throw new SwarmRequestError(400, "swarm could not be unlocked: invalid key provided");
+  await node.resumeAfterUnlock();
+  return { status: 200, body: undefined };
+}
+
+function tryUnlock(encryption: DataEncryption, key: string): boolean {
+  try {
+    return encryption.unlock(key.trim());
+  } catch (error) {
+    if (error instanceof KvorumError && error.code === "bad-request")
+      throw new SwarmRequestError(400, error.message);
+    throw error;
   }
 }

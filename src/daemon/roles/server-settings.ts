@@ -1,4 +1,5 @@
 import type { FileSystem } from "../../lib/platform/index.ts";
+import { decodeText } from "../../lib/util/text-file.ts";
 import {
   DEAD_SERVER_TIMEOUT_MS,
   SERVER_FAILURE_TIMEOUT_MS,
@@ -6,7 +7,6 @@ import {
   type ServerSettings,
 } from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { openAclResetFile } from "./access/reset-file.ts";
 import { CONSUL_VERSION } from "./version.ts";
 
 /** Extracts the server module's settings from the runtime configuration. */
@@ -67,5 +67,23 @@ function accessSettings(
     masterToken,
     primary,
     reset,
+  };
+}
+
+/**
+ * Accesses the ACL bootstrap reset file in the leader's data directory. As in Consul, it contains
+ * the reset index that allows one more bootstrap.
+ */
+function openAclResetFile(
+  files: FileSystem,
+  dataDir: string,
+): { read(): Promise<number | undefined>; remove(): Promise<void> } {
+  const path = `${dataDir}/acl-bootstrap-reset`;
+  return {
+    async read() {
+      const text = decodeText((await files.read(path)) ?? Buffer.alloc(0), path).trim();
+      return /^\d+$/.test(text) ? Number(text) : undefined;
+    },
+    remove: () => files.remove(path),
   };
 }

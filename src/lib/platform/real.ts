@@ -1,6 +1,8 @@
+import { randomUUID } from "node:crypto";
+import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
 import type { Scope } from "../util/scope.ts";
 import { PasswdUserDatabase } from "./accounts.ts";
-import { formatAuditRecord } from "./audit-format.ts";
 import { LinuxCgroupManager } from "./cgroups.ts";
 import { realClock } from "./clock.ts";
 import { OsDetachedProcessRunner } from "./detached.ts";
@@ -20,8 +22,10 @@ import type {
 } from "./host-interfaces.ts";
 import { NodeOutboundHttpClient } from "./http-client.ts";
 import type {
+  AuditRecord,
   EventLoopLagMonitor,
   LogLevel,
+  MemoryLimits,
   MetricsReader,
   OsSignalSource,
   Platform,
@@ -31,7 +35,6 @@ import { ProcessLogBroadcaster } from "./log.ts";
 import { LocalLogFileAccessor } from "./log-files.ts";
 import { formatLogJson, formatLogLine } from "./log-format.ts";
 import { EventLoopLagProbe } from "./loop-lag.ts";
-import { readMemoryLimits } from "./memory-limits.ts";
 import { MetricFilter, type MetricFilterRules } from "./metric-filter.ts";
 import { MetricsRegistry } from "./metrics.ts";
 import { RealNetwork } from "./network.ts";
@@ -187,3 +190,38 @@ const lazyGrpcClient: GrpcClient = {
     return new RealGrpcClient().call(request);
   },
 };
+
+/** Formats a record as one JSON object, with the field names of Consul Enterprise's audit log. */
+function formatAuditRecord(record: AuditRecord, at: number): string {
+  const time = new Date(at).toISOString();
+  return JSON.stringify({
+    created_at: time,
+    event_type: "audit",
+    payload: {
+      id: randomUUID(),
+      version: "1",
+      type: "HTTPEvent",
+      timestamp: time,
+      auth: { accessor_id: record.accessorId },
+      request: {
+        operation: record.method,
+        endpoint: record.path,
+        remote_addr: record.from,
+        user_agent: record.userAgent,
+        host: record.host,
+      },
+      response: { status: String(record.status) },
+      stage: "OperationComplete",
+    },
+  });
+}
+
+/** Returns the memory limits of this process. */
+function readMemoryLimits(): MemoryLimits {
+  // Without a cgroup limit, Node reports 0, `undefined` or a huge number, depending on its version.
+  const cgroupBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY;
+  return {
+    heapBytes: getHeapStatistics().heap_size_limit,
+    totalBytes: Math.min(totalmem(), cgroupBytes),
+  };
+}

@@ -7,13 +7,21 @@ import {
 } from "./authorizer.ts";
 import { type CompiledPolicy, compilePolicies, mergeCompiledPolicies } from "./compiled-policy.ts";
 import { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
-import {
-  COMPILED_POLICY_BASE_WEIGHT,
-  MAX_COMPILED_POLICY_WEIGHT,
-  MAX_POLICY_LAYERS,
-  MERGED_RULE_WEIGHT,
-} from "./limits.ts";
 import { parseAclRules } from "./rules.ts";
+
+/**
+ * Maximum total weight of the compiled policies that an agent caches. A policy weighs the length of
+ * its text, and takes about four bytes of heap for each character.
+ */
+const MAX_COMPILED_POLICY_WEIGHT = 16 * 1024 * 1024;
+/** The weight of a cache entry without rules, and of each rule of a merged policy. */
+const COMPILED_POLICY_BASE_WEIGHT = 256;
+const MERGED_RULE_WEIGHT = 40;
+/**
+ * Maximum number of compiled policies that one access check consults. A token's smallest policies
+ * are merged to stay within it.
+ */
+const MAX_POLICY_LAYERS = 4;
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
 export interface AclGrants {

@@ -2,7 +2,19 @@ import { FilterSyntaxError } from "./errors.ts";
 import type { FilterComparison, FilterExpression, FilterOperator } from "./expression.ts";
 import { MAX_EXPRESSION_LENGTH, MAX_FILTER_DEPTH } from "./limits.ts";
 import { FilterScanner } from "./scanner.ts";
-import { unquote } from "./unquote.ts";
+
+const SIMPLE: Readonly<Record<string, string>> = {
+  a: "\x07",
+  b: "\b",
+  f: "\f",
+  n: "\n",
+  r: "\r",
+  t: "\t",
+  v: "\v",
+  "\\": "\\",
+  '"': '"',
+};
+const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.)|$)/gs;
 
 const LETTER = /[a-zA-Z]/;
 const WORD = /[a-zA-Z0-9_]/;
@@ -244,4 +256,37 @@ class Parser {
     if (value === undefined) throw this.#scanner.ruleError("string", "invalid syntax", from);
     return value;
   }
+}
+
+/**
+ * Unquotes a double-quoted or backquoted literal like Go's `strconv.Unquote`. Returns `undefined`
+ * for an invalid escape.
+ */
+function unquote(literal: string): string | undefined {
+  const inside = literal.slice(1, -1);
+  if (literal.startsWith("`")) return inside.replaceAll("\r", "");
+  if (inside.includes("\n")) return undefined;
+  if (!inside.includes("\\")) return inside;
+  let wrong = false;
+  const bytes: Buffer[] = [];
+  let from = 0;
+  for (const match of inside.matchAll(ESCAPE)) {
+    const [whole, hex, short, long, octal, simple] = match;
+    bytes.push(Buffer.from(inside.slice(from, match.index)));
+    from = match.index + whole.length;
+    const point = Number.parseInt(short ?? long ?? "0", 16);
+    const byte = hex !== undefined ? Number.parseInt(hex, 16) : Number.parseInt(octal ?? "0", 8);
+    const char = simple === undefined ? undefined : SIMPLE[simple];
+    if (hex !== undefined || octal !== undefined) {
+      wrong ||= byte > 0xff;
+      bytes.push(Buffer.from([byte & 0xff]));
+    } else if (short !== undefined || long !== undefined) {
+      const valid = point <= 0x10ffff && (point < 0xd800 || point > 0xdfff);
+      wrong ||= !valid;
+      if (valid) bytes.push(Buffer.from(String.fromCodePoint(point)));
+    } else if (char !== undefined) bytes.push(Buffer.from(char));
+    else wrong = true;
+  }
+  bytes.push(Buffer.from(inside.slice(from)));
+  return wrong ? undefined : Buffer.concat(bytes).toString("utf8");
 }

@@ -1,13 +1,14 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { writeJson } from "../../lib/util/json.ts";
 import type { RowInput } from "../../model/index.ts";
 import type { WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { createOutOfSequenceError } from "./errors.ts";
+import { createBadRequestError, createOutOfSequenceError } from "./errors.ts";
 import { grantsHostPrivileges } from "./host-privileges.ts";
-import { MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
-import { checkMetadataSize } from "./metadata-size.ts";
+import { MAX_SPEC_BYTES, MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
 
 type Row = WorkloadRows[Exclude<WorkloadTable, "resources">];
 
@@ -166,4 +167,21 @@ export async function runTransaction<T>(
 
 function nameKey(table: WorkloadTable, name = ""): string {
   return `${table} ${name.toLowerCase()}`;
+}
+
+/**
+ * Rejects a new or edited spec whose labels and options are too large. The size of a service spec
+ * and the size of secret and config data are checked separately.
+ */
+function checkMetadataSize(view: WorkloadStateView, change: WorkloadChange): void {
+  if (!("put" in change) || change.table === "services" || change.table === "tasks") return;
+  if (change.table === "resources") return;
+  const { id, spec } = change.put;
+  const stored = change.table === "clusters" ? view.cluster : view[change.table].get(id);
+  if (deepEqual(stored?.spec, spec)) return;
+  const size = Buffer.byteLength(writeJson({ ...spec, Data: "", Entries: {} } as never));
+  if (size > MAX_SPEC_BYTES)
+    throw createBadRequestError(
+      `labels and options take ${size} bytes, but at most ${MAX_SPEC_BYTES} are allowed`,
+    );
 }

@@ -19,12 +19,12 @@ import {
   MIN_COOLDOWN_PASS_MS,
   MIN_RETRY_DELAY_MS,
 } from "./limits.ts";
+import { MultiMap } from "./multi-map.ts";
 import { findController } from "./objects.ts";
 import { reconcileObject } from "./reconcile.ts";
 import { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
 import { StoreIndex } from "./store-index.ts";
-import { Subscriptions } from "./subscriptions.ts";
 import { WorkQueue } from "./work-queue.ts";
 
 /** A finished pass whose changes have not been committed yet. */
@@ -199,4 +199,32 @@ function getFlow({ resources }: WorkloadStateView, id: string): string {
   if (object?.kind === "PersistentVolumeClaim")
     return `${prefix}/${Object.values(object.metadata.labels ?? {}).join()}`;
   return object?.kind === "Pod" ? `${prefix}/${findController(object)?.uid}` : prefix;
+}
+
+/** Records the topics that the latest pass over each object has read. */
+class Subscriptions {
+  readonly #subscribers = new MultiMap();
+  readonly #topics = new Map<string, readonly string[]>();
+
+  /** Replaces the topics to which an object is subscribed. */
+  *replace(id: string, topics: ReadonlySet<string>): Steps {
+    for (const topic of this.#topics.get(id) ?? []) {
+      if (!topics.has(topic)) this.#subscribers.delete(topic, id);
+      yield;
+    }
+    for (const topic of topics) {
+      this.#subscribers.add(topic, id);
+      yield;
+    }
+    if (topics.size === 0) this.#topics.delete(id);
+    else this.#topics.set(id, [...topics]);
+  }
+
+  hasSubscribers(topic: string): boolean {
+    return this.#subscribers.count(topic) > 0;
+  }
+
+  listSubscribers(topic: string): Iterable<string> {
+    return this.#subscribers.get(topic);
+  }
 }

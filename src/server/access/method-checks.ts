@@ -1,5 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  CONFIG_ENTRY_KINDS,
+  type ConfigEntryInput,
   type MethodName,
   type PreparedQuery,
   REMOTE_EXEC_EVENT,
@@ -13,7 +15,6 @@ import {
   requirePermission,
   throwPermissionDenied,
 } from "./authorization.ts";
-import { canAccessConfigEntry } from "./config-entries.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
 import { RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkStreamAccess } from "./streams.ts";
@@ -378,4 +379,17 @@ function checkSwarmNode(
 ): void {
   const name = state.workloads.view().nodes.get(nodeId)?.agentName;
   if (name !== undefined) requirePermission(authorizer.allows("node", name, access));
+}
+
+/** Reports whether the requester may access an entry. Unknown kinds require the `mesh` rule. */
+function canAccessConfigEntry(
+  { authorizer }: AuthorizationContext,
+  { kind, name }: Pick<ConfigEntryInput, "kind" | "name">,
+  access: "read" | "write",
+): boolean {
+  const rule = CONFIG_ENTRY_KINDS.get(kind)?.[access] ?? "mesh";
+  if (rule === "anyone") return true;
+  return rule === "service"
+    ? authorizer.allows("service", name, access)
+    : authorizer.allowsGlobal("mesh", access);
 }

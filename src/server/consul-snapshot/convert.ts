@@ -1,14 +1,70 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { JsonDecodeError } from "../../model/index.ts";
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import {
+  buildConfigEntry,
+  decodeCoordinateUpdate,
+  decodeRegistration,
+  JsonDecodeError,
+  validateConfigEntry,
+} from "../../model/index.ts";
 import { SnapshotBuilder } from "../state/index.ts";
 import * as acl from "./acl.ts";
-import { convertCoordinate, convertRegistration } from "./catalog.ts";
-import { convertConfigEntry } from "./config-entry.ts";
 import { GoStructReader, unwrapConfigEntry } from "./fields.ts";
 import { MAX_WARNINGS } from "./limits.ts";
 import { type ConsulRecord, readConsulRecords, SNAPSHOT_HEADER_RECORD_TYPE } from "./records.ts";
 import * as store from "./store.ts";
-import type { ConversionTarget, RecordConverter } from "./target.ts";
+import { type ConversionTarget, type RecordConverter, readIndexes } from "./target.ts";
+
+/** Fields that contain user-defined keys. */
+const USER_DEFINED_FIELDS = new Set(["Config", "Meta", "Arguments"]);
+
+/**
+ * Converts a config entry. Skips an entry that restricts access, because Kvorum would not enforce
+ * the restriction.
+ */
+const convertConfigEntry: RecordConverter = (record, target) => {
+  const kind = record.text("Kind");
+  const name = record.text("Name") || kind;
+  const { Kind, Name, CreateIndex, ModifyIndex, Hash, ...all } = record.toJson();
+  const fields = omitZeroValues(all);
+  const rejection = validateConfigEntry(kind, name, fields);
+  if (rejection !== undefined) return target.skip(`(${rejection})`);
+  target.rows.addObject("configEntries", {
+    ...buildConfigEntry(kind, name, fields),
+    ...readIndexes(record),
+    createdAt: 0,
+    updatedAt: 0,
+  });
+};
+
+/**
+ * Converts a registration record, which holds a node, a service or a check. In a snapshot, a node's
+ * record precedes those of its services and checks.
+ */
+const convertRegistration: RecordConverter = (record, target) => {
+  if (record.text("PeerName") !== "") return target.skip("of peer clusters");
+  const { node, service, checks } = decodeRegistration(record.toJson(), {
+    loose: true,
+  }).registration;
+  const { rows } = target;
+  if (record.struct("Service").structs("Ports").length > 0)
+    target.warn(`Service "${service?.id}" on node "${node.node}" keeps only its default port`);
+  if (service !== undefined)
+    rows.addRow("services", { ...service, ...readIndexes(record.struct("Service")) });
+  for (const check of checks)
+    rows.addRow("checks", { ...check, ...readIndexes(record.struct("Check")) });
+  if (service === undefined && checks.length === 0)
+    rows.addRow("nodes", { ...node, ...readIndexes(record) });
+};
+
+const convertCoordinate: RecordConverter = (record, { rows }) => {
+  const { update } = decodeCoordinateUpdate({
+    Node: record.text("Node"),
+    Segment: record.text("Segment"),
+    Coord: record.struct("Coord").toJson(),
+  });
+  rows.addRow("coordinates", update);
+};
 
 const CONVERTERS: ReadonlyMap<string, RecordConverter> = new Map([
   ["Register", convertRegistration],
@@ -128,5 +184,20 @@ function isInDefaultNamespace(type: string, record: GoStructReader): boolean {
   const isDefault = (name: string): boolean => name === "" || name === "default";
   return parts.every(
     (part) => isDefault(part.bytes("Namespace")) && isDefault(part.bytes("Partition")),
+  );
+}
+
+/** Removes zero-valued fields. Consul's snapshots include them, but its API responses do not. */
+function omitZeroValues(fields: JsonObject): JsonObject {
+  const visit = (value: JsonValue): JsonValue => {
+    if (isJsonArray(value)) return value.map(visit);
+    // Fractions, such as the weights of a splitter, are 32-bit floats with 7 significant digits.
+    if (typeof value === "number" && !Number.isInteger(value)) return Number(value.toPrecision(7));
+    return isJsonObject(value) ? omitZeroValues(value) : value;
+  };
+  return Object.fromEntries(
+    Object.entries(fields).flatMap(([name, value]) =>
+      value ? [[name, USER_DEFINED_FIELDS.has(name) ? value : visit(value)]] : [],
+    ),
   );
 }

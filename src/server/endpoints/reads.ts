@@ -1,34 +1,45 @@
-import type {
-  CatalogNode,
-  InstancePage,
-  InstanceWithChecks,
-  KeyRange,
-  MethodName,
-  MethodRequest,
-  MethodResponse,
-  MethodsByHandlerRole,
-  ReadResponse,
+import {
+  ANONYMOUS_SECRET,
+  type CatalogNode,
+  type CatalogUsage,
+  type InstancePage,
+  type InstanceWithChecks,
+  type KeyRange,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type MethodsByHandlerRole,
+  type ReadResponse,
+  type ResolvedTokenPermissions,
 } from "../../model/index.ts";
 import { EMPTY_ASSIGNMENTS, getTrustedCaCertificates } from "../../model/workload/index.ts";
-import type { AuthorizationContext } from "../access/authorization.ts";
+import { type AuthorizationContext, createUnknownTokenError } from "../access/authorization.ts";
+import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "../access/grants.ts";
 import { sortByNetworkDistance } from "../near.ts";
-import type {
-  AclFilteredKeyRange,
-  IndexedResult,
+import {
+  type AclFilteredKeyRange,
+  type IndexedResult,
   PageScan,
-  StateStore,
-  WatchSet,
+  type StateStore,
+  type WatchSet,
 } from "../state/index.ts";
 import { readWorkloadsActive } from "../workload-activation.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";
-import { readTokenPermissions } from "./acl/resolve.ts";
 import { readNamespace } from "./namespace.ts";
 import { readJoinTokenVersion } from "./node-tokens.ts";
 import { createQueryNotFoundError, findQueryResults, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
 import { readResourceChanges, readResources } from "./resources.ts";
 import { readTxn } from "./txn-read.ts";
-import { readCatalogUsage } from "./usage.ts";
+
+const MESH_KINDS = [
+  "api-gateway",
+  "connect-native",
+  "connect-proxy",
+  "ingress-gateway",
+  "mesh-gateway",
+  "terminating-gateway",
+];
 
 /** The methods that read replicated state and return an index. */
 export type ReadMethodName = MethodsByHandlerRole<"state">;
@@ -197,4 +208,50 @@ function withAclFilter(
     ...range,
     isVisible: (name) => requester?.authorizer.allows("key", name, "read") ?? true,
   };
+}
+
+/**
+ * Returns the permissions of the caller's token in the given datacenter. Throws an error with code
+ * `permission-denied` if the token does not exist.
+ */
+function readTokenPermissions(
+  state: StateStore,
+  { datacenter, options }: MethodRequest<"Acl.Resolve">,
+  watch?: WatchSet,
+): IndexedResult<ResolvedTokenPermissions> {
+  const secret = options.token === "" ? ANONYMOUS_SECRET : options.token;
+  const { index, value } = state.acl.getByName("aclTokens", secret, watch);
+  if (value === undefined && secret !== ANONYMOUS_SECRET) throw createUnknownTokenError();
+  return {
+    index,
+    value:
+      value === undefined
+        ? EMPTY_TOKEN_PERMISSIONS
+        : resolveTokenPermissions(state, value, datacenter),
+  };
+}
+
+/** Counts the nodes, services and instances in the catalog. */
+function readCatalogUsage(state: StateStore, watch?: WatchSet): IndexedResult<CatalogUsage> {
+  // Take only the index from the list of instances, because joining them is what takes time.
+  const { index } = state.dump.instances({}, watch, PageScan.probe(0));
+  const instances = state.tables.services.rows.valuesUnder("");
+  const names = new Set<string>();
+  const meshInstances = new Map(MESH_KINDS.map((kind) => [kind, 0]));
+  let plainInstances = 0;
+  for (const service of instances) {
+    names.add(service.service.toLowerCase());
+    if (service.kind === "" && service.service !== "consul") plainInstances++;
+    const kind = service.kind || (service.connect === undefined ? "" : "connect-native");
+    const count = meshInstances.get(kind);
+    if (count !== undefined) meshInstances.set(kind, count + 1);
+  }
+  const value = {
+    nodes: state.tables.nodes.rows.size,
+    services: names.size,
+    instances: instances.length,
+    plainInstances,
+    meshInstances: Object.fromEntries(meshInstances),
+  };
+  return { index, value };
 }

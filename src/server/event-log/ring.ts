@@ -1,6 +1,5 @@
 import { estimateSize } from "../../lib/util/estimate-size.ts";
-import type { JournalEvent } from "../../model/index.ts";
-import { getEventDedupKey } from "./dedup-key.ts";
+import type { JournalEvent, JournalPayload } from "../../model/index.ts";
 import { EVENT_DEDUP_WINDOW_MS } from "./limits.ts";
 
 /**
@@ -56,4 +55,26 @@ export class JournalEventBuffer {
 function mergeRepeat(earlier: JournalEvent, repeat: JournalEvent): JournalEvent {
   const { count = 1, firstId = earlier.id, firstAt = earlier.at } = earlier.merged ?? {};
   return { ...repeat, merged: { count: count + 1, firstId, firstAt } };
+}
+
+/**
+ * Returns the deduplication key of an event, or `undefined` if events of its kind, such as
+ * deployments, are never merged. The key excludes details that vary between repeats, such as a
+ * task's ID, its node and the message.
+ */
+function getEventDedupKey(what: JournalPayload): string | undefined {
+  return listIdentifyingFields(what)?.join("\0");
+}
+
+function listIdentifyingFields(what: JournalPayload): readonly unknown[] | undefined {
+  switch (what.kind) {
+    case "task":
+      return [what.kind, what.service, what.specIndex, what.change, what.container, what.exitCode];
+    case "check":
+      return [what.kind, what.node, what.check, what.service, what.before, what.status];
+    case "suspicion":
+      return [what.kind, what.node];
+    default:
+      return undefined;
+  }
 }

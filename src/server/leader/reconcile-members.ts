@@ -24,7 +24,6 @@ import {
   RECONCILE_THROTTLE_MULTIPLIER,
 } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
-import { areMemberListsEqual } from "./compare-members.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
 import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
 
@@ -458,4 +457,24 @@ function isSameStringMap(
 function defaultTaggedAddresses(host: string): Readonly<Record<string, string>> {
   const family = host.includes(":") ? "ipv6" : "ipv4";
   return { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host };
+}
+
+/**
+ * Returns true if two member lists are equal, ignoring `failedForMs`. Most elements are identical
+ * objects, so this is cheap.
+ */
+function areMemberListsEqual(members: readonly Member[], others: readonly Member[]): boolean {
+  return (
+    members.length === others.length &&
+    members.every(
+      (member, at) =>
+        Object.is(member, others[at]) || formatMemberKey(member) === formatMemberKey(others[at]),
+    )
+  );
+}
+
+function formatMemberKey(member: Member | undefined): string {
+  return member === undefined
+    ? ""
+    : `${member.id} ${member.name} ${member.address} ${member.status} ${member.voter}`;
 }

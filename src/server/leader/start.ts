@@ -1,10 +1,19 @@
+import {
+  RecurringTask,
+  requiresBothCronDays,
+  TimeSlicer,
+  WallClockMonitor,
+} from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { ServerContext } from "../context.ts";
+import { getServiceOptions } from "../../model/workload/index.ts";
+import { propose, type ServerContext } from "../context.ts";
 import { bootstrapConfigEntries } from "../endpoints/config-entries.ts";
 import { abortAbandonedRestore } from "../endpoints/snapshot.ts";
 import type { LeaderDeps } from "../endpoints/table.ts";
 import type { ServerOptions } from "../interfaces.ts";
+import { CATALOG_TOMBSTONE_GC_INTERVAL_MS, CATALOG_TOMBSTONE_TTL_MS } from "../limits.ts";
 import { createOrchestratorContext } from "../orchestrator.ts";
 import type { StateEvent } from "../state/index.ts";
 import { startAclMaintenance } from "./access.ts";
@@ -14,11 +23,9 @@ import { Autopilot } from "./autopilot.ts";
 import { gateTaskOnLogVersion, raiseClusterVersion } from "./cluster-version.ts";
 import { CoordinateUpdateBatcher } from "./coordinate-batch.ts";
 import { MemberReconciler } from "./reconcile-members.ts";
-import { startRemovalTombstoneGc } from "./removal-gc.ts";
 import { SessionTimers } from "./session-ttl.ts";
 import { LeaderTaskRunner } from "./tasks.ts";
 import { TombstoneGc } from "./tombstone-gc.ts";
-import { logUpgradeWarnings } from "./upgrade-warnings.ts";
 
 /**
  * Creates the leader's background tasks and subscribes them to state events. They run while this
@@ -109,4 +116,55 @@ export function startLeaderTasks(
     }),
   );
   return { context, leaderTasks, timers, autopilot, coordinates, orchestrator, replicator };
+}
+
+/**
+ * Periodically deletes expired records of catalog removals. Uses a Raft command so that all servers
+ * delete the same records. It waits for one interval after an election or a jump of the clock, so
+ * that a clock that is briefly ahead deletes none.
+ */
+function startRemovalTombstoneGc(context: ServerContext, term: Scope): void {
+  const { clock } = context.platform;
+  const wallClock = new WallClockMonitor(clock);
+  const loop = new RecurringTask({
+    clock,
+    run: async () => {
+      const before = clock.wall() - CATALOG_TOMBSTONE_TTL_MS;
+      const oldest = context.state.oldestRemoval();
+      const isOver = wallClock.createExpiryTest(CATALOG_TOMBSTONE_GC_INTERVAL_MS);
+      if (
+        oldest !== undefined &&
+        oldest < before &&
+        isOver(oldest, oldest + CATALOG_TOMBSTONE_TTL_MS)
+      )
+        await propose(context, "catalog.reap", { before });
+    },
+    pauseMs: () => CATALOG_TOMBSTONE_GC_INTERVAL_MS,
+    failed: (error) =>
+      context.logger.warn("Failed to delete expired catalog removal records", {
+        error: getErrorMessage(error),
+      }),
+  });
+  term.use(loop).next(0);
+}
+
+/** Logs each stored object that an earlier version accepted and that now behaves differently. */
+async function logUpgradeWarnings(context: ServerContext): Promise<void> {
+  const { state, logger, logins, platform } = context;
+  const slicer = new TimeSlicer(platform.clock);
+  for (const method of state.acl.list("aclAuthMethods").value) {
+    for (const problem of await logins.findWarnings(method))
+      logger.warn("Check this auth method", { name: method.id, problem });
+    await slicer.next();
+  }
+  for (const { spec } of state.workloads.list("services").value) {
+    const { schedule = "" } = getServiceOptions(spec.Labels);
+    if (requiresBothCronDays(schedule))
+      logger.warn(
+        "This job runs only on days that match both day fields, as in cron. " +
+          "Earlier versions ran it when either matched; for that, write the step as a range",
+        { service: spec.Name, schedule },
+      );
+    await slicer.next();
+  }
 }

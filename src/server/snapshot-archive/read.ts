@@ -7,8 +7,15 @@ import { type Extract, extract } from "tar-stream";
 import { DiskSpaceGuard, type FileSystem, type FileWriter } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { waitForDrain } from "./drained.ts";
-import { MAX_ARCHIVE_METADATA_BYTES, MAX_STATE_BYTES } from "./limits.ts";
 import { type ArchiveHeader, decodeArchiveMeta } from "./meta.ts";
+
+/** Maximum size of `meta.json` or `SHA256SUMS`. Metadata for 100 servers takes about 20 KB. */
+const MAX_ARCHIVE_METADATA_BYTES = 1024 * 1024;
+/**
+ * Maximum state size, set above what a server could hold in memory. Prevents a decompression bomb
+ * from filling the disk.
+ */
+const MAX_STATE_BYTES = 64 * 1024 ** 3;
 
 const READ_BYTES = 256 * 1024;
 const GZIP_HEADER_BYTES = 10;

@@ -4,8 +4,10 @@ import { createGzip } from "node:zlib";
 import { pack } from "tar-stream";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { waitForDrain } from "./drained.ts";
-import { GZIP_LEVEL } from "./limits.ts";
 import { type ArchiveMeta, encodeArchiveMeta, STATE_FORMAT_VERSION } from "./meta.ts";
+
+/** Level 1 is about five times faster than the default of 6, and the file is about 10% larger. */
+const GZIP_LEVEL = 1;
 
 export interface ArchiveContent {
   readonly meta: ArchiveMeta;

@@ -13,8 +13,10 @@ import {
   type UsageTimeline,
 } from "../../model/index.ts";
 import { findService, getNodeCapacity, isRunning, mapNodeMetrics } from "./latest.ts";
-import { MAX_TASK_SERIES_PER_SERVICE } from "./limits.ts";
 import type { UsageStore } from "./store.ts";
+
+/** Maximum number of individual task histories that a service's usage history includes. */
+const MAX_TASK_SERIES_PER_SERVICE = 50;
 
 /** Each metric's values at evenly spaced timestamps. Missing values are NaN. */
 type RawColumns = Readonly<Record<TaskMetric, number[]>>;

@@ -16,7 +16,14 @@ import {
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { Member } from "../member.ts";
 import type { WorkloadStateView } from "../state/index.ts";
-import { MAX_ENDED_TASK_HISTORIES, NODE_EXPIRY_CHECK_INTERVAL_MS } from "./limits.ts";
+
+/**
+ * Maximum number of ended tasks whose history the leader retains, which takes about 30 MB. The
+ * limit is divided evenly among the nodes.
+ */
+const MAX_ENDED_TASK_HISTORIES = 10_000;
+/** Minimum time between checks for nodes whose whole history has expired. */
+const NODE_EXPIRY_CHECK_INTERVAL_MS = 60_000;
 
 export interface UsageStoreOptions {
   readonly clock: Pick<Clock, "now" | "wall" | "soon">;

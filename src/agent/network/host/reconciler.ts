@@ -1,7 +1,12 @@
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { RECONCILE_INTERVAL_MS } from "./limits.ts";
+
+/**
+ * Interval between periodic reconciliations. External changes, such as a firewall reload, are
+ * repaired within this time.
+ */
+const RECONCILE_INTERVAL_MS = 5_000;
 
 export interface ReconcilePassOptions {
   /**

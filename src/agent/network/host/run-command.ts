@@ -1,6 +1,13 @@
 import type { ProcessRunner } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { NETWORK_COMMAND_MAX_OUTPUT_BYTES, NETWORK_COMMAND_TIMEOUT_MS } from "./limits.ts";
+
+/**
+ * Timeout for a network command such as `ip` or `iptables`. Applying 10,000 entries takes under a
+ * second, but the command may also wait for a lock.
+ */
+const NETWORK_COMMAND_TIMEOUT_MS = 30_000;
+/** Maximum output size of a network command. Listing a full conntrack table prints about 50 MB. */
+const NETWORK_COMMAND_MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
 /** Number of leading command arguments to include in an error message. */
 const QUOTED_WORDS = 5;

@@ -1,6 +1,10 @@
 import { createServer } from "node:http";
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
+import { createSecureContext, type SecureContext } from "node:tls";
+import type { Logger } from "../../../lib/platform/index.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type {
+  IngressCertificate,
   IngressProxyConfig,
   IngressRoute,
   ServiceRoutingInfo,
@@ -12,12 +16,11 @@ import {
   type IngressState,
   RoundRobinBalancer,
 } from "../proxy/index.ts";
-import { CertificateStore } from "./certificates.ts";
 import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 import { HttpRequestForwarder } from "./forwarder.ts";
 import { parseRequestTarget } from "./headers.ts";
 import { INGRESS_HTTP_SERVER_OPTIONS, IngressListener } from "./listener.ts";
-import { RouteMatcher } from "./route-matcher.ts";
+import { listHostPatterns, RouteMatcher } from "./route-matcher.ts";
 
 /** The tasks behind one port of a service or endpoint. */
 interface Upstream {
@@ -116,4 +119,36 @@ export class HttpIngressProxy implements IngressProxy {
 
 function getUpstreamKey({ id, port }: NonNullable<IngressRoute["backend"]>): string {
   return `${id}:${port}`;
+}
+
+/** Selects a certificate by server name (SNI). */
+class CertificateStore {
+  /** The certificate for clients that send no known name, or `undefined` if none is valid. */
+  readonly fallback: IngressCertificate | undefined;
+  readonly #byHost = new Map<string, SecureContext>();
+
+  /** Skips invalid certificates with a warning. */
+  constructor(certificates: readonly IngressCertificate[], logger: Logger) {
+    const valid: IngressCertificate[] = [];
+    for (const entry of certificates) {
+      try {
+        const context = createSecureContext({ cert: entry.certificate, key: entry.key });
+        for (const host of entry.hosts)
+          if (!this.#byHost.has(host)) this.#byHost.set(host, context);
+        valid.push(entry);
+      } catch (error) {
+        logger.warn("Ignoring a secret with an invalid certificate or key", {
+          secret: entry.name,
+          error: getErrorMessage(error),
+        });
+      }
+    }
+    this.fallback = valid.find(({ hosts }) => hosts.includes("")) ?? valid[0];
+  }
+
+  find(serverName: string): SecureContext | undefined {
+    return listHostPatterns(serverName.toLowerCase())
+      .map((pattern) => this.#byHost.get(pattern))
+      .find(Boolean);
+  }
 }

@@ -1,8 +1,19 @@
 import { assert, assertNever } from "../../../lib/util/assert.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { RETRY_BASE_MS, RETRY_MAX_MS, UNCHANGED_INDEX_RETRY_DELAY_MS } from "./limits.ts";
 import { applyOutputSchema } from "./schema.ts";
 import type { WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";
+
+/**
+ * Backoff after a failed query: the base times the square of the failure count, up to the maximum.
+ * Matches Consul.
+ */
+const RETRY_BASE_MS = 5_000;
+const RETRY_MAX_MS = 180_000;
+/**
+ * Pause after a response with an unchanged index, to avoid a busy loop against an agent that does
+ * not block.
+ */
+const UNCHANGED_INDEX_RETRY_DELAY_MS = 1_000;
 
 export interface WatchOptions {
   readonly plan: WatchPlan;

@@ -1,5 +1,6 @@
+import { X509Certificate } from "node:crypto";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { quoteJson } from "../../../lib/util/json.ts";
+import { quoteJson, writeJson } from "../../../lib/util/json.ts";
 import type { ReadMeta } from "../../../model/index.ts";
 import { createBadRequestError } from "../errors.ts";
 import {
@@ -24,7 +25,6 @@ import {
   type RouteResponse,
   textResponse,
 } from "../route-response.ts";
-import { encodeCaRoots } from "./ca-roots.ts";
 import { requirePathParam } from "./catalog.ts";
 import { parsePassingParam } from "./health.ts";
 
@@ -254,4 +254,16 @@ function blockUntilTimeout(call: HttpApiRequest, context: RouteContext): Promise
       resolve();
     });
   });
+}
+
+/**
+ * Encodes the CA certificates that sign `auto_encrypt` certificates, in the response format of
+ * `connect/ca/roots`.
+ */
+function encodeCaRoots(certificates: readonly string[]): string {
+  const roots = certificates.map((pem, position) => {
+    const { fingerprint, subject } = new X509Certificate(pem);
+    return { ID: fingerprint.toLowerCase(), Name: subject, RootCert: pem, Active: position === 0 };
+  });
+  return writeJson({ ActiveRootID: roots[0]?.ID ?? "", TrustDomain: "", Roots: roots });
 }

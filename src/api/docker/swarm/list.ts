@@ -3,8 +3,12 @@ import type { FrozenTree } from "../../../lib/util/cow-tree.ts";
 import { type JsonValue, writeLargeJson } from "../../../lib/util/json.ts";
 import { prependPages } from "../../../lib/util/page-stream.ts";
 import type { EngineResponse } from "../../../model/workload/index.ts";
-import { LIST_CHUNK_BYTES, LIST_ROWS_PER_STEP } from "./limits.ts";
 import { buildResponse, type SwarmReadContext } from "./request-context.ts";
+
+/** Approximate size of the chunks in which a list is encoded. */
+const LIST_CHUNK_BYTES = 128 * 1024;
+/** Number of list rows that one step serializes, which takes a few milliseconds at most. */
+const LIST_ROWS_PER_STEP = 64;
 
 export interface ListRequest extends Pick<SwarmReadContext, "request" | "openChunks"> {
   readonly context: { readonly platform: { readonly clock: Clock } };

@@ -10,9 +10,14 @@ import type { Autoscaler, PublishedPortStatusSource } from "../../../orchestrato
 import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { ChunkStreamOpener, OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { MAX_UNKNOWN_FIELD_WARNINGS } from "./limits.ts";
 import { decodeGoJson, type GoSchema } from "./schemas/go-schema.ts";
 import type { ServiceTaskCounter } from "./services/task-counts.ts";
+
+/**
+ * Maximum number of unknown fields that get individual warnings. A larger number of unknown fields
+ * usually has a single cause.
+ */
+const MAX_UNKNOWN_FIELD_WARNINGS = 10;
 
 /** A request that has been matched to a route. */
 export interface RoutedRequest {

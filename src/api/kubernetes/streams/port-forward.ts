@@ -2,9 +2,11 @@ import type { Duplex } from "node:stream";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
 import type { StreamFrame, TaskStream } from "../../../model/workload/index.ts";
-import { MAX_FORWARDED_CONNECTIONS } from "./limits.ts";
 import { encodeSpdyData, SpdyCodec, type SpdyFrame } from "./spdy.ts";
 import { writeToClient } from "./websocket.ts";
+
+/** Maximum number of concurrent connections in one port-forward session. */
+const MAX_FORWARDED_CONNECTIONS = 256;
 
 export const PORT_FORWARD_PROTOCOL = "portforward.k8s.io";
 

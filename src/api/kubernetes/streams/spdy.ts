@@ -1,7 +1,13 @@
 import { constants, createDeflate, createInflate, type Deflate, type Inflate } from "node:zlib";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { MAX_SPDY_CONTROL_BYTES, MAX_SPDY_DATA_BYTES } from "./limits.ts";
 import { SPDY_DICTIONARY } from "./spdy-dictionary.ts";
+
+/** Maximum size of a SPDY data frame. kubectl sends at most 32 KiB per frame. */
+const MAX_SPDY_DATA_BYTES = 1024 * 1024;
+/**
+ * Maximum size of a SPDY control frame. This also limits the decompressed headers to about 1 MiB.
+ */
+const MAX_SPDY_CONTROL_BYTES = 1024;
 
 const HEADER_BYTES = 8;
 /** The control bit and version 3. */

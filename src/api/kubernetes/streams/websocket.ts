@@ -3,7 +3,17 @@ import type { Duplex, Writable } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { Clock } from "../../../lib/platform/index.ts";
 import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
-import { MAX_MESSAGE_BYTES, PING_INTERVAL_MS } from "./limits.ts";
+
+/**
+ * Maximum size of a WebSocket message. kubectl sends at most 32 KiB per message, but client
+ * libraries may send a whole file.
+ */
+const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+/**
+ * Interval between WebSocket pings. Pings detect a disconnected client even while the server is not
+ * reading from the connection.
+ */
+const PING_INTERVAL_MS = 15_000;
 
 const PROTOCOL_HEADER = "sec-websocket-protocol";
 

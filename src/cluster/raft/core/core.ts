@@ -1,4 +1,4 @@
-import { assertNever } from "../../../lib/util/assert.ts";
+import { assert, assertNever } from "../../../lib/util/assert.ts";
 import {
   asLogIndex,
   asTerm,
@@ -19,7 +19,6 @@ import {
 } from "./election.ts";
 import type { RaftEvent } from "./events.ts";
 import { handleAppend, handleCommit, handleHeartbeat, handleSnapshot } from "./follower.ts";
-import { checkInvariants } from "./invariants.ts";
 import { advanceCommit, getHeartbeatInterval, tickLeader } from "./leader.ts";
 import type { LeaderState } from "./leadership.ts";
 import type {
@@ -378,4 +377,20 @@ export class RaftCore {
     }
     return state.out.take(state.log.lastIndex);
   }
+}
+
+/**
+ * Asserts the invariants that must hold after every step (Raft paper, figure 3). Takes only
+ * nanoseconds.
+ */
+function checkInvariants(
+  state: RaftCoreState,
+  before: Pick<RaftCoreState, "term" | "commit">,
+): void {
+  assert(state.term >= before.term, "the term never decreases");
+  assert(state.commit >= before.commit, "the commit index never decreases");
+  assert(state.commit <= state.log.lastIndex, "the commit index is within the log");
+  if (state.role !== "leader") return;
+  assert(state.leader === state.id, "a leader records itself as the leader");
+  assert(state.votedFor === state.id, "a leader has voted for itself in its term");
 }

@@ -1,5 +1,5 @@
 import { TimeSlicer } from "../../../../lib/platform/index.ts";
-import type { ServiceRow, ServiceSpec } from "../../../../model/workload/index.ts";
+import type { ServiceRow, ServiceSpec, UpdateConfig } from "../../../../model/workload/index.ts";
 import { findService } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import {
@@ -12,8 +12,16 @@ import { serializeService, serializeServiceVersions } from "../json/service.ts";
 import { iterateRows, respondWithList } from "../list.ts";
 import { parseLenientBoolParam, parseStrictBoolParam } from "../query.ts";
 import { buildResponse, type SwarmReadHandler } from "../request-context.ts";
-import { applyServiceDefaults } from "./defaults.ts";
 import { getTaskCounts, type TaskCountsByService } from "./task-counts.ts";
+
+const SECOND = 1e9;
+const UPDATE: UpdateConfig = {
+  Parallelism: 1,
+  FailureAction: "pause",
+  Monitor: 5 * SECOND,
+  MaxFailureRatio: 0,
+  Order: "stop-first",
+};
 
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
@@ -85,4 +93,36 @@ export function getServiceStatus(
     DesiredTasks: Replicated?.Replicas ?? ReplicatedJob?.MaxConcurrent ?? wanted,
     CompletedTasks: isJob ? completed : 0,
   };
+}
+
+/** Fills in defaults for unset fields, for `?insertDefaults=true`. */
+function applyServiceDefaults(spec: ServiceSpec): ServiceSpec {
+  const {
+    ContainerSpec,
+    Resources = {},
+    RestartPolicy,
+    Placement = {},
+    ...task
+  } = spec.TaskTemplate;
+  return {
+    ...spec,
+    TaskTemplate: {
+      ...(ContainerSpec === undefined
+        ? {}
+        : { ContainerSpec: { StopGracePeriod: 10 * SECOND, DNSConfig: {}, ...ContainerSpec } }),
+      Resources,
+      RestartPolicy:
+        RestartPolicy === undefined
+          ? { Condition: "any", Delay: 5 * SECOND, MaxAttempts: 0 }
+          : { Delay: 5 * SECOND, ...RestartPolicy },
+      Placement,
+      ...task,
+    },
+    UpdateConfig: { ...updateWithDefaults(spec.UpdateConfig) },
+    RollbackConfig: { ...updateWithDefaults(spec.RollbackConfig) },
+  };
+}
+
+function updateWithDefaults(config: UpdateConfig | undefined): UpdateConfig {
+  return config === undefined ? UPDATE : { Monitor: 5 * SECOND, ...config };
 }

@@ -1,9 +1,8 @@
 import { sleepUnlessAborted } from "../../api/client/index.ts";
-import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineService, EngineTask } from "../../model/workload/index.ts";
 import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { EngineApiClient } from "./engine-api.ts";
-import { getNumberAtPath, getObjectAtPath, getStringAtPath, getValueAtPath } from "./json.ts";
 import { checkUpdateStopped } from "./update-outcome.ts";
 
 /** Label that makes a job run only on its schedule. */
@@ -44,19 +43,17 @@ export async function waitForServiceConvergence(
   const { realClock } = await import("../../lib/platform/index.ts");
   let since: number | undefined;
   for (;;) {
-    const service = await api.object(`/services/${id}`);
+    const service = await api.inspect("/services", id);
     const tasks = await listCurrentTasks(api, id, service);
     // Report blocked tasks separately, because the per-slot progress below includes only tasks
     // whose desired state is running.
     const blocked = tasks.find(
-      (task) =>
-        isBlocked(task) && ["ready", "complete"].includes(getStringAtPath(task, "DesiredState")),
+      (task) => isBlocked(task) && ["ready", "complete"].includes(task.DesiredState),
     );
-    if (blocked !== undefined) report("pending", getStringAtPath(blocked, "Status.Err"));
-    if (getValueAtPath(service, "JobStatus") !== undefined) {
-      const isScheduled = getObjectAtPath(service, "Spec.Labels")[SCHEDULE_LABEL] !== undefined;
-      if (isScheduled || getNumberAtPath(service, "JobStatus.JobIteration.Index") === previousRun)
-        return 0;
+    if (blocked !== undefined) report("pending", blocked.Status.Err ?? "");
+    if (service.JobStatus !== undefined) {
+      const isScheduled = service.Spec.Labels?.[SCHEDULE_LABEL] !== undefined;
+      if (isScheduled || (service.JobStatus.JobIteration?.Index ?? 0) === previousRun) return 0;
       const state = reportJobProgress(service, tasks, report);
       if (state === "failed") terminal.error(`job failed${formatLatestTaskError(tasks)}`);
       if (state !== "running") return state === "complete" ? 0 : 1;
@@ -69,34 +66,25 @@ export async function waitForServiceConvergence(
       else terminal.error(`${end.text}${formatLatestTaskError(tasks)}`);
       return end.code;
     }
-    const isRollingBack =
-      !isRollback && getStringAtPath(service, "UpdateStatus.State") === "rollback_started";
-    if (isRollingBack) report("rollback", getStringAtPath(service, "UpdateStatus.Message"));
-    const slots = newestBySlot(
-      tasks.filter((task) => getStringAtPath(task, "DesiredState") === "running"),
-    );
-    const isGlobal = getValueAtPath(service, "Spec.Mode.Global") !== undefined;
+    const isRollingBack = !isRollback && service.UpdateStatus?.State === "rollback_started";
+    if (isRollingBack) report("rollback", service.UpdateStatus?.Message ?? "");
+    const slots = newestBySlot(tasks.filter((task) => task.DesiredState === "running"));
+    const isGlobal = service.Spec.Mode.Global !== undefined;
     const desired = isGlobal
       ? Math.max(slots.length, 1)
-      : getNumberAtPath(service, "Spec.Mode.Replicated.Replicas", 1);
-    const running = slots.filter(
-      (task) => getStringAtPath(task, "Status.State") === "running",
-    ).length;
+      : (service.Spec.Mode.Replicated?.Replicas ?? 1);
+    const running = slots.filter((task) => task.Status.State === "running").length;
     report("overall progress", `${running} out of ${desired} tasks`);
     for (const task of slots)
       report(
-        isGlobal ? getStringAtPath(task, "NodeID") : `${getNumberAtPath(task, "Slot")}/${desired}`,
-        describeTaskState(task),
+        isGlobal ? (task.NodeID ?? "") : `${task.Slot ?? 0}/${desired}`,
+        task.Status.Err || task.Status.State,
       );
     const now = realClock.now();
     if (running < desired || isRollingBack) since = undefined;
     else since ??= now;
-    const monitorMs =
-      getNumberAtPath(getValueAtPath(service, "Spec.UpdateConfig"), "Monitor", MONITOR_MS * 1e6) /
-      1e6;
-    const isUpdating = ["updating", "rollback_started"].includes(
-      getStringAtPath(service, "UpdateStatus.State"),
-    );
+    const monitorMs = Number(service.Spec.UpdateConfig?.Monitor ?? MONITOR_MS * 1e6) / 1e6;
+    const isUpdating = ["updating", "rollback_started"].includes(service.UpdateStatus?.State ?? "");
     if (since !== undefined && now - since >= monitorMs && !isUpdating) {
       report("verify", "Service converged");
       return 0;
@@ -117,36 +105,25 @@ export async function waitForServiceConvergence(
 async function listCurrentTasks(
   api: EngineApiClient,
   id: string,
-  service: JsonObject,
-): Promise<readonly JsonObject[]> {
+  service: EngineService,
+): Promise<readonly EngineTask[]> {
   const tasks = await api.list("/tasks", { filters: { service: [id], "_up-to-date": ["true"] } });
-  if (
-    getValueAtPath(service, "Spec.Mode.Global") === undefined &&
-    getValueAtPath(service, "Spec.Mode.GlobalJob") === undefined
-  )
+  if (service.Spec.Mode.Global === undefined && service.Spec.Mode.GlobalJob === undefined)
     return tasks;
   const nodes = await api.list("/nodes");
-  const up = new Set(
-    nodes
-      .filter((node) => getStringAtPath(node, "Status.State") !== "down")
-      .map((node) => getStringAtPath(node, "ID")),
-  );
-  return tasks.filter(
-    (task) =>
-      up.has(getStringAtPath(task, "NodeID")) ||
-      getStringAtPath(task, "Status.State") === "complete",
-  );
+  const up = new Set(nodes.filter((node) => node.Status.State !== "down").map((node) => node.ID));
+  return tasks.filter((task) => up.has(task.NodeID ?? "") || task.Status.State === "complete");
 }
 
 /**
  * Returns the error of the most recently failed task. The service's update status names that task
  * but does not include its error.
  */
-function formatLatestTaskError(tasks: readonly JsonObject[]): string {
+function formatLatestTaskError(tasks: readonly EngineTask[]): string {
   const failed = tasks
-    .filter((task) => getStringAtPath(task, "Status.Err") !== "")
-    .sort((a, b) => (getStringAtPath(a, "CreatedAt") < getStringAtPath(b, "CreatedAt") ? 1 : -1));
-  return failed[0] === undefined ? "" : `: ${getStringAtPath(failed[0], "Status.Err")}`;
+    .filter((task) => task.Status.Err)
+    .sort((a, b) => (a.CreatedAt < b.CreatedAt ? 1 : -1));
+  return failed[0] === undefined ? "" : `: ${failed[0].Status.Err}`;
 }
 
 /**
@@ -154,23 +131,20 @@ function formatLatestTaskError(tasks: readonly JsonObject[]): string {
  * incomplete and no task will be retried.
  */
 function reportJobProgress(
-  service: JsonObject,
-  tasks: readonly JsonObject[],
+  service: EngineService,
+  tasks: readonly EngineTask[],
   report: (label: string, text: string) => void,
 ): "running" | "complete" | "failed" {
-  const run = getNumberAtPath(service, "JobStatus.JobIteration.Index");
-  const runTasks = tasks.filter((task) => getNumberAtPath(task, "JobIteration.Index") === run);
-  const complete = runTasks.filter(
-    (task) => getStringAtPath(task, "Status.State") === "complete",
-  ).length;
-  const isGlobal = getValueAtPath(service, "Spec.Mode.GlobalJob") !== undefined;
+  const run = service.JobStatus?.JobIteration?.Index ?? 0;
+  const runTasks = tasks.filter((task) => (task.JobIteration?.Index ?? 0) === run);
+  const complete = runTasks.filter((task) => task.Status.State === "complete").length;
+  const isGlobal = service.Spec.Mode.GlobalJob !== undefined;
   const slots = newestBySlot(runTasks);
-  const hasGivenUp = (task: JsonObject): boolean =>
-    getStringAtPath(task, "DesiredState") === "shutdown" &&
-    ["failed", "rejected"].includes(getStringAtPath(task, "Status.State"));
+  const hasGivenUp = (task: EngineTask): boolean =>
+    task.DesiredState === "shutdown" && ["failed", "rejected"].includes(task.Status.State);
   const desired = isGlobal
     ? Math.max(slots.length, 1)
-    : getNumberAtPath(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1);
+    : (service.Spec.Mode.ReplicatedJob?.TotalCompletions ?? 1);
   report("job progress", `${complete} out of ${desired} complete`);
   if (complete < desired)
     return complete + slots.filter(hasGivenUp).length >= desired ? "failed" : "running";
@@ -179,31 +153,16 @@ function reportJobProgress(
 }
 
 /** Returns the newest task of each slot, or of each node for a global service. */
-function newestBySlot(tasks: readonly JsonObject[]): readonly JsonObject[] {
-  const slots = new Map<string, JsonObject>();
+function newestBySlot(tasks: readonly EngineTask[]): readonly EngineTask[] {
+  const slots = new Map<string, EngineTask>();
   for (const task of tasks) {
-    const slot =
-      getNumberAtPath(task, "Slot") === 0
-        ? getStringAtPath(task, "NodeID")
-        : String(getNumberAtPath(task, "Slot")).padStart(9, "0");
+    const slot = task.Slot ? String(task.Slot).padStart(9, "0") : (task.NodeID ?? "");
     const other = slots.get(slot);
-    if (
-      other === undefined ||
-      getStringAtPath(other, "CreatedAt") < getStringAtPath(task, "CreatedAt")
-    )
-      slots.set(slot, task);
+    if (other === undefined || other.CreatedAt < task.CreatedAt) slots.set(slot, task);
   }
   return [...slots].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, task]) => task);
 }
 
-function isBlocked(task: JsonObject): boolean {
-  return (
-    getStringAtPath(task, "Status.State") === "pending" &&
-    getStringAtPath(task, "Status.Err") !== ""
-  );
-}
-
-function describeTaskState(task: JsonObject): string {
-  const error = getStringAtPath(task, "Status.Err");
-  return error === "" ? getStringAtPath(task, "Status.State") : error;
+function isBlocked({ Status }: EngineTask): boolean {
+  return Status.State === "pending" && Boolean(Status.Err);
 }

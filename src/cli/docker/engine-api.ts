@@ -1,13 +1,19 @@
 import type { IncomingMessage } from "node:http";
 import { type Client, getMissingPermission } from "../../api/client/index.ts";
-import {
-  isJsonArray,
-  isJsonObject,
-  type JsonObject,
-  type JsonValue,
-  writeJson,
-} from "../../lib/util/json.ts";
+import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
+import type {
+  EngineInfo,
+  EngineNetwork,
+  EngineNode,
+  EngineSecretOrConfig,
+  EngineService,
+  EngineServiceVersion,
+  EngineSwarm,
+  EngineTask,
+  EngineWriteResponse,
+  WorkloadExplainResponse,
+} from "../../model/workload/index.ts";
 
 /** Path prefix of the Engine API within the agent's HTTP API. */
 export const ENGINE_API_PREFIX = "/v1/engine";
@@ -40,14 +46,37 @@ export interface EngineRequestOptions {
   readonly query?: Readonly<Record<string, string | number | readonly string[]>>;
   /** Sent as the `filters` query parameter. */
   readonly filters?: EngineFilters;
-  readonly body?: JsonValue;
+  readonly body?: object;
   readonly headers?: Readonly<Record<string, string>>;
 }
 export type EngineFilters = Readonly<Record<string, readonly string[]>>;
 
+/** The type of the objects in each collection. */
+export interface EngineCollections {
+  readonly "/services": EngineService;
+  readonly "/tasks": EngineTask;
+  readonly "/nodes": EngineNode;
+  readonly "/secrets": EngineSecretOrConfig;
+  readonly "/configs": EngineSecretOrConfig;
+  readonly "/networks": EngineNetwork;
+}
+export type EngineCollection = keyof EngineCollections;
+
+/** The responses of the other routes that can be read. */
+interface EngineDocuments {
+  readonly "/info": EngineInfo;
+  readonly "/swarm": EngineSwarm;
+  readonly "/swarm/unlockkey": { readonly UnlockKey: string };
+  readonly "/swarm/why": WorkloadExplainResponse;
+  readonly [path: `/services/${string}/versions`]: readonly EngineServiceVersion[];
+}
+
 /**
  * Client for the Swarm endpoints of the Docker Engine API, served by an agent. Methods reject with
  * an error that carries the response status, or with the errors of `Client`.
+ *
+ * An integer beyond 2^53, such as a long duration, is parsed as a `bigint`, so that an update sends
+ * it back unchanged. Convert durations and sizes with `Number` before any arithmetic.
  */
 export class EngineApiClient {
   readonly client: Client;
@@ -65,11 +94,12 @@ export class EngineApiClient {
     return this.#root !== "";
   }
 
-  async request(
+  /** Sends a request. A response without a body yields an empty object. */
+  async request<T = EngineWriteResponse>(
     method: "GET" | "POST" | "DELETE",
     path: string,
     { query = {}, filters = {}, headers = {}, body }: EngineRequestOptions = {},
-  ): Promise<JsonValue | undefined> {
+  ): Promise<T> {
     const activeFilters = Object.entries(filters).filter(([, values]) => values.length > 0);
     const response = await this.client.call(method, this.#root + path, {
       query: {
@@ -83,7 +113,7 @@ export class EngineApiClient {
             }),
       },
       headers,
-      ...(body === undefined ? {} : { body: writeJson(body) }),
+      ...(body === undefined ? {} : { body: writeJson(body as JsonValue) }),
     });
     const text = response.body.toString("utf8");
     if (response.status >= 400) {
@@ -93,7 +123,7 @@ export class EngineApiClient {
         `${parseErrorMessage(text)}${missing === "" ? "" : ` (missing ${missing})`}`,
       );
     }
-    return text.trim() === "" ? undefined : parseSingleJsonValue(text);
+    return (text.trim() === "" ? {} : parseSingleJsonValue(text)) as T;
   }
 
   /** Returns the response stream regardless of its status. The caller must consume it. */
@@ -105,14 +135,28 @@ export class EngineApiClient {
     return this.client.open("GET", this.#root + path, { query, ...(signal && { signal }) });
   }
 
-  async object(path: string, options?: EngineRequestOptions): Promise<JsonObject> {
-    const value = await this.request("GET", path, options);
-    return isJsonObject(value) ? value : {};
+  get<P extends keyof EngineDocuments>(
+    path: P,
+    options?: EngineRequestOptions,
+  ): Promise<EngineDocuments[P]> {
+    return this.request("GET", path, options);
   }
 
-  async list(path: string, options?: EngineRequestOptions): Promise<readonly JsonObject[]> {
-    const value = await this.request("GET", path, options);
-    return isJsonArray(value) ? value.filter(isJsonObject) : [];
+  inspect<P extends EngineCollection>(
+    path: P,
+    nameOrId: string,
+    options?: EngineRequestOptions,
+  ): Promise<EngineCollections[P]> {
+    return this.request("GET", `${path}/${encodeURIComponent(nameOrId)}`, options);
+  }
+
+  async list<P extends EngineCollection>(
+    path: P,
+    options?: EngineRequestOptions,
+  ): Promise<readonly EngineCollections[P][]> {
+    const objects = await this.request<unknown>("GET", path, options);
+    // Go encodes an empty list as `null`.
+    return Array.isArray(objects) ? objects : [];
   }
 }
 

@@ -2,7 +2,6 @@ import { randomUUID } from "node:crypto";
 import { isConnectionRefused } from "../../api/client/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { ENGINE_API_PREFIX, EngineApiClient, isRequestRejected } from "./engine-api.ts";
-import { getStringAtPath } from "./json.ts";
 import { AGENT_CONFIG_FILE, type JoinCommands, writeAgentBootstrapFiles } from "./prepare-agent.ts";
 import {
   buildJoinCommand,
@@ -89,8 +88,8 @@ To add a worker:
  */
 async function mayHaveFormed(api: EngineApiClient, error: unknown): Promise<boolean> {
   if (isRequestRejected(error)) return false;
-  const info = await api.object("/info").catch(() => ({}));
-  return getStringAtPath(info, "Swarm.LocalNodeState") !== "inactive";
+  const info = await api.get("/info").catch(() => undefined);
+  return info?.Swarm.LocalNodeState !== "inactive";
 }
 
 async function isRunning({ api }: DockerCommandContext): Promise<boolean> {

@@ -4,7 +4,6 @@ import type { FlagSet } from "../flags.ts";
 import type { DockerCommand } from "./command.ts";
 import { compareNaturally, truncateId } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { getObjectAtPath, getStringAtPath, getValueAtPath } from "./json.ts";
 import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { omitEmpty } from "./service-spec.ts";
 import { buildIpamConfigs } from "./spec/subnets.ts";
@@ -52,9 +51,8 @@ export const networkCreateCommand: DockerCommand = {
     const created = await api.request("POST", "/networks/create", {
       body: buildNetworkRequest(flags, args[0] ?? ""),
     });
-    terminal.print(getStringAtPath(created, "Id"));
-    if (getStringAtPath(created, "Warning") !== "")
-      terminal.error(`Warning: ${getStringAtPath(created, "Warning")}`);
+    terminal.print(created.Id ?? "");
+    if (created.Warning) terminal.error(`Warning: ${created.Warning}`);
     return 0;
   },
 };
@@ -91,18 +89,16 @@ export const networkListCommand: DockerCommand = {
     const { api, flags } = call;
     const rows = (await api.list("/networks", { filters: parseFilterFlags(flags) })).map(
       (network) => ({
-        ID: flags.bool("no-trunc")
-          ? getStringAtPath(network, "Id")
-          : truncateId(getStringAtPath(network, "Id")),
-        Name: getStringAtPath(network, "Name"),
-        Driver: getStringAtPath(network, "Driver"),
-        Scope: getStringAtPath(network, "Scope"),
-        IPv6: String(getValueAtPath(network, "EnableIPv6") === true),
-        Internal: String(getValueAtPath(network, "Internal") === true),
-        Labels: Object.entries(getObjectAtPath(network, "Labels"))
-          .map(([name, value]) => `${name}=${String(value)}`)
+        ID: flags.bool("no-trunc") ? network.Id : truncateId(network.Id),
+        Name: network.Name,
+        Driver: network.Driver,
+        Scope: network.Scope,
+        IPv6: String(network.EnableIPv6),
+        Internal: String(network.Internal),
+        Labels: Object.entries(network.Labels ?? {})
+          .map(([name, value]) => `${name}=${value}`)
           .join(","),
-        CreatedAt: getStringAtPath(network, "Created"),
+        CreatedAt: network.Created,
       }),
     );
     printList(

@@ -1,9 +1,8 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineNode, NodeSpec } from "../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { capitalize, compareNaturally } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { getArrayAtPath, getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import {
   createInspectCommand,
   createRemoveCommand,
@@ -17,7 +16,7 @@ import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
 /** Returns the ID of the connected node, which the argument `self` refers to. */
 async function getLocalNodeId({ api }: Pick<DockerCommandContext, "api">): Promise<string> {
-  return getStringAtPath(await api.object("/info"), "Swarm.NodeID");
+  return (await api.get("/info")).Swarm.NodeID;
 }
 
 async function resolveNodeName(nameOrId: string, call: DockerCommandContext): Promise<string> {
@@ -41,25 +40,22 @@ export const nodeListCommand: DockerCommand = {
     // The table gets an extra column if any node lacks a capability. A missing `processes`
     // capability does not count, because process tasks are disabled by default.
     const isDegraded = nodes.some((node) =>
-      getArrayAtPath(node, "MissingCapabilities").some(
-        (missing) => getStringAtPath(missing, "Name") !== "processes",
-      ),
+      node.MissingCapabilities?.some(({ Name }) => Name !== "processes"),
     );
     const format = call.flags.string("format");
     const showsUnavailable =
       format === "" || format === "table" ? isDegraded : format.includes(".Unavailable");
     const rows = nodes.map((node) => {
-      const id = getStringAtPath(node, "ID");
+      const id = node.ID;
       return {
         ID: isTable && id === self ? `${id} *` : id,
         Self: String(id === self),
-        Hostname: getStringAtPath(node, "Description.Hostname"),
-        Status: capitalize(getStringAtPath(node, "Status.State")),
-        Availability: capitalize(getStringAtPath(node, "Spec.Availability")),
+        Hostname: node.Description?.Hostname ?? "",
+        Status: capitalize(node.Status.State ?? ""),
+        Availability: capitalize(node.Spec.Availability),
         ManagerStatus: formatManagerStatus(node),
-        EngineVersion: getStringAtPath(node, "Description.Engine.EngineVersion"),
-        TLSStatus:
-          getStringAtPath(node, "Description.TLSInfo.TrustRoot") === "" ? "Unknown" : "Ready",
+        EngineVersion: node.Description?.Engine?.EngineVersion ?? "",
+        TLSStatus: node.Description?.TLSInfo?.TrustRoot ? "Ready" : "Unknown",
         ...(showsUnavailable && { Unavailable: formatMissingCapabilities(node) }),
       };
     });
@@ -68,7 +64,7 @@ export const nodeListCommand: DockerCommand = {
       rows.sort((a, b) => compareNaturally(a.Hostname, b.Hostname)),
       {
         columns: {
-          ID: isTable && self !== "" ? "ID" : "ID",
+          ID: "ID",
           Hostname: "HOSTNAME",
           Status: "STATUS",
           Availability: "AVAILABILITY",
@@ -84,18 +80,14 @@ export const nodeListCommand: DockerCommand = {
 };
 
 /** Formats the capabilities that a node lacks. If it cannot run containers, includes the reason. */
-function formatMissingCapabilities(node: JsonObject): string {
-  const names = getArrayAtPath(node, "MissingCapabilities").map((missing) => {
-    const name = getStringAtPath(missing, "Name");
-    return name === "containers" ? `${name} (${getStringAtPath(missing, "Reason")})` : name;
-  });
-  return names.join(", ");
+function formatMissingCapabilities({ MissingCapabilities = [] }: EngineNode): string {
+  return MissingCapabilities.map(({ Name, Reason }) =>
+    Name === "containers" ? `${Name} (${Reason})` : Name,
+  ).join(", ");
 }
 
-function formatManagerStatus(node: JsonObject): string {
-  return getObjectAtPath(node, "ManagerStatus")["Leader"] === true
-    ? "Leader"
-    : capitalize(getStringAtPath(node, "ManagerStatus.Reachability"));
+function formatManagerStatus({ ManagerStatus: status }: EngineNode): string {
+  return status?.Leader === true ? "Leader" : capitalize(status?.Reachability ?? "");
 }
 
 export const nodePsCommand: DockerCommand = {
@@ -114,7 +106,7 @@ export const nodePsCommand: DockerCommand = {
       await call.api.list("/tasks", {
         filters: {
           ...parseFilterFlags(call.flags),
-          node: nodes.map((node) => getStringAtPath(node, "ID")),
+          node: nodes.map((node) => node.ID),
         },
       }),
     );
@@ -151,7 +143,7 @@ export const nodeUpdateCommand: DockerCommand = {
     const [nameOrId = ""] = call.args;
     await changeNode(call, nameOrId, (spec) => {
       const labels: Record<string, string> = {
-        ...(getObjectAtPath(spec, "Labels") as Readonly<Record<string, string>>),
+        ...spec.Labels,
         ...parseKeyValuePairs(flags.strings("label-add")),
       };
       for (const name of flags.strings("label-rm")) {
@@ -198,8 +190,8 @@ function roleCommand(
     async run(call) {
       for (const nameOrId of call.args) {
         const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
-        if (getStringAtPath(node, "Spec.Role") === role) {
-          call.terminal.print(`Node ${getStringAtPath(node, "ID")} is already a ${role}.`);
+        if (node.Spec.Role === role) {
+          call.terminal.print(`Node ${node.ID} is already a ${role}.`);
           continue;
         }
         await changeNode(call, nameOrId, (spec) => ({ ...spec, Role: role }));
@@ -213,14 +205,14 @@ function roleCommand(
 async function changeNode(
   call: DockerCommandContext,
   nameOrId: string,
-  change: (spec: JsonObject) => JsonObject,
+  change: (spec: NodeSpec) => object,
 ): Promise<void> {
   const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
   const request = {
-    query: { version: getNumberAtPath(node, "Version.Index") },
-    body: change(getObjectAtPath(node, "Spec")),
+    query: { version: node.Version.Index },
+    body: change(node.Spec),
   };
   await withNotFoundError(SWARM_OBJECT_KINDS.node, nameOrId, () =>
-    call.api.request("POST", `/nodes/${getStringAtPath(node, "ID")}/update`, request),
+    call.api.request("POST", `/nodes/${node.ID}/update`, request),
   );
 }

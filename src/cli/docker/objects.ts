@@ -1,13 +1,17 @@
-import { indentJson, type JsonObject, writeJson } from "../../lib/util/json.ts";
+import { indentJson, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { EngineResponseError } from "./engine-api.ts";
+import {
+  type EngineCollection,
+  type EngineCollections,
+  EngineResponseError,
+} from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
 import { renderFormatTemplate } from "./format.ts";
 
 /** A type of object that can be inspected and removed by name or ID. */
-export interface SwarmObjectKind {
+export interface SwarmObjectKind<P extends EngineCollection = EngineCollection> {
   readonly name: "service" | "node" | "secret" | "config" | "network";
-  readonly path: string;
+  readonly path: P;
 }
 
 export const SWARM_OBJECT_KINDS = {
@@ -33,10 +37,6 @@ export class NoSuchObjectError extends EngineResponseError {
   }
 }
 
-export function getObjectPath({ path }: SwarmObjectKind, nameOrId: string): string {
-  return `${path}/${encodeURIComponent(nameOrId)}`;
-}
-
 /** Runs a request for a named object, and converts a 404 response to Docker's "No such" error. */
 export async function withNotFoundError<T>(
   kind: SwarmObjectKind,
@@ -52,15 +52,13 @@ export async function withNotFoundError<T>(
   }
 }
 
-export function getSwarmObject(
+export function getSwarmObject<P extends EngineCollection>(
   { api }: Pick<DockerCommandContext, "api">,
-  kind: SwarmObjectKind,
+  kind: SwarmObjectKind<P>,
   nameOrId: string,
   query: Readonly<Record<string, string>> = {},
-): Promise<JsonObject> {
-  return withNotFoundError(kind, nameOrId, () =>
-    api.object(getObjectPath(kind, nameOrId), { query }),
-  );
+): Promise<EngineCollections[P]> {
+  return withNotFoundError(kind, nameOrId, () => api.inspect(kind.path, nameOrId, { query }));
 }
 
 /**
@@ -101,7 +99,7 @@ export function createRemoveCommand(
     run: (call) =>
       runForEachArgument(call, async (nameOrId) => {
         await withNotFoundError(kind, nameOrId, () =>
-          call.api.request("DELETE", getObjectPath(kind, nameOrId), {
+          call.api.request("DELETE", `${kind.path}/${encodeURIComponent(nameOrId)}`, {
             query: call.flags.bool("force") ? { force: "1" } : {},
           }),
         );
@@ -110,21 +108,24 @@ export function createRemoveCommand(
   };
 }
 
-export interface InspectCommandOptions {
-  readonly kind: SwarmObjectKind;
+export interface InspectCommandOptions<P extends EngineCollection> {
+  readonly kind: SwarmObjectKind<P>;
   /** Formats the object for `--pretty`. */
-  readonly pretty?: (object: JsonObject, call: DockerCommandContext) => string | Promise<string>;
+  readonly pretty?: (
+    object: EngineCollections[P],
+    call: DockerCommandContext,
+  ) => string | Promise<string>;
   /** Resolves an alias such as `self` to a name or ID. */
   readonly resolve?: (nameOrId: string, call: DockerCommandContext) => Promise<string>;
   readonly query?: Readonly<Record<string, string>>;
 }
 
-export function createInspectCommand({
+export function createInspectCommand<P extends EngineCollection>({
   kind,
   pretty,
   resolve,
   query = {},
-}: InspectCommandOptions): DockerCommand {
+}: InspectCommandOptions<P>): DockerCommand {
   const NAME = kind.name.toUpperCase();
   return {
     usage: `${kind.name} inspect [OPTIONS] ${kind.name === "node" ? "self|" : ""}${NAME} [${NAME}...]`,
@@ -154,7 +155,7 @@ export function createInspectCommand({
         terminal.error("--format is incompatible with human friendly format");
         return 1;
       }
-      const found: JsonObject[] = [];
+      const found: EngineCollections[P][] = [];
       let errorMessage = "";
       for (const nameOrId of args) {
         try {
@@ -177,10 +178,11 @@ export function createInspectCommand({
         }
       }
       const format = flags.string("format");
+      const json = found as unknown as readonly JsonValue[];
       if (isPretty && pretty !== undefined)
         for (const object of found) terminal.write(await pretty(object, call));
-      else if (format === "") terminal.print(indentJson(writeJson(found)));
-      else for (const object of found) terminal.print(renderFormatTemplate(format, object));
+      else if (format === "") terminal.print(indentJson(writeJson(json)));
+      else for (const object of json) terminal.print(renderFormatTemplate(format, object));
       if (errorMessage !== "") terminal.error(errorMessage);
       return errorMessage === "" ? 0 : 1;
     },

@@ -6,10 +6,10 @@ import type { Environment } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJsonFile, parseSingleJsonValue } from "../../lib/util/json-parse.ts";
+import type { ServiceSpec } from "../../model/workload/index.ts";
 import { readTextFile } from "../input.ts";
 import type { DockerCommandContext } from "./command.ts";
 import type { DockerFlag } from "./flags.ts";
-import { getObjectAtPath, getStringAtPath } from "./json.ts";
 
 /** The key under which `docker login` stores Docker Hub credentials. */
 const HUB = "https://index.docker.io/v1/";
@@ -32,11 +32,11 @@ export const REGISTRY_AUTH_FLAG: DockerFlag = {
  * if `--with-registry-auth` is set. Prints a warning if there are no credentials.
  */
 export async function buildRegistryAuthHeaders(
-  service: JsonObject,
+  service: Partial<ServiceSpec>,
   { flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">,
 ): Promise<Readonly<Record<string, string>>> {
   if (!flags.bool(REGISTRY_AUTH_FLAG.name)) return {};
-  const image = getStringAtPath(service, "TaskTemplate.ContainerSpec.Image");
+  const image = service.TaskTemplate?.ContainerSpec?.Image ?? "";
   const auth = await findRegistryAuth(image, terminal.env);
   if (auth !== undefined) return { "x-registry-auth": auth };
   const file = getDockerConfigPath(terminal.env);
@@ -93,15 +93,16 @@ function findCredentials(
   const helper = (isJsonObject(helpers) ? helpers[registry] : undefined) ?? config["credsStore"];
   if (typeof helper === "string" && helper !== "")
     return queryCredentialHelper(`docker-credential-${helper}`, registry, env);
+  const auths = config["auths"];
   const [, login] =
-    Object.entries(getObjectAtPath(config, "auths")).find(
+    Object.entries(isJsonObject(auths) ? auths : {}).find(
       ([address]) => getRegistryHost(address) === getRegistryHost(registry),
     ) ?? [];
   if (!isJsonObject(login)) return undefined;
-  const [username, password = ""] = Buffer.from(getStringAtPath(login, "auth"), "base64")
+  const [username, password = ""] = Buffer.from(toText(login["auth"]), "base64")
     .toString("utf8")
     .split(/:(.*)/s);
-  const identitytoken = getStringAtPath(login, "identitytoken");
+  const identitytoken = toText(login["identitytoken"]);
   if (identitytoken !== "") return { identitytoken };
   return username === undefined || username === "" ? undefined : { username, password };
 }
@@ -141,9 +142,10 @@ function queryCredentialHelper(
   }
   const response = parseSingleJsonValue(stdout);
   if (!isJsonObject(response)) return undefined;
-  const [username, secret] = [
-    getStringAtPath(response, "Username"),
-    getStringAtPath(response, "Secret"),
-  ];
+  const [username, secret] = [toText(response["Username"]), toText(response["Secret"])];
   return username === TOKEN_USER ? { identitytoken: secret } : { username, password: secret };
+}
+
+function toText(value: unknown): string {
+  return typeof value === "string" ? value : "";
 }

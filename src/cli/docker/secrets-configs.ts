@@ -1,11 +1,10 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
-import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineSecretOrConfig } from "../../model/workload/index.ts";
 import { readFileBytes } from "../input.ts";
 import type { DockerCommand } from "./command.ts";
 import { compareNaturally, formatHumanDuration } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { getObjectAtPath, getStringAtPath } from "./json.ts";
 import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { formatDockerTimestamp, formatLabelLines } from "./pretty/values.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
@@ -68,9 +67,8 @@ function createCommand(kind: "secret" | "config"): DockerCommand {
           ? { Templating: { Name: flags.string("template-driver") } }
           : {}),
       };
-      terminal.print(
-        getStringAtPath(await api.request("POST", `/${kind}s/create`, { body }), "ID"),
-      );
+      const { ID = "" } = await api.request("POST", `/${kind}s/create`, { body });
+      terminal.print(ID);
       return 0;
     },
   };
@@ -110,13 +108,13 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
       const rows = (
         await call.api.list(`/${kind}s`, { filters: parseFilterFlags(call.flags) })
       ).map((row) => ({
-        ID: getStringAtPath(row, "ID"),
-        Name: getStringAtPath(row, "Spec.Name"),
-        Driver: getStringAtPath(row, "Spec.Driver.Name"),
-        CreatedAt: `${formatHumanDuration(now - parseJsonTime(getStringAtPath(row, "CreatedAt")))} ago`,
-        UpdatedAt: `${formatHumanDuration(now - parseJsonTime(getStringAtPath(row, "UpdatedAt")))} ago`,
-        Labels: Object.entries(getObjectAtPath(row, "Spec.Labels"))
-          .map(([name, value]) => `${name}=${String(value)}`)
+        ID: row.ID,
+        Name: row.Spec.Name,
+        Driver: row.Spec.Driver?.Name ?? "",
+        CreatedAt: `${formatHumanDuration(now - parseJsonTime(row.CreatedAt))} ago`,
+        UpdatedAt: `${formatHumanDuration(now - parseJsonTime(row.UpdatedAt))} ago`,
+        Labels: Object.entries(row.Spec.Labels ?? {})
+          .map(([name, value]) => `${name}=${value}`)
           .sort()
           .join(","),
       }));
@@ -130,32 +128,27 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
   };
 }
 
-function formatLabels(row: JsonObject): readonly string[] {
-  const labels = getObjectAtPath(row, "Spec.Labels");
-  return Object.keys(labels).length === 0 ? [] : ["Labels:", ...formatLabelLines(labels)];
-}
-
-function prettySecret(row: JsonObject): string {
+function prettySecret(row: EngineSecretOrConfig): string {
   const lines = [
-    `ID:              ${getStringAtPath(row, "ID")}`,
-    `Name:              ${getStringAtPath(row, "Spec.Name")}`,
-    ...formatLabels(row),
-    `Driver:            ${getStringAtPath(row, "Spec.Driver.Name")}`.trimEnd(),
-    `Created at:        ${formatDockerTimestamp(getStringAtPath(row, "CreatedAt"))}`,
-    `Updated at:        ${formatDockerTimestamp(getStringAtPath(row, "UpdatedAt"))}`,
+    `ID:              ${row.ID}`,
+    `Name:              ${row.Spec.Name}`,
+    ...formatLabelLines(row.Spec.Labels),
+    `Driver:            ${row.Spec.Driver?.Name ?? ""}`.trimEnd(),
+    `Created at:        ${formatDockerTimestamp(row.CreatedAt)}`,
+    `Updated at:        ${formatDockerTimestamp(row.UpdatedAt)}`,
   ];
   return `${lines.join("\n")}\n`;
 }
 
-function prettyConfig(row: JsonObject): string {
+function prettyConfig(row: EngineSecretOrConfig): string {
   const lines = [
-    `ID:\t\t\t${getStringAtPath(row, "ID")}`,
-    `Name:\t\t\t${getStringAtPath(row, "Spec.Name")}`,
-    ...formatLabels(row),
-    `Created at:            \t${formatDockerTimestamp(getStringAtPath(row, "CreatedAt"))}`,
-    `Updated at:            \t${formatDockerTimestamp(getStringAtPath(row, "UpdatedAt"))}`,
+    `ID:\t\t\t${row.ID}`,
+    `Name:\t\t\t${row.Spec.Name}`,
+    ...formatLabelLines(row.Spec.Labels),
+    `Created at:            \t${formatDockerTimestamp(row.CreatedAt)}`,
+    `Updated at:            \t${formatDockerTimestamp(row.UpdatedAt)}`,
     "Data:",
-    Buffer.from(getStringAtPath(row, "Spec.Data"), "base64").toString("utf8"),
+    Buffer.from(row.Spec.Data ?? "", "base64").toString("utf8"),
   ];
   return `${lines.join("\n")}\n`;
 }

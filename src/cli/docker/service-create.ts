@@ -1,6 +1,5 @@
 import type { DockerCommand } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
-import { getArrayAtPath, getStringAtPath } from "./json.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
 import { SERVICE_CREATE_FLAGS } from "./service-flags.ts";
 import { buildServiceSpec } from "./service-spec.ts";
@@ -17,8 +16,8 @@ export const serviceCreateCommand: DockerCommand = {
       body,
       headers: await buildRegistryAuthHeaders(body, { flags, terminal }),
     });
-    for (const warning of getArrayAtPath(created, "Warnings")) terminal.error(String(warning));
-    const id = getStringAtPath(created, "ID");
+    for (const warning of created.Warnings ?? []) terminal.error(warning);
+    const id = created.ID ?? "";
     terminal.print(id);
     return flags.bool("detach")
       ? 0

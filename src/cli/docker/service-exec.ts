@@ -1,13 +1,11 @@
 import { constants } from "node:os";
 import { runInBackground } from "../../lib/util/background.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { JsonObject } from "../../lib/util/json.ts";
-import type { ExecAction, TaskStream } from "../../model/workload/index.ts";
+import type { EngineTask, ExecAction, TaskStream } from "../../model/workload/index.ts";
 import type { Terminal } from "../command.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { type EngineApiClient, EngineResponseError } from "./engine-api.ts";
-import { getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
+import { type EngineApiClient, type EngineCollections, EngineResponseError } from "./engine-api.ts";
 import { openHttpStream } from "./stream-api.ts";
 
 export const serviceExecCommand: DockerCommand = {
@@ -68,39 +66,35 @@ function buildAction({ args, flags, terminal }: DockerCommandContext): ExecActio
 /** Resolves a name to a task ID. For a service, selects the running task with the lowest slot. */
 async function findTask(api: EngineApiClient, name: string): Promise<string> {
   const [, prefix = "", slot = ""] = /^(.+?)\.(\w+)(?:\.\w+)?$/.exec(name) ?? [];
-  const service = await findObject(api, "services", name);
-  const parent = service ?? (await findObject(api, "services", prefix));
+  const service = await findObject(api, "/services", name);
+  const parent = service ?? (await findObject(api, "/services", prefix));
   if (parent === undefined) {
-    const task = await findObject(api, "tasks", name);
+    const task = await findObject(api, "/tasks", name);
     if (task === undefined) throw new EngineResponseError(404, `no such task or service: ${name}`);
-    return getStringAtPath(task, "ID");
+    return task.ID;
   }
-  const tasks = await api.list("/tasks", { filters: { service: [getStringAtPath(parent, "ID")] } });
-  const isSelected = (task: JsonObject): boolean => {
-    const position = getNumberAtPath(task, "Slot") || getStringAtPath(task, "NodeID");
-    const fullName = `${prefix}.${position}.${getStringAtPath(task, "ID")}`;
+  const tasks = await api.list("/tasks", { filters: { service: [parent.ID] } });
+  const isSelected = (task: EngineTask): boolean => {
+    const position = task.Slot || (task.NodeID ?? "");
+    const fullName = `${prefix}.${position}.${task.ID}`;
     return service !== undefined || (String(position) === slot && fullName.startsWith(name));
   };
-  const isStopping = (task: JsonObject): number =>
-    Number(getStringAtPath(task, "DesiredState") !== "running");
+  const isStopping = (task: EngineTask): number => Number(task.DesiredState !== "running");
   const [task] = tasks
-    .filter((one) => getStringAtPath(getObjectAtPath(one, "Status"), "State") === "running")
+    .filter((one) => one.Status.State === "running")
     .filter(isSelected)
-    .sort(
-      (a, b) =>
-        isStopping(a) - isStopping(b) || getNumberAtPath(a, "Slot") - getNumberAtPath(b, "Slot"),
-    );
+    .sort((a, b) => isStopping(a) - isStopping(b) || (a.Slot ?? 0) - (b.Slot ?? 0));
   if (task === undefined) throw new EngineResponseError(404, `${name} has no running task`);
-  return getStringAtPath(task, "ID");
+  return task.ID;
 }
 
-async function findObject(
+async function findObject<P extends "/services" | "/tasks">(
   api: EngineApiClient,
-  kind: "services" | "tasks",
+  path: P,
   name: string,
-): Promise<JsonObject | undefined> {
+): Promise<EngineCollections[P] | undefined> {
   try {
-    return name === "" ? undefined : await api.object(`/${kind}/${encodeURIComponent(name)}`);
+    return name === "" ? undefined : await api.inspect(path, name);
   } catch (error) {
     if (error instanceof EngineResponseError && error.status === 404) return undefined;
     throw error;

@@ -1,4 +1,3 @@
-import { getStringAtPath } from "./json.ts";
 import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { formatServicePretty } from "./pretty/service.ts";
 
@@ -7,15 +6,7 @@ export const serviceInspectCommand = createInspectCommand({
   query: { insertDefaults: "true" },
   pretty: async (service, { api }) => {
     const networks = await api.list("/networks");
-    return formatServicePretty(
-      service,
-      new Map(
-        networks.map((network) => [
-          getStringAtPath(network, "Id"),
-          getStringAtPath(network, "Name"),
-        ]),
-      ),
-    );
+    return formatServicePretty(service, new Map(networks.map(({ Id, Name }) => [Id, Name])));
   },
 });
 

@@ -1,14 +1,7 @@
-import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineService, PortConfig } from "../../model/workload/index.ts";
 import type { DockerCommand } from "./command.ts";
 import { compareNaturally, truncateId } from "./display.ts";
 import { LIST_FLAGS, type ListRow, parseFilterFlags, printList } from "./format.ts";
-import {
-  getArrayAtPath,
-  getNumberAtPath,
-  getObjectAtPath,
-  getStringAtPath,
-  getValueAtPath,
-} from "./json.ts";
 
 const LISTING = {
   columns: {
@@ -28,18 +21,8 @@ export const serviceListCommand: DockerCommand = {
   minArgs: 0,
   maxArgs: 0,
   async run(call) {
-    printList(
-      call,
-      (
-        await call.api.list("/services", {
-          query: { status: "true" },
-          filters: parseFilterFlags(call.flags),
-        })
-      )
-        .map(serviceRow)
-        .sort(byName),
-      LISTING,
-    );
+    const filters = parseFilterFlags(call.flags);
+    printServices(call, await call.api.list("/services", { query: { status: "true" }, filters }));
     return 0;
   },
 };
@@ -47,7 +30,7 @@ export const serviceListCommand: DockerCommand = {
 /** Prints services in the format of `service ls`. Also used by `stack services`. */
 export function printServices(
   call: Parameters<DockerCommand["run"]>[0],
-  services: readonly JsonObject[],
+  services: readonly EngineService[],
 ): void {
   printList(call, services.map(serviceRow).sort(byName), LISTING);
 }
@@ -63,26 +46,26 @@ const MODES: Readonly<Record<string, string>> = {
   GlobalJob: "global job",
 };
 
-function serviceRow(service: JsonObject): ListRow {
-  const [mode = "Replicated"] = Object.keys(getObjectAtPath(service, "Spec.Mode"));
-  const [running, desired, completed] = ["RunningTasks", "DesiredTasks", "CompletedTasks"].map(
-    (name) => getNumberAtPath(service, `ServiceStatus.${name}`),
-  );
-  const maxReplicas = getNumberAtPath(service, "Spec.TaskTemplate.Placement.MaxReplicas");
+function serviceRow({ ID, Spec, ServiceStatus, Endpoint }: EngineService): ListRow {
+  const [mode = "Replicated"] = Object.keys(Spec.Mode);
+  const {
+    RunningTasks: running = 0,
+    DesiredTasks: desired = 0,
+    CompletedTasks: completed = 0,
+  } = ServiceStatus ?? {};
+  const { Placement, ContainerSpec } = Spec.TaskTemplate;
+  const maxReplicas = Placement?.MaxReplicas ?? 0;
   const total =
     mode === "ReplicatedJob"
-      ? getNumberAtPath(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1)
-      : (desired ?? 0) + (completed ?? 0);
+      ? (Spec.Mode.ReplicatedJob?.TotalCompletions ?? 1)
+      : Number(desired) + completed;
   return {
-    ID: truncateId(getStringAtPath(service, "ID")),
-    Name: getStringAtPath(service, "Spec.Name"),
+    ID: truncateId(ID),
+    Name: Spec.Name,
     Mode: MODES[mode] ?? "",
     Replicas: `${running}/${desired}${maxReplicas > 0 ? ` (max ${maxReplicas} per node)` : ""}${mode.endsWith("Job") ? ` (${completed}/${total} completed)` : ""}`,
-    Image: getStringAtPath(service, "Spec.TaskTemplate.ContainerSpec.Image").replace(
-      /@sha256:[0-9a-f]{64}$/,
-      "",
-    ),
-    Ports: formatPorts(service),
+    Image: (ContainerSpec?.Image ?? "").replace(/@sha256:[0-9a-f]{64}$/, ""),
+    Ports: formatPorts(Endpoint?.Ports ?? []),
   };
 }
 
@@ -93,19 +76,15 @@ interface Port {
 }
 
 /** Formats published ports as `*:8080->80/tcp`, merging consecutive ports into ranges. */
-function formatPorts(service: JsonObject): string {
-  const ports = (
-    getValueAtPath(service, "Endpoint.Ports") === undefined
-      ? []
-      : getArrayAtPath(service, "Endpoint.Ports")
-  )
-    .filter((port) => getStringAtPath(port, "PublishMode") !== "host")
+function formatPorts(configs: readonly PortConfig[]): string {
+  const ports = configs
+    .filter(({ PublishMode }) => PublishMode !== "host")
     .map(
-      (port): Port => ({
-        published: getNumberAtPath(port, "PublishedPort"),
-        target: getNumberAtPath(port, "TargetPort"),
-        protocol: getStringAtPath(port, "Protocol"),
-      }),
+      ({
+        PublishedPort: published = 0,
+        TargetPort: target = 0,
+        Protocol: protocol = "",
+      }): Port => ({ published, target, protocol }),
     )
     .sort((a, b) =>
       a.protocol === b.protocol ? a.published - b.published : a.protocol < b.protocol ? -1 : 1,

@@ -1,7 +1,6 @@
 import { DockerFrameReader } from "../../lib/docker-client/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { EngineResponseError } from "./engine-api.ts";
-import { getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import { parseLogTime } from "./log-time.ts";
 
 /**
@@ -106,13 +105,12 @@ class LogLineFormatter {
 
   async #resolveTaskName(taskId: string): Promise<string> {
     const { api, flags } = this.#call;
-    const task = await api.object(`/tasks/${taskId}`);
-    const service = await api.object(`/services/${getStringAtPath(task, "ServiceID")}`);
-    const node = await api.object(`/nodes/${getStringAtPath(task, "NodeID")}`);
-    const slot = getNumberAtPath(task, "Slot") || getStringAtPath(task, "NodeID");
+    const { ServiceID, NodeID = "", Slot } = await api.inspect("/tasks", taskId);
+    const service = await api.inspect("/services", ServiceID);
+    const node = await api.inspect("/nodes", NodeID);
     const id = flags.bool("no-task-ids")
       ? ""
       : `.${flags.bool("no-trunc") ? taskId : taskId.slice(0, 12)}`;
-    return `${getStringAtPath(getObjectAtPath(service, "Spec"), "Name")}.${slot}${id}@${getStringAtPath(getObjectAtPath(node, "Description"), "Hostname")}`;
+    return `${service.Spec.Name}.${Slot || NodeID}${id}@${node.Description?.Hostname ?? ""}`;
   }
 }

@@ -1,8 +1,7 @@
-import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineService } from "../../model/workload/index.ts";
 import type { DockerCommand } from "./command.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { parseFilterFlags } from "./format.ts";
-import { getStringAtPath } from "./json.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
 export const servicePsCommand: DockerCommand = {
@@ -12,11 +11,11 @@ export const servicePsCommand: DockerCommand = {
   minArgs: 1,
   async run(call) {
     const { args, api, flags, terminal } = call;
-    const found: JsonObject[] = [];
+    const found: EngineService[] = [];
     const missing: string[] = [];
     for (const name of args) {
       try {
-        found.push(await api.object(`/services/${encodeURIComponent(name)}`));
+        found.push(await api.inspect("/services", name));
       } catch (error) {
         if (!(error instanceof EngineResponseError) || error.status !== 404) throw error;
         missing.push(`no such service: ${name}`);
@@ -25,7 +24,7 @@ export const servicePsCommand: DockerCommand = {
     if (found.length > 0) {
       const filters = {
         ...parseFilterFlags(flags),
-        service: found.map((service) => getStringAtPath(service, "ID")),
+        service: found.map((service) => service.ID),
       };
       await printTasks(
         call,

@@ -1,6 +1,5 @@
-import { isJsonObject } from "../../lib/util/json.ts";
+import type { VolumeReleaseResponse } from "../../model/workload/index.ts";
 import type { DockerCommand } from "./command.ts";
-import { getArrayAtPath, getStringAtPath } from "./json.ts";
 
 export const serviceReleaseCommand: DockerCommand = {
   usage: "service release [OPTIONS] SERVICE[.SLOT]",
@@ -28,19 +27,12 @@ the old task keeps running there until the node reconnects.
       ...(slot === undefined ? {} : { slot }),
       ...(flags.has("node") ? { node: flags.string("node") } : {}),
     };
-    const result = await api.request("POST", `/services/${encodeURIComponent(service)}/release`, {
-      query,
-    });
-    for (const entry of getArrayAtPath(result, "released").filter(isJsonObject)) {
-      const [slotName, from, to] = [
-        getStringAtPath(entry, "slot"),
-        getStringAtPath(entry, "from"),
-        getStringAtPath(entry, "to"),
-      ];
+    const path = `/services/${encodeURIComponent(service)}/release`;
+    const { released } = await api.request<VolumeReleaseResponse>("POST", path, { query });
+    for (const { slot: slotName, from, to } of released)
       terminal.print(
         to === "" ? `${slotName} released from ${from}` : `${slotName} bound to ${to}`,
       );
-    }
     return 0;
   },
 };

@@ -2,7 +2,6 @@ import { quoteGoString } from "../../lib/util/go-quote.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
 import { EngineResponseError } from "./engine-api.ts";
-import { getArrayAtPath, getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { setValueAtPath } from "./spec/edit.ts";
 
@@ -58,20 +57,18 @@ async function scale(
     };
   try {
     const service = await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name);
-    const spec = getObjectAtPath(service, "Spec");
-    const [mode = ""] = Object.keys(getObjectAtPath(spec, "Mode"));
-    const path = {
-      Replicated: "Mode.Replicated.Replicas",
-      ReplicatedJob: "Mode.ReplicatedJob.TotalCompletions",
-    }[mode];
+    const { Replicated, ReplicatedJob } = service.Spec.Mode;
+    const path = Replicated
+      ? "Mode.Replicated.Replicas"
+      : ReplicatedJob && "Mode.ReplicatedJob.TotalCompletions";
     if (path === undefined)
       return { failure: "scale can only be used with replicated or replicated-job mode" };
-    const id = getStringAtPath(service, "ID");
+    const id = service.ID;
     const updated = await call.api.request("POST", `/services/${id}/update`, {
-      query: { version: getNumberAtPath(service, "Version.Index") },
-      body: setValueAtPath(spec, path, Number(replicas)),
+      query: { version: service.Version.Index },
+      body: setValueAtPath(service.Spec, path, Number(replicas)),
     });
-    for (const warning of getArrayAtPath(updated, "Warnings")) call.terminal.error(String(warning));
+    for (const warning of updated.Warnings ?? []) call.terminal.error(warning);
     return { id };
   } catch (error) {
     if (error instanceof EngineResponseError) return { failure: error.displayMessage };

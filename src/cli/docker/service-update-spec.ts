@@ -1,12 +1,21 @@
 import type { Environment } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { withDefaultTag } from "../../lib/util/image-reference.ts";
-import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import { normalizeCapabilities } from "../../lib/util/linux-capabilities.ts";
 import { splitShellWords } from "../../lib/util/shell-words.ts";
+import type {
+  ConfigReference,
+  GenericResource,
+  Mount,
+  NetworkAttachmentConfig,
+  Placement,
+  PortConfig,
+  SecretReference,
+  ServiceSpec,
+} from "../../model/workload/index.ts";
 import type { FlagSet } from "../flags.ts";
 import type { EngineApiClient } from "./engine-api.ts";
-import { getNumberAtPath, getObjectAtPath, getStringAtPath, getValueAtPath } from "./json.ts";
 import {
   buildLogDriver,
   buildResourceRequirements,
@@ -18,6 +27,8 @@ import {
 import {
   editSpecList,
   editSpecMap,
+  type FieldPath,
+  getValueAtPath,
   type SpecListEditOptions,
   setValueAtPath,
 } from "./spec/edit.ts";
@@ -41,6 +52,8 @@ import { parseKeyValuePairs } from "./spec/values.ts";
 
 const CONTAINER = "TaskTemplate.ContainerSpec";
 
+type SpecPath = FieldPath<ServiceSpec>;
+
 interface Change {
   readonly flags: FlagSet;
   readonly api: EngineApiClient;
@@ -48,7 +61,7 @@ interface Change {
 }
 
 /** Applies the flags of `service update` to a service spec. */
-export async function applyUpdateFlags(before: JsonObject, change: Change): Promise<JsonObject> {
+export async function applyUpdateFlags(before: ServiceSpec, change: Change): Promise<ServiceSpec> {
   const { flags } = change;
   let spec = withSimpleFields(before, flags);
   spec = withPolicies(spec, flags);
@@ -58,24 +71,19 @@ export async function applyUpdateFlags(before: JsonObject, change: Change): Prom
       add: parseKeyValuePairs(flags.strings(`${name}-add`)),
       remove: flags.strings(`${name}-rm`),
     });
-  for (const [name, { read, ...edit }] of Object.entries(LISTS)) {
-    const add = flags
-      .strings(`${name}-add`)
-      .flatMap((text) => parseFlagValue(`${name}-add`, text, read));
-    spec = editSpecList(spec, edit, { add, remove: flags.strings(`${name}-rm`) });
-  }
+  for (const [name, edit] of Object.entries(LISTS)) spec = edit(spec, flags, name);
   spec = await withReferences(spec, change);
   return flags.bool("force")
     ? setValueAtPath(
         spec,
         "TaskTemplate.ForceUpdate",
-        getNumberAtPath(spec, "TaskTemplate.ForceUpdate") + 1,
+        Number(spec.TaskTemplate.ForceUpdate ?? 0) + 1,
       )
     : spec;
 }
 
 /** Flags whose value is copied into the spec unchanged. */
-const STRING_FLAGS: Readonly<Record<string, string>> = {
+const STRING_FLAGS: Readonly<Record<string, SpecPath>> = {
   hostname: `${CONTAINER}.Hostname`,
   isolation: `${CONTAINER}.Isolation`,
   "stop-signal": `${CONTAINER}.StopSignal`,
@@ -83,17 +91,17 @@ const STRING_FLAGS: Readonly<Record<string, string>> = {
   workdir: `${CONTAINER}.Dir`,
   "endpoint-mode": "EndpointSpec.Mode",
 };
-const BOOLEAN_FLAGS: Readonly<Record<string, string>> = {
+const BOOLEAN_FLAGS: Readonly<Record<string, SpecPath>> = {
   init: `${CONTAINER}.Init`,
   "read-only": `${CONTAINER}.ReadOnly`,
   tty: `${CONTAINER}.TTY`,
 };
-const COMMAND_FLAGS: Readonly<Record<string, string>> = {
+const COMMAND_FLAGS: Readonly<Record<string, SpecPath>> = {
   args: `${CONTAINER}.Args`,
   entrypoint: `${CONTAINER}.Command`,
 };
 
-function withSimpleFields(before: JsonObject, flags: FlagSet): JsonObject {
+function withSimpleFields(before: ServiceSpec, flags: FlagSet): ServiceSpec {
   let spec = before;
   for (const [name, path] of Object.entries(STRING_FLAGS))
     if (flags.has(name)) spec = setValueAtPath(spec, path, flags.string(name));
@@ -113,11 +121,10 @@ function withSimpleFields(before: JsonObject, flags: FlagSet): JsonObject {
   return spec;
 }
 
-function withPolicies(before: JsonObject, flags: FlagSet): JsonObject {
-  const own = (path: string): JsonObject | undefined =>
-    getValueAtPath(before, path) === undefined ? undefined : getObjectAtPath(before, path);
+function withPolicies(before: ServiceSpec, flags: FlagSet): ServiceSpec {
+  const own = (path: SpecPath) => getValueAtPath(before, path) as JsonObject | undefined;
   let spec = before;
-  const put = (path: string, value: JsonObject | undefined): void => {
+  const put = (path: SpecPath, value: JsonObject | undefined): void => {
     if (value !== undefined && value !== getValueAtPath(before, path))
       spec = setValueAtPath(spec, path, value);
   };
@@ -130,18 +137,15 @@ function withPolicies(before: JsonObject, flags: FlagSet): JsonObject {
       flags.has(name),
     )
   )
-    put(
-      "TaskTemplate.Resources",
-      buildResourceRequirements(flags, getObjectAtPath(before, "TaskTemplate.Resources")),
-    );
+    put("TaskTemplate.Resources", buildResourceRequirements(flags, own("TaskTemplate.Resources")));
   put("TaskTemplate.LogDriver", buildLogDriver(flags));
   return spec;
 }
 
-function withMode(before: JsonObject, flags: FlagSet): JsonObject {
+function withMode(before: ServiceSpec, flags: FlagSet): ServiceSpec {
   let spec = before;
   const replicas = flags.big("replicas");
-  const [mode = ""] = Object.keys(getObjectAtPath(before, "Mode"));
+  const [mode = ""] = Object.keys(before.Mode);
   if (replicas !== undefined) {
     if (mode !== "Replicated" && mode !== "ReplicatedJob")
       throw new BadRequestError("replicas can only be used with replicated or replicated-job mode");
@@ -160,89 +164,91 @@ function withMode(before: JsonObject, flags: FlagSet): JsonObject {
     : setValueAtPath(spec, "TaskTemplate.Placement.MaxReplicas", Number(maxReplicas));
 }
 
-const PAIRS: readonly (readonly [flag: string, path: string])[] = [
+const PAIRS: readonly (readonly [flag: string, path: SpecPath])[] = [
   ["label", "Labels"],
   ["container-label", `${CONTAINER}.Labels`],
   ["sysctl", `${CONTAINER}.Sysctls`],
 ];
 
-const asText = (item: JsonValue): string => String(item);
-const plain = (
-  path: string,
-): SpecListEditOptions & { readonly read: (text: string) => readonly JsonValue[] } => ({
-  path,
-  keyOf: asText,
-  sorted: true,
-  read: (text) => [text],
-});
+/** Applies the flags `--NAME-add` and `--NAME-rm` to a list in a spec. */
+type ListEditor = (spec: ServiceSpec, flags: FlagSet, name: string) => ServiceSpec;
 
-const LISTS: Readonly<
-  Record<string, SpecListEditOptions & { readonly read: (text: string) => readonly JsonValue[] }>
-> = {
+function createListEditor<Item>({
+  read,
+  ...edit
+}: SpecListEditOptions<Item> & {
+  readonly read: (text: string) => readonly unknown[];
+}): ListEditor {
+  return (spec, flags, name) => {
+    const add = flags
+      .strings(`${name}-add`)
+      .flatMap((text) => parseFlagValue(`${name}-add`, text, read));
+    return editSpecList(spec, edit, { add: add as Item[], remove: flags.strings(`${name}-rm`) });
+  };
+}
+
+const plain = (path: SpecPath): ListEditor =>
+  createListEditor({ path, keyOf: String, sorted: true, read: (text) => [text] });
+
+const LISTS: Readonly<Record<string, ListEditor>> = {
   constraint: plain("TaskTemplate.Placement.Constraints"),
   group: plain(`${CONTAINER}.Groups`),
   dns: plain(`${CONTAINER}.DNSConfig.Nameservers`),
   "dns-option": plain(`${CONTAINER}.DNSConfig.Options`),
   "dns-search": plain(`${CONTAINER}.DNSConfig.Search`),
-  "placement-pref": {
+  "placement-pref": createListEditor<NonNullable<Placement["Preferences"]>[number]>({
     path: "TaskTemplate.Placement.Preferences",
-    keyOf: (item) => `spread=${getStringAtPath(item, "Spread.SpreadDescriptor")}`,
+    keyOf: ({ Spread }) => `spread=${Spread?.SpreadDescriptor ?? ""}`,
     read: (text) => [parsePlacementPreference(text)],
-  },
-  host: {
+  }),
+  host: createListEditor<string>({
     path: `${CONTAINER}.Hosts`,
-    keyOf: asText,
+    keyOf: String,
     removes: (text) => (item) =>
       text.includes(":")
         ? item === parseHostEntry(text)
-        : asText(item).split(/\s+/).slice(1).includes(text),
+        : item.split(/\s+/).slice(1).includes(text),
     read: (text) => [parseHostEntry(text)],
-  },
-  mount: {
+  }),
+  mount: createListEditor<Mount>({
     path: `${CONTAINER}.Mounts`,
-    keyOf: (item) => getStringAtPath(item, "Target"),
+    keyOf: ({ Target = "" }) => Target,
     read: (text) => [parseMountFlag(text)],
-  },
-  publish: {
+  }),
+  publish: createListEditor<PortConfig>({
     path: "EndpointSpec.Ports",
-    keyOf: (item) =>
-      `${getNumberAtPath(item, "PublishedPort")}:${getNumberAtPath(item, "TargetPort")}/${getStringAtPath(item, "Protocol")}/${getStringAtPath(item, "PublishMode")}`,
+    keyOf: ({ PublishedPort = 0, TargetPort = 0, Protocol = "", PublishMode = "" }) =>
+      `${PublishedPort}:${TargetPort}/${Protocol}/${PublishMode}`,
     removes: (text) => {
       const ports = parsePublishFlag(text);
-      return (item) =>
-        ports.some(
-          ({ TargetPort, Protocol }) =>
-            getNumberAtPath(item, "TargetPort") === TargetPort &&
-            (getStringAtPath(item, "Protocol") || "tcp") === Protocol,
-        );
+      return ({ TargetPort = 0, Protocol = "tcp" }) =>
+        ports.some((port) => port.TargetPort === TargetPort && port.Protocol === Protocol);
     },
-    read: (text) => parsePublishFlag(text).map((port) => ({ ...port })),
-  },
-  ulimit: {
+    read: parsePublishFlag,
+  }),
+  ulimit: createListEditor<{ readonly Name: string }>({
     path: `${CONTAINER}.Ulimits`,
-    keyOf: (item) => getStringAtPath(item, "Name"),
+    keyOf: ({ Name }) => Name,
     sorted: true,
     read: (text) => [parseUlimit(text)],
-  },
-  "generic-resource": {
+  }),
+  "generic-resource": createListEditor<GenericResource>({
     path: "TaskTemplate.Resources.Reservations.GenericResources",
-    keyOf: (item) =>
-      getStringAtPath(item, "DiscreteResourceSpec.Kind") ||
-      getStringAtPath(item, "NamedResourceSpec.Kind"),
+    keyOf: (item) => (item.DiscreteResourceSpec ?? item.NamedResourceSpec)?.Kind ?? "",
     read: parseGenericResourceFlag,
-  },
+  }),
 };
 
 /** Applies the flags that require a lookup in the cluster or the local environment. */
 async function withReferences(
-  before: JsonObject,
+  before: ServiceSpec,
   { flags, api, env }: Change,
-): Promise<JsonObject> {
+): Promise<ServiceSpec> {
   let spec = before;
   const added = await loadEnvironmentVariables([], flags.strings("env-add"), env);
   spec = editSpecList(
     spec,
-    { path: `${CONTAINER}.Env`, keyOf: (line) => asText(line).split("=")[0] ?? "" },
+    { path: `${CONTAINER}.Env`, keyOf: (line) => line.split("=")[0] ?? "" },
     { add: added, remove: flags.strings("env-rm") },
   );
   for (const [kind, path, name] of [
@@ -252,10 +258,10 @@ async function withReferences(
     const requested = flags
       .strings(`${kind}-add`)
       .map((text) => parseFlagValue(`${kind}-add`, text, parseFileReference));
-    const edit = {
+    const edit: SpecListEditOptions<Partial<SecretReference & ConfigReference>> = {
       path,
-      keyOf: (item: JsonValue) => getStringAtPath(item, "File.Name"),
-      removes: (text: string) => (item: JsonValue) => getStringAtPath(item, name) === text,
+      keyOf: ({ File }) => File?.Name ?? "",
+      removes: (text) => (item) => item[name] === text,
     };
     spec = editSpecList(spec, edit, {
       add: await resolveFileReferences(api, kind, requested),
@@ -269,25 +275,25 @@ async function withReferences(
     api,
     flags.strings("network-rm").map((target) => ({ target, aliases: [], options: {} })),
   );
-  const networks = {
+  const networks: SpecListEditOptions<NetworkAttachmentConfig> = {
     path: "TaskTemplate.Networks",
-    keyOf: (item: JsonValue) => getStringAtPath(item, "Target"),
+    keyOf: ({ Target = "" }) => Target,
     sorted: true,
   };
   spec = editSpecList(spec, networks, {
     add: await resolveNetworkAttachments(api, requested),
-    remove: removed.map((network) => getStringAtPath(network, "Target")),
+    remove: removed.map((network) => network.Target),
   });
   return withCapabilities(spec, flags);
 }
 
 /** Applies `--cap-add` and `--cap-drop`, removing each capability from the opposite list. */
-function withCapabilities(before: JsonObject, flags: FlagSet): JsonObject {
+function withCapabilities(before: ServiceSpec, flags: FlagSet): ServiceSpec {
   const [add, drop] = [
     normalizeCapabilities(flags.strings("cap-add")),
     normalizeCapabilities(flags.strings("cap-drop")),
   ];
-  const edit = (path: string): SpecListEditOptions => ({ path, keyOf: asText, sorted: true });
+  const edit = (path: SpecPath) => ({ path, keyOf: String, sorted: true });
   const spec = editSpecList(before, edit(`${CONTAINER}.CapabilityAdd`), {
     add: add.filter((name) => !drop.includes(name)),
     remove: drop,

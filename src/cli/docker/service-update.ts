@@ -1,9 +1,8 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineService, ServiceSpec } from "../../model/workload/index.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
-import { getArrayAtPath, getNumberAtPath, getObjectAtPath, getStringAtPath } from "./json.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
 import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 import { applyUpdateFlags } from "./service-update-spec.ts";
@@ -28,10 +27,10 @@ export const serviceUpdateCommand: DockerCommand = {
       )
     )
       throw new BadRequestError("other flags may not be combined with --rollback");
-    const service = await api.object(`/services/${encodeURIComponent(name)}`, {
+    const service = await api.inspect("/services", name, {
       query: { insertDefaults: "false" },
     });
-    const spec = getObjectAtPath(service, "Spec");
+    const spec = service.Spec;
     const changed = isRollback
       ? spec
       : await applyUpdateFlags(spec, { flags, api, env: terminal.env });
@@ -71,23 +70,23 @@ The cluster keeps the last ten versions:
       throw new FlagError(
         `invalid version "${to}" for --to: expected a number listed by "kvorum service versions"`,
       );
-    const service = await call.api.object(`/services/${encodeURIComponent(name)}`, {
+    const service = await call.api.inspect("/services", name, {
       query: { insertDefaults: "false" },
     });
     return changeService(call, {
       service,
       name,
-      spec: getObjectAtPath(service, "Spec"),
+      spec: service.Spec,
       rollback: to,
     });
   },
 };
 
 interface ServiceChange {
-  readonly service: JsonObject;
+  readonly service: EngineService;
   /** The service name or ID as the user typed it. */
   readonly name: string;
-  readonly spec: JsonObject;
+  readonly spec: ServiceSpec;
   /** Rollback target: `previous` or a version number. */
   readonly rollback: string | undefined;
 }
@@ -100,19 +99,19 @@ async function changeService(
   { flags, api, terminal }: DockerCommandContext,
   { service, name, spec, rollback }: ServiceChange,
 ): Promise<number> {
-  const id = getStringAtPath(service, "ID");
+  const id = service.ID;
   const isRollback = rollback !== undefined;
   const updated = await api.request("POST", `/services/${id}/update`, {
     query: {
-      version: getNumberAtPath(service, "Version.Index"),
+      version: service.Version.Index,
       ...(isRollback ? { rollback } : { registryAuthFrom: "spec" }),
     },
     body: spec,
     headers: isRollback ? {} : await buildRegistryAuthHeaders(spec, { flags, terminal }),
   });
-  for (const warning of getArrayAtPath(updated, "Warnings")) terminal.error(String(warning));
+  for (const warning of updated.Warnings ?? []) terminal.error(warning);
   terminal.print(name);
-  const previousRun = getNumberAtPath(service, "JobStatus.JobIteration.Index");
+  const previousRun = service.JobStatus?.JobIteration?.Index ?? 0;
   return flags.bool("detach")
     ? 0
     : waitForServiceConvergence(

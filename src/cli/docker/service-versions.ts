@@ -1,8 +1,7 @@
-import { isJsonObject, type JsonObject } from "../../lib/util/json.ts";
+import type { RebalancePlan } from "../../model/workload/index.ts";
 import type { DockerCommand } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
 import { formatHumanDuration } from "./display.ts";
-import { getArrayAtPath, getNumberAtPath, getStringAtPath } from "./json.ts";
 import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 import { formatDockerTable } from "./table.ts";
@@ -14,21 +13,13 @@ export const serviceVersionsCommand: DockerCommand = {
   minArgs: 1,
   maxArgs: 1,
   async run({ args: [name = ""], api, terminal }) {
-    const versions = await api.list(`/services/${encodeURIComponent(name)}/versions`);
+    const versions = await api.get(`/services/${encodeURIComponent(name)}/versions`);
     const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
     const now = realClock.wall();
     const rows = versions.map((version) => {
-      const container = "Spec.TaskTemplate.ContainerSpec";
-      const command = [
-        ...getArrayAtPath(version, `${container}.Command`),
-        ...getArrayAtPath(version, `${container}.Args`),
-      ].join(" ");
-      return [
-        String(getNumberAtPath(version, "Number")),
-        `${formatHumanDuration(now - parseJsonTime(getStringAtPath(version, "ReplacedAt")))} ago`,
-        getStringAtPath(version, `${container}.Image`),
-        command,
-      ];
+      const { Image = "", Command = [], Args = [] } = version.Spec.TaskTemplate.ContainerSpec ?? {};
+      const age = formatHumanDuration(now - parseJsonTime(version.ReplacedAt));
+      return [String(version.Number), `${age} ago`, Image, [...Command, ...Args].join(" ")];
     });
     terminal.write(formatDockerTable([["VERSION", "REPLACED", "IMAGE", "COMMAND"], ...rows]));
     return 0;
@@ -44,7 +35,7 @@ export const servicePromoteCommand: DockerCommand = {
   async run(call) {
     const { args, api, terminal, flags } = call;
     const [name = ""] = args;
-    const id = getStringAtPath(await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name), "ID");
+    const { ID: id } = await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name);
     await api.request("POST", `/services/${id}/promote`);
     terminal.print(name);
     return flags.bool("detach")
@@ -66,20 +57,17 @@ export const serviceRebalanceCommand: DockerCommand = {
   minArgs: 0,
   async run({ args, api, terminal, flags }) {
     const isDryRun = flags.bool("dry-run");
-    const plan = await api.request(isDryRun ? "GET" : "POST", "/swarm/rebalance", {
-      query: { service: args },
-    });
-    const moves = getArrayAtPath(plan, "moves").filter(isJsonObject);
-    for (const move of moves) terminal.print(formatMove(move, isDryRun));
+    const { moves, fixed } = await api.request<RebalancePlan>(
+      isDryRun ? "GET" : "POST",
+      "/swarm/rebalance",
+      {
+        query: { service: args },
+      },
+    );
+    for (const { task, from, to } of moves)
+      terminal.print(`${task} ${isDryRun ? "would move" : "moves"} from ${from} to ${to}`);
     if (moves.length === 0) terminal.print("No tasks need to be moved");
-    for (const one of getArrayAtPath(plan, "fixed").filter(isJsonObject))
-      terminal.print(
-        `${getStringAtPath(one, "service")} was skipped: ${getStringAtPath(one, "because")}`,
-      );
+    for (const { service, because } of fixed) terminal.print(`${service} was skipped: ${because}`);
     return 0;
   },
 };
-
-function formatMove(move: JsonObject, isDryRun: boolean): string {
-  return `${getStringAtPath(move, "task")} ${isDryRun ? "would move" : "moves"} from ${getStringAtPath(move, "from")} to ${getStringAtPath(move, "to")}`;
-}

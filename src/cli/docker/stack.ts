@@ -1,10 +1,14 @@
 import { sleepUnlessAborted } from "../../api/client/index.ts";
-import type { JsonObject } from "../../lib/util/json.ts";
+import type {
+  EngineNetwork,
+  EngineSecretOrConfig,
+  EngineService,
+  EngineTask,
+} from "../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { compareNaturally } from "./display.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { getObjectAtPath, getStringAtPath } from "./json.ts";
 import { printServices } from "./service-list.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
@@ -13,6 +17,8 @@ const NAMESPACE = "com.docker.stack.namespace";
 
 const POLL_INTERVAL_MS = 200;
 
+type StackObject = EngineService | EngineSecretOrConfig | EngineNetwork;
+
 const buildStackFilter = (stack: string): { readonly label: readonly string[] } => ({
   label: [`${NAMESPACE}=${stack}`],
 });
@@ -20,7 +26,7 @@ const buildStackFilter = (stack: string): { readonly label: readonly string[] } 
 function listStackServices(
   { api }: DockerCommandContext,
   stack: string,
-): Promise<readonly JsonObject[]> {
+): Promise<readonly EngineService[]> {
   return api.list("/services", { query: { status: "true" }, filters: buildStackFilter(stack) });
 }
 
@@ -33,7 +39,7 @@ export const stackListCommand: DockerCommand = {
   async run(call) {
     const counts = new Map<string, number>();
     for (const service of await call.api.list("/services", { filters: { label: [NAMESPACE] } })) {
-      const name = String(getObjectAtPath(service, "Spec.Labels")[NAMESPACE] ?? "");
+      const name = service.Spec.Labels?.[NAMESPACE] ?? "";
       counts.set(name, (counts.get(name) ?? 0) + 1);
     }
     const rows = [...counts]
@@ -81,7 +87,7 @@ export const stackPsCommand: DockerCommand = {
     }
     const filters = {
       ...parseFilterFlags(call.flags),
-      service: services.map((service) => getStringAtPath(service, "ID")),
+      service: services.map((service) => service.ID),
     };
     await printTasks(call, await call.api.list("/tasks", { filters }));
     return 0;
@@ -116,7 +122,7 @@ export const stackRemoveCommand: DockerCommand = {
       for (const [kind, rows] of Object.entries(all)) {
         for (const row of [...rows].sort((a, b) => compareNaturally(getName(a), getName(b)))) {
           call.terminal.print(`Removing ${kind} ${getName(row)}`);
-          const id = getStringAtPath(row, "ID") || getStringAtPath(row, "Id");
+          const id = "ID" in row ? row.ID : row.Id;
           try {
             await call.api.request("DELETE", `/${kind}s/${id}`);
           } catch (error) {
@@ -136,20 +142,19 @@ export const stackRemoveCommand: DockerCommand = {
 
 async function listTaskIds(
   { api }: DockerCommandContext,
-  services: readonly JsonObject[],
+  services: readonly EngineService[],
 ): Promise<readonly string[]> {
   if (services.length === 0) return [];
-  const filters = { service: services.map((service) => getStringAtPath(service, "ID")) };
-  return (await api.list("/tasks", { filters })).map((task) => getStringAtPath(task, "ID"));
+  const filters = { service: services.map((service) => service.ID) };
+  return (await api.list("/tasks", { filters })).map((task) => task.ID);
 }
 
 async function waitForTaskRemoval(
   { api }: DockerCommandContext,
   ids: readonly string[],
 ): Promise<void> {
-  const isActive = (task: JsonObject): boolean =>
-    ids.includes(getStringAtPath(task, "ID")) &&
-    ["starting", "running"].includes(getStringAtPath(task, "Status.State"));
+  const isActive = (task: EngineTask): boolean =>
+    ids.includes(task.ID) && ["starting", "running"].includes(task.Status.State);
   while (ids.length > 0 && (await api.list("/tasks")).some(isActive))
     await sleepUnlessAborted(POLL_INTERVAL_MS);
 }
@@ -157,7 +162,7 @@ async function waitForTaskRemoval(
 async function listOtherResources(
   { api }: DockerCommandContext,
   stack: string,
-): Promise<Readonly<Record<"secret" | "config" | "network", readonly JsonObject[]>>> {
+): Promise<Readonly<Record<"secret" | "config" | "network", readonly StackObject[]>>> {
   const options = { filters: buildStackFilter(stack) };
   return {
     secret: await api.list("/secrets", options),
@@ -166,6 +171,6 @@ async function listOtherResources(
   };
 }
 
-function getName(row: JsonObject): string {
-  return getStringAtPath(row, "Spec.Name") || getStringAtPath(row, "Name");
+function getName(row: StackObject): string {
+  return "Spec" in row ? row.Spec.Name : row.Name;
 }

@@ -2,6 +2,7 @@ import { isConnectionRefused, sleepUnlessAborted, TransportError } from "../../a
 import { formatDuration } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineSwarm, SwarmSpec } from "../../model/workload/index.ts";
 import type { FlagSet } from "../flags.ts";
 import { readSecretArgument, readStdinText } from "../input.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
@@ -11,14 +12,7 @@ import {
   EngineResponseError,
 } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
-import {
-  getArrayAtPath,
-  getNumberAtPath,
-  getObjectAtPath,
-  getStringAtPath,
-  getValueAtPath,
-} from "./json.ts";
-import { editSpecMap, setValueAtPath } from "./spec/edit.ts";
+import { editSpecMap, type FieldPath, setValueAtPath } from "./spec/edit.ts";
 import { getDurationFlagNs } from "./spec/policies.ts";
 import { withNewUnlockKey } from "./unlock-key.ts";
 
@@ -124,7 +118,7 @@ export const swarmInitCommand: DockerCommand = {
         body: { ...body, Spec: { ...body.Spec, ...fields } },
       });
       try {
-        const nodeId = getStringAtPath(await api.object("/info"), "Swarm.NodeID");
+        const nodeId = (await api.get("/info")).Swarm.NodeID;
         terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
         await printJoin(call, "worker");
         await printJoin(call, "manager");
@@ -159,7 +153,7 @@ export const swarmJoinCommand: DockerCommand = {
         JoinToken: await readSecretArgument(flags.string("token"), terminal),
       },
     });
-    const isManager = getValueAtPath(await api.object("/info"), "Swarm.ControlAvailable") === true;
+    const isManager = (await api.get("/info")).Swarm.ControlAvailable;
     terminal.print(`This node joined a swarm as a ${isManager ? "manager" : "worker"}.`);
     return 0;
   },
@@ -204,19 +198,13 @@ export const swarmJoinTokenCommand: DockerCommand = {
       return 1;
     }
     if (flags.bool("rotate")) {
-      const swarm = await api.object("/swarm");
-      await update(call, swarm, getObjectAtPath(swarm, "Spec"), {
+      const swarm = await api.get("/swarm");
+      await update(call, swarm, swarm.Spec, {
         [`rotate${role === "worker" ? "Worker" : "Manager"}Token`]: "true",
       });
       if (!flags.bool("quiet")) terminal.print(`Successfully rotated ${role} join token.\n`);
     }
-    if (flags.bool("quiet"))
-      terminal.print(
-        getStringAtPath(
-          await api.object("/swarm"),
-          `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`,
-        ),
-      );
+    if (flags.bool("quiet")) terminal.print(await readJoinToken(api, role));
     else await printJoin(call, role);
     return 0;
   },
@@ -237,9 +225,9 @@ export const swarmUpdateCommand: DockerCommand = {
   maxArgs: 0,
   async run(call) {
     const { flags, api, terminal } = call;
-    const swarm = await api.object("/swarm");
-    const before = getValueAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") === true;
-    const spec = withSettings(getObjectAtPath(swarm, "Spec"), flags);
+    const swarm = await api.get("/swarm");
+    const before = swarm.Spec.EncryptionConfig?.AutoLockManagers;
+    const spec = withSettings(swarm.Spec, flags);
     const turnsAutolockOn = flags.bool("autolock") && !before;
     const apply = async (fields: JsonObject): Promise<void> => {
       const warnings = await update(call, swarm, { ...spec, ...fields }, {});
@@ -282,28 +270,24 @@ export const swarmCaCommand: DockerCommand = {
   maxArgs: 0,
   async run(call) {
     const { flags, api, terminal } = call;
-    const swarm = await api.object("/swarm");
+    const swarm = await api.get("/swarm");
     if (!flags.bool("rotate")) {
       if (flags.has("cert-expiry"))
         throw new BadRequestError(
           "`--cert-expiry` flag requires the `--rotate` flag to update the CA",
         );
-      terminal.write(getStringAtPath(swarm, "TLSInfo.TrustRoot"));
+      terminal.write(swarm.TLSInfo.TrustRoot ?? "");
       return 0;
     }
-    const spec = withSettings(getObjectAtPath(swarm, "Spec"), flags);
+    const spec = withSettings(swarm.Spec, flags);
     await update(
       call,
       swarm,
-      setValueAtPath(
-        spec,
-        "CAConfig.ForceRotate",
-        getNumberAtPath(spec, "CAConfig.ForceRotate") + 1,
-      ),
+      setValueAtPath(spec, "CAConfig.ForceRotate", Number(spec.CAConfig?.ForceRotate ?? 0) + 1),
       {},
     );
     if (!flags.bool("detach") && !flags.bool("quiet"))
-      terminal.write(getStringAtPath(await api.object("/swarm"), "TLSInfo.TrustRoot"));
+      terminal.write((await api.get("/swarm")).TLSInfo.TrustRoot ?? "");
     return 0;
   },
 };
@@ -320,7 +304,7 @@ export const swarmUnlockKeyCommand: DockerCommand = {
   async run(call) {
     const { flags, api, terminal } = call;
     const show = async (): Promise<void> => {
-      const key = getStringAtPath(await api.object("/swarm/unlockkey"), "UnlockKey");
+      const key = (await api.get("/swarm/unlockkey")).UnlockKey;
       if (key === "") throw new BadRequestError("no unlock key is set");
       if (flags.bool("quiet")) terminal.print(key);
       else await printUnlockKey(call);
@@ -329,16 +313,11 @@ export const swarmUnlockKeyCommand: DockerCommand = {
       await show();
       return 0;
     }
-    const swarm = await api.object("/swarm");
-    if (getValueAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true)
+    const swarm = await api.get("/swarm");
+    if (!swarm.Spec.EncryptionConfig?.AutoLockManagers)
       throw new BadRequestError("cannot rotate because autolock is not turned on");
     await withNewUnlockKey(terminal, async (fields) => {
-      await update(
-        call,
-        swarm,
-        { ...getObjectAtPath(swarm, "Spec"), ...fields },
-        { rotateManagerUnlockKey: "true" },
-      );
+      await update(call, swarm, { ...swarm.Spec, ...fields }, { rotateManagerUnlockKey: "true" });
       if (!flags.bool("quiet")) terminal.print("Successfully rotated manager unlock key.\n");
       await show();
     });
@@ -354,7 +333,7 @@ export const swarmUnlockCommand: DockerCommand = {
   maxArgs: 0,
   async run(call) {
     const { api, terminal } = call;
-    const state = getStringAtPath(await api.object("/info"), "Swarm.LocalNodeState");
+    const state = (await api.get("/info")).Swarm.LocalNodeState;
     if (state === "inactive") throw new BadRequestError("Error: This node is not part of a swarm");
     if (state !== "locked") throw new BadRequestError("Error: swarm is not locked");
     terminal.write("Please enter unlock key: ");
@@ -386,8 +365,8 @@ function withPort(address: string): string {
   return /^(\[.*\]|[^:]*)$/.test(address) ? `${address}:2377` : address;
 }
 
-function withSettings(spec: JsonObject, flags: FlagSet): JsonObject {
-  const settings: readonly (readonly [string, number | boolean | undefined])[] = [
+function withSettings(spec: Partial<SwarmSpec>, flags: FlagSet): Partial<SwarmSpec> {
+  const settings: readonly (readonly [FieldPath<SwarmSpec>, number | boolean | undefined])[] = [
     [
       "EncryptionConfig.AutoLockManagers",
       flags.has("autolock") ? flags.bool("autolock") : undefined,
@@ -430,15 +409,15 @@ async function restrictAccess({ api }: DockerCommandContext, enabled: boolean): 
 /** Updates the swarm and returns the response's warnings. */
 async function update(
   { api }: DockerCommandContext,
-  swarm: JsonObject,
-  spec: JsonObject,
+  swarm: EngineSwarm,
+  spec: Partial<SwarmSpec>,
   query: Readonly<Record<string, string>>,
 ): Promise<readonly string[]> {
   const response = await api.request("POST", "/swarm/update", {
-    query: { version: getNumberAtPath(swarm, "Version.Index"), ...query },
+    query: { version: swarm.Version.Index, ...query },
     body: spec,
   });
-  return getArrayAtPath(response, "Warnings").map(String);
+  return response.Warnings ?? [];
 }
 
 /**
@@ -479,7 +458,7 @@ async function waitForMembership(api: EngineApiClient, path: string): Promise<vo
   for (let tries = 0; tries < MAX_MEMBERSHIP_POLLS; tries++) {
     await sleepUnlessAborted(POLL_INTERVAL_MS);
     try {
-      if (isDone(getStringAtPath(await api.object("/info"), "Swarm.LocalNodeState"))) return;
+      if (isDone((await api.get("/info")).Swarm.LocalNodeState)) return;
     } catch (error) {
       if (error instanceof TransportError) continue;
       // A locked agent does not check tokens. If the agent now rejects the token, the unlock must
@@ -507,16 +486,14 @@ export async function buildJoinCommand(
   api: EngineApiClient,
   role: "worker" | "manager",
 ): Promise<string> {
-  const token = getStringAtPath(
-    await api.object("/swarm"),
-    `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`,
-  );
-  const { Swarm: swarm = {} } = await api.object("/info");
-  const own =
-    getArrayAtPath(swarm, "RemoteManagers").find(
-      (manager) => getStringAtPath(manager, "NodeID") === getStringAtPath(swarm, "NodeID"),
-    ) ?? getArrayAtPath(swarm, "RemoteManagers")[0];
-  return `kvorum swarm join --token ${token} ${getStringAtPath(own, "Addr")}`;
+  const token = await readJoinToken(api, role);
+  const { NodeID: self, RemoteManagers: managers } = (await api.get("/info")).Swarm;
+  const own = managers?.find(({ NodeID }) => NodeID === self) ?? managers?.[0];
+  return `kvorum swarm join --token ${token} ${own?.Addr ?? ""}`;
+}
+
+async function readJoinToken(api: EngineApiClient, role: "worker" | "manager"): Promise<string> {
+  return (await api.get("/swarm")).JoinTokens[role === "worker" ? "Worker" : "Manager"];
 }
 
 /**
@@ -524,8 +501,7 @@ export async function buildJoinCommand(
  * `swarm init`.
  */
 async function printUnlockKey({ api, terminal }: DockerCommandContext): Promise<void> {
-  const read = async (): Promise<string> =>
-    getStringAtPath(await api.object("/swarm/unlockkey"), "UnlockKey");
+  const read = async (): Promise<string> => (await api.get("/swarm/unlockkey")).UnlockKey;
   let key = await read();
   for (let tries = 0; key === "" && tries < UNLOCK_KEY_TRIES; tries++) {
     await sleepUnlessAborted(POLL_INTERVAL_MS);

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineTask } from "../../model/workload/index.ts";
 import type { DockerCommandContext } from "./command.ts";
 import {
   capitalize,
@@ -9,7 +9,6 @@ import {
 } from "./display.ts";
 import type { DockerFlag } from "./flags.ts";
 import { LIST_FLAGS, type ListRow, printList } from "./format.ts";
-import { getArrayAtPath, getNumberAtPath, getStringAtPath } from "./json.ts";
 
 export const TASK_LIST_FLAGS: readonly DockerFlag[] = [
   ...LIST_FLAGS,
@@ -36,53 +35,43 @@ const LISTING = {
  */
 export async function printTasks(
   call: DockerCommandContext,
-  tasks: readonly JsonObject[],
+  tasks: readonly EngineTask[],
   noTruncate = call.flags.bool("no-trunc"),
 ): Promise<void> {
   const { flags, api } = call;
   const isTable = flags.string("format", "table").startsWith("table");
   const resolve = !flags.bool("no-resolve");
-  const fetchNames = async (path: string, name: string): Promise<ReadonlyMap<string, string>> =>
-    new Map(
-      resolve
-        ? (await api.list(path)).map((row) => [
-            getStringAtPath(row, "ID"),
-            getStringAtPath(row, name),
-          ])
-        : [],
-    );
-  const services = await fetchNames("/services", "Spec.Name");
-  const hosts = await fetchNames("/nodes", "Description.Hostname");
+  const services = new Map(
+    resolve ? (await api.list("/services")).map(({ ID, Spec }) => [ID, Spec.Name]) : [],
+  );
+  const hosts = new Map(
+    resolve
+      ? (await api.list("/nodes")).map(({ ID, Description }) => [ID, Description?.Hostname])
+      : [],
+  );
   const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
   const now = realClock.wall();
-  const getTaskName = (task: JsonObject): string => {
-    const service = getStringAtPath(task, "ServiceID");
-    const slot = getNumberAtPath(task, "Slot");
-    return `${services.get(service) || service}.${slot === 0 ? getStringAtPath(task, "NodeID") : slot}`;
-  };
+  const getTaskName = ({ ServiceID, Slot, NodeID = "" }: EngineTask): string =>
+    `${services.get(ServiceID) || ServiceID}.${Slot || NodeID}`;
   const sorted = [...tasks].sort(
     (a, b) =>
-      compareNaturally(getTaskName(a), getTaskName(b)) ||
-      (getStringAtPath(a, "CreatedAt") < getStringAtPath(b, "CreatedAt") ? 1 : -1),
+      compareNaturally(getTaskName(a), getTaskName(b)) || (a.CreatedAt < b.CreatedAt ? 1 : -1),
   );
   let before = "";
   const rows = sorted.map((task): ListRow => {
     const name = getTaskName(task);
     const isHistory = isTable && name === before;
     before = name;
-    const [id, node, taskError] = [
-      getStringAtPath(task, "ID"),
-      getStringAtPath(task, "NodeID"),
-      getStringAtPath(task, "Status.Err"),
-    ];
-    const image = getStringAtPath(task, "Spec.ContainerSpec.Image");
+    const { ID: id, NodeID: node = "" } = task;
+    const taskError = task.Status.Err ?? "";
+    const image = task.Spec.ContainerSpec?.Image ?? "";
     return {
       ID: noTruncate ? id : truncateId(id),
       Name: isHistory ? ` \\_ ${name}` : name,
       Image: noTruncate ? image : image.replace(/@sha256:[0-9a-f]{64}$/, ""),
       Node: hosts.get(node) || node,
-      DesiredState: capitalize(getStringAtPath(task, "DesiredState")),
-      CurrentState: `${capitalize(getStringAtPath(task, "Status.State"))} ${formatHumanDuration(now - parseJsonTime(getStringAtPath(task, "Status.Timestamp"))).toLowerCase()} ago`,
+      DesiredState: capitalize(task.DesiredState),
+      CurrentState: `${capitalize(task.Status.State)} ${formatHumanDuration(now - parseJsonTime(task.Status.Timestamp)).toLowerCase()} ago`,
       Error:
         taskError === "" ? "" : `"${noTruncate ? taskError : truncateWithEllipsis(taskError, 30)}"`,
       Ports: formatPorts(task),
@@ -91,11 +80,11 @@ export async function printTasks(
   printList(call, rows, LISTING);
 }
 
-function formatPorts(task: JsonObject): string {
-  return getArrayAtPath(task, "Status.PortStatus.Ports")
+function formatPorts({ Status }: EngineTask): string {
+  return (Status.PortStatus?.Ports ?? [])
     .map(
-      (port) =>
-        `*:${getNumberAtPath(port, "PublishedPort")}->${getNumberAtPath(port, "TargetPort")}/${getStringAtPath(port, "Protocol")}`,
+      ({ PublishedPort = 0, TargetPort = 0, Protocol = "" }) =>
+        `*:${PublishedPort}->${TargetPort}/${Protocol}`,
     )
     .join(",");
 }

@@ -1,6 +1,5 @@
-import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineService } from "../../model/workload/index.ts";
 import type { EngineApiClient } from "./engine-api.ts";
-import { getObjectAtPath, getStringAtPath, getValueAtPath } from "./json.ts";
 
 /** Result of an update that stopped before the service converged. */
 export interface StoppedUpdateResult {
@@ -14,15 +13,15 @@ export interface StoppedUpdateResult {
  */
 export async function checkUpdateStopped(
   api: EngineApiClient,
-  service: JsonObject,
+  service: EngineService,
   { isRollback }: { readonly isRollback: boolean },
 ): Promise<StoppedUpdateResult | undefined> {
-  const message = getStringAtPath(service, "UpdateStatus.Message");
-  switch (getStringAtPath(service, "UpdateStatus.State")) {
+  const message = service.UpdateStatus?.Message ?? "";
+  switch (service.UpdateStatus?.State) {
     case "paused":
       if (await awaitsPromotion(api, service))
         return {
-          text: `update: ${message}\n    $ kvorum service promote ${getStringAtPath(service, "Spec.Name")}`,
+          text: `update: ${message}\n    $ kvorum service promote ${service.Spec.Name}`,
           code: 0,
         };
       return { text: `service update paused: ${message}`, code: 1 };
@@ -39,12 +38,12 @@ export async function checkUpdateStopped(
  * Reports whether a paused update is waiting for its canary tasks to be promoted. Queries
  * `/swarm/why`, because Docker's update status has no field for the cause of a pause.
  */
-async function awaitsPromotion(api: EngineApiClient, service: JsonObject): Promise<boolean> {
+async function awaitsPromotion(api: EngineApiClient, service: EngineService): Promise<boolean> {
   // Earlier versions recorded the cause of the pause only in the status message.
-  if (getStringAtPath(service, "UpdateStatus.Message").includes(" as canaries: ")) return true;
-  if (getObjectAtPath(service, "Spec.Labels")["kvorum.update.canary"] === undefined) return false;
-  const explanation = await api.object("/swarm/why", {
-    query: { name: getStringAtPath(service, "ID"), kind: "service" },
+  if (service.UpdateStatus?.Message?.includes(" as canaries: ")) return true;
+  if (service.Spec.Labels?.["kvorum.update.canary"] === undefined) return false;
+  const explanation = await api.get("/swarm/why", {
+    query: { name: service.ID, kind: "service" },
   });
-  return getValueAtPath(explanation, "awaitsPromotion") === true;
+  return explanation.awaitsPromotion === true;
 }

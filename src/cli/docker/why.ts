@@ -1,8 +1,11 @@
-import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import type {
+  AutoscalingExplanation,
+  TaskPlacementExplanation,
+  WorkloadExplainResponse,
+} from "../../model/workload/index.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { DockerCommand } from "./command.ts";
 import { formatHumanDuration } from "./display.ts";
-import { getArrayAtPath, getNumberAtPath, getStringAtPath } from "./json.ts";
 
 /** Maximum number of task names to list when several tasks share an explanation. */
 const MAX_MERGED_NAMES = 3;
@@ -31,7 +34,7 @@ export const whyCommand: DockerCommand = {
     const [, service = "", port] = /^(.*):(\d+)$/.exec(name) ?? [];
     const subject =
       port === undefined ? { name, ...(kind === "" ? {} : { kind }) } : { name: service, port };
-    const explanation = await api.object("/swarm/why", { query: subject });
+    const explanation = await api.get("/swarm/why", { query: subject });
     const { realClock } = await import("../../lib/platform/index.ts");
     const lines = formatExplanation(explanation, realClock.wall());
     if (flags.string("format") === "json")
@@ -41,47 +44,47 @@ export const whyCommand: DockerCommand = {
   },
 };
 
-function formatExplanation(explanation: JsonObject, now: number): readonly string[] {
-  const tasks = getArrayAtPath(explanation, "tasks").filter(isJsonObject);
-  const omitted = getNumberAtPath(explanation, "omitted");
+function formatExplanation(
+  { name, summary, kind, tasks, omitted, autoscaling }: WorkloadExplainResponse,
+  now: number,
+): readonly string[] {
   return [
-    `${getStringAtPath(explanation, "name")}: ${getStringAtPath(explanation, "summary")}`,
-    ...formatAutoscaling(explanation["autoscaling"], now),
-    ...(getStringAtPath(explanation, "kind") === "task"
-      ? tasks.flatMap(formatRemedies)
-      : mergeRepeats(tasks)),
-    ...(omitted === 0 ? [] : [`  … and ${omitted} more`]),
+    `${name}: ${summary}`,
+    ...(autoscaling === undefined ? [] : formatAutoscaling(autoscaling, now)),
+    ...(kind === "task" ? tasks.flatMap(formatRemedies) : mergeRepeats(tasks)),
+    ...(omitted > 0 ? [`  … and ${omitted} more`] : []),
   ];
 }
 
-function formatAutoscaling(autoscaling: JsonValue | undefined, now: number): readonly string[] {
-  if (!isJsonObject(autoscaling)) return [];
-  const bounds = `${getNumberAtPath(autoscaling, "min")} to ${getNumberAtPath(autoscaling, "max")}`;
-  const decision = `  Autoscaling (${bounds}): ${getStringAtPath(autoscaling, "summary")}`;
-  const change = autoscaling["lastChange"];
-  if (!isJsonObject(change)) return [decision];
-  const step = `from ${getNumberAtPath(change, "from")} to ${getNumberAtPath(change, "to")}`;
-  const age = formatHumanDuration(now - getNumberAtPath(change, "at")).toLowerCase();
-  return [decision, `    Scaled ${step}, ${age} ago: ${getStringAtPath(change, "reason")}`];
+function formatAutoscaling(
+  { min, max, summary, lastChange }: AutoscalingExplanation,
+  now: number,
+): readonly string[] {
+  const decision = `  Autoscaling (${min} to ${max}): ${summary}`;
+  if (lastChange === undefined) return [decision];
+  const { from, to, at, reason } = lastChange;
+  const age = formatHumanDuration(now - at).toLowerCase();
+  return [decision, `    Scaled from ${from} to ${to}, ${age} ago: ${reason}`];
 }
 
 /**
  * Formats the tasks' explanations. Tasks that are not running and have the same explanation are
  * merged into one entry.
  */
-function mergeRepeats(tasks: readonly JsonObject[]): readonly string[] {
-  const groups = new Map<string, { readonly task: JsonObject; readonly names: string[] }>();
+function mergeRepeats(tasks: readonly TaskPlacementExplanation[]): readonly string[] {
+  const groups = new Map<
+    string,
+    { readonly task: TaskPlacementExplanation; readonly names: string[] }
+  >();
   for (const [index, task] of tasks.entries()) {
-    const isDistinct = getStringAtPath(task, "state") === "running";
-    const key = isDistinct
-      ? String(index)
-      : JSON.stringify([getStringAtPath(task, "text"), formatRemedies(task)]);
+    const isDistinct = task.state === "running";
+    const key = isDistinct ? String(index) : JSON.stringify([task.text, formatRemedies(task)]);
     const group = groups.get(key) ?? { task, names: [] };
-    group.names.push(getStringAtPath(task, "name"));
+    group.names.push(task.name);
     groups.set(key, group);
   }
   return [...groups.values()].flatMap(({ task, names }) => [
-    `  ${summarizeNames(names)}  ${getStringAtPath(task, "text")}`,
+    `  ${summarizeNames(names)}  ${task.text}`,
     ...formatRemedies(task),
   ]);
 }
@@ -96,6 +99,6 @@ function summarizeNames(names: readonly string[]): string {
     : shown;
 }
 
-function formatRemedies(task: JsonValue): readonly string[] {
-  return getArrayAtPath(task, "remedies").map((remedy) => `    → ${String(remedy)}`);
+function formatRemedies({ remedies = [] }: TaskPlacementExplanation): readonly string[] {
+  return remedies.map((remedy) => `    → ${remedy}`);
 }

@@ -13,6 +13,7 @@ export * from "./capabilities.ts";
 export type * from "./container.ts";
 export * from "./control.ts";
 export * from "./control-methods.ts";
+export type * from "./engine-json.ts";
 export {
   buildTaskName,
   expandContainerSpec,

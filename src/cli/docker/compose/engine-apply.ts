@@ -2,7 +2,6 @@
 // that predate the workload API. Unlike the workload API, it stops at the first rejected request
 // and does not roll back earlier changes.
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { JsonObject } from "../../../lib/util/json.ts";
 import type {
   AppliedObject,
   ApplyRequest,
@@ -14,9 +13,15 @@ import {
   type EngineRequestOptions,
   EngineResponseError,
 } from "../engine-api.ts";
-import { getArrayAtPath, getNumberAtPath, getStringAtPath } from "../json.ts";
 
 type Kind = "network" | "secret" | "config" | "service";
+
+/** The fields of an existing object that an update needs. A network has no version. */
+interface ExistingObject {
+  readonly ID: string;
+  readonly Version?: { readonly Index: number };
+  readonly Spec: Partial<ServiceSpec>;
+}
 
 export async function applyThroughEngineApi(
   api: EngineApiClient,
@@ -26,12 +31,9 @@ export async function applyThroughEngineApi(
   for (const spec of services) checkExpressible(spec);
   const session = new EngineSession(api);
   for (const { name } of remove) await session.removeService(name);
-  for (const spec of networks)
-    await session.put("network", spec.Name, () => ({ body: toJson(spec) }));
-  for (const spec of secrets)
-    await session.put("secret", spec.Name, () => ({ body: toJson(spec) }));
-  for (const spec of configs)
-    await session.put("config", spec.Name, () => ({ body: toJson(spec) }));
+  for (const spec of networks) await session.put("network", spec.Name, () => ({ body: spec }));
+  for (const spec of secrets) await session.put("secret", spec.Name, () => ({ body: spec }));
+  for (const spec of configs) await session.put("config", spec.Name, () => ({ body: spec }));
   for (const spec of services) await session.putService(spec);
   return { objects: session.applied };
 }
@@ -58,14 +60,10 @@ function checkExpressible({ Name, DependsOn, EndpointSpec, TaskTemplate }: Servi
     );
 }
 
-function toJson(spec: object): JsonObject {
-  return JSON.parse(JSON.stringify(spec)) as JsonObject;
-}
-
 class EngineSession {
   readonly applied: AppliedObject[] = [];
   readonly #api: EngineApiClient;
-  readonly #lists = new Map<Kind, readonly JsonObject[]>();
+  readonly #lists = new Map<Kind, readonly ExistingObject[]>();
 
   constructor(api: EngineApiClient) {
     this.#api = api;
@@ -91,7 +89,7 @@ class EngineSession {
       references.Configs.push({ ...each, ConfigID: await this.#findId("config", each.ConfigName) });
     await this.put("service", spec.Name, (row) => {
       // Changing ForceUpdate would replace the tasks even if nothing else changed.
-      const ForceUpdate = getNumberAtPath(row, "Spec.TaskTemplate.ForceUpdate");
+      const ForceUpdate = row?.Spec.TaskTemplate?.ForceUpdate ?? 0;
       const TaskTemplate = {
         ...spec.TaskTemplate,
         ContainerSpec: { ...container, ...references },
@@ -99,7 +97,7 @@ class EngineSession {
       };
       const headers =
         PullOptions === undefined ? {} : { "x-registry-auth": PullOptions.RegistryAuth };
-      return { body: toJson({ ...spec, TaskTemplate }), headers };
+      return { body: { ...spec, TaskTemplate }, headers };
     });
   }
 
@@ -107,26 +105,23 @@ class EngineSession {
   async put(
     kind: Kind,
     name: string,
-    build: (existing: JsonObject | undefined) => EngineRequestOptions,
+    build: (existing: ExistingObject | undefined) => EngineRequestOptions,
   ): Promise<void> {
     const row = await this.#find(kind, name);
     if (row !== undefined && kind === "network") return;
-    const id = getStringAtPath(row, "ID");
+    const id = row?.ID ?? "";
     const verb = row === undefined ? "create" : "update";
     const path = row === undefined ? `/${kind}s/create` : `/${kind}s/${id}/update`;
-    const query = row === undefined ? {} : { version: getNumberAtPath(row, "Version.Index") };
+    const query = row === undefined ? {} : { version: row.Version?.Index ?? 0 };
     try {
       const response = await this.#api.request("POST", path, { ...build(row), query });
-      const warnings = [
-        getStringAtPath(response, "Warning"),
-        ...getArrayAtPath(response, "Warnings"),
-      ];
+      const warnings = [response.Warning ?? "", ...(response.Warnings ?? [])];
       this.applied.push({
         kind,
         name,
-        id: id || getStringAtPath(response, "ID"),
+        id: id || (response.ID ?? ""),
         action: row === undefined || kind === "service" ? verb : "unchanged",
-        warnings: warnings.map(String).filter((warning) => warning !== ""),
+        warnings: warnings.filter((warning) => warning !== ""),
       });
     } catch (error) {
       if (!(error instanceof EngineResponseError)) throw error;
@@ -136,17 +131,20 @@ class EngineSession {
     }
   }
 
-  async #find(kind: Kind, name: string): Promise<JsonObject | undefined> {
-    const rows = this.#lists.get(kind) ?? (await this.#api.list(`/${kind}s`));
+  async #find(kind: Kind, name: string): Promise<ExistingObject | undefined> {
+    const rows = this.#lists.get(kind) ?? (await this.#list(kind));
     this.#lists.set(kind, rows);
-    return rows.find(
-      (row) => getStringAtPath(row, kind === "network" ? "Name" : "Spec.Name") === name,
-    );
+    return rows.find(({ Spec }) => Spec.Name === name);
+  }
+
+  async #list(kind: Kind): Promise<readonly ExistingObject[]> {
+    if (kind !== "network") return this.#api.list(`/${kind}s`);
+    return (await this.#api.list("/networks")).map(({ Id, Name }) => ({ ID: Id, Spec: { Name } }));
   }
 
   async #findId(kind: Kind, name: string): Promise<string> {
     const created = this.applied.find((object) => object.kind === kind && object.name === name);
-    const id = created?.id ?? getStringAtPath(await this.#find(kind, name), "ID");
+    const id = created?.id ?? (await this.#find(kind, name))?.ID ?? "";
     if (id === "") throw new BadRequestError(`the cluster has no ${kind} ${name}`);
     return id;
   }

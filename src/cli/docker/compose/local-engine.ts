@@ -7,12 +7,19 @@ import {
 } from "../../../lib/docker-client/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { DockerCommandContext } from "../command.ts";
-import { getArrayAtPath, getStringAtPath } from "../json.ts";
 
 /** How long a registry may take to resolve a tag. */
 const REGISTRY_TIMEOUT_MS = 20_000;
+
+interface ImageDistribution {
+  readonly Descriptor?: { readonly digest?: string };
+}
+
+interface InspectedImage {
+  readonly Id: string;
+  readonly RepoDigests?: readonly string[] | null;
+}
 
 export interface LocalImage {
   readonly id: string;
@@ -32,13 +39,14 @@ export class LocalDockerClient implements Disposable {
 
   /** Returns the digest that a tag has in its registry. Rejects with `KvorumError`. */
   async resolveDigest(image: string, registryAuth: string | undefined): Promise<string> {
-    const description = await (await this.#connect()).object({
+    const engine = await this.#connect();
+    const description: ImageDistribution = await engine.object({
       method: "GET",
       path: `/distribution/${image}/json`,
       headers: registryAuth === undefined ? {} : { "X-Registry-Auth": registryAuth },
       timeoutMs: REGISTRY_TIMEOUT_MS,
     });
-    const digest = getStringAtPath(description, "Descriptor.digest");
+    const digest = description.Descriptor?.digest ?? "";
     if (digest === "") throw new KvorumError("unavailable", "the engine returned no digest");
     return digest;
   }
@@ -52,11 +60,11 @@ export class LocalDockerClient implements Disposable {
         "unavailable",
         `Failed to inspect the image ${image}: status ${status}`,
       );
-    const found = parseSingleJsonValue(body.toString("utf8"));
-    const digests = getArrayAtPath(found, "RepoDigests").map(
-      (each) => String(each).split("@")[1] ?? "",
-    );
-    return { id: getStringAtPath(found, "Id"), digests };
+    const found: InspectedImage = JSON.parse(body.toString("utf8"));
+    return {
+      id: found.Id,
+      digests: found.RepoDigests?.map((each) => each.split("@")[1] ?? "") ?? [],
+    };
   }
 
   /** Runs the docker CLI, which supports BuildKit and `.dockerignore`, and prints its output. */
@@ -108,8 +116,9 @@ async function findEngineAddress({ api, flags, terminal }: DockerCommandContext)
   const explicit = flags.string("engine-api") || engineApi || dockerHost;
   if (explicit) return explicit;
   const self = await api.client.call("GET", "/v1/agent/self");
-  const config = self.status === 200 ? parseSingleJsonValue(self.body.toString("utf8")) : {};
-  const configured = getStringAtPath(config, "Stats.engine.address");
+  const config: { readonly Stats?: { readonly engine?: { readonly address?: string } } } =
+    self.status === 200 ? JSON.parse(self.body.toString("utf8")) : {};
+  const configured = config.Stats?.engine?.address;
   if (configured === "none")
     throw new KvorumError(
       "unavailable",

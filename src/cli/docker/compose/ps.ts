@@ -5,7 +5,6 @@ import type { PortConfig, ServiceRow, TaskRow } from "../../../model/workload/in
 import type { DockerCommand } from "../command.ts";
 import { compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
 import { printList } from "../format.ts";
-import { getStringAtPath } from "../json.ts";
 import { getComposeServiceName, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 
 const LAYOUT = {
@@ -42,10 +41,7 @@ export const composePsCommand: DockerCommand = {
     const wanted = [...flags.strings("status"), ...filter.split("=").slice(1)];
     const { name, contents, services } = await readDeployedProject(call);
     const nodes = new Map(
-      (await api.list("/nodes")).map((node) => [
-        getStringAtPath(node, "ID"),
-        getStringAtPath(node, "Description.Hostname"),
-      ]),
+      (await api.list("/nodes")).map((node) => [node.ID, node.Description?.Hostname ?? ""]),
     );
     const newest = new Set(listNewestTasks(contents.tasks));
     const isFull = flags.bool("no-trunc");

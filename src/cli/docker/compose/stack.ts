@@ -10,11 +10,9 @@ import {
   translateProject,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { JsonObject } from "../../../lib/util/json.ts";
-import type { AppliedObject } from "../../../model/workload/index.ts";
+import type { AppliedObject, EngineService } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { waitForServiceConvergence } from "../converge.ts";
-import { getObjectAtPath, getStringAtPath } from "../json.ts";
 import { applyThroughEngineApi } from "./engine-apply.ts";
 import { type DeployedImage, type ImageResolutionOptions, resolveImages } from "./images.ts";
 import { createFileSystemLoaderHost, printWarnings } from "./project.ts";
@@ -70,9 +68,7 @@ export async function deployStack(
           `No credentials for the registry of ${reference}; nodes will pull the image anonymously`,
         );
   const wanted = new Set(workload.services.map(({ spec }) => spec.Name));
-  const unwanted = deployed
-    .map((row) => getStringAtPath(row, "Spec.Name"))
-    .filter((each) => !wanted.has(each));
+  const unwanted = deployed.map((row) => row.Spec.Name).filter((each) => !wanted.has(each));
   const request = planStackDeploy(workload, images, flags.bool("prune") ? unwanted : []);
   const { objects } = await sendApplyRequest(api, request, workload).catch((error: unknown) => {
     if (error instanceof WorkloadApiMissingError) return applyThroughEngineApi(api, request);
@@ -95,13 +91,11 @@ export async function deployStack(
 async function listDeployedServices(
   { api }: DockerCommandContext,
   { project, services }: TranslatedProject,
-): Promise<readonly JsonObject[]> {
+): Promise<readonly EngineService[]> {
   const all = await api.list("/services");
-  const isOwn = (row: JsonObject): boolean =>
-    getObjectAtPath(row, "Spec.Labels")[STACK_NAMESPACE_LABEL] === project.name;
-  const foreign = new Set(
-    all.filter((row) => !isOwn(row)).map((row) => getStringAtPath(row, "Spec.Name")),
-  );
+  const isOwn = (row: EngineService): boolean =>
+    row.Spec.Labels?.[STACK_NAMESPACE_LABEL] === project.name;
+  const foreign = new Set(all.filter((row) => !isOwn(row)).map((row) => row.Spec.Name));
   const conflict = services.find(({ spec }) => foreign.has(spec.Name));
   if (conflict !== undefined)
     throw new BadRequestError(
@@ -110,12 +104,9 @@ async function listDeployedServices(
   return all.filter(isOwn);
 }
 
-function summarizeService(row: JsonObject): [string, DeployedImage] {
-  const tag = String(getObjectAtPath(row, "Spec.Labels")[STACK_IMAGE_LABEL] ?? "");
-  return [
-    getStringAtPath(row, "Spec.Name"),
-    { tag, reference: getStringAtPath(row, "Spec.TaskTemplate.ContainerSpec.Image") },
-  ];
+function summarizeService(row: EngineService): [string, DeployedImage] {
+  const tag = row.Spec.Labels?.[STACK_IMAGE_LABEL] ?? "";
+  return [row.Spec.Name, { tag, reference: row.Spec.TaskTemplate.ContainerSpec?.Image ?? "" }];
 }
 
 /** Like docker stack, reports every existing service as updated, together with its ID. */

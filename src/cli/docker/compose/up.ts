@@ -11,7 +11,6 @@ import type { ApplyRequest, NamespaceContents } from "../../../model/workload/in
 import type { FlagSet } from "../../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
-import { getStringAtPath } from "../json.ts";
 import { attachToProject } from "./attach.ts";
 import { resolveImages } from "./images.ts";
 import { LOG_FORMAT_FLAGS } from "./logs.ts";
@@ -185,15 +184,15 @@ async function deployProject(
     ),
   });
   const nodes = await api.list("/nodes");
-  const id = getStringAtPath(await api.object("/info"), "Swarm.NodeID");
-  const local = nodes.find((node) => getStringAtPath(node, "ID") === id);
+  const id = (await api.get("/info")).Swarm.NodeID;
+  const local = nodes.find((node) => node.ID === id);
   const { request, warnings } = planComposeUp(workload, {
     current: {
       ...current,
       services: current.services.filter((row) => isProjectObject(project.name, row)),
     },
     images,
-    localNode: { id, name: getStringAtPath(local, "Description.Hostname") || id },
+    localNode: { id, name: local?.Description?.Hostname || id },
     nodeCount: nodes.length,
     recreate: flags.bool("force-recreate")
       ? "always"

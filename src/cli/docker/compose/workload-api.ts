@@ -14,7 +14,6 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
-import { getStringAtPath } from "../json.ts";
 
 /**
  * Thrown when the endpoint does not support the workload API, because it is a Docker Engine API or
@@ -78,8 +77,8 @@ export async function checkExternalNetworks(
   const networks = await api.list("/networks");
   for (const { name, at } of externalNetworks) {
     const scopes = networks
-      .filter((network) => getStringAtPath(network, "Name") === name)
-      .map((network) => getStringAtPath(network, "Scope"));
+      .filter((network) => network.Name === name)
+      .map((network) => network.Scope);
     if (scopes.includes("swarm")) continue;
     const reason = scopes.length === 0 ? "does not exist" : "has local scope";
     throw createComposeError(

@@ -1,171 +1,160 @@
-import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
+import type {
+  ContainerSpec,
+  EngineService,
+  Mount,
+  Placement,
+  PortConfig,
+  Resources,
+  ServiceMode,
+  UpdateConfig,
+} from "../../../model/workload/index.ts";
 import {
-  getArrayAtPath,
-  getNumberAtPath,
-  getObjectAtPath,
-  getStringAtPath,
-  getValueAtPath,
-} from "../json.ts";
-import { formatBinaryBytes, formatGoDuration, formatLabelLines } from "./values.ts";
+  formatBinaryBytes,
+  formatGoDuration,
+  formatLabelLines,
+  formatOptionalLine,
+} from "./values.ts";
 
 /**
  * Formats a service like `docker service inspect --pretty`. `networks` maps network IDs to names.
  */
 export function formatServicePretty(
-  service: JsonObject,
+  service: EngineService,
   networks: ReadonlyMap<string, string>,
 ): string {
-  const text = (path: string): string => getStringAtPath(service, path);
-  const labels = getObjectAtPath(service, "Spec.Labels");
-  const attached = getArrayAtPath(service, "Spec.TaskTemplate.Networks").map(
-    (network) =>
-      networks.get(getStringAtPath(network, "Target")) ?? getStringAtPath(network, "Target"),
-  );
+  const { Spec, Endpoint } = service;
+  const task = Spec.TaskTemplate;
+  const attached = task.Networks?.map(({ Target = "" }) => networks.get(Target) ?? Target);
   const lines = [
     "",
-    `ID:\t\t${text("ID")}`,
-    `Name:\t\t${text("Spec.Name")}`,
-    ...(Object.keys(labels).length === 0 ? [] : ["Labels:", ...formatLabelLines(labels)]),
-    ...modeLines(getObjectAtPath(service, "Spec.Mode")),
+    `ID:\t\t${service.ID}`,
+    `Name:\t\t${Spec.Name}`,
+    ...formatLabelLines(Spec.Labels),
+    ...modeLines(Spec.Mode),
     ...updateStatusLines(service),
     "Placement:",
-    ...placementLines(getObjectAtPath(service, "Spec.TaskTemplate.Placement")),
-    ...policyLines(
-      "UpdateConfig",
-      getObjectAtPath(service, "Spec.UpdateConfig"),
-      "Update order:      ",
-    ),
-    ...policyLines(
-      "RollbackConfig",
-      getObjectAtPath(service, "Spec.RollbackConfig"),
-      "Rollback order:    ",
-    ),
+    ...placementLines(task.Placement ?? {}),
+    ...policyLines("UpdateConfig", Spec.UpdateConfig, "Update order:      "),
+    ...policyLines("RollbackConfig", Spec.RollbackConfig, "Rollback order:    "),
     "ContainerSpec:",
-    ...containerLines(getObjectAtPath(service, "Spec.TaskTemplate.ContainerSpec")),
+    ...containerLines(task.ContainerSpec ?? {}),
     "Resources:",
-    ...resourceLines(
-      "Reservations",
-      getObjectAtPath(service, "Spec.TaskTemplate.Resources.Reservations"),
-    ),
-    ...resourceLines("Limits", getObjectAtPath(service, "Spec.TaskTemplate.Resources.Limits")),
-    ...(attached.length === 0 ? [] : [`Networks: ${attached.join(" ")}`]),
-    `Endpoint Mode:\t${text("Endpoint.Spec.Mode") || text("Spec.EndpointSpec.Mode")}`,
-    ...portLines(getArrayAtPath(service, "Endpoint.Ports")),
+    ...resourceLines("Reservations", task.Resources?.Reservations),
+    ...resourceLines("Limits", task.Resources?.Limits),
+    ...formatOptionalLine("Networks: ", attached?.join(" ")),
+    `Endpoint Mode:\t${Endpoint?.Spec?.Mode ?? Spec.EndpointSpec?.Mode ?? ""}`,
+    ...formatSection("Ports:", Endpoint?.Ports?.flatMap(portLines)),
     "",
   ];
   return `${lines.join("\n")}\n`;
 }
 
-function modeLines(mode: JsonObject): readonly string[] {
-  if (mode["Global"] !== undefined) return ["Service Mode:\tGlobal"];
-  if (mode["Replicated"] !== undefined)
-    return [
-      "Service Mode:\tReplicated",
-      ` Replicas:\t${getNumberAtPath(mode, "Replicated.Replicas")}`,
-    ];
+/** Puts a title before the lines, unless there are none. */
+function formatSection(title: string, lines: readonly string[] = []): readonly string[] {
+  return lines.length === 0 ? [] : [title, ...lines];
+}
+
+function modeLines({ Global, Replicated }: ServiceMode): readonly string[] {
+  if (Global) return ["Service Mode:\tGlobal"];
+  if (Replicated) return ["Service Mode:\tReplicated", ` Replicas:\t${Replicated.Replicas ?? 0}`];
   return ["Service Mode:"];
 }
 
-function updateStatusLines(service: JsonObject): readonly string[] {
-  const status = getObjectAtPath(service, "UpdateStatus");
-  if (getStringAtPath(status, "State") === "") return [];
+function updateStatusLines({ UpdateStatus: status }: EngineService): readonly string[] {
+  if (!status?.State) return [];
   return [
     "UpdateStatus:",
-    ` State:\t\t${getStringAtPath(status, "State")}`,
-    ` Started:\t${getStringAtPath(status, "StartedAt")}`,
-    ` Message:\t${getStringAtPath(status, "Message")}`,
+    ` State:\t\t${status.State}`,
+    ` Started:\t${status.StartedAt ?? ""}`,
+    ` Message:\t${status.Message ?? ""}`,
   ];
 }
 
-function placementLines(placement: JsonObject): readonly string[] {
-  const constraints = getArrayAtPath(placement, "Constraints").map(String);
-  const preferences = getArrayAtPath(placement, "Preferences").map(
-    (preference) => `spread=${getStringAtPath(preference, "Spread.SpreadDescriptor")}`,
-  );
-  const maxReplicas = getNumberAtPath(placement, "MaxReplicas");
+function placementLines({
+  Constraints = [],
+  Preferences = [],
+  MaxReplicas,
+}: Placement): readonly string[] {
+  const preferences = Preferences.map(({ Spread }) => `spread=${Spread?.SpreadDescriptor ?? ""}`);
   return [
-    ...(constraints.length === 0 ? [] : [` Constraints:\t[${constraints.join(" ")}]`]),
+    ...(Constraints.length === 0 ? [] : [` Constraints:\t[${Constraints.join(" ")}]`]),
     ...(preferences.length === 0 ? [] : [` Preferences:   [${preferences.join(" ")}]`]),
-    ...(maxReplicas === 0 ? [] : [` Max Replicas Per Node:   ${maxReplicas}`]),
+    ...(MaxReplicas ? [` Max Replicas Per Node:   ${MaxReplicas}`] : []),
   ];
 }
 
-function policyLines(title: string, config: JsonObject, order: string): readonly string[] {
-  if (Object.keys(config).length === 0) return [];
-  const [delay, monitor] = [getNumberAtPath(config, "Delay"), getNumberAtPath(config, "Monitor")];
+function policyLines(
+  title: string,
+  config: UpdateConfig | undefined,
+  order: string,
+): readonly string[] {
+  if (config === undefined) return [];
+  const { Delay, Monitor } = config;
   return [
     `${title}:`,
-    ` Parallelism:\t${getNumberAtPath(config, "Parallelism")}`,
-    ...(delay === 0 ? [] : [` Delay:\t\t${formatGoDuration(delay)}`]),
-    ` On failure:\t${getStringAtPath(config, "FailureAction")}`,
-    ...(monitor === 0 ? [] : [` Monitoring Period: ${formatGoDuration(monitor)}`]),
-    ` Max failure ratio: ${getNumberAtPath(config, "MaxFailureRatio")}`,
-    ` ${order}${getStringAtPath(config, "Order")}`,
+    ` Parallelism:\t${config.Parallelism}`,
+    ...(Delay ? [` Delay:\t\t${formatGoDuration(Number(Delay))}`] : []),
+    ` On failure:\t${config.FailureAction ?? ""}`,
+    ...(Monitor ? [` Monitoring Period: ${formatGoDuration(Number(Monitor))}`] : []),
+    ` Max failure ratio: ${config.MaxFailureRatio}`,
+    ` ${order}${config.Order}`,
   ];
 }
 
-function containerLines(container: JsonObject): readonly string[] {
-  const list = (name: string): string => getArrayAtPath(container, name).map(String).join(" ");
-  const line = (title: string, value: string): readonly string[] =>
-    value === "" ? [] : [` ${title}${value}`];
-  const mounts = getArrayAtPath(container, "Mounts");
+function containerLines(container: ContainerSpec): readonly string[] {
+  const { Image = "", Args, Env, Dir, User, Init, Mounts, Configs, Secrets } = container;
   return [
-    ` Image:\t\t${getStringAtPath(container, "Image")}`,
-    ...line("Args:\t\t", list("Args")),
-    ...line("Env:\t\t", list("Env")),
-    ...line("Dir:\t\t", getStringAtPath(container, "Dir")),
-    ...line("User:\t\t", getStringAtPath(container, "User")),
-    ...(getValueAtPath(container, "Init") === undefined
-      ? []
-      : [` Init:\t\t${String(getValueAtPath(container, "Init"))}`]),
-    ...(mounts.length === 0 ? [] : [" Mounts:", ...mounts.flatMap(mountLines)]),
-    ...fileLines("Configs", getArrayAtPath(container, "Configs"), "ConfigName"),
-    ...fileLines("Secrets", getArrayAtPath(container, "Secrets"), "SecretName"),
+    ` Image:\t\t${Image}`,
+    ...formatOptionalLine(" Args:\t\t", Args?.join(" ")),
+    ...formatOptionalLine(" Env:\t\t", Env?.join(" ")),
+    ...formatOptionalLine(" Dir:\t\t", Dir),
+    ...formatOptionalLine(" User:\t\t", User),
+    ...formatOptionalLine(" Init:\t\t", Init?.toString()),
+    ...formatSection(" Mounts:", Mounts?.flatMap(mountLines)),
+    ...formatSection(
+      "Configs:",
+      Configs?.flatMap(({ File, ConfigName }) => fileLines(File?.Name, ConfigName)),
+    ),
+    ...formatSection(
+      "Secrets:",
+      Secrets?.flatMap(({ File, SecretName }) => fileLines(File?.Name, SecretName)),
+    ),
   ];
 }
 
-function mountLines(mount: JsonValue): readonly string[] {
+function mountLines({
+  Target = "",
+  Source = "",
+  ReadOnly = false,
+  Type = "",
+}: Mount): readonly string[] {
   return [
-    `  Target:\t${getStringAtPath(mount, "Target")}`,
-    `   Source:\t${getStringAtPath(mount, "Source")}`,
-    `   ReadOnly:\t${String(getValueAtPath(mount, "ReadOnly") === true)}`,
-    `   Type:\t${getStringAtPath(mount, "Type")}`,
+    `  Target:\t${Target}`,
+    `   Source:\t${Source}`,
+    `   ReadOnly:\t${ReadOnly}`,
+    `   Type:\t${Type}`,
   ];
 }
 
-function fileLines(title: string, files: readonly JsonValue[], name: string): readonly string[] {
-  if (files.length === 0) return [];
-  return [
-    `${title}:`,
-    ...files.flatMap((file) => [
-      ` Target:\t${getStringAtPath(file, "File.Name")}`,
-      `  Source:\t${getStringAtPath(file, name)}`,
-    ]),
-  ];
+function fileLines(target: string | undefined, source: string): readonly string[] {
+  return [` Target:\t${target ?? ""}`, `  Source:\t${source}`];
 }
 
-function resourceLines(title: string, resources: JsonObject): readonly string[] {
-  const [cpu, memory] = [
-    getNumberAtPath(resources, "NanoCPUs"),
-    getNumberAtPath(resources, "MemoryBytes"),
-  ];
-  if (cpu === 0 && memory === 0) return [];
-  return [
-    ` ${title}:`,
-    ...(cpu === 0 ? [] : [`  CPU:\t\t${cpu / 1e9}`]),
-    ...(memory === 0 ? [] : [`  Memory:\t${formatBinaryBytes(memory)}`]),
-  ];
+function resourceLines(
+  title: string,
+  { NanoCPUs, MemoryBytes }: Resources = {},
+): readonly string[] {
+  return formatSection(` ${title}:`, [
+    ...(NanoCPUs ? [`  CPU:\t\t${Number(NanoCPUs) / 1e9}`] : []),
+    ...(MemoryBytes ? [`  Memory:\t${formatBinaryBytes(Number(MemoryBytes))}`] : []),
+  ]);
 }
 
-function portLines(ports: readonly JsonValue[]): readonly string[] {
-  if (ports.length === 0) return [];
+function portLines(port: PortConfig): readonly string[] {
   return [
-    "Ports:",
-    ...ports.flatMap((port) => [
-      ` PublishedPort = ${getNumberAtPath(port, "PublishedPort")}`,
-      `  Protocol = ${getStringAtPath(port, "Protocol")}`,
-      `  TargetPort = ${getNumberAtPath(port, "TargetPort")}`,
-      `  PublishMode = ${getStringAtPath(port, "PublishMode")}`,
-    ]),
+    ` PublishedPort = ${port.PublishedPort ?? 0}`,
+    `  Protocol = ${port.Protocol ?? ""}`,
+    `  TargetPort = ${port.TargetPort ?? 0}`,
+    `  PublishMode = ${port.PublishMode ?? ""}`,
   ];
 }

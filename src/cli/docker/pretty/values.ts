@@ -1,10 +1,16 @@
-import type { JsonObject } from "../../../lib/util/json.ts";
+import type { Labels } from "../../../model/workload/index.ts";
 
-/** Formats labels as ` - name=value` lines, sorted by name. */
-export function formatLabelLines(labels: JsonObject, indent = " "): readonly string[] {
-  return Object.entries(labels)
+/** Formats a title and a ` - name=value` line for each label, or nothing if there are no labels. */
+export function formatLabelLines(labels: Labels | undefined, title = "Labels:"): readonly string[] {
+  const lines = Object.entries(labels ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, value]) => `${indent}- ${name}${value === "" ? "" : `=${String(value)}`}`);
+    .map(([name, value]) => ` - ${name}${value === "" ? "" : `=${value}`}`);
+  return lines.length === 0 ? [] : [title, ...lines];
+}
+
+/** Formats a line, or nothing if the value is empty. */
+export function formatOptionalLine(title: string, value: string | undefined): readonly string[] {
+  return value ? [`${title}${value}`] : [];
 }
 
 /** Formats a size in binary units with up to four significant digits, such as `1.944GiB`. */

@@ -1,7 +1,6 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { EngineApiClient } from "../engine-api.ts";
-import { getStringAtPath } from "../json.ts";
 import { parseCsvFields, parseNonNegativeInteger, splitAtFirstSeparator } from "./values.ts";
 
 /** A service's reference to a secret or config. */
@@ -57,9 +56,7 @@ export async function resolveFileReferences(
   const found = await api.list(`/${kind}s`, {
     filters: { name: requested.map(({ source }) => source) },
   });
-  const ids = new Map(
-    found.map((row) => [getStringAtPath(row, "Spec.Name"), getStringAtPath(row, "ID")]),
-  );
+  const ids = new Map(found.map((row) => [row.Spec.Name, row.ID]));
   const [id, name] = kind === "secret" ? ["SecretID", "SecretName"] : ["ConfigID", "ConfigName"];
   return requested.map(({ source, target, uid, gid, mode }) => {
     const known = ids.get(source);
@@ -97,13 +94,10 @@ export function parseNetworkFlag(text: string): NetworkAttachment {
 export async function resolveNetworkAttachments(
   api: EngineApiClient,
   requested: readonly NetworkAttachment[],
-): Promise<readonly JsonObject[]> {
+): Promise<readonly (JsonObject & { readonly Target: string })[]> {
   const attachments = await Promise.all(
     requested.map(async ({ target, aliases, options }) => ({
-      Target: getStringAtPath(
-        await api.object(`/networks/${encodeURIComponent(target)}`, { query: { scope: "swarm" } }),
-        "Id",
-      ),
+      Target: (await api.inspect("/networks", target, { query: { scope: "swarm" } })).Id,
       ...(aliases.length === 0 ? {} : { Aliases: [...aliases] }),
       ...(Object.keys(options).length === 0 ? {} : { DriverOpts: { ...options } }),
     })),

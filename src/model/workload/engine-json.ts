@@ -1,0 +1,130 @@
+/**
+ * The responses of the Swarm routes of Docker's Engine API. `api/docker` writes them, and the CLI
+ * and the web UI read them. As in Go, an optional field is absent if its value is zero. Times are
+ * in RFC 3339 format.
+ */
+
+import type { NetworkIpam, NodeDescription, TaskState, UpdateStatus } from "./rows.ts";
+import type {
+  EndpointSpec,
+  Labels,
+  NodeSpec,
+  PortConfig,
+  SecretSpec,
+  ServiceSpec,
+  SwarmSpec,
+  TaskSpec,
+} from "./spec.ts";
+
+export interface EngineObjectMeta {
+  readonly ID: string;
+  readonly Version: { readonly Index: number };
+  readonly CreatedAt: string;
+  readonly UpdatedAt: string;
+}
+
+export interface EngineService extends EngineObjectMeta {
+  readonly Spec: ServiceSpec;
+  readonly Endpoint?: { readonly Spec?: EndpointSpec; readonly Ports?: readonly PortConfig[] };
+  readonly UpdateStatus?: {
+    readonly State?: UpdateStatus["state"];
+    readonly StartedAt?: string;
+    readonly Message?: string;
+  };
+  readonly JobStatus?: { readonly JobIteration?: { readonly Index?: number } };
+  /** Set in a list that was requested with `status=true`. */
+  readonly ServiceStatus?: ServiceTaskCounts;
+}
+
+export interface ServiceTaskCounts {
+  readonly RunningTasks: number;
+  readonly DesiredTasks: number;
+  readonly CompletedTasks: number;
+}
+
+/** An entry of `GET /services/{id}/versions`. */
+export interface EngineServiceVersion {
+  readonly Number: number;
+  readonly ReplacedAt: string;
+  readonly Spec: ServiceSpec;
+}
+
+export interface EngineTask extends EngineObjectMeta {
+  readonly Spec: TaskSpec;
+  readonly ServiceID: string;
+  readonly Slot?: number;
+  readonly NodeID?: string;
+  readonly Status: {
+    readonly Timestamp: string;
+    readonly State: TaskState;
+    readonly Err?: string;
+    readonly PortStatus?: { readonly Ports?: readonly PortConfig[] };
+  };
+  readonly DesiredState: TaskState;
+  readonly JobIteration?: { readonly Index?: number };
+}
+
+export type EngineTlsInfo = Partial<NonNullable<NodeDescription["TLSInfo"]>>;
+
+export interface EngineNode extends EngineObjectMeta {
+  readonly Spec: NodeSpec;
+  /** Holds only the host name until the node has described itself. */
+  readonly Description?: {
+    readonly Hostname?: string;
+    readonly Platform?: Partial<NodeDescription["Platform"]>;
+    readonly Resources?: Partial<NodeDescription["Resources"]>;
+    readonly Engine?: Partial<NodeDescription["Engine"]>;
+    readonly TLSInfo?: EngineTlsInfo;
+  };
+  readonly Status: { readonly State?: string; readonly Message?: string; readonly Addr?: string };
+  readonly ManagerStatus?: {
+    readonly Leader?: boolean;
+    readonly Reachability: string;
+    readonly Addr: string;
+  };
+  /** Set in a list that was requested with `capabilities=1`. */
+  readonly MissingCapabilities?: readonly { readonly Name: string; readonly Reason: string }[];
+}
+
+/** A secret or a config. Only a config has `Spec.Data`. */
+export interface EngineSecretOrConfig extends EngineObjectMeta {
+  readonly Spec: SecretSpec;
+}
+
+export interface EngineNetwork {
+  readonly Name: string;
+  readonly Id: string;
+  readonly Created: string;
+  readonly Scope: string;
+  readonly Driver: string;
+  readonly EnableIPv6: boolean;
+  readonly IPAM: { readonly Config: NetworkIpam["Config"] | null };
+  readonly Internal: boolean;
+  readonly Ingress: boolean;
+  readonly Labels: Labels | null;
+}
+
+/** The response of `GET /swarm`. */
+export interface EngineSwarm extends EngineObjectMeta {
+  readonly Spec: SwarmSpec;
+  readonly TLSInfo: EngineTlsInfo;
+  readonly JoinTokens: { readonly Worker: string; readonly Manager: string };
+}
+
+/** The response of `GET /info`. */
+export interface EngineInfo {
+  readonly Swarm: {
+    readonly NodeID: string;
+    readonly LocalNodeState: string;
+    readonly ControlAvailable: boolean;
+    readonly RemoteManagers: readonly { readonly NodeID: string; readonly Addr: string }[] | null;
+  };
+}
+
+/** The response to a write. Networks use `Id` and `Warning`, and other objects the other two. */
+export interface EngineWriteResponse {
+  readonly ID?: string;
+  readonly Warnings?: readonly string[] | null;
+  readonly Id?: string;
+  readonly Warning?: string;
+}

@@ -87,9 +87,15 @@ export function createOrchestrator(
     publishLogs: (session, chunks) => logs.push(session, chunks),
     takeLogs: (request) => logs.take(request),
     streams: {
-      open: onceReady((request, { checkHost, wakeNode }) => {
-        const { nodeId } = resolveStreamTarget(context.view(), request, checkHost);
-        return relay.open(nodeId, request, () => wakeNode(nodeId));
+      open: onceReady((request, { checkAccess, checkHost, wakeNode }) => {
+        const { nodeId, needsHostAccess } = resolveStreamTarget(context.view(), request, checkHost);
+        return relay.open(nodeId, request, {
+          wakeNode: () => wakeNode(nodeId),
+          checkAccess() {
+            checkAccess();
+            if (needsHostAccess) checkHost();
+          },
+        });
       }),
       accept: onceReady((nodeId) => relay.accept(nodeId)),
       send: (key, frames) => relay.send(key, frames),

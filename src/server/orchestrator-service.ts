@@ -142,10 +142,17 @@ export interface WorkloadSummary {
 
 /** Relays streams between clients and tasks. See `STREAM_METHODS`. */
 export interface StreamService {
-  /** `checkHost` is called if the task has host privileges, and throws to deny the request. */
+  /**
+   * `checkAccess` is called for as long as the stream is open, and so is `checkHost` if the task
+   * has host privileges. Both throw to deny access.
+   */
   open(
     request: StreamRequest,
-    hooks: { readonly checkHost: () => void; readonly wakeNode: (nodeId: string) => void },
+    hooks: {
+      readonly checkAccess: () => void;
+      readonly checkHost: () => void;
+      readonly wakeNode: (nodeId: string) => void;
+    },
   ): Promise<string>;
   accept(nodeId: string): Promise<readonly PendingTaskStream[]>;
   send(key: string, frames: readonly StreamFrame[]): Promise<StreamSendResult>;

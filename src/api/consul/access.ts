@@ -2,13 +2,13 @@ import { markActivity } from "../../lib/util/activity.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import { ALLOW_ALL, createAuthorizer } from "../../model/acl/index.ts";
+import { ALLOW_ALL, type Authorizer, createAuthorizer } from "../../model/acl/index.ts";
 import { ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
 import { authorizeCaller, isAdministrator, type PrivilegeLevel } from "../callers/index.ts";
 import { withAclEnforcement } from "./agent-acl.ts";
 import type { AgentAclService, AgentApi } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
-import type { HttpApiRequest } from "./request.ts";
+import { HttpApiRequest } from "./request.ts";
 import type { Route, RouteContext } from "./route.ts";
 import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./route-response.ts";
 import { checkQueryOptions } from "./scope.ts";
@@ -117,6 +117,23 @@ async function handleGuarded(
   context: RouteContext,
 ): Promise<RouteResponse> {
   const authorizer = await context.access.authorizer(call.token);
+  const response = await handleAs(authorizer, route, call, context);
+  const mayHaveWaited =
+    call.method === "GET" && (call.query.has("index") || call.query.has("hash"));
+  if (!mayHaveWaited) return response;
+  // The token may have expired or lost permissions during the wait.
+  const current = await context.access.authorizer(call.token);
+  if (current === authorizer) return response;
+  const where = { path: call.path, rest: call.rest, query: call.query.without("index", "hash") };
+  return handleAs(current, route, new HttpApiRequest(where, call.source), context);
+}
+
+async function handleAs(
+  authorizer: Authorizer,
+  route: Route,
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<RouteResponse> {
   const agent = withAclEnforcement(context.agent, authorizer, context.config.nodeName);
   const response = await toAwaitable(
     route.handle(call, {

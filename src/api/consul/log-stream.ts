@@ -1,5 +1,7 @@
-import type { LogLevel, LogLine } from "../../lib/platform/index.ts";
-import { DROPPED_LOG_REPORT_INTERVAL_MS } from "./limits.ts";
+import type { Clock, LogLevel, LogLine } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { DROPPED_LOG_REPORT_INTERVAL_MS, STREAM_ACCESS_CHECK_INTERVAL_MS } from "./limits.ts";
 import type { RouteContext } from "./route.ts";
 import type { EventStreamBody } from "./route-response.ts";
 
@@ -43,6 +45,41 @@ export function streamLog(
         [Symbol.dispose]: () => {
           subscription[Symbol.dispose]();
           retry?.[Symbol.dispose]();
+        },
+      };
+    },
+  };
+}
+
+/**
+ * Ends a stream once `checkAccess` rejects with code `permission-denied`. Other errors are ignored,
+ * because the log is needed most when the servers are unreachable.
+ */
+export function endWhenDenied(
+  body: EventStreamBody,
+  clock: Clock,
+  checkAccess: () => Promise<void>,
+): EventStreamBody {
+  return {
+    listen(sink) {
+      let isOpen = true;
+      const check = async (): Promise<void> => {
+        try {
+          await checkAccess();
+        } catch (error) {
+          crashOnBug(error);
+          if (error instanceof KvorumError && error.code === "permission-denied")
+            return sink.end("");
+        }
+        if (isOpen) timer = clock.after(STREAM_ACCESS_CHECK_INTERVAL_MS, () => void check());
+      };
+      let timer = clock.after(STREAM_ACCESS_CHECK_INTERVAL_MS, () => void check());
+      const listener = body.listen(sink);
+      return {
+        [Symbol.dispose]: () => {
+          isOpen = false;
+          timer[Symbol.dispose]();
+          listener[Symbol.dispose]();
         },
       };
     },

@@ -57,6 +57,11 @@ export class QueryParams {
     return at === -1 ? EMPTY_BYTES : (this.#values[at] ?? EMPTY_BYTES);
   }
 
+  without(...omitted: readonly string[]): QueryParams {
+    const isKept = (_: unknown, at: number): boolean => !omitted.includes(this.#names[at] ?? "");
+    return new QueryParams(this.#names.filter(isKept), this.#values.filter(isKept));
+  }
+
   all(name: string): string[] {
     return this.#values.filter((_, at) => this.#names[at] === name).map(byteStringToUtf8);
   }

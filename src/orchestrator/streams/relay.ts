@@ -68,6 +68,14 @@ interface Side {
   readonly peer: End;
   readonly isClient: boolean;
   readonly changed: Condition;
+  readonly checkAccess: () => void;
+}
+
+interface StreamHooks {
+  /** Notifies a node that is not polling for streams. */
+  readonly wakeNode: () => void;
+  /** Throws once the client's token no longer allows the stream. */
+  readonly checkAccess: () => void;
 }
 
 /** The streams that a node has yet to accept. */
@@ -88,16 +96,19 @@ export class StreamRelay {
 
   /**
    * Opens a stream to a node for an authorized request. Once the node accepts the stream, returns
-   * the key that identifies the client's end. Calls `wakeNode` if the node is not polling for
-   * streams.
+   * the key that identifies the client's end.
    */
-  async open(nodeId: string, request: StreamRequest, wakeNode: () => void): Promise<string> {
+  async open(
+    nodeId: string,
+    request: StreamRequest,
+    { wakeNode, checkAccess }: StreamHooks,
+  ): Promise<string> {
     if (this.#sides.size >= 2 * MAX_STREAMS)
       throw new KvorumError(
         "too-many-requests",
         `Too many streams to tasks are open: the maximum is ${MAX_STREAMS}`,
       );
-    const { own: client, peer: node, changed } = this.#createStream();
+    const { own: client, peer: node, changed } = this.#createStream(checkAccess);
     const offer = { key: node.key, request };
     const isSettled = (): boolean => node.isUsed || node.isClosed;
     try {
@@ -138,6 +149,7 @@ export class StreamRelay {
     const { peer, changed } = side;
     const hasSpace = (): boolean => peer.inboxBytes < MAX_STREAM_BUFFER_BYTES;
     await changed.wait(() => hasSpace() || !isOpen(side), STREAM_LONG_POLL_TIMEOUT_MS);
+    this.#revokeIfDenied(side);
     if (!isOpen(side)) return "closed";
     if (!hasSpace()) return "full";
     peer.inbox.push(...frames);
@@ -163,6 +175,7 @@ export class StreamRelay {
    */
   async keepAlive(key: string): Promise<boolean> {
     const side = this.#use(key);
+    this.#revokeIfDenied(side);
     const isAlive = (): boolean => isOpen(side) || side.own.inbox.length > 0;
     await side.changed.wait(() => !isAlive(), STREAM_LONG_POLL_TIMEOUT_MS);
     return isAlive();
@@ -190,7 +203,7 @@ export class StreamRelay {
   }
 
   /** Returns the client's side of a new stream. */
-  #createStream(): Side {
+  #createStream(checkAccess: () => void): Side {
     const createEnd = (): End => {
       const key = generateSwarmId(this.#platform.random);
       const end = { key, inbox: [], inboxBytes: 0, isUsed: false, isClosed: false };
@@ -198,10 +211,27 @@ export class StreamRelay {
       return end;
     };
     const changed = new Condition(this.#platform.clock);
-    const side = { own: createEnd(), peer: createEnd(), isClient: true, changed };
+    const side = { own: createEnd(), peer: createEnd(), isClient: true, changed, checkAccess };
     this.#sides.set(side.own.key, side);
-    this.#sides.set(side.peer.key, { own: side.peer, peer: side.own, isClient: false, changed });
+    this.#sides.set(side.peer.key, { ...side, own: side.peer, peer: side.own, isClient: false });
     return side;
+  }
+
+  /**
+   * Ends an open stream whose token no longer allows it. The node aborts the action, and the
+   * client receives the reason in place of the unread output.
+   */
+  #revokeIfDenied(side: Side): void {
+    if (!isOpen(side)) return;
+    try {
+      side.checkAccess();
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      const [client, node] = side.isClient ? [side.own, side.peer] : [side.peer, side.own];
+      const message = `The ACL token no longer allows this stream: ${error.message}`;
+      client.inbox = [{ kind: "error", message }];
+      this.close(node.key);
+    }
   }
 
   #use(key: string): Side {

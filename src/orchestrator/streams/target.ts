@@ -7,25 +7,26 @@ import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";
 const MAX_PORT = 65_535;
 
 /**
- * Validates a request and returns its task. Calls `checkHost` if the stream would give access to a
+ * Validates a request and returns its node. Calls `checkHost` if the stream would give access to a
  * task with host privileges.
  */
 export function resolveStreamTarget(
   view: WorkloadStateView,
   request: StreamRequest,
   checkHost: () => void,
-): TaskRow {
+): { readonly nodeId: string; readonly needsHostAccess: boolean } {
   validateRequest(request);
   const { taskId, instance, action } = request;
   const task = view.tasks.get(taskId);
   if (task === undefined || (instance !== undefined && !isInstance(task, instance)))
     throw new KvorumError("not-found", `Task ${taskId} not found`);
-  if (action.kind !== "logs" && hasHostAccess(view, task)) checkHost();
+  const needsHostAccess = action.kind !== "logs" && hasHostAccess(view, task);
+  if (needsHostAccess) checkHost();
   const node = view.nodes.get(task.nodeId);
   if (node === undefined) throw new BadRequestError(`Task ${taskId} is not assigned to a node`);
   if (node.status.state === "down")
     throw new KvorumError("conflict", `Task ${taskId} is on node ${node.agentName}, which is down`);
-  return task;
+  return { nodeId: task.nodeId, needsHostAccess };
 }
 
 function validateRequest(request: StreamRequest): void {

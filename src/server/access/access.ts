@@ -7,6 +7,7 @@ import {
   type MethodResponse,
   type TxnResponse,
 } from "../../model/index.ts";
+import type { StreamRequest } from "../../model/workload/index.ts";
 import type {
   IndexedResult,
   PagePosition,
@@ -22,6 +23,7 @@ import {
 } from "./authorization.ts";
 import { METHOD_ACL_CHECKS } from "./method-checks.ts";
 import { canRunHostAccessPods } from "./resources.ts";
+import { resolveStreamRule } from "./streams.ts";
 import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
 import { wereRowsFilteredOut } from "./visible.ts";
@@ -58,10 +60,12 @@ export class AclEnforcer {
     if (!this.settings.enabled) return read;
     const gate: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
     if (isOpen(gate)) return read;
-    // As in Consul, a blocking query keeps the permissions it had when it arrived.
     let requester: AuthorizationContext | undefined;
     return (watch, page) => {
-      requester ??= this.#createRequester(getRequestToken(request));
+      // A blocking query resolves its token again after each wait. The pages of a list do not,
+      // because they all come from the view that the first read was authorized for.
+      if (requester === undefined || (page === undefined && gate.outlivesToken !== true))
+        requester = this.#createRequester(getRequestToken(request));
       authorize(gate, requester, request);
       const found = read(watch, page, requester);
       const rejected = rejectDeniedTransaction(method, requester, request);
@@ -93,6 +97,8 @@ export class AclEnforcer {
     const rejected = rejectDeniedTransaction(method, requester, request);
     if (rejected !== undefined) return rejected as MethodResponse<M>;
     const response = await run();
+    if (gate.waits === true)
+      authorize(gate, this.#createRequester(getRequestToken(request)), request);
     return gate.show === undefined
       ? response
       : (gate.show(
@@ -129,6 +135,16 @@ export class AclEnforcer {
     if (!this.settings.enabled) return;
     const authorizer = this.tokens.authorizer(token);
     withDenialDetail(authorizer, () => requirePermission(canRunHostAccessPods(authorizer)));
+  }
+
+  /**
+   * Returns a function that throws an error with code `permission-denied` once the token no longer
+   * allows the stream. The function also works after the stream's task has been deleted.
+   */
+  createStreamCheck(token: string, request: StreamRequest): () => void {
+    if (!this.settings.enabled) return () => undefined;
+    const isAllowed = resolveStreamRule(this.#state, request);
+    return () => requirePermission(isAllowed(this.tokens.authorizer(token)));
   }
 
   #createRequester(token: string): AuthorizationContext {

@@ -34,6 +34,13 @@ export interface MethodAclChecks<M extends MethodName> {
     response: ResponseValue<MethodResponse<M>>,
     request: MethodRequest<M>,
   ) => ResponseValue<MethodResponse<M>>;
+  /** Marks a call that waits for data. It is authorized again before it responds. */
+  readonly waits?: true;
+  /**
+   * Lets a blocking query keep the permissions that it had when it arrived. A removed node learns
+   * of its removal from such a query, although its token is deleted at the same time.
+   */
+  readonly outlivesToken?: true;
 }
 
 /** The value of a read response, or the entire response for other methods. */

@@ -240,6 +240,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Swarm.RenewToken": { enter: checkTokenRenewal },
   "Swarm.Assignments": {
     enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+    outlivesToken: true,
   },
   "Swarm.Networks": {
     enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
@@ -248,10 +249,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Swarm.NameAttached": { enter: checkKnownNode },
   "Swarm.Detach": { enter: checkKnownNode },
   "Swarm.TellLogs": { enter: checkKnownNode },
-  "Swarm.TakeLogs": operatorRead,
+  "Swarm.TakeLogs": { ...operatorRead, waits: true },
   "Stream.Open": { enter: checkStreamAccess },
   "Stream.Accept": { enter: checkKnownNode },
-  // These calls need no ACL token, because the stream's secret key authorizes them.
+  // The stream's secret key authorizes these calls. The relay checks the token that opened it.
   "Stream.Send": OPEN,
   "Stream.Receive": OPEN,
   "Stream.KeepAlive": OPEN,

@@ -1,16 +1,26 @@
+import type { Authorizer } from "../../model/acl/index.ts";
 import { getInstanceName, type StreamRequest } from "../../model/workload/index.ts";
+import type { StateStore } from "../state/index.ts";
 import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 import { canAccessKubernetesResources } from "./resources.ts";
 
-/**
- * Authorizes a stream. Logs require read access, and other streams require write access. The
- * `operator` rule grants access to any task, and a `kubernetes_namespace` rule to that namespace's
- * pods. The orchestrator checks the `host` rule separately.
- */
 export function checkStreamAccess(
   { authorizer, state }: AuthorizationContext,
   { request }: { readonly request: StreamRequest },
 ): void {
+  requirePermission(resolveStreamRule(state, request)(authorizer));
+}
+
+/**
+ * Returns the rule that a token must satisfy for a stream. Logs require read access, and other
+ * streams require write access. The `operator` rule grants access to any task, and a
+ * `kubernetes_namespace` rule to that namespace's pods. The orchestrator checks the `host` rule
+ * separately.
+ */
+export function resolveStreamRule(
+  state: StateStore,
+  request: StreamRequest,
+): (authorizer: Authorizer) => boolean {
   const access = request.action.kind === "logs" ? "read" : "write";
   const { tasks, services } = state.workloads.view();
   const task = tasks.get(request.taskId);
@@ -19,9 +29,7 @@ export function checkStreamAccess(
   // Kubernetes namespace.
   const frontEnd = task && services.get(task.serviceId)?.spec.Owner?.FrontEnd;
   if (task === undefined || namespace === "" || frontEnd !== "kubernetes")
-    return requirePermission(authorizer.allowsGlobal("operator", access));
-  const name = getInstanceName(task) ?? "";
-  requirePermission(
-    canAccessKubernetesResources(authorizer, { kind: "Pod", namespace, name }, access),
-  );
+    return (authorizer) => authorizer.allowsGlobal("operator", access);
+  const pod = { kind: "Pod", namespace, name: getInstanceName(task) ?? "" } as const;
+  return (authorizer) => canAccessKubernetesResources(authorizer, pod, access);
 }

@@ -177,6 +177,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Swarm.Retire": (deps, request) => requireOrchestrator(deps).retire(request),
   "Stream.Open": (deps, { request, options }) =>
     requireOrchestrator(deps).streams.open(request, {
+      checkAccess: deps.context.access.createStreamCheck(options.token, request),
       checkHost: () => deps.context.access.checkHostTask(options.token),
       wakeNode: (nodeId) =>
         deps.context.pools.fireEvent(TASK_STREAM_REQUEST_EVENT, Buffer.from(nodeId)),

@@ -6,12 +6,13 @@ import {
 } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../lib/util/json.ts";
+import type { Authorizer } from "../../../model/acl/index.ts";
 import { memberFilterType } from "../../../model/filter/index.ts";
 import type { AgentMember } from "../../../model/index.ts";
 import { requirePermission } from "../agent-acl.ts";
 import { combineErrors, createBadRequestError } from "../errors.ts";
 import { respondWithList } from "../list-response.ts";
-import { streamLog } from "../log-stream.ts";
+import { endWhenDenied, streamLog } from "../log-stream.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { bytesResponse, emptyResponse, jsonResponse } from "../route-response.ts";
 import { compileRowFilter } from "./catalog-filter.ts";
@@ -126,13 +127,16 @@ export const agentRoutes: readonly Route[] = [
       400: "The log level is unknown",
     },
     handle(call, context) {
-      requirePermission(
-        context.authorizer,
-        context.authorizer.allows("agent", context.config.nodeName, "read"),
-      );
+      const checkAccess = (authorizer: Authorizer): void =>
+        requirePermission(authorizer, authorizer.allows("agent", context.config.nodeName, "read"));
+      checkAccess(context.authorizer);
       const level = parseLogLevel(call.query.get("loglevel"));
       const format = call.query.has("logjson") ? formatLogJson : formatLogLine;
-      return bytesResponse("text/plain; charset=utf-8", streamLog(context.platform, level, format));
+      const lines = streamLog(context.platform, level, format);
+      const body = endWhenDenied(lines, context.platform.clock, async () =>
+        checkAccess(await context.access.authorizer(call.token)),
+      );
+      return bytesResponse("text/plain; charset=utf-8", body);
     },
   },
   {

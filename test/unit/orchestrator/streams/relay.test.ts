@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes, randomInt } from "node:crypto";
 import { describe, it } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import {
   MAX_STREAM_SEND_BYTES,
   type StreamFrame,
@@ -12,6 +13,7 @@ import {
   MAX_STREAM_NOTIFY_ATTEMPTS,
   MAX_STREAMS,
   STREAM_IDLE_TIMEOUT_MS,
+  STREAM_LONG_POLL_TIMEOUT_MS,
   STREAM_NOTIFY_RETRY_INTERVAL_MS,
 } from "../../../../src/orchestrator/streams/limits.ts";
 import { StreamRelay } from "../../../../src/orchestrator/streams/relay.ts";
@@ -26,9 +28,15 @@ class Harness {
     random: { int: (below) => randomInt(below), bytes: randomBytes },
   });
   wakeUps = 0;
+  isTokenValid = true;
 
   open(): Promise<string> {
-    return this.relay.open("node", REQUEST, () => this.wakeUps++);
+    return this.relay.open("node", REQUEST, {
+      wakeNode: () => this.wakeUps++,
+      checkAccess: () => {
+        if (!this.isTokenValid) throw new KvorumError("permission-denied", "ACL not found");
+      },
+    });
   }
 
   async connect(): Promise<{ client: string; node: string }> {
@@ -140,5 +148,38 @@ describe("stream relay", () => {
     await assert.rejects(harness.open(), { code: "too-many-requests" });
     for (const key of [keys.client, keys.node]) harness.relay.close(key);
     await harness.connect();
+  });
+});
+
+describe("a stream whose token is deleted", () => {
+  const REVOKED = /no longer allows this stream: ACL not found/;
+
+  for (const sender of ["client", "node"] as const)
+    it(`relays nothing more from the ${sender}`, async () => {
+      const harness = new Harness();
+      const keys = await harness.connect();
+      const [client, node] = [harness.wrap(keys.client), harness.wrap(keys.node)];
+      const input = node.receive();
+      const output = client.readOutput(async () => assert.fail("received output"));
+      harness.isTokenValid = false;
+      await { client, node }[sender].send([data(Buffer.from("secret"))]);
+      await assert.rejects(output, REVOKED);
+      assert.equal(await input, undefined);
+      await settle();
+      assert.equal(node.signal.aborted, true);
+    });
+
+  it("ends although it is idle", async () => {
+    const harness = new Harness();
+    const keys = await harness.connect();
+    const [client, node] = [harness.wrap(keys.client), harness.wrap(keys.node)];
+    const ended = assert.rejects(
+      client.readOutput(async () => undefined),
+      REVOKED,
+    );
+    harness.isTokenValid = false;
+    await harness.advance(STREAM_LONG_POLL_TIMEOUT_MS);
+    await ended;
+    assert.equal(node.signal.aborted, true);
   });
 });

@@ -101,6 +101,58 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
         }
   });
 
+  describe("a request that outlives its token", () => {
+    const RULES = `key_prefix "" { policy = "list" } service_prefix "" { policy = "read" }
+      node_prefix "" { policy = "read" } agent_prefix "" { policy = "read" }`;
+    const get = (path: string, token: string): Promise<Response> =>
+      fetch(`http://${node.httpAddresses[0]}/v1/${path}`, { headers: { "X-Consul-Token": token } });
+    const register = (Port: number) => manage("PUT", "agent/service/register", { Name: "w", Port });
+    const reads = {
+      "kv/rotated": (value: number) => manage("PUT", "kv/rotated", value),
+      "kv/rotated?recurse": (value: number) => manage("PUT", "kv/rotated", value),
+      "health/service/w": register,
+      "agent/service/w": register,
+    };
+    let port = 1000;
+    const revocations = {
+      deleted: async (token: string) => {
+        const { AccessorID } = JSON.parse((await call("GET", "acl/token/self", token)).text);
+        await manage("DELETE", `acl/token/${AccessorID}`);
+      },
+      narrowed: async (token: string) => {
+        const { AccessorID } = JSON.parse((await call("GET", "acl/token/self", token)).text);
+        await manage("PUT", `acl/token/${AccessorID}`, { Policies: [] });
+      },
+    };
+
+    for (const [how, revoke] of Object.entries(revocations)) {
+      for (const [path, change] of Object.entries(reads))
+        it(`gets no later change of ${path} if the token is ${how}`, async () => {
+          await change(++port);
+          const token = await createToken(`waits-${port}`, RULES);
+          const { headers } = await until("the first change is visible", async () => {
+            const response = await get(path, token);
+            return (await response.text()).length > 2 && response;
+          });
+          const hash = headers.get("X-Consul-ContentHash");
+          const position = hash ? `hash=${hash}` : `index=${headers.get("X-Consul-Index")}`;
+          const waiting = get(`${path}${path.includes("?") ? "&" : "?"}${position}`, token);
+          await revoke(token);
+          await change(++port);
+          const text = await (await waiting).text();
+          assert.match(text, /^(\[\]|)$|ACL not found|Permission denied/);
+        });
+
+      it(`ends the log stream if the token is ${how}`, async () => {
+        const token = await createToken(`monitors-${how}`, RULES);
+        const stream = await get("agent/monitor", token);
+        assert.equal(stream.status, 200);
+        await revoke(token);
+        await stream.text();
+      });
+    }
+  });
+
   it("filters the overview and service events by the token's permissions", async () => {
     const Check = { CheckID: "c", Name: "c", ServiceID: "secret", Status: "critical" };
     const Service = { Service: "secret" };

@@ -9,7 +9,7 @@ import { generateDnsConfig } from "./dns-walk/config.ts";
 import { generateQuestion } from "./dns-walk/questions.ts";
 import { Rng } from "./walk/rng.ts";
 
-const USAGE = `npm run dns-walk -- [--walks 5] [--questions 300] [--seed 1]
+const USAGE = `npm run compare:dns -- [--walks 5] [--questions 300] [--seed 1]
 Starts this Kvorum and the real Consul 1.8.7 (scripts/peers installs it) with the same configuration of DNS, made by chance, puts the same catalog at
 random into both, and asks both the same questions: names, types, EDNS, subnets, broken messages, over UDP and TCP. Prints the answers that differ.`;
 const CONCURRENCY = 8;

@@ -10,7 +10,7 @@ import { neighbourSteps } from "./walk/neighbours.ts";
 import { findOrderMismatch, type IndexPair, normalizeResponse } from "./walk/normalize.ts";
 import { generateSteps, type Step } from "./walk/steps.ts";
 
-const USAGE = `npm run walk -- [--walks 20] [--writes 40] [--seed 1] [--neighbours]
+const USAGE = `npm run compare:http -- [--walks 20] [--writes 40] [--seed 1] [--neighbours]
 Starts this Kvorum and the real Consul 1.8.7 (scripts/peers installs it) and sends both the same requests at random: keys, sessions, transactions,
 catalog, queries, and reads of all of it. Compares every answer, and over a whole walk the order of all indexes. Prints what led to a difference.
 With --neighbours it sends, instead, bodies that are one field away from good ones: each field of what is registered, in every type of JSON.`;

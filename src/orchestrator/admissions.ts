@@ -51,7 +51,7 @@ export class NodeAdmissionQueue {
    * Returns the agent's existing node or creates one. Rejects like `admitNode`, or with
    * `too-many-requests`.
    */
-  take(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
+  submit(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
     if (this.#waiting.length >= MAX_QUEUED_JOIN_REQUESTS)
       return Promise.reject(
         new KvorumError("too-many-requests", "Too many concurrent join requests; try again later"),
@@ -128,7 +128,7 @@ export function admitNode(
   context: OrchestratorContext,
   admission: NodeAdmissionRequest,
 ): Promise<NodeAdmissionResult> {
-  return new NodeAdmissionQueue(context, { run: (task) => task() }).take(admission);
+  return new NodeAdmissionQueue(context, { run: (task) => task() }).submit(admission);
 }
 
 /**
@@ -322,7 +322,7 @@ async function write(
   changes: readonly WorkloadChange[],
 ): Promise<void> {
   if (changes.length === 0) return;
-  const { conflicts } = await context.write(changes, { whole: true });
+  const { conflicts } = await context.write(changes, { atomic: true });
   if (conflicts.length > 0) throw new KvorumError("unavailable", "The cluster changed meanwhile");
 }
 

@@ -112,7 +112,7 @@ export class NetworkAttachmentManager {
       const put = containers.length === 0 ? rest : { ...rest, containers };
       const { conflicts } = await this.#context.write(
         [{ table: "networks", seen: network.modifyIndex, put }],
-        { whole: true },
+        { atomic: true },
       );
       if (conflicts.length === 0) return;
     }

@@ -44,6 +44,6 @@ export async function bootstrapSwarm(
   };
   await context.write(
     [{ table: "clusters", seen: 0, put: cluster }, ...createDefaultNetworks(random)],
-    { whole: true },
+    { atomic: true },
   );
 }

@@ -24,7 +24,7 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
         const { rotation: _, ...put } = cluster;
         try {
           await context.write([{ table: "clusters", seen: cluster.modifyIndex, put }], {
-            whole: true,
+            atomic: true,
           });
           context.logger.info("All nodes have certificates from the new CA");
         } catch (error) {

@@ -172,7 +172,7 @@ export class ControllerManager {
         // Do not write after the term has ended: if this server was re-elected meanwhile, Raft
         // would accept the outdated plan.
         if (signal.aborted) return;
-        const { conflicts } = await this.#context.write(changes, { whole: isAtomic });
+        const { conflicts } = await this.#context.write(changes, { atomic: isAtomic });
         if (isAtomic && conflicts.length > 0) return;
         planner.requeue(conflicts.flatMap(({ at }) => changes[at] ?? []));
         written += 1;
@@ -195,7 +195,7 @@ export class ControllerManager {
       : batches.slice(1);
     for (const { changes } of remaining) {
       if (signal.aborted) return;
-      await this.#context.write(changes, { whole: false }).catch((error: unknown) => {
+      await this.#context.write(changes, { atomic: false }).catch((error: unknown) => {
         if (!isQuotaError(error)) throw error;
       });
     }

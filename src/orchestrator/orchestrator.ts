@@ -137,7 +137,7 @@ export function createOrchestrator(
     // tasks that are not in its store yet.
     report: onceReady(async (report) => {
       await deleteRemovedVolumes(context, report);
-      return reports.take(report);
+      return reports.submit(report);
     }),
     async summarize() {
       if (context.view().cluster === undefined) return undefined;
@@ -145,6 +145,6 @@ export function createOrchestrator(
       summaries ??= new WorkloadSummaryCache(context);
       return summaries.get();
     },
-    admit: onceReady((admission) => admissions.take(admission)),
+    admit: onceReady((admission) => admissions.submit(admission)),
   };
 }

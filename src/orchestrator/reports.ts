@@ -52,7 +52,7 @@ export class StatusReportBatcher {
    * Resolves when the report is written. Rejects with the write's error, or with
    * `too-many-requests`.
    */
-  take(report: NodeReport): Promise<Outcome> {
+  submit(report: NodeReport): Promise<Outcome> {
     if (this.#waiting.length >= MAX_QUEUED_NODE_REPORTS)
       return Promise.reject(
         new KvorumError("too-many-requests", "Too many concurrent status reports; try again later"),
@@ -165,7 +165,7 @@ export class StatusReportBatcher {
       ({ node }) =>
         ({ table: "nodes", seen: node.modifyIndex, put: omitStoreMetadata(node) }) as const,
     );
-    const { conflicts } = await this.#context.write(changes, { whole: false });
+    const { conflicts } = await this.#context.write(changes, { atomic: false });
     return conflicts.flatMap(({ at }) => described[at]?.waiting ?? []);
   }
 }

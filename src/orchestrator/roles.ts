@@ -38,7 +38,7 @@ async function tryWrite(
   changes: readonly WorkloadChange[],
 ): Promise<boolean> {
   try {
-    await write(changes, { whole: false });
+    await write(changes, { atomic: false });
     return true;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;

@@ -22,7 +22,7 @@ export async function deleteRemovedVolumes(
   // Conflicts need no retry here. The node receives the changed row and reports the removal again.
   for (let at = 0; at < removed.length; at += MAX_ENTRY_CHANGES) {
     const batch = removed.slice(at, at + MAX_ENTRY_CHANGES);
-    await context.write(batch.map(toDeletion), { whole: false });
+    await context.write(batch.map(toDeletion), { atomic: false });
   }
 }
 
@@ -43,7 +43,7 @@ export function deleteOrphanedVolumes(context: OrchestratorContext, term: Scope)
       const changes = tracker.list(MAX_ENTRY_CHANGES).map(toDeletion);
       try {
         if (changes.length === 0) await wake.sleep(Number.POSITIVE_INFINITY);
-        else await context.write(changes, { whole: false });
+        else await context.write(changes, { atomic: false });
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         context.logger.warn("Failed to delete volumes; retrying", {

@@ -31,7 +31,7 @@ export interface SuspectedMember {
   readonly accusers: number;
 }
 
-/** Provides the leader with the members of the LAN pool. Implemented by the `node` module. */
+/** Provides the leader with the members of the LAN pool. Implemented by `daemon`. */
 export interface MemberSource {
   /**
    * Returns this datacenter's agents, including failed and departed ones until they are reaped.
@@ -45,16 +45,16 @@ export interface MemberSource {
   /** Registers a listener for new suspicions. It is not called when a suspicion ends. */
   onSuspicion?(listener: () => void): Disposable;
   /** Registers a listener for membership events to record in the journal. */
-  onNews?(listener: (news: JournalPayload) => void): Disposable;
+  onEvent?(listener: (event: JournalPayload) => void): Disposable;
   /** Returns whether an agent that is not in the list recently left, or was pruned or reaped. */
   hasDeparted?(name: string): boolean;
   /** Asks the named agents to compare their services with the catalog. Best effort. */
   requestSync?(names: readonly string[]): void;
   /** Forces a failed member into the left state in all pools. Ignores unknown names. */
-  dismiss(name: string): Promise<void>;
+  forceLeave(name: string): Promise<void>;
 }
 
-/** Provides access to servers in other datacenters. Implemented by the `node` module. */
+/** Provides access to servers in other datacenters. Implemented by `daemon`. */
 export interface DatacenterRouter {
   /**
    * Returns a datacenter's backend. Throws an error with code `unknown-datacenter` with Consul's
@@ -63,7 +63,7 @@ export interface DatacenterRouter {
   of(datacenter: string): RpcBackend;
 }
 
-/** Gossip operations used by server endpoints. Implemented by the `node` module. */
+/** Gossip operations used by server endpoints. Implemented by `daemon`. */
 export interface GossipPoolService {
   /**
    * Broadcasts an event to the LAN pool without coalescing. Throws an error with code `bad-request`
@@ -108,7 +108,7 @@ export interface ServerSettings {
   /**
    * Determines which agents may use auto-config (`auto_config.authorization`). Disabled if omitted.
    */
-  readonly introductions?: AutoConfigAuthRules | undefined;
+  readonly autoConfigAuth?: AutoConfigAuthRules | undefined;
   /**
    * True if nodes authenticate with swarm certificates. In that case, a removed node can no longer
    * call servers.

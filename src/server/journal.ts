@@ -40,7 +40,7 @@ export function recordJournalEvents(
       known = { name, term };
       journal.record({ kind: "leader", term, leader: name });
     }),
-    members?.onNews?.((subscription) => journal.record(subscription)),
+    members?.onEvent?.((subscription) => journal.record(subscription)),
     hub.onEvents((events) => {
       isReplayDone ||= raft.status().appliedIndex >= initialLastIndex;
       for (const event of events) {

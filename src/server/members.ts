@@ -102,7 +102,7 @@ export class ClusterMemberList {
     this.#pool?.requestSync?.(names);
   }
 
-  async dismiss(name: string): Promise<void> {
-    await this.#pool?.dismiss(name);
+  async forceLeave(name: string): Promise<void> {
+    await this.#pool?.forceLeave(name);
   }
 }

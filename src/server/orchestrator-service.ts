@@ -177,13 +177,13 @@ export interface OrchestratorContext {
    */
   onceChanged(changed: () => void, tables?: readonly WorkloadTable[]): Disposable;
   /**
-   * Writes a batch, atomically if `whole` is set. Rejects with code `not-leader`, `no-leader` or
+   * Writes a batch, all or nothing if `atomic`. Rejects with code `not-leader`, `no-leader` or
    * `unavailable`. Rejects with code `quota` if the store has no room for some of the changes; the
    * rest of a non-atomic batch is still written. `origin` defaults to `leader`.
    */
   write(
     changes: readonly WorkloadChange[],
-    options: { readonly whole: boolean; readonly origin?: WriteOrigin },
+    options: { readonly atomic: boolean; readonly origin?: WriteOrigin },
   ): Promise<WorkloadWriteResult>;
   /** Writes task statuses. Rejects with the same errors as `write`. */
   report(reports: readonly TaskReport[]): Promise<WorkloadWriteResult>;

@@ -36,7 +36,7 @@ export function createOrchestratorContext(
     },
     write: (batch, options) => {
       const write = (changes: readonly WorkloadChange[]) => writeChanges(context, changes, options);
-      return options.whole ? write(batch) : writeWithDistinctVersions(batch, write);
+      return options.atomic ? write(batch) : writeWithDistinctVersions(batch, write);
     },
     report: async (reports) => {
       const at = platform.clock.wall();
@@ -81,17 +81,17 @@ export function createOrchestratorContext(
 async function writeChanges(
   context: ServerContext,
   changes: readonly WorkloadChange[],
-  { whole, origin = "leader" }: Parameters<OrchestratorContext["write"]>[1],
+  { atomic, origin = "leader" }: Parameters<OrchestratorContext["write"]>[1],
 ): Promise<WorkloadWriteResult> {
   const at = context.platform.clock.wall();
   const write = async (batch: readonly WorkloadChange[]): Promise<WorkloadWriteResult> =>
     unwrapWriteOutcome(
-      await propose(context, "swarm.write", { changes: batch, whole, at }, origin),
+      await propose(context, "swarm.write", { changes: batch, whole: atomic, at }, origin),
     );
   try {
     return await write(changes);
   } catch (error) {
-    if (whole || !isQuotaError(error)) throw error;
+    if (atomic || !isQuotaError(error)) throw error;
     const fitting = context.quota.selectChanges(changes, origin);
     if (fitting.length === changes.length) return write(changes);
     if (fitting.length > 0) await write(fitting);

@@ -349,10 +349,10 @@ class Dispatcher {
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
-    const { isReadOnly: looks } = RPC_METHODS[method];
+    const { isReadOnly } = RPC_METHODS[method];
     if (forwarded) return this.#runAsLeader(method, request);
     if (
-      looks &&
+      isReadOnly &&
       method !== "Operator.AutopilotHealth" &&
       getRequestConsistency(request) === "stale"
     )
@@ -374,7 +374,7 @@ class Dispatcher {
       runLocally: () => this.#runAsLeader(method, request),
       runOnLeader: (leader, onCancelRemote) =>
         context.rpc.call(leader, method, request, { onCancel: onCancelRemote }),
-      reads: looks,
+      reads: isReadOnly,
       cancel,
     });
   }

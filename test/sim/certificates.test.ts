@@ -84,7 +84,7 @@ class CertificateWorld {
       datacenter: "dc1",
       domain: "consul",
       allowsClientRequests: () => false,
-      introductions: undefined,
+      autoConfigServer: undefined,
       authorities: () => [],
     });
     this.#identity = {

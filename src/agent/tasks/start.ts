@@ -164,7 +164,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     nodeId,
     onDisk: `${options.directory}/files`,
   });
-  const formerNodes =
+  const orphanCleaner =
     engine &&
     new OrphanedContainerCleaner({
       engine,
@@ -174,12 +174,12 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       platform,
     });
   const containers =
-    engine === undefined || monitor === undefined || formerNodes === undefined
+    engine === undefined || monitor === undefined || orphanCleaner === undefined
       ? undefined
       : new DockerTaskDriver(scope, {
           engine,
           monitor,
-          formerNodes,
+          orphanCleaner,
           nodeId,
           clock,
           logger,
@@ -278,7 +278,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       await taskFiles.removeAll();
       if (isComplete || !hadContainers) return;
       logger.warn("Cannot remove the containers of this node while its engine is unavailable");
-      await formerNodes?.recordOwner();
+      await orphanCleaner?.recordOwner();
     },
   };
 }

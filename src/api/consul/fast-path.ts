@@ -43,7 +43,7 @@ export class HttpFastPathServer {
     this.#writer = new ResponseEncoder(context);
   }
 
-  take(socket: Socket): void {
+  accept(socket: Socket): void {
     const connection = new FastPathConnection(socket, this.#context, this.#writer, (bytes) => {
       this.#open.delete(connection);
       if (bytes === undefined) return;

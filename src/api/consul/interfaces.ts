@@ -48,7 +48,7 @@ export interface FireEventRequest
   readonly token: string;
 }
 
-/** Fires and lists user events. Implemented by the `agent` module. */
+/** Fires and lists user events. Implemented by `agent/discovery`. */
 export interface UserEventService {
   /**
    * Resolves once the event is sent. Rejects with code `internal` and Consul's message if the event
@@ -94,7 +94,7 @@ export interface CacheControl {
   readonly mustRevalidate: boolean;
 }
 
-/** The agent's read cache. Implemented by the `agent` module. */
+/** The agent's read cache. Implemented by `agent/discovery`. */
 export interface AgentReadCache {
   /**
    * Reads through the cache. `ageMs` is the time since the entry was last known to be current.
@@ -121,7 +121,7 @@ export interface MaintenanceRequest {
 }
 
 /**
- * The services and checks registered with this agent. Implemented by the `agent` module. Errors use
+ * The services and checks registered with this agent. Implemented by `agent/discovery`. Errors use
  * Consul's messages and codes.
  */
 export interface LocalServiceRegistry {
@@ -183,8 +183,8 @@ export interface SwarmMember {
 }
 
 /**
- * The agent operations that the HTTP API needs in addition to the backend. Implemented by the
- * `node` module.
+ * The agent operations that the HTTP API needs in addition to the backend. Implemented by
+ * `daemon`.
  */
 export interface AgentApi {
   /** Returns the `agent/self` response: Config, DebugConfig, Coord, Member, Stats, Meta. */
@@ -284,7 +284,7 @@ export interface HttpConfig {
   readonly discoveryMaxStaleMs: number;
 }
 
-/** The agent's ACL operations. Implemented by the `node` module. */
+/** The agent's ACL operations. Implemented by `daemon`. */
 export interface AgentAclService {
   /**
    * Resolves a token to its authorizer. Rejects with code `permission-denied` if the token is

@@ -119,7 +119,7 @@ function installFastPath(server: Server | SecureServer, context: HttpContext): H
     socket.allowHalfOpen = true;
     if (socket.destroyed) return;
     if (bypasses) handOff(socket);
-    else fastPath.take(socket);
+    else fastPath.accept(socket);
   });
   return fastPath;
 }

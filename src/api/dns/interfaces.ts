@@ -23,7 +23,7 @@ export interface DnsLocalReadResult<M extends DnsReadMethod> {
 
 /**
  * Synchronous, possibly stale access to the state of the server in this process. Implemented by
- * `node`.
+ * `daemon`.
  */
 export interface DnsLocalStateReader {
   /** Returns `undefined` if the result is too large to read at once, so that it needs an RPC. */
@@ -68,7 +68,7 @@ export interface LocalPreparedQueryResult {
  */
 export type DnsRpcBackend = Pick<RpcBackend, "call">;
 
-/** The agent cache. Implemented by `node`. */
+/** The agent cache. Implemented by `daemon`. */
 export interface DnsAgentCache {
   get<M extends "Health.ServiceNodes" | "Query.Execute">(
     method: M,

@@ -30,7 +30,7 @@ export interface LocalSwarmStatus {
 }
 
 /**
- * The node operations that the Engine API needs. Implemented by the `node` module. API errors are
+ * The node operations that the Engine API needs. Implemented by `daemon`. API errors are
  * returned as responses with a `{ message }` body. Methods reject with a `KvorumError` only if
  * there is no response: `no-leader`, `unavailable` or `timeout`.
  */

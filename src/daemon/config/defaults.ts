@@ -13,7 +13,7 @@ function buildDefaults(which: "default" | "inDev"): SettingsTree {
   return buildSettingsTree(
     ALL_SETTINGS.flatMap((entry): [string, SettingValue][] => {
       const value = entry[which];
-      return value === undefined || entry.formerly !== undefined ? [] : [[entry.key, value]];
+      return value === undefined || entry.legacyKey !== undefined ? [] : [[entry.key, value]];
     }),
   );
 }

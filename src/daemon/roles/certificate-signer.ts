@@ -74,7 +74,7 @@ export interface CertificateSignerOptions {
    * Returns settings to agents with a valid intro token, and rejects others with
    * `permission-denied` (`auto_config.authorization`).
    */
-  readonly introductions: AutoConfigServer | undefined;
+  readonly autoConfigServer: AutoConfigServer | undefined;
   /** Returns the CAs that this server trusts in addition to the cluster's own, in PEM format. */
   readonly authorities: () => readonly string[];
 }
@@ -177,12 +177,12 @@ function rejectServerImpersonation(
  * enabled, or if it is renewing its own `auto_config` certificate.
  */
 function mayBeClient(
-  { allowsClientRequests, introductions }: CertificateSignerOptions,
+  { allowsClientRequests, autoConfigServer }: CertificateSignerOptions,
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
 ): boolean {
   if (caller === undefined) return false;
   const renews =
-    introductions !== undefined &&
+    autoConfigServer !== undefined &&
     caller.verifyError === undefined &&
     caller.name !== "" &&
     caller.name === agentId;
@@ -191,15 +191,15 @@ function mayBeClient(
 
 /** Returns the `auto_config` settings. Requires TLS, because they contain secrets. */
 async function getAutoConfigSettings(
-  { introductions }: CertificateSignerOptions,
+  { autoConfigServer }: CertificateSignerOptions,
   introduction: NonNullable<SigningRequest["introduction"]>,
   caller: TlsPeer | undefined,
 ): Promise<Readonly<Record<string, unknown>>> {
-  if (introductions === undefined)
+  if (autoConfigServer === undefined)
     throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
   if (caller === undefined)
     throw new KvorumError("permission-denied", "Permission denied: Auto Config requires TLS");
-  return introductions.getSettings(introduction);
+  return autoConfigServer.getSettings(introduction);
 }
 
 export interface CertificateServiceOptions {
@@ -208,7 +208,7 @@ export interface CertificateServiceOptions {
   readonly rpc: RpcTransport;
   readonly security: AgentTlsManager;
   readonly state: StateStore;
-  readonly introductions: AutoConfigServer | undefined;
+  readonly autoConfigServer: AutoConfigServer | undefined;
 }
 
 /** Makes a server handle signing requests and trust the cluster's CAs. */
@@ -218,7 +218,7 @@ export function serveCertificateRequests({
   rpc,
   security,
   state,
-  introductions,
+  autoConfigServer,
 }: CertificateServiceOptions): Disposable {
   const logger = platform.log.logger.named("server");
   rpc.signCertificates(
@@ -228,7 +228,7 @@ export function serveCertificateRequests({
       datacenter: config.datacenter,
       domain: config.dns.domain,
       allowsClientRequests: () => security.allowsAutoEncrypt,
-      introductions,
+      autoConfigServer,
       authorities: () => security.configuredCas,
     }),
   );

@@ -82,7 +82,7 @@ export class GossipMemberSource implements MemberSource {
     return this.#pools.lan.onSuspicion(() => listener());
   }
 
-  onNews(listener: (news: JournalPayload) => void): Disposable {
+  onEvent(listener: (event: JournalPayload) => void): Disposable {
     const { lan } = this.#pools;
     const members = lan.onMember(({ change, member }) => {
       if (change !== "update")
@@ -111,7 +111,7 @@ export class GossipMemberSource implements MemberSource {
     broadcastSyncRequest(this.#pools.lan, names);
   }
 
-  async dismiss(name: string): Promise<void> {
+  async forceLeave(name: string): Promise<void> {
     const { lan, wan } = this.#pools;
     await Promise.all([
       ignoreNotFound(lan.forceLeave(name)),

@@ -34,7 +34,7 @@ export function buildServerSettings(
     coordinatePeriodMs: config.gossip.coordinates.flushMs,
     failedAfterMs: SERVER_FAILURE_TIMEOUT_MS,
     deadAfterMs: DEAD_SERVER_TIMEOUT_MS,
-    introductions: config.autoConfig.authorization,
+    autoConfigAuth: config.autoConfig.authorization,
     bootstrapConfigEntries: config.bootstrapConfigEntries,
     storeQuotaBytes: config.limits.storeQuotaBytes,
     journalValues: config.access.journalValues,

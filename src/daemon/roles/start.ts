@@ -121,7 +121,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         usesSwarmCertificates,
       }),
     );
-    const introductions = await AutoConfigServer.open(config, platform.clock);
+    const autoConfigServer = await AutoConfigServer.open(config, platform.clock);
     scope.use(
       serveCertificateRequests({
         config,
@@ -129,7 +129,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         rpc,
         security,
         state: hub.state,
-        introductions,
+        autoConfigServer,
       }),
     );
     const raft = scope.use(await startRaftNode(options, { storage, rpc, hub, stopping }));
@@ -167,7 +167,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     });
     own.tokens = node.tokens;
     if (config.backup.directory !== "") await startBackups(options, { server, raft, scope });
-    introductions?.begin(node.backend, pools?.lan);
+    autoConfigServer?.begin(node.backend, pools?.lan);
     node.opened(await startAgentComponents(node, options, scope, server.local));
     stopping.checkpoint();
     if (pools !== undefined)

@@ -127,7 +127,7 @@ export class AutoscaleController {
     if (changes.length === 0) return;
     // A write conflict needs no retry, because the next autoscaling round makes a new decision from
     // the updated state.
-    const { conflicts } = await this.#context.write(changes, { whole: true });
+    const { conflicts } = await this.#context.write(changes, { atomic: true });
     if (conflicts.length > 0 || to === current) return;
     const changed = recordScaleEvent(history, policy, to - current, now);
     this.#states.set(service.id, { history: changed, policy, decision });

@@ -73,7 +73,7 @@ export class HpaReconciler {
     pass.put({ ...hpa, status: buildFailedHpaStatus(hpa, message, pass.now) });
     recordWarning(pass, hpa, "FailedGetScale", message);
     const changes = pass.batch.listChanges();
-    if (changes.length > 0) await this.#context.write(changes, { whole: true });
+    if (changes.length > 0) await this.#context.write(changes, { atomic: true });
   }
 }
 

@@ -23,10 +23,11 @@ export class Transaction {
   /** The changes by table and ID. A later change to a row replaces an earlier one. */
   readonly #changes = new Map<string, WorkloadChange>();
   /**
-   * Maps the table and lowercase name of each changed row to its ID. The value is `undefined` if
-   * the row was removed.
+   * Overrides the store's index of names for the changed rows, by `nameKey`. The value is the row's
+   * ID, or `undefined` if the row was removed.
    */
   readonly #names = new Map<string, string | undefined>();
+  /** Copy-on-write copies of the tables that this transaction changed. */
   readonly #trees = new Map<WorkloadTable, CowTree<Row>>();
   /**
    * Changes that have not been applied to `#view` yet. They are applied lazily, because most
@@ -101,7 +102,7 @@ export class Transaction {
   async commit(): Promise<boolean> {
     if (this.isDryRun || this.#changes.size === 0) return true;
     const { conflicts } = await this.context.write([...this.#changes.values()], {
-      whole: true,
+      atomic: true,
       origin: "client",
     });
     if (conflicts.length > 0) return false;
@@ -114,7 +115,11 @@ export class Transaction {
     this.#unapplied.push(change);
   }
 
-  /** Returns the current versions of some stored rows and of all changed rows, ordered by ID. */
+  /**
+   * Returns the candidates for an index lookup, ordered by ID. The store's indexes do not cover
+   * this transaction, so every row that it changed is added to the `stored` matches, and the rows
+   * that it removed are dropped. The caller must filter the result again.
+   */
   #withChanges<T extends "services" | "volumes">(
     table: T,
     stored: readonly WorkloadRows[T][],
@@ -125,6 +130,7 @@ export class Transaction {
     return [...ids].sort().flatMap((id) => rows.get(id) ?? []);
   }
 
+  /** Returns the index that the stored row must still have at commit, or 0 if it is new. */
   #getVersion(table: WorkloadTable, id: string): number {
     const row = table === "clusters" ? this.base.cluster : this.base[table].get(id);
     return row?.modifyIndex ?? 0;

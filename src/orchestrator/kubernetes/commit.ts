@@ -24,7 +24,7 @@ export async function commitChanges(
     // If this server was re-elected meanwhile, Raft would accept the outdated changes.
     if (signal.aborted) break;
     try {
-      const result = await context.write(piece, { whole: false });
+      const result = await context.write(piece, { atomic: false });
       for (const { why } of result.conflicts) conflicts.add(why);
     } catch (caught) {
       error = caught;

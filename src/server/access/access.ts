@@ -58,22 +58,22 @@ export class AclEnforcer {
     ) => IndexedResult<V>,
   ): StateRead<V> {
     if (!this.settings.enabled) return read;
-    const gate: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
-    if (isOpen(gate)) return read;
+    const checks: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
+    if (isOpen(checks)) return read;
     let requester: AuthorizationContext | undefined;
     return (watch, page) => {
       // A blocking query resolves its token again after each wait. The pages of a list do not,
       // because they all come from the view that the first read was authorized for.
-      if (requester === undefined || (page === undefined && gate.outlivesToken !== true))
+      if (requester === undefined || (page === undefined && checks.outlivesToken !== true))
         requester = this.#createRequester(getRequestToken(request));
-      authorize(gate, requester, request);
+      authorize(checks, requester, request);
       const found = read(watch, page, requester);
       const rejected = rejectDeniedTransaction(method, requester, request);
       if (rejected !== undefined) return { ...found, value: rejected as V };
       // The casts are safe because `V` is the value type of this method's reader.
-      if (gate.show === undefined) return found;
+      if (checks.filter === undefined) return found;
       const all = found.value as ResponseValue<MethodResponse<M>>;
-      const value = gate.show(requester, all, request) as V;
+      const value = checks.filter(requester, all, request) as V;
       // Anonymous callers must not learn that hidden rows exist.
       const filteredByAcls =
         requester.authorizer.accessorId !== ANONYMOUS_TOKEN_ID && wereRowsFilteredOut(value, all);
@@ -90,18 +90,18 @@ export class AclEnforcer {
     run: () => MethodResponse<M> | Promise<MethodResponse<M>>,
   ): Promise<MethodResponse<M>> {
     if (!this.settings.enabled) return run();
-    const gate: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
-    if (isOpen(gate)) return run();
+    const checks: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
+    if (isOpen(checks)) return run();
     const requester = this.#createRequester(getRequestToken(request));
-    authorize(gate, requester, request);
+    authorize(checks, requester, request);
     const rejected = rejectDeniedTransaction(method, requester, request);
     if (rejected !== undefined) return rejected as MethodResponse<M>;
     const response = await run();
-    if (gate.waits === true)
-      authorize(gate, this.#createRequester(getRequestToken(request)), request);
-    return gate.show === undefined
+    if (checks.waits === true)
+      authorize(checks, this.#createRequester(getRequestToken(request)), request);
+    return checks.filter === undefined
       ? response
-      : (gate.show(
+      : (checks.filter(
           requester,
           response as ResponseValue<MethodResponse<M>>,
           request,
@@ -172,17 +172,17 @@ function rejectDeniedTransaction<M extends MethodName>(
 }
 
 function authorize<M extends MethodName>(
-  gate: MethodAclChecks<M>,
+  checks: MethodAclChecks<M>,
   requester: AuthorizationContext,
   request: MethodRequest<M>,
 ): void {
-  if (gate.enter !== undefined)
-    withDenialDetail(requester.authorizer, () => gate.enter?.(requester, request));
+  if (checks.authorize !== undefined)
+    withDenialDetail(requester.authorizer, () => checks.authorize?.(requester, request));
 }
 
 /** Returns true if the method has no ACL checks, so that even an unknown token is accepted. */
-function isOpen<M extends MethodName>(gate: MethodAclChecks<M>): boolean {
-  return gate.enter === undefined && gate.show === undefined;
+function isOpen<M extends MethodName>(checks: MethodAclChecks<M>): boolean {
+  return checks.authorize === undefined && checks.filter === undefined;
 }
 
 /** Returns the request's token, or an empty string if the method takes no options. */

@@ -25,11 +25,11 @@ export interface MethodAclChecks<M extends MethodName> {
    * Authorizes the request, and throws an error with code `permission-denied` if it is not allowed.
    * If omitted, any caller is allowed.
    */
-  readonly enter?: (requester: AuthorizationContext, request: MethodRequest<M>) => void;
+  readonly authorize?: (requester: AuthorizationContext, request: MethodRequest<M>) => void;
   /**
    * Filters the response by the requester's permissions. If omitted, the response is not filtered.
    */
-  readonly show?: (
+  readonly filter?: (
     requester: AuthorizationContext,
     response: ResponseValue<MethodResponse<M>>,
     request: MethodRequest<M>,

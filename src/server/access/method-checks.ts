@@ -37,25 +37,25 @@ import {
 
 const OPEN = {};
 /** Requires no permission, but rejects a token that has expired and is not deleted yet. */
-const anyValidToken = { enter: (): void => undefined };
+const anyValidToken = { authorize: (): void => undefined };
 const operatorRead = {
-  enter: ({ authorizer }: AuthorizationContext) =>
+  authorize: ({ authorizer }: AuthorizationContext) =>
     requirePermission(authorizer.allowsGlobal("operator", "read")),
 };
 const operatorWrite = {
-  enter: ({ authorizer }: AuthorizationContext) =>
+  authorize: ({ authorizer }: AuthorizationContext) =>
     requirePermission(authorizer.allowsGlobal("operator", "write")),
 };
 const aclWrite = {
-  enter: ({ authorizer }: AuthorizationContext) =>
+  authorize: ({ authorizer }: AuthorizationContext) =>
     requirePermission(authorizer.allowsGlobal("acl", "write")),
 };
 const sessionById = {
-  enter: (requester: AuthorizationContext, { id }: { readonly id: string }) =>
+  authorize: (requester: AuthorizationContext, { id }: { readonly id: string }) =>
     checkSession(requester, id),
 };
 const listsKeys = {
-  enter: (
+  authorize: (
     { authorizer, needsKeyList }: AuthorizationContext,
     { prefix }: { readonly prefix: string },
   ) => requirePermission(!needsKeyList || authorizer.allows("key", prefix, "list")),
@@ -68,111 +68,112 @@ const listsKeys = {
 export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
   ...RESOURCE_ACL_CHECKS,
   ...USAGE_ACL_CHECKS,
-  "KV.Apply": { enter: (requester, { write }) => authorizeKvWrite(requester, write) },
+  "KV.Apply": { authorize: (requester, { write }) => authorizeKvWrite(requester, write) },
   "KV.Get": {
-    enter: ({ authorizer }, { key }) => requirePermission(authorizer.allows("key", key, "read")),
+    authorize: ({ authorizer }, { key }) =>
+      requirePermission(authorizer.allows("key", key, "read")),
   },
   "KV.List": {
     ...listsKeys,
-    show: ({ authorizer }, entries) =>
+    filter: ({ authorizer }, entries) =>
       filterVisibleRows(entries, ({ key }) => authorizer.allows("key", key, "read")),
   },
   "KV.Keys": {
     ...listsKeys,
-    show: ({ authorizer }, keys) =>
+    filter: ({ authorizer }, keys) =>
       filterVisibleRows(keys, (key) => authorizer.allows("key", key, "read")),
   },
   "Session.Create": {
-    enter: ({ authorizer }, { session }) =>
+    authorize: ({ authorizer }, { session }) =>
       requirePermission(authorizer.allows("session", session.node, "write")),
   },
   "Session.Destroy": sessionById,
   "Session.Renew": sessionById,
   "Session.Get": {
-    show: ({ authorizer }, session) =>
+    filter: ({ authorizer }, session) =>
       session !== undefined && authorizer.allows("session", session.node, "read")
         ? session
         : undefined,
   },
   "Session.List": {
-    show: ({ authorizer }, sessions) =>
+    filter: ({ authorizer }, sessions) =>
       filterVisibleRows(sessions, ({ node }) => authorizer.allows("session", node, "read")),
   },
   "Session.Node": {
-    show: ({ authorizer }, sessions) =>
+    filter: ({ authorizer }, sessions) =>
       filterVisibleRows(sessions, ({ node }) => authorizer.allows("session", node, "read")),
   },
-  "Txn.Apply": { show: filterTxnResults },
-  "Txn.Read": { show: filterTxnResults },
+  "Txn.Apply": { filter: filterTxnResults },
+  "Txn.Read": { filter: filterTxnResults },
   "Catalog.Register": {
-    enter: (requester, { registration }) => authorizeRegistration(requester, registration),
+    authorize: (requester, { registration }) => authorizeRegistration(requester, registration),
   },
-  "Catalog.Deregister": { enter: authorizeDeregistration },
+  "Catalog.Deregister": { authorize: authorizeDeregistration },
   "Catalog.Datacenters": OPEN,
-  "Catalog.Nodes": { show: filterReadableNodes },
+  "Catalog.Nodes": { filter: filterReadableNodes },
   "Catalog.Services": {
-    show: (requester, services) =>
+    filter: (requester, services) =>
       Object.fromEntries(
         Object.entries(services).filter(([name]) => canReadService(requester, name)),
       ),
   },
-  "Catalog.ServiceNodes": { show: filterReadableInstances },
+  "Catalog.ServiceNodes": { filter: filterReadableInstances },
   "Catalog.NodeServices": {
-    show: (requester, found) =>
+    filter: (requester, found) =>
       found === undefined ? undefined : filterNodeServices(requester, found),
   },
-  "Health.Node": { show: filterReadableChecks },
-  "Health.Checks": { show: filterReadableChecks },
-  "Health.State": { show: filterReadableChecks },
-  "Health.ServiceNodes": { show: filterReadableInstances },
+  "Health.Node": { filter: filterReadableChecks },
+  "Health.Checks": { filter: filterReadableChecks },
+  "Health.State": { filter: filterReadableChecks },
+  "Health.ServiceNodes": { filter: filterReadableInstances },
   "Health.Instances": {
-    show: (requester, page) => ({
+    filter: (requester, page) => ({
       ...page,
       instances: filterReadableInstances(requester, page.instances),
     }),
   },
   "Internal.Nodes": {
-    show: (requester, nodes) =>
+    filter: (requester, nodes) =>
       nodes.map((node) => filterNodeDump(requester, node)).filter((node) => node !== undefined),
   },
   "Internal.Node": {
-    show: (requester, node) => (node === undefined ? undefined : filterNodeDump(requester, node)),
+    filter: (requester, node) => (node === undefined ? undefined : filterNodeDump(requester, node)),
   },
-  "Internal.Services": { show: filterReadableInstances },
+  "Internal.Services": { filter: filterReadableInstances },
   "Coordinate.Update": {
-    enter: ({ authorizer }, { update }) =>
+    authorize: ({ authorizer }, { update }) =>
       requirePermission(authorizer.allows("node", update.node, "write")),
   },
   "Coordinate.ListNodes": {
-    show: (requester, coordinates) =>
+    filter: (requester, coordinates) =>
       filterVisibleRows(coordinates, ({ node }) => canReadNode(requester, node)),
   },
   "Coordinate.Node": {
-    enter: (requester, { node }) => requirePermission(canReadNode(requester, node)),
+    authorize: (requester, { node }) => requirePermission(canReadNode(requester, node)),
   },
   "Coordinate.Datacenters": OPEN,
-  "Event.Fire": { enter: checkEvent },
+  "Event.Fire": { authorize: checkEvent },
   "Operator.Keyring": {
-    enter: ({ authorizer }, { operation }) =>
+    authorize: ({ authorizer }, { operation }) =>
       checkKeyring(
         authorizer.allowsGlobal("keyring", operation === "list" ? "read" : "write"),
         operation,
       ),
   },
-  "Query.Create": { enter: (requester, { query }) => checkQuery(requester, query) },
-  "Query.Update": { enter: (requester, { query }) => checkQuery(requester, query, query.id) },
-  "Query.Delete": { enter: (requester, { id }) => checkQuery(requester, undefined, id) },
+  "Query.Create": { authorize: (requester, { query }) => checkQuery(requester, query) },
+  "Query.Update": { authorize: (requester, { query }) => checkQuery(requester, query, query.id) },
+  "Query.Delete": { authorize: (requester, { id }) => checkQuery(requester, undefined, id) },
   "Query.Get": {
-    show: (requester, query) => filterPreparedQuery(requester, query) ?? throwPermissionDenied(),
+    filter: (requester, query) => filterPreparedQuery(requester, query) ?? throwPermissionDenied(),
   },
   "Query.List": {
-    show: (requester, queries) =>
+    filter: (requester, queries) =>
       queries
         .map((query) => filterPreparedQuery(requester, query))
         .filter((query) => query !== undefined),
   },
   "Query.Resolve": {
-    show: (requester, found, { explain }) =>
+    filter: (requester, found, { explain }) =>
       explain === true
         ? {
             query: filterPreparedQuery(requester, found.query) ?? throwPermissionDenied(),
@@ -181,30 +182,31 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
         : filterQueryResults(requester, found),
   },
   "Query.Instances": {
-    show: (requester, found) => ({
+    filter: (requester, found) => ({
       ...found,
       instances: filterReadableInstances(requester, found.instances),
     }),
   },
   "Query.Execute": OPEN, // authorized by Query.Resolve and Query.Instances
   "ConfigEntry.Read": {
-    enter: (requester, { kind, name }) =>
+    authorize: (requester, { kind, name }) =>
       requirePermission(
         name === undefined || canAccessConfigEntry(requester, { kind, name }, "read"),
       ),
-    show: (requester, entries) =>
+    filter: (requester, entries) =>
       filterVisibleRows(entries, (entry) => canAccessConfigEntry(requester, entry, "read")),
   },
   "ConfigEntry.Apply": {
-    enter: (requester, { entry }) =>
+    authorize: (requester, { entry }) =>
       requirePermission(canAccessConfigEntry(requester, entry, "write")),
   },
   "ConfigEntry.Delete": {
-    enter: (requester, entry) => requirePermission(canAccessConfigEntry(requester, entry, "write")),
+    authorize: (requester, entry) =>
+      requirePermission(canAccessConfigEntry(requester, entry, "write")),
   },
   "Acl.Read": {
-    enter: ({ authorizer }) => requirePermission(authorizer.allowsGlobal("acl", "read")),
-    show: redactTokenSecrets,
+    authorize: ({ authorizer }) => requirePermission(authorizer.allowsGlobal("acl", "read")),
+    filter: redactTokenSecrets,
   },
   "Acl.Self": OPEN, // a caller may read its own token
   "Acl.Resolve": anyValidToken,
@@ -221,44 +223,44 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Workload.List": operatorRead,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
-    enter: ({ authorizer }, { request }) =>
+    authorize: ({ authorizer }, { request }) =>
       requirePermission(
         authorizer.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write"),
       ),
-    show: redactJoinTokens,
+    filter: redactJoinTokens,
   },
   "Swarm.Report": {
-    enter: (requester, { report }) => checkSwarmNode(requester, report.nodeId, "write"),
+    authorize: (requester, { report }) => checkSwarmNode(requester, report.nodeId, "write"),
   },
   "Swarm.Admit": OPEN, // authenticated by the join token
   "Swarm.JoinVersion": {
-    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+    authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
   },
   "Swarm.Authorities": OPEN, // the CA certificates are already public through the TLS handshake
   "Swarm.Active": OPEN,
   "Swarm.Restricted": OPEN,
-  "Swarm.RenewToken": { enter: checkTokenRenewal },
+  "Swarm.RenewToken": { authorize: checkTokenRenewal },
   "Swarm.Assignments": {
-    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+    authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
     outlivesToken: true,
   },
   "Swarm.Networks": {
-    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+    authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
   },
-  "Swarm.Attach": { enter: checkKnownNode },
-  "Swarm.NameAttached": { enter: checkKnownNode },
-  "Swarm.Detach": { enter: checkKnownNode },
-  "Swarm.TellLogs": { enter: checkKnownNode },
+  "Swarm.Attach": { authorize: checkKnownNode },
+  "Swarm.NameAttached": { authorize: checkKnownNode },
+  "Swarm.Detach": { authorize: checkKnownNode },
+  "Swarm.TellLogs": { authorize: checkKnownNode },
   "Swarm.TakeLogs": { ...operatorRead, waits: true },
-  "Stream.Open": { enter: checkStreamAccess },
-  "Stream.Accept": { enter: checkKnownNode },
+  "Stream.Open": { authorize: checkStreamAccess },
+  "Stream.Accept": { authorize: checkKnownNode },
   // The stream's secret key authorizes these calls. The relay checks the token that opened it.
   "Stream.Send": OPEN,
   "Stream.Receive": OPEN,
   "Stream.KeepAlive": OPEN,
   "Stream.Close": OPEN,
-  "Swarm.Traffic": { enter: checkKnownNode },
-  "Swarm.Retire": { enter: checkTaskOwner },
+  "Swarm.Traffic": { authorize: checkKnownNode },
+  "Swarm.Retire": { authorize: checkTaskOwner },
   "Swarm.Services": operatorRead,
   "Swarm.Tasks": operatorRead,
   "Swarm.Nodes": operatorRead,

@@ -67,32 +67,32 @@ type ResourceMethod =
 /** The handler of a write also checks host access, once it has decoded the object. */
 export const RESOURCE_ACL_CHECKS: { readonly [M in ResourceMethod]: MethodAclChecks<M> } = {
   "Kubernetes.Enable": {
-    enter: ({ authorizer, state }, { rotate }) => {
+    authorize: ({ authorizer, state }, { rotate }) => {
       const isEnabled = state.workloads.cluster().value?.kubernetes !== undefined;
       requirePermission((isEnabled && !rotate) || authorizer.allowsGlobal("operator", "write"));
     },
   },
   "Kubernetes.Allowed": {
-    show: ({ authorizer }, _allowed, { target, access }) =>
+    filter: ({ authorizer }, _allowed, { target, access }) =>
       access === "host"
         ? canAccessKubernetesResources(authorizer, target, "write") &&
           canRunHostAccessPods(authorizer)
         : canAccessKubernetesResources(authorizer, target, access),
   },
   "Kubernetes.List": {
-    enter: requireAccess("read"),
-    show: ({ authorizer }, { rows, index }) => ({
+    authorize: requireAccess("read"),
+    filter: ({ authorizer }, { rows, index }) => ({
       rows: rows.filter((row) => isVisible(authorizer, row)),
       index,
     }),
   },
   "Kubernetes.Changes": {
-    enter: requireAccess("read"),
-    show: ({ authorizer }, { changes, index }) => ({
+    authorize: requireAccess("read"),
+    filter: ({ authorizer }, { changes, index }) => ({
       changes: changes?.filter(({ before, after }) => isVisible(authorizer, after ?? before)),
       index,
     }),
   },
-  "Kubernetes.Write": { enter: requireAccess("write") },
-  "Kubernetes.Delete": { enter: requireAccess("write") },
+  "Kubernetes.Write": { authorize: requireAccess("write") },
+  "Kubernetes.Delete": { authorize: requireAccess("write") },
 };

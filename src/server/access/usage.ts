@@ -52,7 +52,7 @@ function checkNodeRead(requester: AuthorizationContext, idOrName: string): void 
 }
 
 const nodeWrite = {
-  enter: ({ authorizer }: AuthorizationContext, { node }: { readonly node: string }): void =>
+  authorize: ({ authorizer }: AuthorizationContext, { node }: { readonly node: string }): void =>
     requirePermission(authorizer.allows("node", node, "write")),
 };
 
@@ -61,29 +61,29 @@ export const USAGE_ACL_CHECKS: { readonly [M in keyof typeof USAGE_METHODS]: Met
     "Usage.Report": nodeWrite,
     "Usage.Backfill": nodeWrite,
     "Usage.Nodes": {
-      show: (requester, nodes) =>
+      filter: (requester, nodes) =>
         filterVisibleRows(nodes, ({ name }) => canReadNodeUsage(requester, name)),
     },
     "Usage.Services": {
-      show: (requester, services) =>
+      filter: (requester, services) =>
         filterVisibleRows(services, (service) => canReadServiceUsage(requester, service)),
     },
     "Usage.Tasks": {
-      enter: (requester, { service, node }) => {
+      authorize: (requester, { service, node }) => {
         if (service !== "") checkServiceRead(requester, service);
         if (node !== "") checkNodeRead(requester, node);
       },
-      show: (requester, tasks) =>
+      filter: (requester, tasks) =>
         tasks
           .filter((task) =>
             canReadServiceUsage(requester, { id: task.serviceId, name: task.service }),
           )
           .map((task) => redactNode(requester, task.serviceId, task)),
     },
-    "Usage.NodeHistory": { enter: (requester, { node }) => checkNodeRead(requester, node) },
+    "Usage.NodeHistory": { authorize: (requester, { node }) => checkNodeRead(requester, node) },
     "Usage.ServiceHistory": {
-      enter: (requester, { service }) => checkServiceRead(requester, service),
-      show: (requester, history) =>
+      authorize: (requester, { service }) => checkServiceRead(requester, service),
+      filter: (requester, history) =>
         history && {
           ...history,
           tasks: history.tasks.map((task) => redactNode(requester, history.id, task)),

@@ -288,7 +288,7 @@ export class Autopilot {
       this.#context.logger.info("Removing dead server", { server: member.name, id: member.id });
       if (this.#context.raft.status().configuration.servers.some(({ id }) => id === member.id))
         await this.#context.raft.changeMembership({ kind: "remove", id: member.id });
-      await source.dismiss(member.name);
+      await source.forceLeave(member.name);
     }
   }
 }

@@ -1,11 +1,12 @@
 /*
  * Estimates of the heap memory that rows use. They follow V8's layout on 64-bit machines and round
- * up. No command's effect depends on them, so they may differ between releases.
+ * up. They serve the quota, which is checked before a command is proposed. Applying the log does
+ * not depend on them, so a release may change them.
  */
 
-/** A key and a value slot in a tree node that is half full, and the key's string header. */
+/** Overhead of one tree entry: its two slots in a half-full node, and its key's string header. */
 const TREE_ENTRY_BYTES = 64;
-/** A KV entry's object, its flags and the value's string header. */
+/** Overhead of one KV entry: the row object, its flags and its value's string header. */
 const KV_ENTRY_BYTES = 128;
 const STRING_BYTES = 24;
 const BOXED_NUMBER_BYTES = 16;
@@ -22,7 +23,8 @@ const HASH_TABLE_ENTRY_BYTES = 80;
 const TWO_BYTE_CHARACTER = /[\u0100-\uffff]/;
 
 /**
- * Sizes of the large values that successive versions of a row, or the tasks of a service, share.
+ * Caches sizes by spec object. The versions of a row, and the tasks of a service, usually refer to
+ * the same spec, which is then measured only once.
  */
 const SHARED_VALUE_SIZES = new WeakMap<object, number>();
 
@@ -41,14 +43,14 @@ export function measureRow(key: string, row: unknown): number {
 }
 
 /**
- * Like `measureRow`, but caches the size of the row's `spec`. A spec that tasks share is charged to
- * each of them, because a restored snapshot need not share it.
+ * Like `measureRow`, but caches the size of the row's `spec`. A spec that several tasks share counts
+ * once for each task, because each task may hold its own copy after a snapshot is restored.
  */
 export function measureObjectRow(key: string, row: object): number {
   return measureIndexEntry(key) + measureObject(row, "spec");
 }
 
-/** Returns the size of plain, acyclic data, without the slot that refers to it. */
+/** Returns the size of plain, acyclic data. The pointer to it counts toward its container. */
 export function measureValue(value: unknown): number {
   switch (typeof value) {
     case "string":

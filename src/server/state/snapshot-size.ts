@@ -22,7 +22,7 @@ export async function measureSnapshot(
   for await (const chunk of chunks) {
     for (const record of reader.push(chunk)) {
       checkValueCount(record);
-      loader.take(record);
+      loader.add(record);
     }
     bytes += tables.sizeBytes;
     for (const staged of loader.staged.splice(0)) bytes += staged.bytes.length;

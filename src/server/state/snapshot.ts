@@ -112,7 +112,7 @@ export class SnapshotLoader {
     this.#tables = new Map(tables.stored.map(([, table]) => [table.record, table]));
   }
 
-  take({ number, name, body }: SnapshotRecord): void {
+  add({ number, name, body }: SnapshotRecord): void {
     if (this.#ended) throw corruptSnapshotError("unexpected data after the end record");
     if ((number === HEADER_RECORD_TYPE) !== (this.#records === 0))
       throw corruptSnapshotError("the header is missing or misplaced");

@@ -25,11 +25,11 @@ export class StagedRestore {
    * Loads the next chunk. Deterministically throws `CommandRejectedError` if it is invalid or out
    * of order.
    */
-  take(number: number, bytes: Uint8Array): void {
+  add(number: number, bytes: Uint8Array): void {
     if (number !== this.chunks.length)
       throw new CommandRejectedError(`Cannot restore: chunk ${this.chunks.length} is missing`);
     rejectIfCorrupt(() => {
-      for (const row of this.#reader.push(bytes)) this.#loader.take(row);
+      for (const row of this.#reader.push(bytes)) this.#loader.add(row);
     });
     this.chunks.push(bytes);
   }

@@ -300,7 +300,7 @@ export class StateStore implements TableReadContext {
     let rows = 0;
     for (let chunk = await read(); chunk.length > 0; chunk = await read()) {
       for (const row of reader.push(chunk)) {
-        loader.take(row);
+        loader.add(row);
         if (++rows % RESTORE_ROWS_PER_TICK === 0) await this.#options.pause();
       }
     }
@@ -326,7 +326,7 @@ export class StateStore implements TableReadContext {
     let staging: StagedRestore | undefined;
     for (const { id, bytes } of loader.staged) {
       staging ??= new StagedRestore(id);
-      if (bytes.length > 0) staging.take(staging.chunks.length, bytes);
+      if (bytes.length > 0) staging.add(staging.chunks.length, bytes);
       await this.#options.pause();
     }
     return staging;
@@ -373,7 +373,7 @@ export class StateStore implements TableReadContext {
         return COMMAND_RESULT_VOID;
       }
       this.#advanceTo(index, "restore");
-      if (step.step === "chunk") staging.take(step.number, step.bytes);
+      if (step.step === "chunk") staging.add(step.number, step.bytes);
       else this.#staging = undefined;
       return COMMAND_RESULT_VOID;
     } catch (error) {

@@ -65,7 +65,7 @@ export const simOrchestrator: OrchestratorFactory = (context) => {
     ...port,
     start: async (term) => {
       if (context.view().cluster === undefined)
-        await context.write([buildBootstrapChange()], { whole: true });
+        await context.write([buildBootstrapChange()], { atomic: true });
       await port.start(term);
       // Delay the cleanup to simulate a busy leader. Without a delay, cleanup would take no virtual
       // time.

@@ -26,9 +26,9 @@ describe("concurrent admissions", () => {
     swarm.addCluster();
     const admissions = new NodeAdmissionQueue(swarm.context, new SerialQueue(10));
     const before = swarm.view.index;
-    const rejected = admissions.take(joinRequest("stranger", { secret: "guessed" }));
+    const rejected = admissions.submit(joinRequest("stranger", { secret: "guessed" }));
     const joining = Array.from({ length: 50 }, (_, at) =>
-      admissions.take(joinRequest(`agent${at}`, at === 7 ? { secret: "manager-secret" } : {})),
+      admissions.submit(joinRequest(`agent${at}`, at === 7 ? { secret: "manager-secret" } : {})),
     );
     await assert.rejects(rejected, { code: "permission-denied" });
     const admitted = await Promise.all(joining);
@@ -51,7 +51,7 @@ describe("concurrent admissions", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     swarm.setMemberStatus("member", "alive");
-    const { nodeId } = await new NodeAdmissionQueue(swarm.context, new SerialQueue(10)).take(
+    const { nodeId } = await new NodeAdmissionQueue(swarm.context, new SerialQueue(10)).submit(
       joinRequest("member", { secret: "", agentName: "another" }),
     );
     assert.equal(swarm.view.nodes.get(nodeId)?.agentName, "member");
@@ -62,8 +62,8 @@ describe("concurrent admissions", () => {
     swarm.addCluster();
     const admissions = new NodeAdmissionQueue(swarm.context, new SerialQueue(10));
     const [first, second] = await Promise.all([
-      admissions.take(joinRequest("agent")),
-      admissions.take(joinRequest("agent")),
+      admissions.submit(joinRequest("agent")),
+      admissions.submit(joinRequest("agent")),
     ]);
     assert.notEqual(first?.nodeId, second?.nodeId);
     assert.deepEqual(

@@ -35,7 +35,7 @@ async function startCluster(spec: Partial<SwarmSpec> = GRACE): Promise<ApiSwarm>
 
 const getNode = (swarm: ApiSwarm, id = "n1"): NodeRow => swarm.view.nodes.get(id) ?? assert.fail();
 const announceStop = (swarm: ApiSwarm) =>
-  new StatusReportBatcher(swarm.context).take({ nodeId: "n1", stopping: true, statuses: [] });
+  new StatusReportBatcher(swarm.context).submit({ nodeId: "n1", stopping: true, statuses: [] });
 
 async function restart(swarm: ApiSwarm): Promise<void> {
   swarm.setMemberStatus("n1", "alive");
@@ -98,7 +98,7 @@ describe("the restart grace period", () => {
     await using swarm = await startCluster();
     await announceStop(swarm);
     await swarm.run(200);
-    await new StatusReportBatcher(swarm.context).take({
+    await new StatusReportBatcher(swarm.context).submit({
       nodeId: "n1",
       description: getNode(swarm).description,
       statuses: [],

@@ -51,7 +51,7 @@ async function report(
 ): Promise<void> {
   const stored = swarm.view.nodes.get(nodeId)?.description ?? assert.fail(`no node ${nodeId}`);
   const { MissingCapabilities: _missing, EngineOutage: _outage, ...base } = stored;
-  await new StatusReportBatcher(swarm.context).take({
+  await new StatusReportBatcher(swarm.context).submit({
     nodeId,
     description: { ...base, ...changes },
     statuses: [],

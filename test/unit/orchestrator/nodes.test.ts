@@ -127,7 +127,7 @@ describe("node lifecycle", () => {
       UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" },
     });
     await swarm.run(2_000);
-    await new StatusReportBatcher(swarm.context).take({
+    await new StatusReportBatcher(swarm.context).submit({
       nodeId: "n1",
       leaving: true,
       statuses: [],
@@ -189,7 +189,7 @@ describe("node lifecycle", () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addService("web", { Mode: replicas(2) });
     await swarm.run(1_000);
-    await new StatusReportBatcher(swarm.context).take({
+    await new StatusReportBatcher(swarm.context).submit({
       nodeId: "n1",
       leaving: true,
       statuses: [],
@@ -213,7 +213,7 @@ describe("node lifecycle", () => {
     swarm.addCluster();
     swarm.addService("web", { Mode: replicas(2) });
     await swarm.run(1_000);
-    await new StatusReportBatcher(swarm.context).take({
+    await new StatusReportBatcher(swarm.context).submit({
       nodeId: "n1",
       leaving: true,
       statuses: [],
@@ -237,9 +237,9 @@ describe("node lifecycle", () => {
       { table: "nodes", seen: node.modifyIndex, put: { ...node, description: undefined, status } },
     ]);
     const reports = new StatusReportBatcher(swarm.context);
-    await reports.take({ nodeId: "n1", tunnelKey: "key", statuses: [] });
+    await reports.submit({ nodeId: "n1", tunnelKey: "key", statuses: [] });
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "unknown");
-    await reports.take({ nodeId: "n1", description, statuses: [] });
+    await reports.submit({ nodeId: "n1", description, statuses: [] });
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "ready");
   });
 
@@ -293,7 +293,7 @@ describe("node lifecycle", () => {
     swarm.setNode("n2", { Availability: "active" });
     const description = swarm.view.nodes.get("n1")?.description;
     assert(description !== undefined);
-    await new StatusReportBatcher(swarm.context).take({
+    await new StatusReportBatcher(swarm.context).submit({
       nodeId: "n1",
       description: { ...description, Resources: { NanoCPUs: 2e9, MemoryBytes: 1 } },
       statuses: [],

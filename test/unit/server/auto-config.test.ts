@@ -22,7 +22,7 @@ const signToken = (node: string): Promise<string> =>
 function createLeaderContext(claimAssertions: readonly string[]): ServerContext {
   const method = { JWTValidationPubKeys: [pem], ClaimMappings: { node: "node" } };
   return {
-    settings: { introductions: { method, claimAssertions }, datacenter: "dc1" },
+    settings: { autoConfigAuth: { method, claimAssertions }, datacenter: "dc1" },
     logins: createAuthMethods({ wall: () => NOW as never }),
     access: { settings: { enabled: false } },
   } as unknown as ServerContext;
@@ -56,7 +56,7 @@ describe("auto_config authorization", () => {
   });
 
   it("rejects the request when auto_config is disabled", async () => {
-    const without = { ...context, settings: { ...context.settings, introductions: undefined } };
+    const without = { ...context, settings: { ...context.settings, autoConfigAuth: undefined } };
     await assert.rejects(
       authorizeAutoConfig(without, { node: "a", bearerToken: "", options: WRITE }),
       {

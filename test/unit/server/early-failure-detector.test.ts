@@ -30,7 +30,7 @@ function setUp() {
   const pool: MemberSource = {
     members: () => [],
     onChange: () => none,
-    dismiss: async () => undefined,
+    forceLeave: async () => undefined,
     suspicions: () =>
       [...suspected].map(([name, { since, accusers }]) => ({
         name,

@@ -57,7 +57,7 @@ import { ContainerWatcher } from "./watch.ts";
 
 export interface DockerTaskDriverOptions extends ContainerMountBuilderOptions {
   readonly monitor: EngineMonitor;
-  readonly formerNodes: OrphanedContainerCleaner;
+  readonly orphanCleaner: OrphanedContainerCleaner;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -104,7 +104,7 @@ export class DockerTaskDriver implements TaskDriver {
       networks: this.#networks,
       volumes: this.#volumes,
       mounts: this.#mounts,
-      removeLeftovers: () => options.formerNodes.removeContainers(),
+      removeLeftovers: () => options.orphanCleaner.removeContainers(),
     });
     if (sharedNetworks !== undefined)
       new ContainerNameReporter(scope, { ...options, sharedNetworks });
@@ -125,7 +125,7 @@ export class DockerTaskDriver implements TaskDriver {
     await this.validate(task);
     // Containers that this agent created under a previous node ID may still hold this task's ports,
     // addresses and volumes.
-    await raceWithAbortSignal(this.#options.formerNodes.removeContainers(), signal);
+    await raceWithAbortSignal(this.#options.orphanCleaner.removeContainers(), signal);
     const pull = { ...spec, image: spec.Image ?? "", auth: findRegistryAuth(work, spec) };
     const pullError = await this.#images.pullFor(task, pull, signal);
     try {
@@ -267,7 +267,7 @@ export class DockerTaskDriver implements TaskDriver {
   }
 
   async reconcile(ended: readonly TaskRow[]): Promise<void> {
-    await this.#options.formerNodes.removeContainers();
+    await this.#options.orphanCleaner.removeContainers();
     await this.#mounts.guard.recover();
     const containers = await this.#watch.list();
     const running = containers.filter(({ isRunning }) => isRunning);

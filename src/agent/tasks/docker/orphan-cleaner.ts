@@ -77,19 +77,19 @@ export class OrphanedContainerCleaner {
     });
     await this.recordOwner();
     const containers = listed.filter(isJsonObject);
-    for (const formerId of new Set(containers.map(getNodeId))) {
+    for (const previousId of new Set(containers.map(getNodeId))) {
       const directory =
-        formerId === nodeId || !isSwarmId(formerId)
+        previousId === nodeId || !isSwarmId(previousId)
           ? undefined
-          : await this.#getNodeDirectory(formerId);
+          : await this.#getNodeDirectory(previousId);
       if (
         directory === undefined ||
         (await platform.files.read(`${directory}/owner`))?.toString() !== owner
       )
         continue;
-      const orphans = containers.filter((container) => getNodeId(container) === formerId);
+      const orphans = containers.filter((container) => getNodeId(container) === previousId);
       logger.info("Removing containers left over from this agent's previous node ID", {
-        node: formerId,
+        node: previousId,
         containers: orphans.length,
       });
       await Promise.all(orphans.map((container) => this.#remove(container)));

@@ -7,7 +7,7 @@ export const ACL_SETTINGS = {
     "Policy for operations that no rule of the token covers: allow or deny.",
     {
       default: "allow",
-      formerly: "acl_default_policy",
+      legacyKey: "acl_default_policy",
       shown: "ACLDefaultPolicy",
     },
   ),
@@ -16,7 +16,7 @@ export const ACL_SETTINGS = {
     "How tokens are resolved while no server is reachable: allow, deny, extend-cache or async-cache.",
     {
       default: "extend-cache",
-      formerly: "acl_down_policy",
+      legacyKey: "acl_down_policy",
       shown: "ACLDownPolicy",
     },
   ),
@@ -24,7 +24,7 @@ export const ACL_SETTINGS = {
     "acl.enable_key_list_policy",
     "Requires the `list` permission, instead of only `read`, to list keys.",
     {
-      formerly: "acl_enable_key_list_policy",
+      legacyKey: "acl_enable_key_list_policy",
       shown: "ACLEnableKeyListPolicy",
     },
   ),
@@ -46,7 +46,7 @@ export const ACL_SETTINGS = {
     "How long a token is cached before it is fetched from the servers again.",
     {
       default: "30s",
-      formerly: "acl_ttl",
+      legacyKey: "acl_ttl",
       shown: "ACLTokenTTL",
     },
   ),
@@ -71,7 +71,7 @@ export const ACL_TOKEN_SETTINGS = {
     "acl.tokens.master",
     "Token with all permissions, created by the first leader.",
     {
-      formerly: "acl_master_token",
+      legacyKey: "acl_master_token",
       shown: "ACLMasterToken",
       secret: true,
     },
@@ -80,7 +80,7 @@ export const ACL_TOKEN_SETTINGS = {
     "acl.tokens.agent",
     "Token that the agent uses for its own requests to the servers.",
     {
-      formerly: "acl_agent_token",
+      legacyKey: "acl_agent_token",
       shown: "ACLAgentToken",
       secret: true,
     },
@@ -89,13 +89,13 @@ export const ACL_TOKEN_SETTINGS = {
     "acl.tokens.agent_master",
     "Token that can manage this agent, even while no server is reachable.",
     {
-      formerly: "acl_agent_master_token",
+      legacyKey: "acl_agent_master_token",
       shown: "ACLAgentMasterToken",
       secret: true,
     },
   ),
   default: stringSetting("acl.tokens.default", "Token used for requests that do not provide one.", {
-    formerly: "acl_token",
+    legacyKey: "acl_token",
     shown: "ACLToken",
     secret: true,
   }),
@@ -111,7 +111,7 @@ export const ACL_TOKEN_SETTINGS = {
     "acl.tokens.replication",
     "Token that servers present to the primary datacenter for `acl.enable_token_replication`. Requires `acl:write`.",
     {
-      formerly: "acl_replication_token",
+      legacyKey: "acl_replication_token",
       shown: "ACLReplicationToken",
       secret: true,
     },

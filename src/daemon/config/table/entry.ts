@@ -36,7 +36,7 @@ export interface SettingOptions<W extends SettingValue> {
   /** Marks a setting that Consul added after 1.8.7. */
   readonly later?: true;
   /** A legacy key, used if the current key is not set. */
-  readonly formerly?: string;
+  readonly legacyKey?: string;
   /** Whether a change takes effect on reload, without a restart. */
   readonly reloads?: true;
   /**
@@ -111,11 +111,13 @@ function createSettingFactory<T, W extends SettingValue>({
   show = (value) => value as JsonValue,
 }: SettingType<T, W>): SettingFactory<T, W> {
   return (key, description, options = {}) => {
-    const { zero, formerly, secret = false, unit } = options;
+    const { zero, legacyKey, secret = false, unit } = options;
     const readConfigured = (reader: ConfigReader): T =>
       read(
         reader,
-        formerly !== undefined && !isSet(reader, key) && isSet(reader, formerly) ? formerly : key,
+        legacyKey !== undefined && !isSet(reader, key) && isSet(reader, legacyKey)
+          ? legacyKey
+          : key,
         options.default,
       );
     return {

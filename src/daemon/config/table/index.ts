@@ -88,15 +88,15 @@ const NAMED = [
  * `docs/configuration.md`.
  */
 export const ALL_SETTINGS: readonly SettingDefinition[] = NAMED.flatMap((entry) =>
-  entry.formerly === undefined ? [entry] : [entry, createLegacyEntry(entry, entry.formerly)],
+  entry.legacyKey === undefined ? [entry] : [entry, createLegacyEntry(entry, entry.legacyKey)],
 );
 
 function createLegacyEntry(
   { key, kind, type, effect, read, show }: SettingDefinition,
-  formerly: string,
+  legacyKey: string,
 ): SettingDefinition {
   return {
-    key: formerly,
+    key: legacyKey,
     description: `Legacy name for \`${key}\`.`,
     kind,
     type,

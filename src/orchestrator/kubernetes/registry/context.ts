@@ -32,7 +32,7 @@ export async function planAndCommitWrite(
     for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
       const { kind, object, seen, changes } = plan(context.view());
       if (dryRun || changes.length === 0) return { kind, object, index: seen };
-      const { index, conflicts } = await context.write(changes, { whole: true, origin: "client" });
+      const { index, conflicts } = await context.write(changes, { atomic: true, origin: "client" });
       if (conflicts.length === 0) return { kind, object, index };
     }
     return { kind: "failed", failure: createConflictError(target).failure };

@@ -17,16 +17,16 @@ export async function authorizeAutoConfig(
   context: ServerContext,
   { node, bearerToken }: MethodRequest<"Acl.Introduce">,
 ): Promise<{ readonly secretId: string }> {
-  const { introductions, datacenter } = context.settings;
-  if (introductions === undefined)
+  const { autoConfigAuth, datacenter } = context.settings;
+  if (autoConfigAuth === undefined)
     throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
   if (!NODE_NAME.test(node))
     throw new KvorumError(
       "permission-denied",
       `Permission denied: ${JSON.stringify(node)} is not a valid node name`,
     );
-  const identity = await authenticateJwt(context, introductions.method, bearerToken);
-  const expected = introductions.claimAssertions.map((assertion) =>
+  const identity = await authenticateJwt(context, autoConfigAuth.method, bearerToken);
+  const expected = autoConfigAuth.claimAssertions.map((assertion) =>
     interpolateVariables(assertion, { node, segment: "" }),
   );
   if (!expected.every((selector) => selector !== undefined && identity.matches(selector)))

@@ -89,7 +89,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
   });
 
   it("removes containers left over from the agent's previous node ID, but not those of another agent", async () => {
-    const [formerId = "", otherId = "", newId = ""] = [1, 2, 3].map(() =>
+    const [previousId = "", otherId = "", newId = ""] = [1, 2, 3].map(() =>
       randomBytes(13).toString("hex").slice(1),
     );
     const otherServers = new FakeServers();
@@ -103,9 +103,9 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
       await using _former = new TestNode(servers, {
         engine: engine.url,
         directory: join(directory, "own"),
-        nodeId: formerId,
+        nodeId: previousId,
       });
-      await run(servers, { nodeId: formerId });
+      await run(servers, { nodeId: previousId });
     }
     const newServers = new FakeServers();
     await using node = new TestNode(newServers, {

@@ -46,7 +46,7 @@ describe("a watch that resumes from an event's version", () => {
       const metadata = { name, namespace: "default", uid: name, creationTimestamp: "" };
       return buildResourcePutChange({ kind: "ConfigMap", metadata } as AnyKubeObject, 0);
     });
-    const { index } = await (contexts[0] ?? assert.fail()).write(changes, { whole: true });
+    const { index } = await (contexts[0] ?? assert.fail()).write(changes, { atomic: true });
     const names = (await readEvents(leader, maps, index, 2)).map(({ name }) => name);
     assert.deepEqual(names, ["a", "b"]);
   });

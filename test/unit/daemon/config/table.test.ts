@@ -12,7 +12,7 @@ import { ALL_SETTINGS } from "../../../../src/daemon/config/table/index.ts";
 const GROUP = {
   waitMs: durationSetting("a.wait", "", { default: "5s" }),
   entries: intSetting("entries", "", { zero: 10 }),
-  policy: stringSetting("a.policy", "", { default: "allow", formerly: "a_policy" }),
+  policy: stringSetting("a.policy", "", { default: "allow", legacyKey: "a_policy" }),
 };
 
 describe("settings table", () => {

@@ -20,7 +20,7 @@ async function createSigner({ allowsClientRequests = false, introduces = true })
   const nodes = new Map([
     ["n2", { agentId: "s2", agentName: "server-2", spec: { Role: "manager" } }],
   ]);
-  const introductions = {
+  const autoConfigServer = {
     getSettings: async ({ node }: { readonly node: string }) => ({ node_name: node }),
   } as unknown as AutoConfigServer;
   const options: CertificateSignerOptions = {
@@ -29,7 +29,7 @@ async function createSigner({ allowsClientRequests = false, introduces = true })
     datacenter: "dc1",
     domain: "consul",
     allowsClientRequests: () => allowsClientRequests,
-    introductions: introduces ? introductions : undefined,
+    autoConfigServer: introduces ? autoConfigServer : undefined,
     authorities: () => [],
   };
   return createCertificateSigner(options);

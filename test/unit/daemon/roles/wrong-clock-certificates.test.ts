@@ -98,7 +98,7 @@ describe("certificates from a wrong clock", () => {
       datacenter: "dc1",
       domain: "consul",
       allowsClientRequests: () => false,
-      introductions: undefined,
+      autoConfigServer: undefined,
       authorities: () => [],
     });
 

@@ -231,7 +231,7 @@ describe("Docker API access to objects created through Compose or Kubernetes", (
     const row = omitStoreMetadata(getService(swarm, "a"));
     const Owner = { FrontEnd: "kubernetes", Kind: "Deployment", Name: "api" } as const;
     const put = { ...row, spec: { ...row.spec, Owner } };
-    await swarm.context.write([{ table: "services", seen: undefined, put }], { whole: true });
+    await swarm.context.write([{ table: "services", seen: undefined, put }], { atomic: true });
     const message = /managed by Kubernetes Deployment api in namespace shop/;
     assert.match(await swarm.requestError("DELETE /services/a"), message);
     assert.match(

@@ -309,7 +309,7 @@ export class FakeSwarm implements AsyncDisposable {
     if (!node.alive || !node.connected) return;
     const { tasks } = this.store.workloads.assignments(node.id).value;
     const report = node.step(tasks, this.clock.now(), this.clock.wall());
-    if (report !== undefined) await this.#reports.take(report);
+    if (report !== undefined) await this.#reports.submit(report);
   }
 
   #createContext(): OrchestratorContext {
@@ -339,7 +339,7 @@ export class FakeSwarm implements AsyncDisposable {
         this.store.workloads.watch(watch, ...tables);
         return watch.wait(changed);
       },
-      write: async (changes, { whole }) => this.write(this.#tamper(changes), whole),
+      write: async (changes, { atomic }) => this.write(this.#tamper(changes), atomic),
       report: async (reports) =>
         this.#apply(
           encodeCommand({ type: "swarm.report", body: { reports, at: this.clock.wall() } }),

@@ -39,7 +39,7 @@ class TranscriptRunner {
         cluster.elect(first);
         this.#takeLines();
         return this.#addLine(
-          `${first} is leader in term ${cluster.at(first).core.term}, and everybody has heard it`,
+          `${first} is leader in term ${cluster.at(first).core.term}, and all followers know it`,
         );
       case "vote":
         while (cluster.at(first).core.role !== "leader") cluster.advanceOnce();

@@ -16,6 +16,7 @@ import {
   type LeafCommand,
   type UnimplementedCommand,
 } from "./tree.ts";
+import { volumeCommandGroup } from "./volumes/group.ts";
 
 export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts";
 
@@ -354,6 +355,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       "Prints the version",
       async () => (await import("./consul/version.ts")).versionCommand,
     ),
+    volume: volumeCommandGroup,
     watch: createLeafCommand(
       "Runs a command whenever keys, services or nodes change",
       async () => (await import("./consul/watch.ts")).watchCommand,

@@ -169,6 +169,8 @@ export interface OrchestratorContext {
   /** This server's agent ID. */
   readonly agentId: string;
   readonly usage: TaskUsageSource;
+  /** Returns the newest log version that this server may write. */
+  logVersion(): number;
   /** Returns the current state of all swarm objects. */
   view(): WorkloadStateView;
   /**

@@ -28,6 +28,7 @@ export function createOrchestratorContext(
     datacenter: settings.datacenter,
     agentId: settings.id,
     usage: context.usage,
+    logVersion: () => logVersions.common,
     view: () => state.workloads.view(),
     onceChanged: (changed, tables = PLANNED_TABLES) => {
       const watch = new WatchSet();

@@ -17,6 +17,7 @@ import type {
   TaskSpec,
   VolumeSpec,
 } from "./spec.ts";
+import type { StaleVolumeCopy, VolumeHold, VolumeInventory } from "./volumes.ts";
 
 /**
  * Base type of the orchestrator's objects. All orchestrator state is replicated in these rows, so
@@ -112,6 +113,8 @@ export interface NodeRow extends Row {
   readonly issuer?: string;
   /** The agent's self-reported description, or `undefined` before its first report. */
   readonly description: NodeDescription | undefined;
+  /** The data that the node holds. Absent until the agent has reported it. */
+  readonly inventory?: VolumeInventory;
   readonly status: {
     readonly state: NodeState;
     readonly message: string;
@@ -184,6 +187,8 @@ export interface NodeDescription {
    * the options of Engine API 1.41 and ignore newer ones. This field is not part of Docker's API.
    */
   readonly FeatureLevel?: number;
+  /** True if the agent reports `NodeRow.inventory`. This field is not part of Docker's API. */
+  readonly ReportsVolumes?: boolean;
 }
 
 export interface ServiceRow extends Row {
@@ -218,6 +223,10 @@ export interface ServiceRow extends Row {
    * on the node that has its data.
    */
   readonly volumeBindings?: Readonly<Record<string, VolumeBinding>>;
+  /** For a Compose service, the paths at which its image has declared volumes. */
+  readonly imageVolumes?: readonly string[];
+  /** The directories that every node looks for while a replica with bind mounts has no node. */
+  readonly searchedPaths?: readonly string[];
   /** The autoscaler's latest change, written together with the new replica count. */
   readonly lastAutoscale?: AutoscaleRecord;
 }
@@ -358,10 +367,12 @@ export interface TaskRow extends Row {
    */
   readonly restarts?: TaskRestartHistory;
   /**
-   * The ID of the volume object that each persistent `TaskVolume` refers to. This field is set when
-   * the task is scheduled.
+   * The volume objects that the task uses, set when it is scheduled. `name` is the name of a
+   * persistent `TaskVolume`, or empty for a volume that the task mounts by its local name.
    */
   readonly volumes?: readonly { readonly name: string; readonly volumeId: string }[];
+  /** If true, the node mounts the slot's own volumes in place of anonymous ones. */
+  readonly keepsAnonymousVolumes?: boolean;
 }
 
 export interface TaskRestartHistory {
@@ -512,12 +523,29 @@ export interface ConfigRow extends Row {
   readonly spec: ConfigSpec;
 }
 
-/** A local volume. It is bound to the node of the first task that uses it. */
+/**
+ * Data on one node. A declared volume, such as a claim's, is found by `spec.Name`, and is bound when
+ * its first task is scheduled. The planner also adds a row for each `SlotStorage` that a task uses.
+ */
 export interface VolumeRow extends Row {
   readonly spec: VolumeSpec;
   readonly binding?: VolumeBinding;
   /** Requests deletion. The row is deleted once the node has removed the data. */
   readonly removing?: boolean;
+  /**
+   * For a row that the planner added, the name of the service that first mounted it. Tasks find
+   * such a volume by its node and local name, so `spec.Name` only has to be unique.
+   */
+  readonly service?: string;
+  /**
+   * Absent until the volume has been used. With `required`, no task starts unless the node has the
+   * data. With `removable`, no service refers to the volume, so a user may delete it in the engine.
+   */
+  readonly data?: "required" | "removable";
+  /** How many times the volume has changed nodes. It orders the copies that nodes report. */
+  readonly generation?: number;
+  readonly hold?: VolumeHold;
+  readonly staleCopies?: readonly StaleVolumeCopy[];
 }
 
 /** Maps each table to its row type. */

@@ -12,6 +12,7 @@ export const SERVICE_OPTION_LABELS = {
   placement: "kvorum.placement",
   rebalance: "kvorum.rebalance",
   volumes: "kvorum.volumes",
+  sharedMounts: "kvorum.volumes.shared",
   canaries: "kvorum.update.canary",
   updateDeadlineMs: "kvorum.update.deadline",
   schedule: "kvorum.schedule",
@@ -35,10 +36,12 @@ export interface ServiceOptions {
   /** `auto` moves tasks to less loaded nodes, for example when a node joins. */
   readonly rebalance?: "auto" | "off";
   /**
-   * With `cache`, the service's local volumes are disposable, so replicas are not pinned to the
-   * nodes that hold their volumes.
+   * With `cache`, the service's local data is disposable, and with `shared`, every node has it. In
+   * both cases, replicas are not pinned to nodes.
    */
-  readonly volumes?: "data" | "cache";
+  readonly volumes?: "data" | "cache" | "shared";
+  /** The sources or targets of the individual mounts that do not pin replicas to nodes. */
+  readonly sharedMounts?: readonly string[];
   /**
    * The number of canary tasks. An update pauses after replacing this many tasks, until a user
    * promotes it.
@@ -89,7 +92,13 @@ const PARSERS: {
 } = {
   placement: (text) => parseWord(text, "spread", "binpack"),
   rebalance: (text) => parseWord(text, "auto", "off"),
-  volumes: (text) => parseWord(text, "data", "cache"),
+  volumes: (text) => parseWord(text, "data", "cache", "shared"),
+  sharedMounts: (text) => ({
+    value: text
+      .split(",")
+      .map((name) => name.trim())
+      .filter(Boolean),
+  }),
   canaries: (text) =>
     /^\s*\d+\s*$/.test(text) ? { value: Number(text) } : { error: "expected a number of tasks" },
   updateDeadlineMs: parseDurationLabel,

@@ -332,6 +332,8 @@ export type ConfigSpec = Omit<SecretSpec, "Driver">;
 export interface VolumeSpec extends Annotations {
   /** The volume's name in the node's Docker Engine. Defaults to `kvorum-ID`. */
   readonly LocalName?: string;
+  /** For a bind mount, the directory on the node. Kvorum never deletes it. */
+  readonly HostPath?: string;
   readonly Driver?: { readonly Name?: string; readonly Options?: Labels };
 }
 

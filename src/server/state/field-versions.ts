@@ -84,6 +84,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/description.EngineOutage": [2, "keep"],
   "nodes/description.MissingCapabilities.task-options": [3, "keep"],
   "nodes/description.FeatureLevel": [3, "keep"],
+  "nodes/description.ReportsVolumes": [4, "keep"],
+  "nodes/inventory": [4, "keep"],
 
   // Services
   "services/job.completions": [2, "keep"],
@@ -102,10 +104,12 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition", "Manual"]),
   "services/job.failedAt": [3, "keep"],
   "services/lastAutoscale": [3, "keep"],
+  ...declareRequired(4, ["services/"], ["imageVolumes", "searchedPaths"]),
   ...declareRequired(3, PORT_CONFIGS, ["HostIp"]),
 
   // Tasks
   "tasks/volumes": [3, "reject"],
+  "tasks/keepsAnonymousVolumes": [4, "reject"],
   "tasks/labels": [3, "reject"],
   "tasks/status.ready": [3, "keep"],
   "tasks/status.readyChangedAt": [3, "keep"],
@@ -176,6 +180,11 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "spec"],
   ),
   ...declareRequired(3, ["volumes/"], ["binding", "removing"]),
+  ...declareRequired(
+    4,
+    ["volumes/"],
+    ["spec.HostPath", "service", "data", "generation", "hold", "staleCopies"],
+  ),
 
   // Kubernetes objects
   "clusters/kubernetes": [3, "reject"],

@@ -22,6 +22,7 @@ import { StatusReportBatcher } from "../../../../src/orchestrator/reports.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import {
   encodeCommand,
+  LOG_VERSION,
   StateStore,
   WatchSet,
   type WorkloadStateView,
@@ -349,6 +350,7 @@ export class FakeSwarm implements AsyncDisposable {
         this.#listeners.add(listener);
         return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
       },
+      logVersion: () => LOG_VERSION,
       unresponsiveServers: () => this.silent,
       removeServer: async () => undefined,
       leader: () => "leader",

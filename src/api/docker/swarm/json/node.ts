@@ -39,6 +39,7 @@ function dockerDescription({
   MissingCapabilities: _missing,
   EngineOutage: _outage,
   FeatureLevel: _featureLevel,
+  ReportsVolumes: _reportsVolumes,
   ...description
 }: NodeDescription): NodeDescription {
   return description;

@@ -1,0 +1,4 @@
+import type { Route } from "../../route.ts";
+
+/** Routes for the volumes of all front ends. */
+export const volumeRoutes: readonly Route[] = [];

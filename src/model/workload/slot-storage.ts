@@ -1,0 +1,140 @@
+import { BadRequestError } from "../../lib/util/errors.ts";
+import { expandContainerSpec } from "./expand.ts";
+import type { NodeRow, ServiceRow, TaskRow } from "./rows.ts";
+import { getServiceOptions } from "./service-options.ts";
+import type { Mount, TaskSpec } from "./spec.ts";
+import { getTaskView } from "./view/task.ts";
+
+/**
+ * Data that a task finds by its name on whichever node it runs. In contrast, a persistent task
+ * volume refers to one volume object.
+ */
+export interface SlotStorage {
+  readonly kind: "named" | "anonymous" | "bind";
+  /** The volume's name in the engine, or the directory on the host. */
+  readonly localName: string;
+  /** Absent for a volume that the image declares. */
+  readonly mount?: Mount;
+}
+
+export type StorageService = Pick<ServiceRow, "spec" | "imageVolumes">;
+type StorageTask = Pick<TaskRow, "slot" | "spec"> & Partial<Pick<TaskRow, "serviceId">>;
+
+/** Container label whose value changes when a user asks for new anonymous volumes. */
+export const ANONYMOUS_VOLUMES_LABEL = "io.kvorum.anonymous-volumes";
+
+/** Host paths that every node has its own version of, and that hold no workload's data. */
+const SYSTEM_PATH =
+  /^\/((dev|proc|sys|run|boot|var\/run|var\/lib\/docker|(usr\/)?lib\/modules)(\/.*)?|tmp|tmp\/\.X11-unix|var\/log|etc|etc\/(localtime|timezone|hosts|hostname|passwd|group|resolv\.conf|machine-id)|usr\/bin\/docker)?$/;
+
+const NO_STORAGE: readonly SlotStorage[] = [];
+
+/** Reports whether a service keeps its bind mounts and anonymous volumes, as Compose does. */
+export function hasComposeStorage({ spec }: Pick<ServiceRow, "spec">): boolean {
+  const { Owner, Mode, Labels } = spec;
+  const isGlobal = Mode.Global !== undefined || Mode.GlobalJob !== undefined;
+  return Owner?.FrontEnd === "compose" && !isGlobal && !optsOutOfVolumes(Labels);
+}
+
+function optsOutOfVolumes(labels: ServiceRow["spec"]["Labels"]): boolean {
+  return (getServiceOptions(labels).volumes ?? "data") !== "data";
+}
+
+/** Reports whether a service's labels declare that a mount needs no particular node. */
+export function isMountExempt(
+  labels: ServiceRow["spec"]["Labels"],
+  { Source = "", Target = "" }: Mount,
+): boolean {
+  const { sharedMounts = [] } = getServiceOptions(labels);
+  return optsOutOfVolumes(labels) || sharedMounts.includes(Source) || sharedMounts.includes(Target);
+}
+
+/**
+ * Lists the data that ties a task's slot to a node. Without `node`, a name whose template refers to
+ * the node matches no volume.
+ */
+export function listSlotStorage(
+  service: StorageService,
+  task: StorageTask,
+  node?: NodeRow,
+): readonly SlotStorage[] {
+  const { storage } = getTaskView(task.spec);
+  const { Name, Labels } = service.spec;
+  if (storage.length === 0 && service.imageVolumes === undefined) return NO_STORAGE;
+  const isCompose = hasComposeStorage(service);
+  const objectNames = storage.flatMap((one) => (one.kind === "persistent" ? [one.volumeName] : []));
+  const toAnonymous = (target: string): SlotStorage => ({
+    kind: "anonymous",
+    localName: getAnonymousVolumeName({ ...task, serviceName: Name }, target),
+  });
+  const mounted = storage.flatMap((one): readonly SlotStorage[] => {
+    if (!("mount" in one) || isMountExempt(Labels, one.mount)) return [];
+    const { mount } = one;
+    if (one.kind === "local" && !objectNames.includes(one.name))
+      return [{ kind: "named", localName: expandName(one.name, service, task, node), mount }];
+    if (!isCompose) return [];
+    if (one.kind === "anonymous") return [{ ...toAnonymous(mount.Target ?? ""), mount }];
+    if (one.kind !== "writable-bind") return [];
+    const localName = normalizeMountPath(one.hostPath);
+    return SYSTEM_PATH.test(localName) ? [] : [{ kind: "bind", localName, mount }];
+  });
+  const declared = listUncoveredTargets(task.spec, isCompose ? (service.imageVolumes ?? []) : [])
+    .filter((Target) => !isMountExempt(Labels, { Target }))
+    .map(toAnonymous);
+  return [...new Map([...mounted, ...declared].map((one) => [one.localName, one])).values()];
+}
+
+/** Returns the paths among an image's volumes at which the main container mounts nothing. */
+export function listUncoveredTargets(
+  spec: TaskSpec,
+  imageVolumes: readonly string[],
+): readonly string[] {
+  const covered = spec.ContainerSpec?.Mounts?.map(({ Target = "" }) => normalizeMountPath(Target));
+  return imageVolumes.map(normalizeMountPath).filter((target) => !covered?.includes(target));
+}
+
+/** Returns the engine's name for the anonymous volume that a replica mounts at `target`. */
+export function getAnonymousVolumeName(
+  { serviceName, slot, spec }: Pick<TaskRow, "serviceName" | "slot" | "spec">,
+  target: string,
+): string {
+  const renewal = spec.ContainerSpec?.Labels?.[ANONYMOUS_VOLUMES_LABEL];
+  const suffix = `${renewal === undefined ? "" : `.${renewal}`}${normalizeMountPath(target)}`;
+  const escaped = suffix.replace(/[^a-zA-Z0-9.]/g, (character) =>
+    character === "/" ? "_" : `-${character.charCodeAt(0).toString(16)}-`,
+  );
+  return `${serviceName}.${slot}${escaped}`;
+}
+
+/** Removes repeated and trailing slashes and `.` segments from an absolute path. */
+export function normalizeMountPath(path: string): string {
+  const segments = path.split("/").filter((segment) => segment !== "" && segment !== ".");
+  return `/${segments.join("/")}`;
+}
+
+function expandName(
+  name: string,
+  { spec }: StorageService,
+  { slot, serviceId = "" }: StorageTask,
+  node: NodeRow | undefined,
+): string {
+  if (!name.includes("{{")) return name;
+  const { Hostname = "", Platform } = node?.description ?? {};
+  const context = {
+    service: { id: serviceId, name: spec.Name, labels: spec.Labels },
+    node: {
+      id: node?.id ?? "",
+      hostname: Hostname,
+      architecture: Platform?.Architecture ?? "",
+      os: Platform?.OS ?? "",
+    },
+    task: { id: "", slot },
+  };
+  try {
+    return expandContainerSpec({ Mounts: [{ Source: name }] }, context).Mounts?.[0]?.Source ?? name;
+  } catch (error) {
+    // The node rejects the task and reports the template's error.
+    if (error instanceof BadRequestError) return name;
+    throw error;
+  }
+}

@@ -1,0 +1,142 @@
+import type { FrozenTree } from "../../lib/util/cow-tree.ts";
+import type { NodeRow, VolumeBinding, VolumeRow } from "./rows.ts";
+import type { Labels } from "./spec.ts";
+
+/** The log version from which every volume has a row, and nodes report their volumes. */
+export const VOLUME_TRACKING_LOG_VERSION = 4;
+
+/** The labels with which Kvorum creates a volume in a node's engine. */
+export const ENGINE_VOLUME_LABELS = {
+  id: "io.kvorum.volume.id",
+  name: "io.kvorum.volume.name",
+  owner: "io.kvorum.volume.owner",
+  generation: "io.kvorum.volume.generation",
+  /** The service and replica number that first mounted the volume. */
+  service: "io.kvorum.volume.service",
+  slot: "io.kvorum.volume.slot",
+  /** The mount point of an anonymous volume. */
+  target: "io.kvorum.volume.target",
+} as const;
+
+/** The machine that holds some data. */
+export type VolumeNodeRef = Pick<VolumeBinding, "nodeId" | "agentId" | "hostname">;
+
+/** Keeps tasks away from a volume, so that its data can be read or replaced consistently. */
+export interface VolumeHold {
+  /** Identifies the operation that placed the hold. */
+  readonly id: string;
+  /** Completes the sentence "volume NAME is held for …", such as `a backup`. */
+  readonly reason: string;
+  /** The Unix time in milliseconds at which the hold lapses. Absent if it never does. */
+  readonly until?: number;
+}
+
+/** Data that a volume left on an earlier node. No task mounts it. */
+export interface StaleVolumeCopy extends VolumeNodeRef {
+  /** When the volume left the node, in Unix milliseconds. */
+  readonly since: number;
+  /** Requests deletion. The entry is dropped once the node has removed the data. */
+  readonly removing?: boolean;
+}
+
+/** A volume in a node's engine, with the values of its `ENGINE_VOLUME_LABELS`. */
+export interface EngineVolume {
+  readonly localName: string;
+  readonly id?: string;
+  readonly name?: string;
+  readonly owner?: string;
+  readonly generation?: number;
+  readonly service?: string;
+  readonly slot?: number;
+  readonly target?: string;
+  /** True if the volume is known to have no files and no container. */
+  readonly isEmpty?: boolean;
+}
+
+/** The data that a node holds. It has no sizes, so it changes only when volumes come and go. */
+export interface VolumeInventory {
+  /** The local volumes, sorted by name, without Docker's anonymous volumes. */
+  readonly volumes: readonly EngineVolume[];
+  /** True if the node may hold volumes that the list omits. */
+  readonly isPartial?: boolean;
+  /** For each path in `ServiceRow.searchedPaths`, whether the node has data there. */
+  readonly paths?: Readonly<Record<string, boolean>>;
+}
+
+/** Returns a volume's name in its node's engine, or its directory if it is a bind mount. */
+export function getVolumeLocalName({ id, spec }: Pick<VolumeRow, "id" | "spec">): string {
+  return spec.HostPath ?? (spec.LocalName || `kvorum-${id}`);
+}
+
+/** Returns the name that users know a volume by. Volumes on different nodes can share it. */
+export function getVolumeDisplayName(row: VolumeRow): string {
+  return row.service === undefined ? row.spec.Name : getVolumeLocalName(row);
+}
+
+/** Returns a reference to a volume that `findVolumes` resolves, for use in suggested commands. */
+export function formatVolumeReference(row: VolumeRow): string {
+  const name = getVolumeDisplayName(row);
+  return row.service === undefined ? name : `${name}@${row.binding?.hostname ?? ""}`;
+}
+
+/** Describes a volume's owner, such as `project shop` or `service db`. */
+export function describeVolumeOwner({ spec: { Owner, Namespace }, service }: VolumeRow): string {
+  if (Owner === undefined) return service ? `service ${service}` : "";
+  const scope = Owner.FrontEnd === "kubernetes" && Namespace ? `${Namespace}/` : "";
+  return `${Owner.Kind} ${scope}${Owner.Name}`;
+}
+
+/** Returns the labels with which a node creates a volume in its engine. */
+export function buildEngineVolumeLabels(row: VolumeRow): Labels {
+  return {
+    ...row.spec.Labels,
+    [ENGINE_VOLUME_LABELS.id]: row.id,
+    [ENGINE_VOLUME_LABELS.name]: getVolumeDisplayName(row),
+    [ENGINE_VOLUME_LABELS.owner]: describeVolumeOwner(row),
+    [ENGINE_VOLUME_LABELS.generation]: String(row.generation ?? 0),
+  };
+}
+
+export function isVolumeHeld({ hold }: VolumeRow, now: number): boolean {
+  return hold !== undefined && (hold.until === undefined || hold.until > now);
+}
+
+/**
+ * Reports whether a volume's data is in the engine's own storage. This is false for a bind mount,
+ * and for a volume whose driver or options refer to a device or a server.
+ */
+export function isEngineManagedVolume({ spec: { Driver, HostPath } }: VolumeRow): boolean {
+  const hasDevice = Driver?.Options?.["device"] !== undefined;
+  return HostPath === undefined && (Driver?.Name || "local") === "local" && !hasDevice;
+}
+
+export function toVolumeNodeRef(nodeId: string, node: NodeRow | undefined): VolumeNodeRef {
+  return {
+    nodeId,
+    agentId: node?.agentId ?? "",
+    hostname: node?.description?.Hostname || node?.agentName || nodeId,
+  };
+}
+
+/**
+ * Reports whether two references name the same machine. A machine that rejoined the cluster has a
+ * new node ID.
+ */
+export function isSameMachine(a: VolumeNodeRef, b: VolumeNodeRef): boolean {
+  return a.nodeId === b.nodeId || (a.agentId !== "" && a.agentId === b.agentId);
+}
+
+/**
+ * Returns the volumes that a user's reference matches. A reference is an ID, a name, `NAME@NODE` or
+ * an ID prefix, in this order of precedence.
+ */
+export function findVolumes(volumes: FrozenTree<VolumeRow>, text: string): readonly VolumeRow[] {
+  const exact = volumes.get(text);
+  if (exact !== undefined) return [exact];
+  const rows = [...volumes.entries("")].map(([, row]) => row);
+  const named = rows.filter((row) => {
+    const name = getVolumeDisplayName(row);
+    return text === name || text === `${name}@${row.binding?.hostname}`;
+  });
+  return named.length > 0 || text === "" ? named : rows.filter(({ id }) => id.startsWith(text));
+}

@@ -1,4 +1,5 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
+import { getBackoffMs } from "../../lib/util/backoff.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
@@ -296,10 +297,8 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
       method: this.#method,
       error: error.message,
     });
-    const doubled =
-      CACHE_RETRY_MS *
-      2 ** Math.min(16, Math.max(0, this.#failures - CACHE_RETRIES_BEFORE_BACKOFF));
-    const pause = Math.min(CACHE_RETRY_MAX_MS, doubled);
+    const doublings = this.#failures - CACHE_RETRIES_BEFORE_BACKOFF;
+    const pause = getBackoffMs(doublings, CACHE_RETRY_MS, CACHE_RETRY_MAX_MS);
     this.#scheduleFetch(pause + random.int(pause));
   }
 

@@ -1,5 +1,6 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
+import { Backoff } from "../../lib/util/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/workload/index.ts";
@@ -64,7 +65,7 @@ export class TaskController {
    */
   #isInherited: boolean;
   #lostReason: string | undefined;
-  #retryMs = RETRY_MIN_MS;
+  readonly #backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
   #progress: TaskProgress | undefined;
 
   constructor(work: TaskAssignment, options: TaskControllerOptions) {
@@ -177,7 +178,7 @@ export class TaskController {
     const { signal } = this.#step;
     try {
       await this.#executeStep(work, signal);
-      this.#retryMs = RETRY_MIN_MS;
+      this.#backoff.reset();
     } catch (error) {
       if (signal.aborted) return; // The step was superseded, or the agent is stopping.
       // A task that failed to stop is still running, so retry instead of reporting it as ended.
@@ -307,8 +308,7 @@ export class TaskController {
       state: this.#status.state,
       error: getErrorMessage(error),
     });
-    await sleepUnlessAborted(this.#options.clock, this.#retryMs, signal);
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
+    await sleepUnlessAborted(this.#options.clock, this.#backoff.nextMs(), signal);
   }
 
   #transition(

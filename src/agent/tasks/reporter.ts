@@ -1,4 +1,5 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { Backoff } from "../../lib/util/backoff.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeDescription, TaskStatus } from "../../model/workload/index.ts";
 import type { TaskDispatcherClient } from "./interfaces.ts";
@@ -69,10 +70,8 @@ export class TaskStatusReporter {
   async #send(): Promise<void> {
     const { port, nodeId, logger, clock, signal } = this.#options;
     this.#sending = true;
-    for (
-      let waitMs = RETRY_MIN_MS;
-      !signal.aborted && (this.#statuses.size > 0 || this.#description !== undefined);
-    ) {
+    const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    while (!signal.aborted && (this.#statuses.size > 0 || this.#description !== undefined)) {
       const description = this.#description;
       const statuses = [...this.#statuses].slice(0, MAX_STATUSES_PER_REPORT);
       try {
@@ -84,14 +83,13 @@ export class TaskStatusReporter {
         if (this.#description === description) this.#description = undefined;
         for (const [taskId, status] of statuses)
           if (this.#statuses.get(taskId) === status) this.#statuses.delete(taskId);
-        waitMs = RETRY_MIN_MS;
+        backoff.reset();
       } catch (error) {
         logger.debug("Failed to report to the servers; retrying", {
           tasks: statuses.length,
           error: getErrorMessage(error),
         });
-        await sleepUnlessAborted(clock, waitMs, signal);
-        waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
+        await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }
     }
     this.#sending = false;

@@ -1,6 +1,7 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { raceWithAbortSignal } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { Backoff } from "../../lib/util/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -166,11 +167,12 @@ export class TaskManager {
     const { port, logger, clock } = this.#options;
     await Promise.all([this.#options.outcomes.load(), this.#options.host.load()]);
     let index = 0;
-    for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
+    const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    while (!signal.aborted) {
       try {
         const { value, meta } = await port.assignments(index, signal);
         if (signal.aborted) return;
-        waitMs = RETRY_MIN_MS;
+        backoff.reset();
         const delta = value.delta?.since === index ? value.delta : undefined;
         index = meta.index < index ? 0 : meta.index;
         if (value.node === undefined) {
@@ -187,8 +189,7 @@ export class TaskManager {
         logger.debug("Failed to fetch task assignments; retrying", {
           error: getErrorMessage(error),
         });
-        await sleepUnlessAborted(clock, waitMs, signal);
-        waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
+        await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }
     }
   }
@@ -436,13 +437,15 @@ export class TaskManager {
    * agent is stopping or leaving the cluster.
    */
   async #retry(action: string, run: () => Promise<void>): Promise<boolean> {
-    for (let waitMs = RETRY_MIN_MS; ; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {
+    const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    for (;;) {
       try {
         await run();
         return true;
       } catch (error) {
         if (this.#scope.closed) return false;
         this.#logFailure(action, error);
+        const waitMs = backoff.nextMs();
         if (this.#ending && (isTransient(error) || waitMs === RETRY_MAX_MS)) return false;
         await sleepUnlessAborted(this.#options.clock, waitMs, this.#scope.signal);
       }

@@ -1,6 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from "node:http";
 import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
+import { waitForDrain } from "../../lib/util/drain.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
@@ -257,19 +258,7 @@ async function sendBody(sent: ClientRequest, body: CallOptions["body"]): Promise
   }
   for await (const chunk of body) {
     if (sent.destroyed) return;
-    if (!sent.write(chunk)) await waitForDrain(sent);
+    if (!sent.write(chunk) && !sent.closed) await waitForDrain(sent);
   }
   sent.end();
-}
-
-/** Resolves when the request stream drains or closes. */
-function waitForDrain(sent: ClientRequest): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      sent.off("drain", done).off("close", done);
-      resolve();
-    };
-    if (sent.closed) resolve();
-    else sent.on("drain", done).on("close", done);
-  });
 }

@@ -1,4 +1,5 @@
 import { stringify } from "yaml";
+import { isRecord } from "../../lib/util/objects.ts";
 import { DiagnosticCollector } from "./diagnostics.ts";
 import { resolveComposePaths } from "./project/discover.ts";
 import {
@@ -7,7 +8,6 @@ import {
   UNKNOWN_SOURCE_LOCATION,
 } from "./project/files.ts";
 import { mergeMappings } from "./project/merge.ts";
-import { isMapping } from "./schema/source-info.ts";
 import { parseYaml, toPlainValue } from "./syntax/yaml.ts";
 
 /**
@@ -26,7 +26,7 @@ export async function formatUninterpolatedProject(
     for (const document of parseYaml(files.getDisplayName(path), text, diagnostics).map(
       toPlainValue,
     ))
-      if (isMapping(document)) merged = mergeMappings(merged, document, "stack");
+      if (isRecord(document)) merged = mergeMappings(merged, document, "stack");
   }
   diagnostics.throwIfErrors();
   return stringify(merged, { sortMapEntries: true });

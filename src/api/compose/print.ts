@@ -1,11 +1,12 @@
 import { stringify } from "yaml";
 import { formatDuration } from "../../lib/util/duration.ts";
+import { getOwnEntry, isRecord } from "../../lib/util/objects.ts";
 import { listDependencies } from "./project/dependencies.ts";
 import type { ComposeProject } from "./project/load.ts";
 import { listResourceReferences } from "./project/validate.ts";
 import { RESOURCE_SECTIONS } from "./schema/file.ts";
 import type { ComposeService } from "./schema/service.ts";
-import { getOwnProperty, getSourceInfo, isMapping } from "./schema/source-info.ts";
+import { getSourceInfo } from "./schema/source-info.ts";
 import { getResourceName } from "./translate/context.ts";
 
 const DURATIONS = new Set([
@@ -46,7 +47,7 @@ function normalizeDocument(project: ComposeProject): object {
     const entries = references
       .filter((reference) => reference.section === section)
       .map(({ key }) => {
-        const definition = getOwnProperty(project.document[section], key) ?? {};
+        const definition = getOwnEntry(project.document[section], key) ?? {};
         return [key, { ...definition, name: getResourceName(project, key, definition) }];
       });
     return entries.length === 0 ? [] : [[section, Object.fromEntries(entries)]];
@@ -62,7 +63,7 @@ function normalizeService(service: ComposeService): ComposeService {
   const dependencies = listDependencies(service, "compose").map(
     ({ key, condition, isRequired }) => [
       key,
-      { ...getOwnProperty(service.depends_on, key), condition, required: isRequired },
+      { ...getOwnEntry(service.depends_on, key), condition, required: isRequired },
     ],
   );
   const usesDefault = !service.network_mode && Object.keys(service.networks ?? {}).length === 0;
@@ -81,7 +82,7 @@ function toComposeSyntax(value: unknown, key: string, isCompose: boolean): unkno
     return isCompose && QUOTED_NUMBERS.test(key) ? String(value) : value;
   }
   if (Array.isArray(value)) return value.map((item) => toComposeSyntax(item, "", isCompose));
-  if (!isMapping(value)) return value;
+  if (!isRecord(value)) return value;
   const ignored = [...getSourceInfo(value).keys].flatMap(([name, { unsupported }]) =>
     isCompose && unsupported !== undefined ? [[name, unsupported.value] as const] : [],
   );

@@ -2,6 +2,7 @@ import type { ServerResponse } from "node:http";
 import type { Context } from "koa";
 import type { Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { waitForDrain } from "../../lib/util/drain.ts";
 import { createStreamCompressor, sendEventStreamBody } from "./event-stream.ts";
 import { acceptsGzip, compressWithCache } from "./gzip.ts";
 import { countSentProbeBytes } from "./half-open.ts";
@@ -151,17 +152,4 @@ async function sendStream(flow: StreamBody, response: ServerResponse, zip: boole
 function abortResponse(response: ServerResponse, error: unknown): void {
   crashOnBug(error);
   response.destroy(error instanceof Error ? error : undefined);
-}
-
-/** Waits until `out` drains or the client disconnects. */
-function waitForDrain(out: NodeJS.WritableStream, response: ServerResponse): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      out.removeListener("drain", done);
-      response.removeListener("close", done);
-      resolve();
-    };
-    out.once("drain", done);
-    response.once("close", done);
-  });
 }

@@ -1,6 +1,12 @@
 import type { IncomingMessage } from "node:http";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
-import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonArray,
+  isJsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 
@@ -29,7 +35,7 @@ export async function readBodyAndInjectDnsServers(
   if (!isJsonObject(body) || !isJsonObject(host) || !isMissing(host["Dns"])) return bytes;
   const config = body["NetworkingConfig"];
   const endpoints = isJsonObject(config) ? config["EndpointsConfig"] : undefined;
-  const networks = [host["NetworkMode"], ...Object.keys(isJsonObject(endpoints) ? endpoints : {})];
+  const networks = [host["NetworkMode"], ...Object.keys(asJsonObject(endpoints))];
   const resolvers = await Promise.all(
     [...new Set(networks)].map((name) => getResolvers(engine, name)),
   );

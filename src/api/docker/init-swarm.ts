@@ -1,4 +1,9 @@
-import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 
@@ -47,7 +52,7 @@ export async function initSwarm(
  * for unspecified settings.
  */
 function mergeSettings(current: JsonValue | undefined, requested: JsonObject): JsonObject {
-  const base = isJsonObject(current) ? current : {};
+  const base = asJsonObject(current);
   const changes = Object.entries(requested).flatMap(
     ([name, value]): (readonly [string, JsonValue | undefined])[] => {
       if (isJsonObject(value)) return [[name, mergeSettings(base[name], value)]];
@@ -65,6 +70,6 @@ function getRequestedSettings(body: JsonValue | undefined): JsonObject | undefin
   const Spec = fields.get("spec");
   const AutoLockManagers = fields.get("autolockmanagers");
   if (AutoLockManagers === true)
-    return { ...(isJsonObject(Spec) ? Spec : {}), EncryptionConfig: { AutoLockManagers } };
+    return { ...asJsonObject(Spec), EncryptionConfig: { AutoLockManagers } };
   return isJsonObject(Spec) ? Spec : undefined;
 }

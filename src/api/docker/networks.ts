@@ -1,6 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
@@ -137,7 +143,7 @@ async function create(
 ): Promise<EngineResponse | undefined> {
   const bytes = await readRequestBody(call.request);
   const body = await parseJsonBodyInSlices(bytes);
-  const { Driver, Scope, Ingress, Name } = isJsonObject(body) ? body : {};
+  const { Driver, Scope, Ingress, Name } = asJsonObject(body);
   if (Driver !== "overlay" && Scope !== "swarm" && Ingress !== true)
     return forwardToEngine(context, call, bytes);
   if (!context.port.state().manager)
@@ -341,7 +347,7 @@ async function callEngine(
 
 function getBodyObject(response: EngineResponse | undefined): JsonObject {
   const body = response?.body as JsonValue | undefined;
-  return isJsonObject(body) ? body : {};
+  return asJsonObject(body);
 }
 
 function toObjectList(value: JsonValue | undefined): readonly JsonObject[] {

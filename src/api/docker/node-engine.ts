@@ -5,7 +5,7 @@ import {
 } from "../../lib/docker-client/index.ts";
 import type { Clock } from "../../lib/platform/index.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
-import { isJsonObject } from "../../lib/util/json.ts";
+import { asJsonObject } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import { API_VERSION, ENGINE_PROBE_TIMEOUT_MS, MIN_API_VERSION } from "./limits.ts";
 
@@ -47,7 +47,7 @@ export class LocalDockerEngine implements Disposable {
       timeoutMs: ENGINE_PROBE_TIMEOUT_MS,
     });
     const value: JsonValue = parseJson(body.toString("utf8"));
-    const info = isJsonObject(value) ? value : {};
+    const info = asJsonObject(value);
     this.#serverInfo = {
       version: stringOr(info["ApiVersion"], API_VERSION),
       minVersion: stringOr(info["MinAPIVersion"], MIN_API_VERSION),

@@ -3,7 +3,13 @@ import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonArray,
+  isJsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../lib/util/json.ts";
 import { parseJson, parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { streamResponseBody } from "../../model/index.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
@@ -286,13 +292,13 @@ async function listContainersWithTaskFilter(
 ): Promise<EngineResponse> {
   const params = new URLSearchParams(query);
   const filters = parseSingleJsonValue(params.get("filters") ?? "{}");
-  const { "is-task": isTask, ...others } = isJsonObject(filters) ? filters : {};
+  const { "is-task": isTask, ...others } = asJsonObject(filters);
   params.set("filters", writeJson(others));
   const { status, body } = await engine.call({ method: "GET", path: `/containers/json?${params}` });
   const found = parseJson(body.toString("utf8"));
   if (status !== 200 || !isJsonArray(found)) return createEngineApiResponse(status, found);
   const wanted = new Set(
-    (isJsonArray(isTask) ? isTask : Object.keys(isJsonObject(isTask) ? isTask : {})).map((text) =>
+    (isJsonArray(isTask) ? isTask : Object.keys(asJsonObject(isTask))).map((text) =>
       /^(1|t|true)$/i.test(String(text)),
     ),
   );

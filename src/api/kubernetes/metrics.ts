@@ -1,9 +1,9 @@
+import { getOwnEntry } from "../../lib/util/objects.ts";
 import { collectPages } from "../../lib/util/page-stream.ts";
 import type { NodeUsage, ResourceUsage, SampleTiming, TaskUsage } from "../../model/index.ts";
 import {
   type AnyKubeObject,
   formatTime,
-  getOwnEntry,
   TASK_ID_ANNOTATION,
 } from "../../model/kubernetes/index.ts";
 import {

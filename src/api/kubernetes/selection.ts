@@ -1,7 +1,7 @@
+import { getOwnEntry } from "../../lib/util/objects.ts";
 import type { ResourceTarget } from "../../model/index.ts";
 import {
   type AnyKubeObject,
-  getOwnEntry,
   type Kind,
   matchesSelector,
   RESOURCE_KINDS,

@@ -1,3 +1,4 @@
+import { getBackoffMs } from "../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RpcConnection } from "./connection.ts";
@@ -131,11 +132,11 @@ export class Peer {
     if (this.#closed || this.link !== undefined) return;
     this.#lastError = reason;
     this.#queue = [];
-    const wait = Math.min(
+    const wait = getBackoffMs(
+      this.#failures++,
+      limits.MIN_DIAL_BACKOFF_MS,
       limits.MAX_DIAL_BACKOFF_MS,
-      limits.MIN_DIAL_BACKOFF_MS * 2 ** Math.min(this.#failures, 16),
     );
-    this.#failures++;
     this.#backoff = this.#host.after(wait + this.#host.random(Math.ceil(wait / 2)), () => {
       this.#backoff = undefined;
     });

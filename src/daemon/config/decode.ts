@@ -1,6 +1,7 @@
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
+import { isJsonObject } from "../../lib/util/json.ts";
 import { translateKeyAliases } from "./key-aliases.ts";
 import type { ConfigObjectSchema, SettingKind } from "./schema/kinds.ts";
 import { ROOT_CONFIG_SCHEMA } from "./schema/root.ts";
@@ -28,7 +29,7 @@ interface DecodeContext {
  * lists all type errors or, if there are none, all unknown keys.
  */
 export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): SettingsTree {
-  if (!isObject(raw))
+  if (!isJsonObject(raw))
     throw new ConfigError(
       `json: cannot unmarshal ${jsonName(raw)} into Go value of type map[string]interface {}`,
     );
@@ -124,7 +125,7 @@ function decodeValue(
     case "map":
       return decodeMap(value, kind.of, path, context);
     case "object":
-      if (!isObject(value))
+      if (!isJsonObject(value))
         return addTypeError(
           `'${path}' expected a map, got '${shortType(value, context)}'`,
           context,
@@ -192,7 +193,7 @@ function decodeMap(
   path: string,
   context: DecodeContext,
 ): SettingValue | undefined {
-  if (!isObject(value))
+  if (!isJsonObject(value))
     return addTypeError(`'${path}' expected a map, got '${shortType(value, context)}'`, context);
   const out: [string, SettingValue][] = [];
   for (const [key, item] of Object.entries(value)) {
@@ -230,10 +231,6 @@ function unwrapSingleton(value: JsonValue): JsonValue | undefined {
 
 function isList(value: JsonValue): value is readonly JsonValue[] {
   return Array.isArray(value);
-}
-
-function isObject(value: JsonValue): value is { readonly [key: string]: JsonValue | undefined } {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function addTypeError(text: string, context: DecodeContext): undefined {

@@ -3,6 +3,7 @@ import { splitJoinAddress } from "../../cluster/gossip/index.ts";
 import { RpcTransport, type SigningRequest } from "../../cluster/rpc/index.ts";
 import { createCsr, isCertificateExpired } from "../../lib/pki/index.ts";
 import { type FileSystem, formatAddress, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { Backoff } from "../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
@@ -58,11 +59,8 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
     }),
   );
   const logger = platform.log.logger.named("auto_config");
-  for (
-    let pauseMs = AUTO_CONFIG_RETRY_MS;
-    ;
-    pauseMs = Math.min(2 * pauseMs, AUTO_CONFIG_RETRY_MAX_MS)
-  ) {
+  const backoff = new Backoff(AUTO_CONFIG_RETRY_MS, AUTO_CONFIG_RETRY_MAX_MS);
+  for (;;) {
     // The certificate may have looked expired only until the clock was corrected.
     if (stored !== undefined && isUsable(stored)) return stored;
     const introduction = { node: config.nodeName, token: await readIntroToken(options) };
@@ -81,7 +79,7 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
       }
       if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
     }
-    await sleepUnlessAborted(platform.clock, pauseMs, ended.signal);
+    await sleepUnlessAborted(platform.clock, backoff.nextMs(), ended.signal);
     if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
   }
 }

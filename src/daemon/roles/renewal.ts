@@ -1,4 +1,5 @@
 import { type Clock, onClockJump, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { Backoff } from "../../lib/util/backoff.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { CERTIFICATE_RENEWAL_RETRY_MS, RENEWAL_CHECK_INTERVAL_MS } from "./limits.ts";
 
@@ -24,7 +25,8 @@ export async function runRenewalLoop(
 ): Promise<void> {
   const { clock, isNeeded, renew, maxRetryMs = RENEWAL_CHECK_INTERVAL_MS, onError } = options;
   let lastError = "";
-  for (let retryMs = 0; !signal.aborted; ) {
+  const backoff = new Backoff(CERTIFICATE_RENEWAL_RETRY_MS, maxRetryMs);
+  while (!signal.aborted) {
     let isDone = false;
     try {
       isDone = !isNeeded() || (await renew());
@@ -34,8 +36,9 @@ export async function runRenewalLoop(
       if (error.message !== lastError) onError(error.message);
       lastError = error.message;
     }
-    retryMs = isDone ? 0 : Math.min(2 * retryMs || CERTIFICATE_RENEWAL_RETRY_MS, maxRetryMs);
-    await sleepUnlessClockJumps(clock, retryMs || RENEWAL_CHECK_INTERVAL_MS, signal);
+    if (isDone) backoff.reset();
+    const delayMs = isDone ? RENEWAL_CHECK_INTERVAL_MS : backoff.nextMs();
+    await sleepUnlessClockJumps(clock, delayMs, signal);
   }
 }
 

@@ -5,6 +5,7 @@ import {
   parseServerTags,
 } from "../../cluster/gossip/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { getBackoffMs } from "../../lib/util/backoff.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { INITIAL_JOIN_BACKOFF_MS, REJOIN_INTERVAL_MS } from "./limits.ts";
 
@@ -89,12 +90,9 @@ async function retryDuringFirstInterval(
   signal: AbortSignal,
 ): Promise<void> {
   let left = intervalMs;
-  for (
-    let pauseMs = INITIAL_JOIN_BACKOFF_MS;
-    left > 0 && !signal.aborted && !pool.stopped;
-    pauseMs *= 2
-  ) {
-    await sleepUnlessAborted(clock, Math.min(pauseMs, left), signal);
+  for (let attempt = 0; left > 0 && !signal.aborted && !pool.stopped; attempt++) {
+    const pauseMs = getBackoffMs(attempt, INITIAL_JOIN_BACKOFF_MS, left);
+    await sleepUnlessAborted(clock, pauseMs, signal);
     left -= pauseMs;
     if (!isAlone(pool)) return;
     if (left > 0 && !signal.aborted) await pool.join(retry);

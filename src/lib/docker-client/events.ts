@@ -1,5 +1,6 @@
 import { type Clock, sleepUnlessAborted } from "../platform/index.ts";
-import { isJsonObject, type JsonValue } from "../util/json.ts";
+import { Backoff } from "../util/backoff.ts";
+import { asJsonObject, isJsonObject, type JsonValue } from "../util/json.ts";
 import { parseJson } from "../util/json-parse.ts";
 import type { DockerClient } from "./engine.ts";
 import {
@@ -46,11 +47,8 @@ export async function followDockerEvents(
 ): Promise<void> {
   const { clock, signal } = options;
   const position = new EventPosition();
-  for (
-    let waitMs = EVENTS_RETRY_MIN_MS;
-    !signal.aborted;
-    waitMs = Math.min(2 * waitMs, EVENTS_RETRY_MAX_MS)
-  ) {
+  const backoff = new Backoff(EVENTS_RETRY_MIN_MS, EVENTS_RETRY_MAX_MS);
+  while (!signal.aborted) {
     let connected = false;
     const error = await readEventStream(engine, options, {
       sources: position,
@@ -60,9 +58,9 @@ export async function followDockerEvents(
       },
     }).catch((cause: unknown) => cause);
     if (signal.aborted) return;
-    if (connected) waitMs = EVENTS_RETRY_MIN_MS;
+    if (connected) backoff.reset();
     options.onLost(error);
-    await sleepUnlessAborted(clock, waitMs, signal);
+    await sleepUnlessAborted(clock, backoff.nextMs(), signal);
   }
 }
 
@@ -144,7 +142,7 @@ function parseEvent(value: JsonValue): EngineEvent | undefined {
   const { Type: type, Action: action, Actor: actor, timeNano } = value;
   if (typeof type !== "string" || typeof action !== "string" || !isJsonObject(actor))
     return undefined;
-  const attributes = isJsonObject(actor["Attributes"]) ? actor["Attributes"] : {};
+  const attributes = asJsonObject(actor["Attributes"]);
   return {
     type,
     action,

@@ -7,6 +7,7 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+import { getBackoffMs } from "../util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { waitForAbort } from "../util/wait-for-abort.ts";
 import { moveToHelperCgroup } from "./cgroups.ts";
@@ -192,8 +193,8 @@ export class OsDetachedProcessRunner implements DetachedProcessRunner {
     // forwarding the signal.
     let remaining = await this.#members(task);
     for (const member of remaining) sendSignal(member, signal);
-    for (let delayMs = 5; remaining.length > 0 && !deadline.aborted; delayMs = nextDelay(delayMs)) {
-      await sleep(delayMs);
+    for (let polls = 0; remaining.length > 0 && !deadline.aborted; polls++) {
+      await sleep(getBackoffMs(polls, 5, DETACHED_PROCESS_POLL_INTERVAL_MS));
       remaining = await this.#members(task);
     }
   }
@@ -202,23 +203,15 @@ export class OsDetachedProcessRunner implements DetachedProcessRunner {
     await this.isAlive(task);
     const killDeadline = performance.now() + PROCESS_TREE_KILL_TIMEOUT_MS;
     let survivors = await this.#members(task);
-    for (
-      let delayMs = 1;
-      survivors.length > 0 && performance.now() < killDeadline;
-      delayMs = nextDelay(delayMs)
-    ) {
+    for (let polls = 0; survivors.length > 0 && performance.now() < killDeadline; polls++) {
       for (const pid of survivors) sendSignal(pid, "SIGKILL");
-      await sleep(delayMs);
+      await sleep(getBackoffMs(polls, 1, DETACHED_PROCESS_POLL_INTERVAL_MS));
       survivors = await this.#members(task);
     }
     // The supervisor and the log writers exit by themselves once everything is written.
     const drainDeadline = performance.now() + LOG_DRAIN_TIMEOUT_MS;
-    for (
-      let delayMs = 1;
-      (await this.isLogging(task)) && performance.now() < drainDeadline;
-      delayMs = nextDelay(delayMs)
-    )
-      await sleep(delayMs);
+    for (let polls = 0; (await this.isLogging(task)) && performance.now() < drainDeadline; polls++)
+      await sleep(getBackoffMs(polls, 1, DETACHED_PROCESS_POLL_INTERVAL_MS));
     const stuck = await livePids([task.identity, ...task.logWriters]);
     if (stuck.length > 0) {
       const children = (await listProcesses()).filter(({ parent }) => stuck.includes(parent));
@@ -279,10 +272,6 @@ async function livePids(identities: readonly string[]): Promise<readonly number[
   return identities
     .filter((_, index) => alive[index])
     .map((identity) => Number.parseInt(identity, 10));
-}
-
-function nextDelay(delayMs: number): number {
-  return Math.min(2 * delayMs, DETACHED_PROCESS_POLL_INTERVAL_MS);
 }
 
 /** Parses `SIGTERM`, `TERM` or `15`. */

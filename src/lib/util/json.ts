@@ -70,6 +70,11 @@ export function isJsonObject(value: JsonValue | undefined): value is JsonObject 
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
+/** Returns the value if it is an object, and an empty object otherwise. */
+export function asJsonObject(value: JsonValue | undefined): JsonObject {
+  return isJsonObject(value) ? value : {};
+}
+
 /** Quotes text as a JSON string. A lone surrogate becomes U+FFFD, as in Go. */
 export function quoteJson(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;

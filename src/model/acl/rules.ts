@@ -1,6 +1,11 @@
 import { parseHcl } from "../../lib/hcl/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../lib/util/json.ts";
 
 /**
  * Access levels in increasing order of privilege. When policies are merged, `deny` overrides the
@@ -87,7 +92,7 @@ function parseRuleTree(text: string): JsonObject {
   if (text.trim() === "") return {};
   try {
     const tree = parseHcl(text);
-    return isJsonObject(tree) ? tree : {};
+    return asJsonObject(tree);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     throw new KvorumError("internal", `Failed to parse ACL rules: ${error.message}`, {

@@ -1,4 +1,5 @@
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
+import { omitUndefined } from "../../lib/util/objects.ts";
 import {
   type DecodedValue,
   type GoFieldDecoder,
@@ -195,9 +196,4 @@ function normalizeExposePath(decoded: DecodedValue<typeof exposePath>): JsonObje
 
 function normalizeMeshGateway(decoded: DecodedValue<typeof meshGateway>): JsonObject {
   return decoded.Mode === "" ? {} : { Mode: decoded.Mode };
-}
-
-/** Removes `undefined` fields, which would not survive serialization to the store. */
-function omitUndefined(object: JsonObject): JsonObject {
-  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined));
 }

@@ -1,5 +1,6 @@
 import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { getOwnEntry } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import type { FilterBudget } from "./budget.ts";
 import { FilterError } from "./errors.ts";
@@ -150,7 +151,7 @@ export function createStructFilterType<T>(fields: FilterFields<T>): FilterType<T
     compile(match, at) {
       const name = match.selector[at];
       if (name === undefined) throw invalidOperatorError(match);
-      const filterField = Object.hasOwn(fields, name) ? fields[name] : undefined;
+      const filterField = getOwnEntry(fields, name);
       if (filterField === undefined) throw invalidSelectorError(match, at);
       return filterField.compile(match, at + 1);
     },

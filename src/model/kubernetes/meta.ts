@@ -92,14 +92,6 @@ export interface SelectorRequirement {
   readonly values?: readonly string[];
 }
 
-/** Returns a dictionary's own entry, never an inherited property such as `constructor`. */
-export function getOwnEntry<T>(
-  map: Readonly<Record<string, T>> | undefined,
-  key: string,
-): T | undefined {
-  return map !== undefined && Object.hasOwn(map, key) ? map[key] : undefined;
-}
-
 /** Formats Unix milliseconds as a Kubernetes timestamp. */
 export function formatTime(unixMs: number): Time {
   // biome-ignore lint/style/noRestrictedGlobals: converts a time without reading the clock

@@ -1,8 +1,8 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { getOwnEntry } from "../../lib/util/objects.ts";
 import { buildResourceId } from "../../model/index.ts";
 import {
   DEFAULT_CLASS_ANNOTATION,
-  getOwnEntry,
   type PersistentVolume,
   type PersistentVolumeClaim,
   parseQuantity,

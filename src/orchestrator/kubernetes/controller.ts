@@ -1,5 +1,6 @@
 import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
+import { getBackoffMs } from "../../lib/util/backoff.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
@@ -166,7 +167,7 @@ export class KubernetesController {
   #retry(id: string): void {
     const failures = this.#failures.get(id) ?? 0;
     this.#failures.set(id, failures + 1);
-    this.#queue.addAfter(id, Math.min(MIN_RETRY_DELAY_MS * 2 ** failures, MAX_RETRY_DELAY_MS));
+    this.#queue.addAfter(id, getBackoffMs(failures, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS));
   }
 
   #logFailure(id: string, error: unknown): void {

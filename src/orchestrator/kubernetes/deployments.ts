@@ -1,8 +1,8 @@
+import { getOwnEntry } from "../../lib/util/objects.ts";
 import {
   type Condition,
   type Deployment,
   formatTime,
-  getOwnEntry,
   type KubeObject,
   parseTime,
   type ReplicaSet,

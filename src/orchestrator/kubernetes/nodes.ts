@@ -1,7 +1,7 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { getOwnEntry } from "../../lib/util/objects.ts";
 import {
   canonicalizeQuantity,
-  getOwnEntry,
   KUBERNETES_VERSION,
   type Node,
   type StringMap,

@@ -1,4 +1,5 @@
-import { getOwnEntry, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
+import { getOwnEntry } from "../../lib/util/objects.ts";
+import { type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { getInstanceName, type TaskRow } from "../../model/workload/index.ts";
 import { deriveUid } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";

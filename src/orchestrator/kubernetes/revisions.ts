@@ -1,9 +1,5 @@
-import {
-  type DaemonSet,
-  getOwnEntry,
-  type PodTemplateSpec,
-  type StatefulSet,
-} from "../../model/kubernetes/index.ts";
+import { getOwnEntry } from "../../lib/util/objects.ts";
+import type { DaemonSet, PodTemplateSpec, StatefulSet } from "../../model/kubernetes/index.ts";
 import {
   getNestedField,
   omitFields,

@@ -1,3 +1,5 @@
+import { getOwnEntry } from "../../lib/util/objects.ts";
+
 /**
  * Replaces `${name}` in a binding rule template with values from the login identity. Returns
  * `undefined` if a name is unknown or the template is malformed.
@@ -8,7 +10,7 @@ export function interpolateVariables(
 ): string | undefined {
   let isComplete = true;
   const text = template.replace(/\$\{\s*([^}]*?)\s*\}/g, (_all, name: string) => {
-    const value = Object.hasOwn(values, name) ? values[name] : undefined;
+    const value = getOwnEntry(values, name);
     if (value === undefined) isComplete = false;
     return value ?? "";
   });

@@ -1,7 +1,7 @@
 import { createPublicKey, type JsonWebKey, type KeyObject } from "node:crypto";
 import type { Clock, OutboundHttpClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { asJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { fetchJson } from "./fetch-json.ts";
 import type { JwtSettings } from "./jwt-settings.ts";
 
@@ -94,7 +94,7 @@ export class JwtKeySetCache {
       url: `${base}/.well-known/openid-configuration`,
       caCert,
     });
-    const [issuer, keysUrl] = [getField(metadata, "issuer"), getField(metadata, "jwks_uri")];
+    const { issuer, jwks_uri: keysUrl } = asJsonObject(metadata);
     if (typeof issuer !== "string" || issuer.replace(/\/$/, "") !== base) {
       throw new KvorumError(
         "unavailable",
@@ -110,7 +110,7 @@ export class JwtKeySetCache {
   }
 
   async #fetchKeys(url: string, caCert: string): Promise<KeySet> {
-    const keys = getField(await fetchJson(this.#web, { url, caCert }), "keys");
+    const { keys } = asJsonObject(await fetchJson(this.#web, { url, caCert }));
     if (!Array.isArray(keys))
       throw new KvorumError("unavailable", `${url} did not return a JSON Web Key Set`);
     return { keys: keys.flatMap(parseSigningKey) };
@@ -122,8 +122,8 @@ export class JwtKeySetCache {
  * (RFC 7517, section 5).
  */
 function parseSigningKey(jwk: JsonValue): SigningKey[] {
-  if (getField(jwk, "use") === "enc") return [];
-  const id = getField(jwk, "kid");
+  const { use, kid: id } = asJsonObject(jwk);
+  if (use === "enc") return [];
   try {
     return [
       {
@@ -135,8 +135,4 @@ function parseSigningKey(jwk: JsonValue): SigningKey[] {
     if (error instanceof Error && "code" in error) return [];
     throw error;
   }
-}
-
-function getField(value: JsonValue, name: string): JsonValue | undefined {
-  return isJsonObject(value) ? value[name] : undefined;
 }

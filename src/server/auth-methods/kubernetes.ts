@@ -1,6 +1,6 @@
 import type { OutboundHttpClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { asJsonObject, writeJson } from "../../lib/util/json.ts";
 import { createStructFilterType, filterField, stringFilterType } from "../../model/filter/index.ts";
 import { fetchJson } from "./fetch-json.ts";
 import { type AuthMethod, createLoginDeniedError } from "./method.ts";
@@ -49,18 +49,14 @@ export function createKubernetesMethod(
           spec: { token: bearerToken },
         }),
       });
-      const status = getField(review, "status");
-      const user = getField(status, "user");
-      const [, namespace, name] = USER.exec(String(getField(user, "username"))) ?? [];
-      if (
-        getField(status, "authenticated") !== true ||
-        namespace === undefined ||
-        name === undefined
-      )
+      const { user, authenticated } = asJsonObject(asJsonObject(review)["status"]);
+      const { username, uid } = asJsonObject(user);
+      const [, namespace, name] = USER.exec(String(username)) ?? [];
+      if (authenticated !== true || namespace === undefined || name === undefined)
         throw createLoginDeniedError(
           "lookup failed: the cluster does not know this service account",
         );
-      return { namespace, name, uid: String(getField(user, "uid") ?? "") };
+      return { namespace, name, uid: String(uid ?? "") };
     },
     variables: () => NAMES,
     valuesOf: ({ namespace, name, uid }) => ({
@@ -69,8 +65,4 @@ export function createKubernetesMethod(
       "serviceaccount.uid": uid,
     }),
   };
-}
-
-function getField(value: JsonValue | undefined, name: string): JsonValue | undefined {
-  return value !== undefined && isJsonObject(value) ? value[name] : undefined;
 }

@@ -5,8 +5,8 @@ import { PassThrough, pipeline, Readable } from "node:stream";
 import { createGunzip, type Gunzip } from "node:zlib";
 import { type Extract, extract } from "tar-stream";
 import { DiskSpaceGuard, type FileSystem, type FileWriter } from "../../lib/platform/index.ts";
+import { waitForDrain } from "../../lib/util/drain.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { waitForDrain } from "./drained.ts";
 import { type ArchiveHeader, decodeArchiveMeta } from "./meta.ts";
 
 /** Maximum size of `meta.json` or `SHA256SUMS`. Metadata for 100 servers takes about 20 KB. */
@@ -85,7 +85,7 @@ export async function streamArchiveState(
   const reader: ArchiveReader = new ArchiveReader({
     async write(chunk) {
       consuming ??= Promise.allSettled([start().finally(() => state.destroy())]);
-      if (!state.destroyed && !state.write(chunk)) await waitForDrain(state, state);
+      if (!state.destroyed && !state.write(chunk)) await waitForDrain(state);
     },
   });
   const header = await reader.read(await decompress(chunks)).finally(() => state.end());
@@ -207,7 +207,7 @@ async function feed(gunzip: Gunzip, tar: ReturnType<typeof extract>): Promise<vo
   try {
     for await (const chunk of gunzip) {
       if (tar.destroyed) return;
-      if (!tar.write(chunk as Buffer)) await waitForDrain(tar, tar);
+      if (!tar.write(chunk as Buffer)) await waitForDrain(tar);
     }
     tar.end(undefined);
   } catch (error) {

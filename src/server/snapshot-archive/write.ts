@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
 import { createGzip } from "node:zlib";
 import { pack } from "tar-stream";
+import { waitForDrain } from "../../lib/util/drain.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { waitForDrain } from "./drained.ts";
 import { type ArchiveMeta, encodeArchiveMeta, STATE_FORMAT_VERSION } from "./meta.ts";
 
 /** Level 1 is about five times faster than the default of 6, and the file is about 10% larger. */

@@ -11,7 +11,7 @@ import type {
 } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
+import { asJsonObject, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { DOCKER_STREAM_MAX_BYTES, SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
 import { formatCommandOutput } from "./output.ts";
@@ -163,7 +163,7 @@ class ExecClient {
   async json(what: string, method: string, path: string, body?: JsonObject): Promise<JsonObject> {
     const { retained } = await this.request(what, method, path, body);
     const value = parseJson(retained.toString("utf8"));
-    return isJsonObject(value) ? value : {};
+    return asJsonObject(value);
   }
 }
 

@@ -1,5 +1,10 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+} from "../../../lib/util/json.ts";
 import {
   ENDPOINT_NETWORK,
   ENDPOINT_SUBNET,
@@ -81,8 +86,8 @@ export function buildDockerNetworkSettings(
  * was created manually instead of by the agent.
  */
 export function parseEngineNetwork(request: JsonObject): EngineNetwork {
-  const options = isJsonObject(request["Options"]) ? request["Options"] : {};
-  const generic = isJsonObject(options[GENERIC]) ? options[GENERIC] : {};
+  const options = asJsonObject(request["Options"]);
+  const generic = asJsonObject(options[GENERIC]);
   const text = (name: string): string => String(generic[name] ?? "");
   if (text("id") === "" || !/^\d+$/.test(text("vxlan")))
     throw new KvorumError(

@@ -2,6 +2,7 @@ import { open } from "node:fs/promises";
 import type { ProcessRunner } from "../../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
+  asJsonObject,
   isJsonArray,
   isJsonObject,
   type JsonObject,
@@ -218,7 +219,7 @@ function decodeLink({
   linkinfo,
   addr_info,
 }: JsonObject): NetworkLink {
-  const { info_kind, info_slave_data } = isJsonObject(linkinfo) ? linkinfo : {};
+  const { info_kind, info_slave_data } = asJsonObject(linkinfo);
   const addresses = filterObjects(addr_info).filter(({ scope }) => scope !== "link");
   return {
     name: String(ifname),

@@ -8,6 +8,7 @@ import {
   stopStandbyServer,
 } from "../../../lib/platform/index.ts";
 import { assert } from "../../../lib/util/assert.ts";
+import { Backoff } from "../../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
@@ -371,20 +372,20 @@ export class OverlayNetworkManager {
   async #watch(source: OverlayClusterClient, signal: AbortSignal): Promise<void> {
     const { platform, logger } = this.#options;
     let index = 0;
-    for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
+    const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    while (!signal.aborted) {
       try {
         const { value, meta } = await source.networks(index, signal);
         if (signal.aborted) return;
         await this.#applyUpdate(value, source);
         index = meta.index < index ? 0 : meta.index;
-        waitMs = RETRY_MIN_MS;
+        backoff.reset();
       } catch (error) {
         if (signal.aborted) return;
         logger.debug("Failed to fetch overlay network members; retrying", {
           error: getErrorMessage(error),
         });
-        await sleepUnlessAborted(platform.clock, waitMs, signal);
-        waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
+        await sleepUnlessAborted(platform.clock, backoff.nextMs(), signal);
       }
     }
   }

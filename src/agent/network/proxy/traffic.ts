@@ -10,6 +10,7 @@ import {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
+import { Backoff } from "../../../lib/util/backoff.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
 import { ProxiedConnectionTracker } from "./connection-tracker.ts";
@@ -190,7 +191,8 @@ export class TrafficRouter implements AsyncDisposable {
     const { clock, logger } = this.#options;
     let seen = "";
     let generation = this.#generation;
-    for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
+    const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    while (!signal.aborted) {
       try {
         const busy = [
           ...this.#relays.busy((taskId) => this.#table.has(taskId)),
@@ -226,7 +228,7 @@ export class TrafficRouter implements AsyncDisposable {
         const changes = this.#table.expandChanges(response);
         tookMs += clock.now();
         if (signal.aborted) return;
-        waitMs = RETRY_MIN_MS;
+        backoff.reset();
         this.#hasHadBackends ||= hasBackendOn(port.nodeId, changes);
         if (isEmpty(changes)) {
           seen = changes.seen;
@@ -251,8 +253,7 @@ export class TrafficRouter implements AsyncDisposable {
         logger.debug("Failed to fetch the routing table; retrying", {
           error: getErrorMessage(error),
         });
-        await sleepUnlessAborted(clock, waitMs, signal);
-        waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
+        await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }
     }
   }

@@ -1,4 +1,5 @@
 import {
+  asJsonObject,
   isJsonArray,
   isJsonObject,
   type JsonObject,
@@ -102,5 +103,5 @@ function parsePortBindings(ports: JsonObject): readonly PortConfig[] {
 /** Returns a field's value if it is an object, or else an empty object. */
 export function getObjectField(parent: JsonObject, name: string): JsonObject {
   const value: JsonValue | undefined = parent[name];
-  return isJsonObject(value) ? value : {};
+  return asJsonObject(value);
 }

@@ -1,4 +1,5 @@
-import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
+import { omitUndefined } from "../../../lib/util/objects.ts";
 import {
   type ContainerSpec,
   listContainers,
@@ -184,11 +185,6 @@ function buildResources({ spec: task }: TaskRow, spec: ContainerSpec): JsonObjec
     CpusetCpus: spec.CpuSet,
     OomScoreAdj: spec.OomScoreAdj,
   });
-}
-
-/** Omits fields whose value is `undefined`. */
-function omitUndefined(fields: Readonly<Record<string, JsonValue | undefined>>): JsonObject {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
 /** Converts Swarm's `/etc/hosts` line format to the engine's `name:address`. */

@@ -3,7 +3,7 @@ import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platfo
 import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { isJsonObject } from "../../../lib/util/json.ts";
+import { asJsonObject, isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { ContainerSpec, TaskRow } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
@@ -168,7 +168,7 @@ export class ImagePuller {
 /** Reports whether an inspected image is for a platform such as `linux/arm/v7`. */
 function isFor(inspected: Buffer, platform: string): boolean {
   const image = parseJson(inspected.toString("utf8"));
-  const { Os, Architecture, Variant } = isJsonObject(image) ? image : {};
+  const { Os, Architecture, Variant } = asJsonObject(image);
   const [os, architecture = Architecture, variant] = platform.toLowerCase().split("/");
   const aliases: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
   return (

@@ -1,6 +1,6 @@
 import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider } from "../interfaces.ts";
@@ -66,7 +66,7 @@ async function localDriverSettings(
     } = await engine.object({ method: "GET", path: `/networks/${encodeURIComponent(ConfigFrom)}` });
     return {
       ...own,
-      Options: { ...(isJsonObject(Options) ? Options : {}), ...spec.Options },
+      Options: { ...asJsonObject(Options), ...spec.Options },
       IPAM,
       EnableIPv6,
     };

@@ -2,7 +2,7 @@ import { DockerApiError, type DockerClient } from "../../../lib/docker-client/in
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { NetworkRow } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
@@ -250,9 +250,7 @@ export class DockerNetworkManager {
   async #listAddresses(networkId: string): Promise<ReadonlySet<string>> {
     const name = encodeURIComponent(this.#localNames.get(networkId) ?? networkId);
     const { Containers } = await this.#engine.object({ method: "GET", path: `/networks/${name}` });
-    const containers = Object.values(isJsonObject(Containers) ? Containers : {}).filter(
-      isJsonObject,
-    );
+    const containers = Object.values(asJsonObject(Containers)).filter(isJsonObject);
     return new Set(containers.map(({ IPv4Address }) => String(IPv4Address).split("/")[0] ?? ""));
   }
 

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { ContainerSpec } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
@@ -46,7 +46,7 @@ function parseAuths(base64: string, name: string): readonly (readonly [string, J
   try {
     const file = parseJson(Buffer.from(base64, "base64").toString("utf8").trim());
     const auths = isJsonObject(file) ? (file["auths"] ?? file) : undefined;
-    return Object.entries(isJsonObject(auths) ? auths : {}).flatMap(([location, entry]) =>
+    return Object.entries(asJsonObject(auths)).flatMap(([location, entry]) =>
       isJsonObject(entry) ? [[normalizeLocation(location), entry] as const] : [],
     );
   } catch {

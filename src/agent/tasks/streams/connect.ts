@@ -3,7 +3,7 @@ import { addAbortSignal } from "node:stream";
 import { finished } from "node:stream/promises";
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { dialInNamespace, getSystemErrorCode } from "../../../lib/platform/index.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import { asJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import {
   type ContainerStreamTarget,
   forwardOutput,
@@ -53,12 +53,12 @@ async function dialContainer(
 ): Promise<Socket> {
   const container = await inspectNetworkOwner(engine, dockerName, signal);
   if (getNetworkMode(container) === "host") return dialLoopback({ port }, signal);
-  const { SandboxKey, Networks } = asObject(container["NetworkSettings"]);
+  const { SandboxKey, Networks } = asJsonObject(container["NetworkSettings"]);
   try {
     return await dialLoopback({ port, namespace: String(SandboxKey) }, signal);
   } catch (error) {
-    const host = Object.values(asObject(Networks))
-      .map((network) => asObject(network)["IPAddress"])
+    const host = Object.values(asJsonObject(Networks))
+      .map((network) => asJsonObject(network)["IPAddress"])
       .find((address) => address !== "");
     if (isRefused(error) || typeof host !== "string") throw error;
     return dialInNamespace({ host, port }, { timeoutMs: CONNECT_TIMEOUT_MS, signal });
@@ -92,11 +92,7 @@ async function inspectNetworkOwner(
 }
 
 function getNetworkMode(container: JsonObject): string {
-  return String(asObject(container["HostConfig"])["NetworkMode"]);
-}
-
-function asObject(value: JsonValue | undefined): JsonObject {
-  return isJsonObject(value) ? value : {};
+  return String(asJsonObject(container["HostConfig"])["NetworkMode"]);
 }
 
 function isRefused(error: unknown): boolean {

@@ -1,5 +1,6 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   type ContainerExit,
@@ -256,8 +257,9 @@ export class ContainerSupervisor {
   #getBackoffLeftMs(): number {
     const { lastExit } = this.#status;
     if (lastExit === undefined || this.#shortRuns < 2) return 0;
-    const delayMs = Math.min(
-      RESTART_BACKOFF_MIN_MS * 2 ** (this.#shortRuns - 2),
+    const delayMs = getBackoffMs(
+      this.#shortRuns - 2,
+      RESTART_BACKOFF_MIN_MS,
       RESTART_BACKOFF_MAX_MS,
     );
     return Math.max(0, Math.min(delayMs, lastExit.finishedAt + delayMs - this.#host.clock.wall()));

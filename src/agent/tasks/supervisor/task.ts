@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { listContainers } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
@@ -282,7 +283,7 @@ export class TaskSupervisor implements TaskLifecycle {
   ): Promise<T> {
     for (const container of blocked)
       if (container.status.reason === undefined) container.setWaiting("creating");
-    for (let delayMs = CONTAINER_CREATE_RETRY_MIN_MS; ; delayMs *= 2) {
+    for (let failures = 0; ; failures++) {
       const attempted = this.#work;
       try {
         return await operation();
@@ -298,9 +299,10 @@ export class TaskSupervisor implements TaskLifecycle {
         for (const container of blocked) container.setWaiting(reason, message);
         const maxMs =
           reason === "image-pull-failed" ? RESTART_BACKOFF_MAX_MS : CONTAINER_CREATE_RETRY_MAX_MS;
+        const delayMs = getBackoffMs(failures, CONTAINER_CREATE_RETRY_MIN_MS, maxMs);
         using waiting = createChildAbortController(signal);
         await Promise.race([
-          sleepUnlessAborted(this.#options.clock, Math.min(delayMs, maxMs), waiting.signal),
+          sleepUnlessAborted(this.#options.clock, delayMs, waiting.signal),
           this.#waitUntil(() => isWaitingForData && this.#work !== attempted, waiting.signal),
         ]);
         signal.throwIfAborted();

@@ -1,3 +1,4 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { WatchConfigError, type WatchParameters } from "./parameters.ts";
 import { WATCH_OUTPUT_SCHEMAS } from "./schemas.ts";
 import type { WatchPlan, WatchQuery } from "./types.ts";
@@ -102,7 +103,7 @@ export function parseWatchPlan(
   params: WatchParameters,
   { type, datacenter, token }: CommonWatchParams,
 ): WatchPlan {
-  const read = Object.hasOwn(TYPES, type) ? TYPES[type] : undefined;
+  const read = getOwnEntry(TYPES, type);
   if (read === undefined) throw new WatchConfigError(`Unsupported watch type: ${type}`);
   const { question, schema } = read(params);
   const { path, query = {}, blocking = "index", mayBeAbsent = false } = question;

@@ -1,5 +1,5 @@
 import { assertNever } from "../../../lib/util/assert.ts";
-import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import { asJsonObject, isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 
 /**
  * Describes how to re-encode a response so that handlers see the same fields, in the same order, as
@@ -48,7 +48,7 @@ export function applyOutputSchema(
       );
     }
     case "struct": {
-      const from = isJsonObject(value) ? value : {};
+      const from = asJsonObject(value);
       const fields = schema.fields.map(
         ({ name, schema: inner, optional }) => [name, from[name], inner, optional] as const,
       );

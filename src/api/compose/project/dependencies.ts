@@ -1,7 +1,8 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { DiagnosticCollector, SourceLocation } from "../diagnostics.ts";
 import type { ComposeDialect } from "../schema/decoders.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 
 export type ComposeServiceMap = Readonly<Record<string, ComposeService>>;
 
@@ -59,7 +60,7 @@ export function sortByDependencies(
   const path: { readonly key: string; readonly pending: ComposeServiceDependency[] }[] = [];
   const visiting = new Set<string>();
   const enter = (key: string): void => {
-    const service = getOwnProperty(services, key);
+    const service = getOwnEntry(services, key);
     if (service === undefined || sorted.has(key)) return;
     path.push({ key, pending: listDependencies(service, dialect).reverse() });
     visiting.add(key);

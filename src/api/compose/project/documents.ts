@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   createComposeError,
   type DiagnosticCollector,
@@ -14,12 +15,7 @@ import {
   RESOURCE_SECTIONS,
 } from "../schema/file.ts";
 import type { ComposeService } from "../schema/service.ts";
-import {
-  attachSourceInfo,
-  getKeyLocation,
-  getOwnProperty,
-  getSourceInfo,
-} from "../schema/source-info.ts";
+import { attachSourceInfo, getKeyLocation, getSourceInfo } from "../schema/source-info.ts";
 import { interpolateYamlDocument, type VariableScope } from "../syntax/interpolate.ts";
 import { parseYamlInSteps } from "../syntax/yaml.ts";
 import { inlineEnvAndLabelFiles, readDotEnv, readEnvFiles } from "./environment.ts";
@@ -138,7 +134,7 @@ export class ComposeDocumentLoader {
           : await readEnvFiles(this.#files, include.env_file, at, parent.scope);
       const scope: VariableScope = {
         ...parent.scope,
-        lookup: (name, use) => parent.scope.lookup(name, use) ?? getOwnProperty(variables, name),
+        lookup: (name, use) => parent.scope.lookup(name, use) ?? getOwnEntry(variables, name),
       };
       const unit = { ...parent, directory, scope };
       const { name: _name, ...document } = await this.load(include.path, at, unit);
@@ -158,7 +154,7 @@ export class ComposeDocumentLoader {
       for (const [key, definition] of Object.entries(document[section] ?? {})) {
         const id = `${section}.${key}`;
         if (!this.includedScopes.has(id)) this.includedScopes.set(id, scope);
-        const other = getOwnProperty<object>(others[section], key);
+        const other = getOwnEntry<object>(others[section], key);
         if (other === undefined || deepEqual(other, definition)) continue;
         const { file, line } = getKeyLocation(other);
         this.#diagnostics.error(getKeyLocation(definition), `is also defined at ${file}:${line}`);
@@ -172,7 +168,7 @@ export class ComposeDocumentLoader {
     unit: Unit,
     chain: readonly ComposeService[],
   ): Promise<ComposeService> {
-    const service = getOwnProperty(document.services, key) ?? {};
+    const service = getOwnEntry(document.services, key) ?? {};
     const { extends: base, ...own } = service;
     if (base === undefined) return service;
     const at = getKeyLocation(service, "extends");

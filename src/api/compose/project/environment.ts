@@ -1,10 +1,10 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { ComposeError, DiagnosticCollector, type SourceLocation } from "../diagnostics.ts";
 import type { ComposeDialect } from "../schema/decoders.ts";
 import type { ComposeService } from "../schema/service.ts";
 import {
   attachSourceInfo,
   getKeyLocation,
-  getOwnProperty,
   getSourceInfo,
   type KeySourceInfo,
 } from "../schema/source-info.ts";
@@ -16,7 +16,7 @@ export function createVariableScope(
   variables: EnvVariableMap,
   diagnostics: DiagnosticCollector,
 ): VariableScope {
-  return { lookup: (name) => getOwnProperty(variables, name), diagnostics };
+  return { lookup: (name) => getOwnEntry(variables, name), diagnostics };
 }
 
 /** Reads env files such as `.env`. Later files override earlier ones. */
@@ -69,7 +69,7 @@ export async function inlineEnvAndLabelFiles(
   const fileScope: VariableScope = {
     ...scope,
     lookup: (name, at) =>
-      scope.lookup(name, at) ?? getOwnProperty(resolved, name) ?? variables.get(name)?.value,
+      scope.lookup(name, at) ?? getOwnEntry(resolved, name) ?? variables.get(name)?.value,
   };
   for (const entry of envFiles) {
     const at = getKeyLocation(entry);
@@ -103,7 +103,7 @@ function addEntries<T extends string | null>(
   entries: EnvEntries,
 ): Readonly<Record<string, T | string>> {
   const { at, keys } = getSourceInfo(mapping);
-  const added = [...entries].filter(([name]) => (getOwnProperty(mapping, name) ?? null) === null);
+  const added = [...entries].filter(([name]) => (getOwnEntry(mapping, name) ?? null) === null);
   const addedKeys = added.map(([name, entry]): [string, KeySourceInfo] => [name, { at: entry.at }]);
   return attachSourceInfo(
     { ...mapping, ...Object.fromEntries(added.map(([name, { value }]) => [name, value])) },

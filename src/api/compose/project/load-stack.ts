@@ -1,7 +1,8 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { ComposeError, type Diagnostic, DiagnosticCollector } from "../diagnostics.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
 import { getProjectDirectory, type ProjectSource, resolveComposePaths } from "./discover.ts";
 import { createVariableScope, readDotEnv } from "./environment.ts";
@@ -72,8 +73,8 @@ function createStackScope(
 ): VariableScope {
   const diagnostics = new DiagnosticCollector();
   const lookup: VariableScope["lookup"] = (name, at) => {
-    const own = getOwnProperty(env, name);
-    const other = getOwnProperty(composeVariables, name);
+    const own = getOwnEntry(env, name);
+    const other = getOwnEntry(composeVariables, name);
     if (own !== undefined || other === undefined) return own;
     const origin = name === "COMPOSE_PROJECT_NAME" ? "the project name" : ".env";
     diagnostics.warn(
@@ -98,7 +99,7 @@ function addDifferences(
   const diagnostics = new DiagnosticCollector();
   for (const warning of stack.warnings) diagnostics.add(warning);
   for (const [key, service] of Object.entries(stack.document.services ?? {})) {
-    const other = getOwnProperty(compose?.document.services, key);
+    const other = getOwnEntry(compose?.document.services, key);
     if (other !== undefined) compareService(service, other, stack.warnings, diagnostics);
     for (const field of ["environment", "hostname", "volumes"] as const)
       if (JSON.stringify(service[field] ?? "").includes("{{"))

@@ -1,13 +1,9 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { type Diagnostic, DiagnosticCollector } from "../diagnostics.ts";
 import { type ComposeDialect, formatSpellingSuggestion } from "../schema/decoders.ts";
 import type { ComposeDocument } from "../schema/file.ts";
 import type { ComposeService } from "../schema/service.ts";
-import {
-  attachSourceInfo,
-  getKeyLocation,
-  getOwnProperty,
-  getSourceInfo,
-} from "../schema/source-info.ts";
+import { attachSourceInfo, getKeyLocation, getSourceInfo } from "../schema/source-info.ts";
 import type { VariableScope } from "../syntax/interpolate.ts";
 import type { ComposeServiceMap } from "./dependencies.ts";
 import {
@@ -134,14 +130,14 @@ function selectEnabledServices(
   diagnostics: DiagnosticCollector,
 ): ComposeServiceMap {
   for (const key of services)
-    if (getOwnProperty(all, key) === undefined && !diagnostics.hasErrors)
+    if (getOwnEntry(all, key) === undefined && !diagnostics.hasErrors)
       diagnostics.error(
         UNKNOWN_SOURCE_LOCATION,
         `no such service: ${key}${formatSpellingSuggestion(key, Object.keys(all))}`,
       );
   const active = new Set([
     ...profiles,
-    ...services.flatMap((key) => getOwnProperty(all, key)?.profiles ?? []),
+    ...services.flatMap((key) => getOwnEntry(all, key)?.profiles ?? []),
   ]);
   const enabled = Object.entries(all).filter(
     ([, { profiles: own = [] }]) =>

@@ -1,15 +1,11 @@
 import { posix } from "node:path";
+import { getOwnEntry, isRecord } from "../../../lib/util/objects.ts";
 import type { ComposeDialect } from "../schema/decoders.ts";
 import type { ComposeMount } from "../schema/mounts.ts";
 import type { ComposePort } from "../schema/ports.ts";
 import type { ComposeFileReference } from "../schema/service.ts";
 import type { ComposeDevice } from "../schema/service-values.ts";
-import {
-  attachSourceInfo,
-  getOwnProperty,
-  getSourceInfo,
-  isMapping,
-} from "../schema/source-info.ts";
+import { attachSourceInfo, getSourceInfo } from "../schema/source-info.ts";
 
 /** Identifies the items of a list. A later item replaces an earlier one with the same identity. */
 const ITEM_IDENTITIES: Readonly<Record<string, (item: never, dialect: ComposeDialect) => string>> =
@@ -35,7 +31,7 @@ export function dedupeMergedList<T>(
   items: readonly T[],
   dialect: ComposeDialect,
 ): T[] {
-  const identify = getOwnProperty(ITEM_IDENTITIES, key) ?? ((item) => JSON.stringify(item));
+  const identify = getOwnEntry(ITEM_IDENTITIES, key) ?? ((item) => JSON.stringify(item));
   // An undecoded file can contain items in the short syntax. Such items are compared by their
   // entire value.
   const getIdentity = (item: T): string =>
@@ -70,7 +66,7 @@ function mergeValues(
     return REPLACED_LISTS.has(key)
       ? override
       : dedupeMergedList(key, [...base, ...override], dialect);
-  if (!isMapping(base) || !isMapping(override)) return override;
+  if (!isRecord(base) || !isRecord(override)) return override;
   // Do not merge the options of different log drivers, because each driver has its own options.
   const drivers = new Set([base["driver"], override["driver"], undefined]);
   if (key === "logging" && drivers.size > 2) return override;

@@ -1,9 +1,10 @@
 import { isImageReference } from "../../../lib/util/image-reference.ts";
+import { getOwnEntry, isRecord } from "../../../lib/util/objects.ts";
 import type { DiagnosticCollector, SourceLocation } from "../diagnostics.ts";
 import { type ComposeDialect, formatSpellingSuggestion } from "../schema/decoders.ts";
 import type { ComposeDocument, ResourceSection } from "../schema/file.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { getKeyLocation, getOwnProperty, getSourceInfo, isMapping } from "../schema/source-info.ts";
+import { getKeyLocation, getSourceInfo } from "../schema/source-info.ts";
 import { type ComposeServiceMap, listDependencies, sortByDependencies } from "./dependencies.ts";
 
 interface Validation {
@@ -46,7 +47,7 @@ function reportUnsupportedKeys(value: unknown, diagnostics: DiagnosticCollector)
 
 /** Reports whether a value leaves a feature disabled, such as `false` or `{}`. */
 function isNeutral(value: unknown): boolean {
-  if (isMapping(value) || Array.isArray(value)) return Object.keys(value).length === 0;
+  if (isRecord(value) || Array.isArray(value)) return Object.keys(value).length === 0;
   return value === false || value === "";
 }
 
@@ -78,8 +79,8 @@ function checkDependencies(service: ComposeService, validation: Validation): voi
   const { document, allServices, dialect, diagnostics } = validation;
   const dependencies = listDependencies(service, dialect);
   for (const { key, isRequired, at } of dependencies) {
-    if (!isRequired || getOwnProperty(document.services, key) !== undefined) continue;
-    const profiles = getOwnProperty(allServices, key)?.profiles;
+    if (!isRequired || getOwnEntry(document.services, key) !== undefined) continue;
+    const profiles = getOwnEntry(allServices, key)?.profiles;
     diagnostics.error(
       at,
       profiles === undefined

@@ -43,15 +43,3 @@ export function getKeyLocation<T extends object>(owner: T, key?: keyof T & strin
   const { at, keys } = getSourceInfo(owner);
   return (key === undefined ? undefined : keys.get(key)?.at) ?? at;
 }
-
-/** Returns a mapping's own entry, so that a name such as `constructor` is not found by accident. */
-export function getOwnProperty<T>(
-  mapping: Readonly<Record<string, T>> | undefined,
-  key: string,
-): T | undefined {
-  return mapping !== undefined && Object.hasOwn(mapping, key) ? mapping[key] : undefined;
-}
-
-export function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}

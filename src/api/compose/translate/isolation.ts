@@ -1,6 +1,7 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { Privileges, TaskSpec } from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
 
 /**
@@ -51,7 +52,7 @@ async function parseSecurityOption(
     return { Seccomp: { Mode: "custom", Profile: Buffer.from(profile).toString("base64") } };
   }
   const [part = "", label = ""] = value.split(/:(.*)/s);
-  const field = getOwnProperty(SELINUX_FIELDS, part);
+  const field = getOwnEntry(SELINUX_FIELDS, part);
   if (name === "label" && (part === "disable" || field !== undefined)) {
     const empty = { Disable: false, User: "", Role: "", Type: "", Level: "" };
     const change = field === undefined ? { Disable: true } : { [field]: label };

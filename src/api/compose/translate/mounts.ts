@@ -1,10 +1,11 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { Mount } from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import { dedupeMergedList } from "../project/merge.ts";
 import type { ComposeMount } from "../schema/mounts.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import {
   getResourceName,
   isExternalResource,
@@ -39,7 +40,7 @@ function listMounts(context: ServiceTranslationContext): readonly ComposeMount[]
   if (sources.length === 0) return volumes;
   const inherited = sources.flatMap((source) => {
     const [key = "", mode] = source.split(":");
-    const other = getOwnProperty(project.document.services, key);
+    const other = getOwnEntry(project.document.services, key);
     const mounts = other?.volumes ?? [];
     if (mounts.length === 0 || other?.volumes_from || mounts.some((mount) => !mount.source))
       throw createComposeError(
@@ -97,7 +98,7 @@ function buildVolumeSource(
   { source = "", volume = {} }: ComposeMount,
 ): Pick<Mount, "Source" | "VolumeOptions"> {
   const own = { NoCopy: volume.nocopy, Subpath: volume.subpath, Labels: volume.labels };
-  const definition = getOwnProperty(project.document.volumes, source);
+  const definition = getOwnEntry(project.document.volumes, source);
   if (definition === undefined) return omitEmpty({ VolumeOptions: omitEmpty(own) });
   const creation = {
     Labels: withProjectLabel(project, { ...volume.labels, ...definition.labels }),

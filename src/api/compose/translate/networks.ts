@@ -1,8 +1,9 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/workload/index.ts";
 import { createComposeError, type DiagnosticCollector } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeNetwork } from "../schema/file.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import {
   getResourceName,
   omitEmpty,
@@ -21,7 +22,7 @@ const RESTRICTING_OPTION = /\.(enable_icc|enable_ip_masquerade)=false$|\.host_bi
  * Docker Engine allows them.
  */
 export function getNetworkName(project: ComposeProject, key: string): string {
-  const definition = getOwnProperty(project.document.networks, key) ?? {};
+  const definition = getOwnEntry(project.document.networks, key) ?? {};
   return toObjectName(getResourceName(project, key, definition));
 }
 
@@ -69,8 +70,7 @@ export function buildNetworkAttachments(
   const names = [...linkAliases, ...(service.container_name ? [service.container_name] : []), key];
   const attachments = getNetworkKeys(context).map((network) => {
     const Target = getNetworkName(project, network);
-    const { aliases = [], driver_opts: DriverOpts } =
-      getOwnProperty(service.networks, network) ?? {};
+    const { aliases = [], driver_opts: DriverOpts } = getOwnEntry(service.networks, network) ?? {};
     const Aliases = PREDEFINED_NETWORKS.includes(Target) ? [] : [...aliases, ...new Set(names)];
     return { Target, ...omitEmpty({ Aliases, DriverOpts }) };
   });
@@ -83,7 +83,7 @@ export function buildNetworkSpec(
   key: string,
   diagnostics: DiagnosticCollector,
 ): NetworkSpec {
-  const network: ComposeNetwork = getOwnProperty(project.document.networks, key) ?? {};
+  const network: ComposeNetwork = getOwnEntry(project.document.networks, key) ?? {};
   const { driver = "overlay", driver_opts: options = {}, ipam } = network;
   if (network.enable_ipv4 === false)
     diagnostics.error(

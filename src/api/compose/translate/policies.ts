@@ -1,3 +1,4 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type {
   RestartPolicy,
   ServiceMode,
@@ -7,7 +8,7 @@ import type {
 import { createComposeError } from "../diagnostics.ts";
 import type { ComposeUpdateConfig } from "../schema/deploy.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
 
 const NANO = 1e9;
@@ -22,8 +23,7 @@ function isOneShot({ project, key, service }: ServiceTranslationContext): boolea
   return (
     service.deploy?.mode?.endsWith("-job") === true ||
     Object.values(project.allServices).some(
-      (other) =>
-        getOwnProperty(other.depends_on, key)?.condition === "service_completed_successfully",
+      (other) => getOwnEntry(other.depends_on, key)?.condition === "service_completed_successfully",
     )
   );
 }
@@ -129,7 +129,7 @@ export function buildRestartPolicy(context: ServiceTranslationContext): RestartP
       Window: policy.window,
     });
   const [word = "", attempts] = restart.split(":");
-  const Condition = getOwnProperty(RESTART_CONDITIONS, word) ?? getDefaultCondition(context);
+  const Condition = getOwnEntry(RESTART_CONDITIONS, word) ?? getDefaultCondition(context);
   const MaxAttempts = attempts === undefined ? undefined : Number(attempts);
   return Condition && omitEmpty({ Condition, MaxAttempts });
 }

@@ -1,9 +1,10 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { NetworkSpec, SecretSpec, ServiceSpec } from "../../../model/workload/index.ts";
 import { type Diagnostic, DiagnosticCollector, type SourceLocation } from "../diagnostics.ts";
 import { sortByDependencies } from "../project/dependencies.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeService } from "../schema/service.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import { getResourceName, isExternalResource, type ServiceTranslationContext } from "./context.ts";
 import {
   buildNetworkSpec,
@@ -97,7 +98,7 @@ function selectServices(
   const roots = named.length === 0 ? Object.keys(all).sort() : named;
   return sortByDependencies(all, roots, project.dialect, diagnostics)
     .filter((key) => !skipsDependencies || roots.includes(key))
-    .map((key) => ({ project, key, service: getOwnProperty(all, key) ?? {}, diagnostics }));
+    .map((key) => ({ project, key, service: getOwnEntry(all, key) ?? {}, diagnostics }));
 }
 
 /**
@@ -136,7 +137,7 @@ function translateNetworks(
   const networks = new Map<string, SpecWithLocation<NetworkSpec>>();
   const externalNetworks: TranslatedProject["externalNetworks"][number][] = [];
   for (const key of [...new Set(keys)].sort()) {
-    const definition = getOwnProperty(project.document.networks, key);
+    const definition = getOwnEntry(project.document.networks, key);
     const at = getKeyLocation(definition ?? project.document);
     const name = getNetworkName(project, key);
     if (PREDEFINED_NETWORKS.includes(name)) continue;

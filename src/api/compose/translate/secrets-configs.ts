@@ -1,11 +1,12 @@
 // Translates secrets and configs.
 import { scrypt } from "node:crypto";
 import { promisify } from "node:util";
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { ContainerSpec, SecretSpec } from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeFileSource } from "../schema/file.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import {
   getResourceName,
   isExternalResource,
@@ -38,7 +39,7 @@ export async function buildSecretOrConfigSpec(
   section: SecretOrConfigSection,
   key: string,
 ): Promise<SecretSpec | undefined> {
-  const source = getOwnProperty(project.document[section], key) ?? {};
+  const source = getOwnEntry(project.document[section], key) ?? {};
   if (isExternalResource(source)) return undefined;
   const name = getResourceName(project, key, source);
   const { driver, driver_opts: Options, template_driver: templating } = source;
@@ -101,7 +102,7 @@ export function buildSecretAndConfigRefs(
       .map(({ source, target = source, uid = "0", gid = "0", mode = 0o444 }) => ({
         name:
           names[section].get(source) ??
-          getResourceName(project, source, getOwnProperty(project.document[section], source) ?? {}),
+          getResourceName(project, source, getOwnEntry(project.document[section], source) ?? {}),
         File: { Name: target, UID: uid, GID: gid, Mode: mode },
       }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -1,3 +1,4 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type {
   PortConfig,
   ServiceDependency,
@@ -5,7 +6,7 @@ import type {
   TaskSpec,
 } from "../../../model/workload/index.ts";
 import { listDependencies } from "../project/dependencies.ts";
-import { getKeyLocation, getOwnProperty } from "../schema/source-info.ts";
+import { getKeyLocation } from "../schema/source-info.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
 import {
   getServiceName,
@@ -113,7 +114,7 @@ function buildPorts({ service, diagnostics }: ServiceTranslationContext): PortCo
 
 function buildDependencies({ project, service }: ServiceTranslationContext): ServiceDependency[] {
   return listDependencies(service, project.dialect)
-    .filter(({ key }) => getOwnProperty(project.document.services, key) !== undefined)
+    .filter(({ key }) => getOwnEntry(project.document.services, key) !== undefined)
     .map(({ key, condition, isRequired }) => ({
       Service: getServiceName(project, key),
       Condition: CONDITIONS[condition],

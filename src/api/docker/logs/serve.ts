@@ -2,7 +2,12 @@ import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { encodeDockerFrame } from "../../../lib/docker-client/index.ts";
 import { type Clock, formatGoJsonTime } from "../../../lib/platform/index.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import {
+  asJsonObject,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../../lib/util/json.ts";
 import type {
   EngineResponse,
   LogLine,
@@ -173,7 +178,7 @@ class LogPrefixCache {
     const known = this.#known.get(taskId);
     if (known !== undefined) return known;
     const task = await this.#task(taskId);
-    const { NodeID = "", ServiceID = "" } = isJsonObject(task) ? task : {};
+    const { NodeID = "", ServiceID = "" } = asJsonObject(task);
     const text = `com.docker.swarm.node.id=${NodeID},com.docker.swarm.service.id=${ServiceID},com.docker.swarm.task.id=${taskId} `;
     if (this.#known.size >= MAX_CACHED_LOG_PREFIXES) this.#known.clear();
     this.#known.set(taskId, text);
@@ -183,7 +188,7 @@ class LogPrefixCache {
 
 /** Returns whether a service or task has a TTY. */
 function hasTty({ Spec }: JsonObject): boolean {
-  const spec = isJsonObject(Spec) ? Spec : {};
+  const spec = asJsonObject(Spec);
   const task = isJsonObject(spec["TaskTemplate"]) ? spec["TaskTemplate"] : spec;
   const container = task["ContainerSpec"];
   return isJsonObject(container) && container["TTY"] === true;

@@ -1,3 +1,4 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   createBadRequestError,
   getChildType,
@@ -59,7 +60,7 @@ function mergeField(
   key: string,
   type: ValueType | undefined,
 ): unknown {
-  const value = Object.hasOwn(patch, key) ? patch[key] : undefined;
+  const value = getOwnEntry(patch, key);
   if (value === null) return undefined;
   if (isUnstructuredObject(value)) return mergeObject(original, value, type);
   if (type?.kind !== "list" || !Array.isArray(value ?? [])) return value ?? original;

@@ -2,6 +2,7 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex, Writable } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { Clock } from "../../../lib/platform/index.ts";
+import { waitForDrain } from "../../../lib/util/drain.ts";
 import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
 
 /**
@@ -64,11 +65,5 @@ function pingUntilClosed(webSocket: WebSocket, clock: Clock): void {
 /** Writes with backpressure. Also resolves if the client has disconnected. */
 export function writeToClient(client: Writable, data: Uint8Array): Promise<void> {
   if (client.destroyed || client.writableEnded || client.write(data)) return Promise.resolve();
-  return new Promise((resolve) => {
-    const finish = (): void => {
-      client.off("drain", finish).off("close", finish);
-      resolve();
-    };
-    client.on("drain", finish).on("close", finish);
-  });
+  return waitForDrain(client);
 }

@@ -1,6 +1,6 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   DEFAULT_CLASS_ANNOTATION,
-  getOwnEntry,
   type KubeObject,
   type Node,
   type ObjectReference,

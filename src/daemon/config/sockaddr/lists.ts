@@ -1,3 +1,4 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { parseCidr } from "../../../lib/util/subnet.ts";
 import type { NetInterface } from "../interfaces.ts";
 import { isInNetwork, parseIpToBigInt } from "../ip.ts";
@@ -190,7 +191,7 @@ const ORDERS: Readonly<Record<string, Order>> = {
 export function sortAddresses(list: InterfaceAddressList, by: string): InterfaceAddressList {
   const orders = by.split(",").map((part): Order => {
     const [, sign, name = ""] = /^([+-]?)(.*)$/s.exec(part.trim().toLowerCase()) ?? [];
-    const order = Object.hasOwn(ORDERS, name) ? ORDERS[name] : undefined;
+    const order = getOwnEntry(ORDERS, name);
     if (order === undefined)
       throw new AddressTemplateError(`unknown sort type: ${JSON.stringify(part)}`);
     return sign === "-" ? (a, b) => order(b, a) : order;

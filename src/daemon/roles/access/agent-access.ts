@@ -2,6 +2,7 @@ import type { AgentAclService } from "../../../api/consul/index.ts";
 import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { LruCache } from "../../../lib/util/lru-cache.ts";
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   ALLOW_ALL,
   type Authorizer,
@@ -169,7 +170,7 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
 
   async setToken(name: string, token: string): Promise<void> {
     const { tokens, tokenFile } = this.#options;
-    const field = Object.hasOwn(TOKEN_NAMES, name) ? TOKEN_NAMES[name] : undefined;
+    const field = getOwnEntry(TOKEN_NAMES, name);
     if (field === undefined)
       throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
     tokens.set({ [field]: token });

@@ -1,10 +1,10 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { listResources } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
   DEFAULT_CLASS_ANNOTATION,
   formatTime,
-  getOwnEntry,
   type Job,
   type Kind,
   type PersistentVolumeClaim,

@@ -1,6 +1,6 @@
+import { getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   type FieldSelector,
-  getOwnEntry,
   listContainers,
   type PodTemplateSpec,
   parseQuantity,

@@ -1,10 +1,6 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import {
-  getOwnEntry,
-  type Namespace,
-  type PodSpec,
-  type Service,
-} from "../../../model/kubernetes/index.ts";
+import { getOwnEntry } from "../../../lib/util/objects.ts";
+import type { Namespace, PodSpec, Service } from "../../../model/kubernetes/index.ts";
 import {
   type ContainerSpec,
   generateSwarmId,

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../../../lib/util/errors.ts";
-import { isJsonObject } from "../../../../lib/util/json.ts";
+import { asJsonObject } from "../../../../lib/util/json.ts";
 import { getStringField } from "./network-driver.ts";
 import type { PluginHandlers } from "./server.ts";
 
@@ -34,7 +34,7 @@ export function createIpamDriver(source: IpamBackend): PluginHandlers {
     }),
     "IpamDriver.GetDefaultAddressSpaces": () => SPACES,
     "IpamDriver.RequestPool": (request) => {
-      const options = isJsonObject(request["Options"]) ? request["Options"] : {};
+      const options = asJsonObject(request["Options"]);
       const pool = getStringField(request, "Pool");
       const id = getStringField(options, "id");
       if (id === "" || pool === "")
@@ -45,7 +45,7 @@ export function createIpamDriver(source: IpamBackend): PluginHandlers {
     "IpamDriver.RequestAddress": async (request) => {
       const [id = "", pool = ""] = getStringField(request, "PoolID").split(" ");
       const address = getStringField(request, "Address");
-      const options = isJsonObject(request["Options"]) ? request["Options"] : {};
+      const options = asJsonObject(request["Options"]);
       const isGateway = options["RequestAddressType"] === GATEWAY;
       if (isGateway) gateways.add(address);
       const isPreallocated = isGateway || (address !== "" && source.isTaskAddress(id, address));

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
+import { asJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
 import { containsAddress, parseCidr } from "../../../../lib/util/subnet.ts";
 import type { EngineNetwork } from "../engine-network.ts";
 import { parseEngineNetwork } from "../engine-network.ts";
@@ -42,7 +42,7 @@ export function createNetworkDriver(host: NetworkDriverBackend): PluginHandlers 
       return {};
     },
     "NetworkDriver.CreateEndpoint": (request) => {
-      const requested = isJsonObject(request["Interface"]) ? request["Interface"] : {};
+      const requested = asJsonObject(request["Interface"]);
       const addresses = ["Address", "AddressIPv6"]
         .map((name) => getStringField(requested, name).split("/")[0] ?? "")
         .filter((address) => address !== "");

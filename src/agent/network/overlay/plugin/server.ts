@@ -4,6 +4,7 @@ import { collectBytes } from "../../../../lib/util/byte-collector.ts";
 import { BadRequestError, getErrorMessage } from "../../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
 import { parseJson } from "../../../../lib/util/json-parse.ts";
+import { getOwnEntry } from "../../../../lib/util/objects.ts";
 import { MAX_REQUEST_BYTES, PLUGIN_SHUTDOWN_GRACE_MS } from "../limits.ts";
 
 /** Plugin handlers by method name. If a handler rejects, the user sees the error message. */
@@ -28,7 +29,7 @@ export async function servePlugin(
   );
   const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const name = (request.url ?? "").slice(1);
-    const call = Object.hasOwn(calls, name) ? calls[name] : undefined;
+    const call = getOwnEntry(calls, name);
     const send = (status: number, body: JsonObject): void => {
       response
         .writeHead(status, { "Content-Type": "application/vnd.docker.plugins.v1.2+json" })

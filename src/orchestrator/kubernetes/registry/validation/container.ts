@@ -1,8 +1,8 @@
+import { getOwnEntry } from "../../../../lib/util/objects.ts";
 import {
   type Container,
   type EnvVar,
   type FieldSelector,
-  getOwnEntry,
   type Probe,
   type ProbeHandler,
   parseQuantity,

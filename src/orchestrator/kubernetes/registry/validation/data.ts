@@ -1,7 +1,7 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { getOwnEntry } from "../../../../lib/util/objects.ts";
 import {
   type ConfigMap,
-  getOwnEntry,
   type PersistentVolumeClaim,
   type PersistentVolumeClaimSpec,
   parseQuantity,

@@ -1,0 +1,21 @@
+/** Reports whether a value is an object other than `null` or an array. */
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Returns a dictionary's own entry, never an inherited property such as `constructor`. */
+export function getOwnEntry<T>(
+  map: Readonly<Record<string, T>> | undefined,
+  key: string,
+): T | undefined {
+  return map !== undefined && Object.hasOwn(map, key) ? map[key] : undefined;
+}
+
+/** Returns a copy of an object without the fields whose value is `undefined`. */
+export function omitUndefined<T>(
+  fields: Readonly<Record<string, T | undefined>>,
+): Readonly<Record<string, T>> {
+  return Object.fromEntries(
+    Object.entries(fields).filter((entry): entry is [string, T] => entry[1] !== undefined),
+  );
+}

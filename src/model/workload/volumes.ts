@@ -1,5 +1,5 @@
 import type { FrozenTree } from "../../lib/util/cow-tree.ts";
-import type { NodeRow, VolumeBinding, VolumeRow } from "./rows.ts";
+import type { NodeRow, VolumeNodeRef, VolumeRow } from "./rows.ts";
 import type { Labels } from "./spec.ts";
 
 /** The log version from which every volume has a row, and nodes report their volumes. */
@@ -17,51 +17,6 @@ export const ENGINE_VOLUME_LABELS = {
   /** The mount point of an anonymous volume. */
   target: "io.kvorum.volume.target",
 } as const;
-
-/** The machine that holds some data. */
-export type VolumeNodeRef = Pick<VolumeBinding, "nodeId" | "agentId" | "hostname">;
-
-/** Keeps tasks away from a volume, so that its data can be read or replaced consistently. */
-export interface VolumeHold {
-  /** Identifies the operation that placed the hold. */
-  readonly id: string;
-  /** Completes the sentence "volume NAME is held for …", such as `a backup`. */
-  readonly reason: string;
-  /** The Unix time in milliseconds at which the hold lapses. Absent if it never does. */
-  readonly until?: number;
-}
-
-/** Data that a volume left on an earlier node. No task mounts it. */
-export interface StaleVolumeCopy extends VolumeNodeRef {
-  /** When the volume left the node, in Unix milliseconds. */
-  readonly since: number;
-  /** Requests deletion. The entry is dropped once the node has removed the data. */
-  readonly removing?: boolean;
-}
-
-/** A volume in a node's engine, with the values of its `ENGINE_VOLUME_LABELS`. */
-export interface EngineVolume {
-  readonly localName: string;
-  readonly id?: string;
-  readonly name?: string;
-  readonly owner?: string;
-  readonly generation?: number;
-  readonly service?: string;
-  readonly slot?: number;
-  readonly target?: string;
-  /** True if the volume is known to have no files and no container. */
-  readonly isEmpty?: boolean;
-}
-
-/** The data that a node holds. It has no sizes, so it changes only when volumes come and go. */
-export interface VolumeInventory {
-  /** The local volumes, sorted by name, without Docker's anonymous volumes. */
-  readonly volumes: readonly EngineVolume[];
-  /** True if the node may hold volumes that the list omits. */
-  readonly isPartial?: boolean;
-  /** For each path in `ServiceRow.searchedPaths`, whether the node has data there. */
-  readonly paths?: Readonly<Record<string, boolean>>;
-}
 
 /** Returns a volume's name in its node's engine, or its directory if it is a bind mount. */
 export function getVolumeLocalName({ id, spec }: Pick<VolumeRow, "id" | "spec">): string {

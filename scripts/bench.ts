@@ -9,7 +9,7 @@
 // With --page, a fixed selection runs beside Consul with default settings, and the results replace
 // the generated parts of docs/benchmarks.md and README.md.
 //
-// Sections (see docs/benchmarks.md): rates, costs, keys, waiting, locks, failover, start,
+// Sections (see bench/README.md): rates, costs, keys, waiting, locks, failover, start,
 // gossip, million, pressure, migration,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,

@@ -31,13 +31,15 @@ const SECTION_NOTES: Readonly<Record<string, string>> = {
 
 /**
  * The results shown in the README. The list is fixed so that the selection cannot favor either
- * program.
+ * program. Where a measurement has a better and a worse variant, both are listed.
  */
 const HEADLINES = [
+  "KV write, 1 connection",
   "KV write, 64 connections",
   "KV read, 64 connections",
+  "Notifying 1,000 watchers of a key",
   "Health query for 10 instances (cached), stale, 16 connections",
-  "DNS A, 3 instances (cached)",
+  "DNS SRV, 3 instances (cached)",
   "DNS SRV, cycling through 10,000 services",
   "Failover, from killing the leader to the next write",
   "Dev agent startup, to the first response",

@@ -19,8 +19,9 @@ describe("an agent without root", { timeout: 300_000 }, () => {
     });
 
   it("runs the commands at the top of the README", async () => {
-    const [, block = ""] = /```sh\n(.*?)```/s.exec(readProjectFile("README.md")) ?? [];
-    const commands = block.split("\n").filter((line) => /^(curl|bin\/kvorum) /.test(line));
+    const commands = readProjectFile("README.md")
+      .split("\n")
+      .filter((line) => /^(curl|bin\/kvorum) /.test(line));
     assert(commands.some((line) => line.includes("service create")));
     const output = await user.run(commands.join("\n").replaceAll("127.0.0.1", user.address));
     assert.match(output, /hello/);

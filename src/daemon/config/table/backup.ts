@@ -3,7 +3,7 @@ import { durationSetting, stringSetting, uintSetting } from "./entry.ts";
 export const BACKUP_SETTINGS = {
   directory: stringSetting(
     "backup.directory",
-    "Directory to which the leader saves verified snapshots. Set it on every server. See [operations](operations.md#scheduled-backups).",
+    "Directory to which the leader saves verified snapshots. Set it on every server. See [backups](backup.md#scheduled-backups).",
     { own: true },
   ),
   intervalMs: durationSetting("backup.interval", "Time between scheduled backups, at least 1s.", {

@@ -183,7 +183,7 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
   ),
   stringSetting(
     "publish_path",
-    "How connections to published ports are forwarded to tasks: by the `agent`, by the `kernel` where possible, or `auto` to choose per port. See [services](orchestrator.md#published-ports).",
+    "How connections to published ports are forwarded to tasks: by the `agent`, by the `kernel` where possible, or `auto` to choose per port. See [networking](networking.md#data-paths).",
     {
       default: "auto",
       own: true,
@@ -191,7 +191,7 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
   ),
   intSetting(
     "ingress_http_port",
-    "Port on which this node serves [HTTP routes](workloads.md#http-routes) while one exists, or -1 to disable it.",
+    "Port on which this node serves [HTTP routes](networking.md#http-routes) while one exists, or -1 to disable it.",
     { default: 80, own: true },
   ),
   intSetting(
@@ -201,7 +201,7 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
   ),
   stringListSetting(
     "task_port_allowed_cidrs",
-    "Network (CIDR) that may connect to the ports of tasks behind published ports, in addition to the cluster's nodes. See [services](orchestrator.md#task-ports).",
+    "Network (CIDR) that may connect to the ports of tasks behind published ports, in addition to the cluster's nodes. See [networking](networking.md#task-ports).",
     { own: true },
   ),
   stringSetting(

@@ -30,7 +30,7 @@ const INERT_FIELDS: Partial<Record<Kind, readonly string[]>> = {
   Job: ["backoffLimitPerIndex", "managedBy", "podFailurePolicy", "successPolicy"],
   Node: ["taints"],
   StatefulSet: ["ordinals"],
-  PersistentVolumeClaim: ["dataSource", "dataSourceRef", "selector"],
+  PersistentVolumeClaim: ["dataSource", "dataSourceRef"],
   Service: ["externalIPs", "loadBalancerIP", "loadBalancerSourceRanges", "trafficDistribution"],
 };
 const INERT_CONTAINER_FIELDS = [
@@ -100,8 +100,16 @@ function listInertValues(object: AnyKubeObject): readonly string[] {
   if (getNestedField(object, "spec.internalTrafficPolicy") === "Local")
     return ["spec.internalTrafficPolicy"];
   const pod = findPodSpec(object);
-  const wantsClusterDns = pod?.spec.hostNetwork && pod.spec.dnsPolicy === "ClusterFirstWithHostNet";
-  return wantsClusterDns ? [`${pod.path}.dnsPolicy`] : [];
+  if (pod === undefined) return [];
+  const { hostNetwork, dnsPolicy, volumes = [] } = pod.spec;
+  const wantsClusterDns = hostNetwork && dnsPolicy === "ClusterFirstWithHostNet";
+  const limitsDisk = volumes.some(
+    ({ emptyDir }) => emptyDir?.sizeLimit !== undefined && emptyDir.medium !== "Memory",
+  );
+  return [
+    ...(wantsClusterDns ? [`${pod.path}.dnsPolicy`] : []),
+    ...(limitsDisk ? [`${pod.path}.volumes[].emptyDir.sizeLimit`] : []),
+  ];
 }
 
 /** Returns the paths of the annotations that configure other ingress controllers. */

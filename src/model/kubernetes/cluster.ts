@@ -1,5 +1,12 @@
 // These types declare a field as required if the API server always fills in a default for it.
-import type { Condition, KubeObject, ObjectReference, StringMap, Time } from "./meta.ts";
+import type {
+  Condition,
+  KubeObject,
+  LabelSelector,
+  ObjectReference,
+  StringMap,
+  Time,
+} from "./meta.ts";
 import type { NodeSelector, ResourceList, ResourceRequirements } from "./pod.ts";
 
 export interface Namespace extends KubeObject<"Namespace"> {
@@ -62,6 +69,7 @@ export interface PersistentVolumeClaimSpec {
   readonly accessModes?: readonly string[];
   readonly resources?: ResourceRequirements;
   readonly storageClassName?: string;
+  readonly selector?: LabelSelector;
   readonly volumeName?: string;
   readonly volumeMode?: "Filesystem" | "Block";
 }

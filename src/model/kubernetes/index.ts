@@ -8,4 +8,4 @@ export * from "./networking.ts";
 export * from "./pod.ts";
 export * from "./quantity.ts";
 export * from "./selectors.ts";
-export type * from "./workloads.ts";
+export * from "./workloads.ts";

@@ -81,6 +81,9 @@ export interface DaemonSet extends KubeObject<"DaemonSet"> {
   };
 }
 
+/** Keeps a deleted StatefulSet until its claims follow the retention policy that it ended with. */
+export const CLAIM_RETENTION_FINALIZER = "kvorum.io/claim-retention";
+
 export interface StatefulSet extends KubeObject<"StatefulSet"> {
   readonly spec: ControllerSpec & {
     readonly replicas: number;

@@ -1,38 +1,33 @@
-import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
-import { buildResourceId } from "../../model/index.ts";
 import {
   DEFAULT_CLASS_ANNOTATION,
   type PersistentVolume,
   type PersistentVolumeClaim,
-  parseQuantity,
 } from "../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
   matchesNodeSelectors,
   type VolumeRow,
 } from "../../model/workload/index.ts";
-import { omitStoreMetadata } from "../plan/index.ts";
-import { recordWarning } from "./events.ts";
 import {
-  isTerminating,
-  qualifyName,
-  toObjectOwner,
-  withMetadata,
-  withoutFinalizer,
-} from "./objects.ts";
+  buildClaimedSpec,
+  findReleasedRow,
+  getProvisionedVolumeName,
+  isRetained,
+  releaseRow,
+  updateRow,
+} from "./claim-data.ts";
+import { recordWarning } from "./events.ts";
+import { isTerminating, withFinalizer, withoutFinalizer } from "./objects.ts";
+import { VOLUME_FINALIZER } from "./persistent-volumes.ts";
 import { isPodFinished } from "./pod-status.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
-import { INDEXES } from "./topics.ts";
+import { INDEXES, TOPICS } from "./topics.ts";
 import { translateNodeSelector } from "./translate/placement.ts";
+import { findVolume } from "./volume-matching.ts";
 
-const PROTECTION_FINALIZER = "kubernetes.io/pvc-protection";
-/**
- * Label that marks a volume whose data is retained after its PersistentVolumeClaim is deleted. A
- * new claim with the same name reuses the volume.
- */
-const RETAIN_LABEL = "io.kvorum.retain";
+const CLAIM_FINALIZER = "kubernetes.io/pvc-protection";
 
 export function findDefaultStorageClassName(pass: ReconcileContext): string | undefined {
   return [...pass.list(INDEXES.kind("StorageClass", ""))].find(
@@ -40,46 +35,26 @@ export function findDefaultStorageClassName(pass: ReconcileContext): string | un
   )?.metadata.name;
 }
 
-/** Binds a PersistentVolumeClaim to a volume, and deletes the volume of a deleted claim. */
+/** Binds a PersistentVolumeClaim to a volume, and releases the data of a deleted claim. */
 export function* reconcileClaim(pass: ReconcileContext): Steps {
-  deleteIfScaledDown(pass);
   const [row] = pass.listOwned("volumes");
   const claim = pass.get("PersistentVolumeClaim", pass.name);
-  const isOwner = claim !== undefined && row?.spec.Owner?.Uid === claim.metadata.uid;
-  if (claim !== undefined && isTerminating(claim)) yield* releaseClaim(pass, claim);
-  else if (claim !== undefined && (row === undefined || isOwner || isRetained(row)))
+  const isLive = claim !== undefined && !isTerminating(claim);
+  if (isLive && (row === undefined || row.spec.Owner?.Uid === claim.metadata.uid))
     yield* bindClaim(pass, claim, row);
-  if (row === undefined || row.removing === true || isRetained(row) || isOwner) return;
-  pass.write({
-    table: "volumes",
-    seen: row.modifyIndex,
-    put: { ...omitStoreMetadata(row), removing: true },
-  });
-}
-
-/** Applies the retention policy of a StatefulSet that no longer has the claim's ordinal. */
-function deleteIfScaledDown(pass: ReconcileContext): void {
-  const claim = pass.get("PersistentVolumeClaim", pass.name);
-  const prefix = pass.name.slice(0, pass.name.lastIndexOf("-") + 1);
-  const ordinal = pass.name.slice(prefix.length);
-  if (claim === undefined || !/^\d+$/.test(ordinal)) return;
-  const sets = [...pass.listSpecs(INDEXES.setsByClaimPrefix(pass.namespace, prefix))];
-  if (sets.some(({ spec }) => Number(ordinal) >= spec.replicas)) pass.delete(claim);
-}
-
-function isRetained({ spec }: VolumeRow): boolean {
-  return spec.Labels[RETAIN_LABEL] === "true";
+  else if (row !== undefined && row.removing !== true) releaseRow(pass, row);
+  else if (claim !== undefined && !isLive) yield* finalizeClaim(pass, claim);
 }
 
 /** Removes the protection finalizer from a deleted claim once no pod uses the claim. */
-function* releaseClaim(pass: ReconcileContext, claim: PersistentVolumeClaim): Steps {
+function* finalizeClaim(pass: ReconcileContext, claim: PersistentVolumeClaim): Steps {
   for (const pod of pass.list(INDEXES.podsByClaim(pass.namespace, claim.metadata.name))) {
     if (!isPodFinished(pod) && pod.spec.nodeName !== undefined) return;
     yield;
   }
-  const released = withoutFinalizer(claim, PROTECTION_FINALIZER);
-  pass.put(released);
-  pass.delete(released);
+  const finalized = withoutFinalizer(claim, CLAIM_FINALIZER);
+  pass.put(finalized);
+  pass.delete(finalized);
 }
 
 function* bindClaim(
@@ -87,157 +62,98 @@ function* bindClaim(
   claim: PersistentVolumeClaim,
   row: VolumeRow | undefined,
 ): Steps {
-  const { name, uid, finalizers = [] } = claim.metadata;
-  const volume = (yield* findVolume(pass, claim)) ?? provisionVolume(pass, claim);
-  if (volume === undefined) {
-    const message = `No volume matches, and the storage class "${claim.spec.storageClassName ?? ""}" does not exist`;
-    recordWarning(pass, claim, "ProvisioningFailed", message);
-    return;
-  }
+  const { name, uid } = claim.metadata;
+  const found = yield* findVolume(pass, claim);
+  const volume = found ?? provisionVolume(pass, claim, row);
+  if (volume === undefined) return reportUnbound(pass, claim);
   const claimRef = { apiVersion: "v1", kind: claim.kind, namespace: pass.namespace, name, uid };
-  pass.put({ ...volume, spec: { ...volume.spec, claimRef }, status: { phase: "Bound" } });
+  pass.put({
+    ...withFinalizer(volume, VOLUME_FINALIZER),
+    spec: { ...volume.spec, claimRef },
+    status: { phase: "Bound" },
+  });
+  // The store can skip that change, and another claim could then take the volume.
+  const stored = pass.view.resources.get(pass.getId(volume.kind, volume.metadata.name))?.object;
+  if (stored?.kind === "PersistentVolume" && stored.spec.claimRef?.uid !== uid) return;
   const { accessModes = [], capacity = {} } = volume.spec;
   pass.put({
-    ...withMetadata(claim, { finalizers: [...new Set([...finalizers, PROTECTION_FINALIZER])] }),
+    ...withFinalizer(claim, CLAIM_FINALIZER),
     spec: { ...claim.spec, volumeName: volume.metadata.name },
     status: { phase: "Bound", accessModes, capacity },
   });
-  const desired = buildVolumeSpec(pass, claim, volume);
-  if (row === undefined)
-    pass.write({
-      table: "volumes",
-      seen: 0,
-      put: {
-        id: generateSwarmId(pass.random),
-        spec: desired,
-        ...(yield* chooseNode(pass, volume)),
-      },
-    });
-  else if (!deepEqual(row.spec, desired))
-    pass.write({
-      table: "volumes",
-      seen: row.modifyIndex,
-      put: { ...omitStoreMetadata(row), spec: desired },
-    });
-}
-
-/**
- * Returns the PersistentVolume that a PersistentVolumeClaim is bound to. If the claim is unbound,
- * returns an available volume that satisfies it.
- */
-function* findVolume(
-  pass: ReconcileContext,
-  { metadata, spec }: PersistentVolumeClaim,
-): Steps<PersistentVolume | undefined> {
-  const [bound] = pass.list(INDEXES.volumesByClaim(metadata.uid));
-  if (bound !== undefined) return bound;
-  const getSize = (amounts: PersistentVolume["spec"]["capacity"]): number =>
-    parseQuantity(amounts?.["storage"] ?? "0") ?? 0;
-  const isAvailable = ({ spec: { claimRef } }: PersistentVolume): boolean =>
-    claimRef === undefined ||
-    (claimRef.uid === undefined &&
-      claimRef.namespace === pass.namespace &&
-      claimRef.name === metadata.name);
-  const candidates =
-    spec.volumeName === undefined
-      ? pass.listSpecs(INDEXES.unboundVolumes(spec.storageClassName ?? ""))
-      : [pass.getSpec("PersistentVolume", spec.volumeName)];
-  for (const volume of candidates) {
-    if (
-      volume !== undefined &&
-      isAvailable(volume) &&
-      getHostPath(volume) !== undefined &&
-      (volume.spec.storageClassName ?? "") === (spec.storageClassName ?? "") &&
-      getSize(volume.spec.capacity) >= getSize(spec.resources?.requests)
-    )
-      return volume;
-    yield;
+  const data = row ?? (found && findReleasedRow(pass, found));
+  const spec = buildClaimedSpec(claim, volume, data?.spec);
+  if (data !== undefined) return updateRow(pass, data, { spec });
+  const placement = yield* chooseNode(pass, volume);
+  if (placement === undefined) {
+    const message = `No node matches the node affinity of the volume "${volume.metadata.name}"`;
+    return recordWarning(pass, claim, "FailedBinding", message);
   }
-  return undefined;
+  const put = { id: generateSwarmId(pass.random), spec, ...placement };
+  pass.write({ table: "volumes", seen: 0, put });
 }
 
+function reportUnbound(pass: ReconcileContext, claim: PersistentVolumeClaim): void {
+  const { volumeName, storageClassName = "", selector } = claim.spec;
+  if (claim.status?.phase === "Bound") pass.put({ ...claim, status: { phase: "Lost" } });
+  if (volumeName !== undefined) {
+    const message = `The volume "${volumeName}" does not exist, belongs to another claim, holds no data, or does not fit the claim's class, size and access modes`;
+    return recordWarning(pass, claim, "FailedBinding", message);
+  }
+  const message =
+    storageClassName === "" || selector !== undefined
+      ? "No volume matches, and none is provisioned for a claim with a selector or without a storage class. Create a matching PersistentVolume"
+      : `No volume matches, and the storage class "${storageClassName}" does not exist. Create a StorageClass with that name and any provisioner, or a matching PersistentVolume`;
+  recordWarning(pass, claim, "ProvisioningFailed", message);
+}
+
+/** Returns a new volume for a claim. `row` exists if the claim's volume was deleted by force. */
 function provisionVolume(
   pass: ReconcileContext,
   { metadata, spec }: PersistentVolumeClaim,
+  row: VolumeRow | undefined,
 ): PersistentVolume | undefined {
-  const name = `pvc-${metadata.uid}`;
+  const name = getProvisionedVolumeName(metadata.uid);
   const storageClass = pass.get(
     "StorageClass",
     spec.storageClassName ?? findDefaultStorageClassName(pass) ?? "",
   );
-  if (storageClass === undefined || (spec.volumeName ?? name) !== name) return undefined;
+  // A selector asks for existing data, so an empty volume would not do.
+  const canProvision =
+    spec.volumeName === undefined ? spec.selector === undefined : spec.volumeName === name;
+  if (storageClass === undefined || !canProvision) return undefined;
+  if (pass.getSpec("PersistentVolume", name) !== undefined) return undefined;
+  const policy = row !== undefined && isRetained(row) ? "Retain" : storageClass.reclaimPolicy;
   return {
-    ...pass.getOrCreate("PersistentVolume", name),
+    ...pass.buildHeader("PersistentVolume", name),
     spec: {
       capacity: spec.resources?.requests ?? {},
       accessModes: spec.accessModes ?? [],
-      persistentVolumeReclaimPolicy: storageClass.reclaimPolicy ?? "Delete",
+      persistentVolumeReclaimPolicy: policy ?? "Delete",
       storageClassName: storageClass.metadata.name,
       volumeMode: "Filesystem",
     },
   };
 }
 
-function getHostPath({ spec }: PersistentVolume): string | undefined {
-  return spec.hostPath?.path ?? spec.local?.path;
-}
-
-function buildVolumeSpec(
-  pass: ReconcileContext,
-  claim: PersistentVolumeClaim,
-  volume: PersistentVolume,
-): VolumeRow["spec"] {
-  const device = getHostPath(volume);
-  // A host path volume needs no retain label, because removing the volume does not delete the host
-  // directory.
-  const retains = device === undefined && volume.spec.persistentVolumeReclaimPolicy === "Retain";
-  return {
-    Name: qualifyName(pass.namespace, claim.metadata.name),
-    Labels: retains ? { [RETAIN_LABEL]: "true" } : {},
-    Namespace: pass.namespace,
-    Owner: toObjectOwner(claim),
-    ...(device !== undefined && {
-      Driver: { Name: "local", Options: { type: "none", o: "bind", device } },
-    }),
-  };
-}
-
-/** Returns the binding of a volume to the first node that satisfies its node affinity. */
+/**
+ * Returns the binding of a volume to the first node that satisfies its node affinity, or
+ * `undefined` if no node does.
+ */
 function* chooseNode(
-  { view }: ReconcileContext,
+  pass: ReconcileContext,
   volume: PersistentVolume,
-): Steps<Pick<VolumeRow, "binding">> {
+): Steps<Pick<VolumeRow, "binding"> | undefined> {
   const required = volume.spec.nodeAffinity?.required;
   if (required === undefined) return {};
   const placement = { NodeSelectors: translateNodeSelector(required) };
-  for (const [nodeId, node] of view.nodes.entries()) {
+  for (const [nodeId, node] of pass.view.nodes.entries()) {
     const hostname = node.description?.Hostname ?? node.agentName;
     if (matchesNodeSelectors(placement, node))
-      return { binding: { nodeId, agentId: node.agentId, hostname, index: view.index } };
+      return { binding: { nodeId, agentId: node.agentId, hostname, index: pass.view.index } };
     yield;
   }
-  return {};
-}
-
-/** Marks a PersistentVolume without a claim as available, or applies its reclaim policy. */
-export function reconcilePersistentVolume(pass: ReconcileContext): void {
-  const volume = pass.get("PersistentVolume", pass.name);
-  if (volume === undefined) return;
-  const { claimRef, persistentVolumeReclaimPolicy: policy } = volume.spec;
-  if (claimRef?.uid === undefined) {
-    pass.put({ ...volume, status: { phase: "Available" } });
-    return;
-  }
-  if (claimRef.namespace === undefined) return;
-  const claimId = buildResourceId("PersistentVolumeClaim", claimRef.namespace, claimRef.name ?? "");
-  pass.subscribe(claimId);
-  if (pass.batch.get(claimId)?.metadata.uid === claimRef.uid) return;
-  // A volume that was restored before its claim's namespace must not be reclaimed yet.
-  if (pass.getSpec("Namespace", claimRef.namespace) === undefined && !wasBound(volume)) return;
-  if (policy === "Delete") pass.delete(volume);
-  else pass.put({ ...volume, status: { phase: "Released" } });
-}
-
-function wasBound({ status }: PersistentVolume): boolean {
-  return status?.phase === "Bound";
+  pass.subscribe(TOPICS.nodeStates);
+  pass.subscribe(TOPICS.nodeLabels);
+  return undefined;
 }

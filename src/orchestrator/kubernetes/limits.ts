@@ -12,6 +12,8 @@ export const MIN_RETRY_DELAY_MS = 1000;
 export const MAX_RETRY_DELAY_MS = 30_000;
 /** Longest wait for a deadline, so that deadlines take effect soon after the clock is corrected. */
 export const MAX_SLEEP_MS = 60_000;
+/** How long a new pod may wait for its claims before it is reported as unschedulable. */
+export const CLAIM_BINDING_GRACE_MS = 10_000;
 /** Events expire after an hour, as in Kubernetes. */
 export const EVENT_TTL_MS = 3_600_000;
 /** The oldest events of a namespace are deleted when it has more than this many. */

@@ -63,6 +63,13 @@ export function withAnnotation<T extends KubeObject>(object: T, key: string, val
   return withMetadata(object, { annotations: { ...object.metadata.annotations, [key]: value } });
 }
 
+/** Adds a finalizer, unless the object has it or is already terminating. */
+export function withFinalizer<T extends KubeObject>(object: T, name: string): T {
+  const { finalizers = [] } = object.metadata;
+  if (finalizers.includes(name) || isTerminating(object)) return object;
+  return withMetadata(object, { finalizers: [...finalizers, name] });
+}
+
 export function withoutFinalizer<T extends KubeObject>(object: T, name: string): T {
   const { finalizers = [], ...metadata } = object.metadata;
   const others = finalizers.filter((finalizer) => finalizer !== name);

@@ -1,3 +1,4 @@
+import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import {
   type Condition,
   type Container,
@@ -18,6 +19,7 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import { isTaskTerminal, needsScheduling } from "../plan/index.ts";
+import { CLAIM_BINDING_GRACE_MS } from "./limits.ts";
 import { setConditionTransitionTimes, toConditionStatus } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
@@ -57,7 +59,7 @@ export function buildPodStatus(
   const base = { qosClass: getQosClass(pod.spec) };
   if (task === undefined || needsScheduling(task)) {
     const message = task?.status.error;
-    if (!message) return { ...base, phase: "Pending" };
+    if (!message || mayAwaitClaims(pass, pod, task)) return { ...base, phase: "Pending" };
     const unschedulable = {
       type: "PodScheduled",
       status: "False",
@@ -105,6 +107,15 @@ export function buildPodStatus(
       buildContainerStatus(container, task, waitReason, inferExit(pod.spec, container, task)),
     ),
   };
+}
+
+/** Reports whether a new pod may be unscheduled only because its claims are still being bound. */
+function mayAwaitClaims(pass: ReconcileContext, { spec }: Pod, task: TaskRow): boolean {
+  const hasClaims = spec.volumes?.some(({ persistentVolumeClaim: claim }) => claim !== undefined);
+  if (hasClaims !== true || Object.keys(task.reason?.excluded ?? {}).length > 0) return false;
+  const end = getDelayEnd(task.createdAt, CLAIM_BINDING_GRACE_MS, pass.now);
+  if (end > pass.now) pass.scheduleAt(end);
+  return end > pass.now;
 }
 
 function getPodAddress({ networks }: TaskRow): string | undefined {

@@ -51,6 +51,8 @@ export interface PodCounts {
 
 /** Updates a Pod from its task, runs a standalone Pod, and removes a deleted Pod. */
 export function* reconcilePod(pass: ReconcileContext, pod: Pod): Steps {
+  const task = findPodTask(pass, pod);
+  if (task !== undefined && isOnRemovedNode(pass, task)) return deleteStrandedPod(pass, pod, task);
   if (isControllerCreatedPod(pod)) reconcileDerivedPod(pass, pod);
   else yield* reconcileStandalonePod(pass, pod);
 }
@@ -194,6 +196,18 @@ function syncTaskLabels(
   if (deepEqual(labels, getTaskLabels(task))) return;
   const put = omitStoreMetadata({ ...task, labels });
   pass.write({ table: "tasks", seen: task.modifyIndex, put });
+}
+
+/** Reports whether a task will never report its end, because its node was removed. */
+function isOnRemovedNode(pass: ReconcileContext, task: TaskRow): boolean {
+  return !isTaskTerminal(task) && task.nodeId !== "" && pass.getNode(task.nodeId) === undefined;
+}
+
+/** Deletes a pod of a removed node, and its task once the planner has given up on it. */
+function deleteStrandedPod(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
+  if (!isTerminating(pod)) pass.delete(pod);
+  else if (!shouldTaskRun(task))
+    pass.write({ table: "tasks", seen: task.modifyIndex, delete: task.id });
 }
 
 function reconcileDerivedPod(pass: ReconcileContext, stored: Pod): void {

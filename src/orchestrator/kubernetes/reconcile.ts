@@ -1,6 +1,7 @@
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import { reconcileDisruptionBudget } from "./budgets.ts";
-import { reconcileClaim, reconcilePersistentVolume } from "./claims.ts";
+import { dropOutdatedOwners, finalizeStatefulSet, syncClaimOwners } from "./claim-retention.ts";
+import { reconcileClaim } from "./claims.ts";
 import { CLUSTER_ID, reconcileCluster } from "./cluster.ts";
 import { reconcileCronJob } from "./cron-jobs.ts";
 import { reconcileDaemonSet } from "./daemon-sets.ts";
@@ -14,6 +15,7 @@ import { reconcileNamespace } from "./namespaces.ts";
 import { reconcileNode } from "./nodes.ts";
 import { isTerminating } from "./objects.ts";
 import { isDeploymentRevision, removeUnusedServices } from "./orphans.ts";
+import { reconcilePersistentVolume } from "./persistent-volumes.ts";
 import { reconcilePod } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reconcileReplicaSet } from "./replica-sets.ts";
@@ -24,6 +26,7 @@ import type { Steps } from "./steps.ts";
 /** Reconciles one object. If the object was deleted, removes what was generated from it. */
 export function* reconcileObject(pass: ReconcileContext): Steps {
   if (pass.id === CLUSTER_ID) return reconcileCluster(pass);
+  if (pass.kind === "PersistentVolumeClaim") dropOutdatedOwners(pass);
   collectGarbage(pass);
   switch (pass.kind) {
     case "ConfigMap":
@@ -57,9 +60,12 @@ export function* reconcileObject(pass: ReconcileContext): Steps {
 
 function* reconcileWorkload(pass: ReconcileContext, object: AnyKubeObject): Steps {
   if (object.kind === "Pod") {
+    yield* syncClaimOwners(pass, object);
     yield* reconcilePod(pass, object);
     return yield* createPodClaims(pass);
   }
+  if (object.kind === "StatefulSet" && isTerminating(object))
+    yield* finalizeStatefulSet(pass, object);
   if (isTerminating(object) || isDeploymentRevision(object)) return;
   switch (object.kind) {
     case "CronJob":

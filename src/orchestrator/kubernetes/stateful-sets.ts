@@ -1,12 +1,8 @@
 import type { PodTemplateSpec, StatefulSet } from "../../model/kubernetes/index.ts";
 import { getReplicaOrdinal, type TaskSpec } from "../../model/workload/index.ts";
+import { findStatefulSet } from "./claim-retention.ts";
 import { findDefaultStorageClassName } from "./claims.ts";
-import {
-  findController,
-  isTerminating,
-  omitZeroCounters,
-  toControllerReference,
-} from "./objects.ts";
+import { isTerminating, omitZeroCounters, toControllerReference } from "./objects.ts";
 import { findPodTask } from "./pod-tasks.ts";
 import { countPods, filterByRevision, isLive, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -118,10 +114,8 @@ export function* createPodClaims(pass: ReconcileContext): Steps {
   const pod = pass.get("Pod", pass.name);
   const task = pod && findPodTask(pass, pod);
   if (pod === undefined || isTerminating(pod) || task === undefined || !isLive(task)) return;
-  const controller = findController(pod);
-  const set =
-    controller?.kind === "StatefulSet" ? pass.getSpec("StatefulSet", controller.name) : undefined;
-  if (set === undefined || set.metadata.uid !== controller?.uid || isTerminating(set)) return;
+  const set = findStatefulSet(pass, pod);
+  if (set === undefined || isTerminating(set)) return;
   const { volumeClaimTemplates: templates = [], selector, replicas } = set.spec;
   const { whenDeleted, whenScaled } = set.spec.persistentVolumeClaimRetentionPolicy;
   const ordinal = getReplicaOrdinal(task);

@@ -1,6 +1,6 @@
 import type { AnyKubeObject, Kind, PersistentVolume } from "../../model/kubernetes/index.ts";
 import type { ServiceRow } from "../../model/workload/index.ts";
-import { findController, isTerminating } from "./objects.ts";
+import { findController } from "./objects.ts";
 import type { OwnedTable } from "./owned-rows.ts";
 import { toProtocol } from "./translate/container.ts";
 
@@ -25,10 +25,10 @@ export const INDEXES = {
     `dependents:${kind}/${namespace}/${ownerUid}`,
   podsByClaim: (namespace: string, claimName: string): IndexKey<"Pod"> =>
     `claim-users:${namespace}/${claimName}`,
-  /** StatefulSets that delete the claims named `prefix` + ordinal when they scale down. */
-  setsByClaimPrefix: (namespace: string, prefix: string): IndexKey<"StatefulSet"> =>
-    `claim-prefix:${namespace}/${prefix}`,
   volumesByClaim: (claimUid: string): IndexKey<"PersistentVolume"> => `bound:${claimUid}`,
+  /** Volumes whose `claimRef` has a claim's name, but no UID yet. */
+  reservedVolumes: (namespace: string, claimName: string): IndexKey<"PersistentVolume"> =>
+    `reserved:${namespace}/${claimName}`,
   unboundVolumes: (className: string): IndexKey<"PersistentVolume"> => `unbound:${className}`,
   loadBalancersByPort: (protocol: string, port: number): IndexKey<"Service"> =>
     `load-balancers:${protocol}/${port}`,
@@ -80,13 +80,6 @@ function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonl
     }
     case "ReplicaSet":
       return findController(object) === undefined ? listSelectorKeys("ReplicaSet") : [];
-    case "StatefulSet": {
-      const { persistentVolumeClaimRetentionPolicy: policy, volumeClaimTemplates } = object.spec;
-      if (policy.whenScaled !== "Delete" || isTerminating(object)) return [];
-      return (volumeClaimTemplates ?? []).map(({ metadata }) =>
-        INDEXES.setsByClaimPrefix(namespace, `${metadata.name}-${object.metadata.name}-`),
-      );
-    }
     case "PersistentVolume":
       return [getVolumeKey(object)];
     case "Service": {
@@ -107,8 +100,9 @@ function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonl
 }
 
 function getVolumeKey({ spec: { claimRef, storageClassName = "" } }: PersistentVolume): string {
-  return claimRef?.uid === undefined
-    ? INDEXES.unboundVolumes(storageClassName)
+  if (claimRef === undefined) return INDEXES.unboundVolumes(storageClassName);
+  return claimRef.uid === undefined
+    ? INDEXES.reservedVolumes(claimRef.namespace ?? "", claimRef.name ?? "")
     : INDEXES.volumesByClaim(claimRef.uid);
 }
 

@@ -11,6 +11,7 @@ import {
 } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
+  CLAIM_RETENTION_FINALIZER,
   formatTime,
   matchesSelector,
   type Pod,
@@ -98,7 +99,7 @@ function markTerminating(
   now: number,
 ): AnyKubeObject {
   const { finalizers: _replaced, ...metadata } = object.metadata;
-  const finalizers = getFinalizers(object, options);
+  const finalizers = [...getFinalizers(object, options), ...listRetentionFinalizers(object)];
   const wanted =
     object.kind === "Pod"
       ? (options.gracePeriodSeconds ?? object.spec.terminationGracePeriodSeconds)
@@ -136,6 +137,15 @@ function getFinalizers(
     ...finalizers.filter((name) => !builtIn.includes(name)),
     ...PROPAGATION_FINALIZERS[policy],
   ];
+}
+
+/** Holds back an edited StatefulSet, whose claims may still follow an earlier retention policy. */
+function listRetentionFinalizers(object: AnyKubeObject): readonly string[] {
+  const { generation = 1, deletionTimestamp } = object.metadata;
+  const hasClaims = object.kind === "StatefulSet" && object.spec.volumeClaimTemplates !== undefined;
+  return hasClaims && generation > 1 && deletionTimestamp === undefined
+    ? [CLAIM_RETENTION_FINALIZER]
+    : [];
 }
 
 /**

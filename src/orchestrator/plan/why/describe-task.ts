@@ -17,7 +17,8 @@ export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: nu
   if (isTaskTerminal(task)) return describeEnded(task, name);
   if (!shouldTaskRun(task)) {
     if (task.nodeId === "") return `Was cancelled before it was scheduled${formatReason(task)}`;
-    if (node === undefined || node.status.state === "down")
+    if (node === undefined) return `Was on node ${name}, which was removed${formatReason(task)}`;
+    if (node.status.state === "down")
       return `Is waiting to stop on ${name}, which cannot be reached${formatReason(task)}`;
     if (isTaskEngineUnreachable(task, node))
       return `Is waiting to stop on ${name}, whose Docker Engine is unavailable${formatReason(task)}`;

@@ -47,6 +47,8 @@ export * from "./task-features.ts";
 export * from "./task-stream.ts";
 export * from "./tmpfs-options.ts";
 export type * from "./traffic.ts";
+export * from "./view/container.ts";
+export * from "./view/service.ts";
 export type { MountStorage, TaskStorage, VolumeStorage } from "./view/storage.ts";
 export * from "./view/task.ts";
 export * from "./volumes.ts";

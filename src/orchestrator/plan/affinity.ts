@@ -1,10 +1,11 @@
 import { matchesLabelRequirements } from "../../lib/util/label-selector.ts";
 import {
   getNodeLabels,
+  getTaskView,
   type NodeRow,
   type TaskAffinity,
   type TaskRow,
-  type TaskSpec,
+  type TaskView,
 } from "../../model/workload/index.ts";
 
 /**
@@ -12,7 +13,7 @@ import {
  * labels and affinity rules.
  */
 interface TaskGroup {
-  readonly spec: TaskSpec;
+  readonly task: TaskView;
   readonly countsByNode: Map<string, number>;
 }
 
@@ -38,11 +39,12 @@ export class AffinityIndex {
   }
 
   add({ spec, serviceId, specIndex, nodeId }: TaskRow, sign: 1 | -1): void {
-    if (!isSubjectToAffinityRules(spec)) return;
-    const namespace = spec.Namespace ?? "";
+    const task = getTaskView(spec);
+    if (!task.isSubjectToAffinity) return;
+    const { namespace } = task;
     const groups = this.#groupsByNamespace.get(namespace) ?? new Map<string, TaskGroup>();
     const key = `${serviceId} ${specIndex}`;
-    const group = groups.get(key) ?? { spec, countsByNode: new Map<string, number>() };
+    const group = groups.get(key) ?? { task, countsByNode: new Map<string, number>() };
     const count = (group.countsByNode.get(nodeId) ?? 0) + sign;
     if (count > 0) group.countsByNode.set(nodeId, count);
     else group.countsByNode.delete(nodeId);
@@ -56,21 +58,21 @@ export class AffinityIndex {
    * Returns the affinity terms that apply to a task. They come from the task's own rules and from
    * the required anti-affinity rules of scheduled tasks that select this task.
    */
-  listTerms(spec: TaskSpec): readonly AffinityTerm[] {
-    if (!isSubjectToAffinityRules(spec)) return NO_TERMS;
-    const groups = [...(this.#groupsByNamespace.get(spec.Namespace ?? "")?.values() ?? [])];
-    const own = (spec.Placement?.Affinities ?? []).flatMap((rule) => {
-      const matching = groups.filter((group) => selects(rule, group.spec));
+  listTerms(task: TaskView): readonly AffinityTerm[] {
+    if (!task.isSubjectToAffinity) return NO_TERMS;
+    const groups = [...(this.#groupsByNamespace.get(task.namespace)?.values() ?? [])];
+    const own = task.placement.Affinities.flatMap((rule) => {
+      const matching = groups.filter((group) => selects(rule, group.task));
       const counts = this.#countByLocation(matching, rule);
       // If no matching task is placed yet, a task that matches its own affinity rule may run on any
       // node.
-      const isFirst = rule.Effect === "attract" && counts.size === 0 && selects(rule, spec);
+      const isFirst = rule.Effect === "attract" && counts.size === 0 && selects(rule, task);
       return isFirst ? [] : [{ rule, counts }];
     });
     const others = groups.flatMap((group) =>
-      (group.spec.Placement?.Affinities ?? [])
-        .filter((rule) => rule.Required && rule.Effect === "repel" && selects(rule, spec))
-        .map((rule) => ({ rule, counts: this.#countByLocation([group], rule) })),
+      group.task.placement.Affinities.filter(
+        (rule) => rule.Required && rule.Effect === "repel" && selects(rule, task),
+      ).map((rule) => ({ rule, counts: this.#countByLocation([group], rule) })),
     );
     return [...own, ...others];
   }
@@ -89,14 +91,6 @@ export class AffinityIndex {
     }
     return counts;
   }
-}
-
-/**
- * Reports whether affinity rules can apply to a task. Returns false for a plain Swarm task, which
- * has no task labels, namespace or affinity rules.
- */
-export function isSubjectToAffinityRules({ Labels, Namespace, Placement }: TaskSpec): boolean {
-  return Labels !== undefined || Namespace !== undefined || Placement?.Affinities !== undefined;
 }
 
 /**
@@ -127,6 +121,6 @@ function getLocation(node: NodeRow, { TopologyKey }: TaskAffinity): string | und
   return Object.hasOwn(labels, TopologyKey) ? labels[TopologyKey] : undefined;
 }
 
-function selects({ Selector }: TaskAffinity, { Labels = {} }: TaskSpec): boolean {
-  return matchesLabelRequirements(Selector, Labels);
+function selects({ Selector }: TaskAffinity, { labels }: TaskView): boolean {
+  return matchesLabelRequirements(Selector, labels);
 }

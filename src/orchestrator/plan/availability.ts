@@ -1,22 +1,22 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { getTaskReadyTime, isTaskReady, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
-import { getUpdateConfig } from "./update-config.ts";
+import { isRunning, shouldTaskRun } from "./states.ts";
+import { getCurrentStrategy } from "./update-config.ts";
 
 /**
- * Returns the time at which a ready task becomes available, which is `MinReady` after it became
+ * Returns the time at which a ready task becomes available, which is `minReadyMs` after it became
  * ready. The result is Unix time in milliseconds.
  */
 export function getAvailableTime(draft: ServiceDraft, task: TaskRow): number | undefined {
   const readySince = getTaskReadyTime(task);
   if (readySince === undefined) return undefined;
-  const minReadyMs = nanosToMs(getUpdateConfig(draft.service).MinReady ?? 0);
+  const { minReadyMs } = getCurrentStrategy(draft.service);
   return getDelayEnd(readySince, minReadyMs, draft.context.now);
 }
 
 /**
- * Reports whether a task that should be running has been ready for `MinReady` on a reachable node.
+ * Reports whether a task that should be running has been ready for `minReadyMs` on a reachable node.
  * If the task is ready but has not been for long enough, schedules a replan for the time at which
  * it becomes available.
  */
@@ -25,7 +25,7 @@ export function checkAvailable(draft: ServiceDraft, task: TaskRow): boolean {
   if (availableAt === undefined || !shouldTaskRun(task)) return false;
   if (draft.getFitness(task).kind === "lost") return false;
   // Start times come from the node's clock, which may be skewed, so compare them with the leader's
-  // clock only if there is a `MinReady` delay.
+  // clock only if there is a `minReadyMs` delay.
   if (availableAt === getTaskReadyTime(task) || availableAt <= draft.context.now) return true;
   draft.scheduleReplan(availableAt);
   return false;

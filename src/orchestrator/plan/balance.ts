@@ -1,5 +1,4 @@
-import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
-import { getServiceOptions } from "../../model/workload/index.ts";
+import { getServiceView, type ServiceRow, type TaskRow } from "../../model/workload/index.ts";
 import { getSpreadValues } from "./candidates.ts";
 import { findFailingFilter } from "./filters.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
@@ -16,18 +15,17 @@ export interface RebalanceMove {
 
 /** Returns why a service's tasks cannot be rebalanced, or `undefined` if they can. */
 export function getUnmovableReason(service: ServiceRow): string | undefined {
-  const { spec } = service;
-  const { Mode, Labels, TaskTemplate, UpdateConfig } = spec;
-  if (Mode.Replicated === undefined) return "it is not replicated";
-  if (getServiceOptions(Labels).placement === "binpack") return "it uses binpack placement";
+  const { mode, options, update, identity, task, taskSpec } = getServiceView(service.spec);
+  if (mode.kind !== "replicated") return "it is not replicated";
+  if (options.placement === "binpack") return "it uses binpack placement";
   // With a single replica and stop-first order, moving the task would cause downtime.
-  if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first")
+  if (mode.replicas < 2 && update.order !== "start-first")
     return "it has one task, and is not updated start-first";
-  if (spec.Identity !== undefined) return "its replicas have stable identities";
-  if (isStateful(service) || hasPersistentVolumes(TaskTemplate))
+  if (identity !== "none") return "its replicas have stable identities";
+  if (isStateful(service) || hasPersistentVolumes(taskSpec))
     return "its tasks keep data on their nodes";
-  const isCached = getServiceOptions(Labels).volumes === "cache";
-  const writes = (TaskTemplate.ContainerSpec?.Mounts ?? []).some(
+  const isCached = options.volumes === "cache";
+  const writes = (task.main.Mounts ?? []).some(
     ({ Type, ReadOnly }) =>
       ((Type === "volume" && !isCached) || Type === "bind") && ReadOnly !== true,
   );
@@ -80,7 +78,7 @@ function createLoadCalculator(
   { id, spec }: ServiceRow,
   { nodeLoads }: PlanState,
 ): (host: SchedulerNodeInfo) => HostLoad {
-  const preferences = spec.TaskTemplate.Placement?.Preferences ?? [];
+  const preferences = getServiceView(spec).task.placement.Preferences;
   const listBranches = ({ node }: SchedulerNodeInfo): readonly string[] => {
     const values = getSpreadValues(node, preferences);
     return values.map((_, at) => values.slice(0, at + 1).join("\0"));

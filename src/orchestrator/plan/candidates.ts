@@ -1,12 +1,12 @@
 import { Heap, type HeapItem } from "../../lib/util/heap.ts";
-import type { NodeRow, Placement } from "../../model/workload/index.ts";
+import type { NodeRow, PlacementRules } from "../../model/workload/index.ts";
 import type { NodeFailurePredicate } from "./failure-history.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { NodeRanking } from "./strategy.ts";
 
 interface CandidateOptions {
   readonly serviceId: string;
-  readonly preferences: NonNullable<Placement["Preferences"]>;
+  readonly preferences: PlacementRules["Preferences"];
   readonly order: NodeRanking;
   readonly failures: NodeFailurePredicate;
   isSilent(node: NodeRow): boolean;
@@ -130,7 +130,7 @@ export class CandidateNodeQueue {
 /** Returns the node's label value for each spread preference. */
 export function getSpreadValues(
   node: NodeRow,
-  preferences: NonNullable<Placement["Preferences"]>,
+  preferences: PlacementRules["Preferences"],
 ): readonly string[] {
   return preferences.flatMap(({ Spread }) =>
     Spread === undefined ? [] : [getLabelValue(node, Spread.SpreadDescriptor)],

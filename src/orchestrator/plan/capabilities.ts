@@ -2,8 +2,8 @@ import {
   type ContainerSpec,
   getDriverCapability,
   getRequiredFeatureLevel,
+  getTaskView,
   isEncryptedNetwork,
-  listContainers,
   type NetworkRow,
   type NodeCapability,
   type NodeRow,
@@ -37,7 +37,7 @@ export function listRequiredCapabilities(
     { capability },
     ...(level > 0 ? [{ capability: "task-options", level } as const] : []),
     ...(capability === "processes"
-      ? listContainers(task.spec).flatMap((container) => processRequirements(task, container))
+      ? getTaskView(task.spec).containers.flatMap(({ spec }) => processRequirements(task, spec))
       : networkRequirements(task, cluster)),
   ];
 }
@@ -65,11 +65,7 @@ function processRequirements(
   { spec }: Pick<TaskRow, "spec">,
   container: ContainerSpec,
 ): readonly CapabilityRequirement[] {
-  const {
-    NanoCPUs = 0,
-    MemoryBytes = 0,
-    Pids = 0,
-  } = container.Limits ?? spec.Resources?.Limits ?? {};
+  const { NanoCPUs = 0, MemoryBytes = 0, Pids = 0 } = container.Limits ?? getTaskView(spec).limits;
   const limits = Object.entries({ cpu: NanoCPUs, memory: MemoryBytes, pids: Pids }).filter(
     ([, amount]) => amount > 0,
   );

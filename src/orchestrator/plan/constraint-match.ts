@@ -1,5 +1,9 @@
 import { containsSubnet, parseSubnet } from "../../lib/util/subnet.ts";
-import { matchesNodeSelectors, type NodeRow, type Placement } from "../../model/workload/index.ts";
+import {
+  matchesNodeSelectors,
+  type NodeRow,
+  type PlacementRules,
+} from "../../model/workload/index.ts";
 import { type PlacementConstraint, parseConstraint } from "./constraint.ts";
 
 export type NodePredicate = (node: NodeRow) => boolean;
@@ -17,8 +21,8 @@ export function compileConstraints(constraints: readonly string[] = []): NodePre
 }
 
 /** Builds a predicate that tests a node against the constraints and the node selectors. */
-export function compilePlacement(placement: Placement | undefined): NodePredicate {
-  const meetsConstraints = compileConstraints(placement?.Constraints);
+export function compilePlacement(placement: PlacementRules): NodePredicate {
+  const meetsConstraints = compileConstraints(placement.Constraints);
   return (node) => meetsConstraints(node) && matchesNodeSelectors(placement, node);
 }
 

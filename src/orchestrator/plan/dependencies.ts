@@ -1,4 +1,5 @@
 import {
+  getServiceView,
   isTaskNodeUnreachable,
   isTaskReady,
   type ServiceDependency,
@@ -23,9 +24,9 @@ export function findUnmetDependency(
   service: ServiceRow,
   slots: Iterable<SlotTaskList>,
 ): string | undefined {
-  const { DependsOn = [] } = service.spec;
-  if (DependsOn.length === 0 || hasBegun(view, service, slots)) return undefined;
-  for (const dependency of DependsOn) {
+  const { dependencies } = getServiceView(service.spec);
+  if (dependencies.length === 0 || hasBegun(view, service, slots)) return undefined;
+  for (const dependency of dependencies) {
     const progress = getProgress(view, dependency);
     if (progress === "reached" || (progress !== "waiting" && dependency.Optional === true))
       continue;
@@ -103,12 +104,13 @@ function getProgress(
  * global service or job, which must meet the condition on each node.
  */
 function countRequiredSlots(
-  { spec: { Mode }, job }: ServiceRow,
+  { spec, job }: ServiceRow,
   condition: ServiceDependency["Condition"],
 ): number | undefined {
-  if (Mode.Global !== undefined || Mode.GlobalJob !== undefined) return undefined;
-  if (Mode.ReplicatedJob === undefined) return Mode.Replicated?.Replicas ?? 1;
-  const completions = job?.completions ?? Mode.ReplicatedJob.TotalCompletions ?? 1;
+  const { mode } = getServiceView(spec);
+  if (mode.kind === "replicated") return mode.replicas;
+  if (mode.kind !== "replicated-job") return undefined;
+  const completions = job?.completions ?? mode.completions;
   return condition === "completed" ? completions : Math.min(1, completions);
 }
 

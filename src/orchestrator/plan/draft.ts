@@ -1,9 +1,11 @@
-import type {
-  NodeRow,
-  ServiceRow,
-  TaskDecisionSource,
-  TaskRow,
-  WorkloadChange,
+import {
+  getServiceView,
+  type NodeRow,
+  type ServiceRow,
+  type ServiceView,
+  type TaskDecisionSource,
+  type TaskRow,
+  type WorkloadChange,
 } from "../../model/workload/index.ts";
 import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
@@ -97,6 +99,11 @@ export class ServiceDraft {
 
   get service(): ServiceRow {
     return this.#service;
+  }
+
+  /** The normalized view of the service's spec. */
+  get view(): ServiceView {
+    return getServiceView(this.#service.spec);
   }
 
   /** Returns a snapshot of all slots, so that callers can modify the draft while iterating. */

@@ -1,12 +1,10 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type {
-  NetworkAttachmentConfig,
-  PortConfig,
-  ServiceEndpoint,
-  ServiceRow,
-  TaskNetwork,
-  TaskRow,
-  TaskSpec,
+import {
+  getTaskView,
+  type PortConfig,
+  type ServiceEndpoint,
+  type TaskNetwork,
+  type TaskRow,
 } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getPublishedPortKey } from "./published-ports.ts";
@@ -16,9 +14,9 @@ const EMPTY_ENDPOINT: ServiceEndpoint = { spec: {}, ports: [], virtualIps: [] };
 /** Allocates the published ports and virtual IPs that a service is missing. */
 export function planEndpoint(draft: ServiceDraft): void {
   const { service } = draft;
-  const { EndpointSpec = {} } = service.spec;
-  const ports = EndpointSpec.Ports ?? [];
-  const networks = EndpointSpec.Mode === "dnsrr" ? [] : listVipNetworks(draft);
+  const { endpoint: wanted } = draft.view;
+  const ports = wanted.Ports ?? [];
+  const networks = wanted.Mode === "dnsrr" ? [] : listVipNetworks(draft);
   if (ports.length === 0 && networks.length === 0) {
     if (!deepEqual(service.endpoint, EMPTY_ENDPOINT))
       draft.changeService({ endpoint: EMPTY_ENDPOINT });
@@ -29,7 +27,7 @@ export function planEndpoint(draft: ServiceDraft): void {
     if (existing !== undefined) return [existing];
     return allocateVirtualIp(draft, networkId);
   });
-  const endpoint = { spec: EndpointSpec, ports: assignPorts(draft, ports), virtualIps };
+  const endpoint = { spec: wanted, ports: assignPorts(draft, ports), virtualIps };
   if (!deepEqual(endpoint, service.endpoint)) draft.changeService({ endpoint });
 }
 
@@ -53,14 +51,12 @@ function allocateVirtualIp(
  * Returns the networks on which the service needs a virtual IP. This can include the ingress
  * network, although the service's tasks need no addresses on that network.
  */
-function listVipNetworks({ service, planState }: ServiceDraft): readonly string[] {
+function listVipNetworks({ view, planState }: ServiceDraft): readonly string[] {
   const { ingress } = planState.networks;
-  const published = (service.spec.EndpointSpec?.Ports ?? []).some(
-    ({ PublishMode }) => PublishMode !== "host",
-  );
+  const published = (view.endpoint.Ports ?? []).some(({ PublishMode }) => PublishMode !== "host");
   return [
     ...(published && ingress !== undefined ? [ingress] : []),
-    ...getAttachments(service.spec.TaskTemplate, service).map(({ Target = "" }) => Target),
+    ...(view.task.networks ?? view.networks).map(({ Target = "" }) => Target),
   ];
 }
 
@@ -88,23 +84,12 @@ function assignPorts(
   });
 }
 
-/**
- * Returns a task's network attachments. Old clients set them on the service instead of the
- * template.
- */
-function getAttachments(
-  { Networks }: TaskSpec,
-  { spec }: ServiceRow,
-): readonly NetworkAttachmentConfig[] {
-  return Networks ?? spec.Networks ?? [];
-}
-
 /** Allocates an address for a task on each of its networks, or reports which network failed. */
 export function allocateTaskAddresses(
   draft: ServiceDraft,
   task: TaskRow,
 ): TaskRow | { readonly error: string; readonly full: boolean } {
-  const attachments = getAttachments(task.spec, draft.service);
+  const attachments = getTaskView(task.spec).networks ?? draft.view.networks;
   if (attachments.length === task.networks.length) return task;
   const networks: TaskNetwork[] = [];
   for (const { Target = "", Aliases = [], DriverOpts } of attachments) {

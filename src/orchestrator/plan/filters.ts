@@ -3,7 +3,7 @@ import {
   matchesNodeSelectors,
   type NodeRow,
   normalizeArchitecture,
-  type Placement,
+  type PlacementRules,
   type Platform,
 } from "../../model/workload/index.ts";
 import { satisfiesAffinity } from "./affinity.ts";
@@ -80,8 +80,8 @@ const FILTERS: readonly Filter[] = [
   },
   {
     name: "max-replicas",
-    passes: (host, { serviceId, maxReplicas }) =>
-      maxReplicas === 0 || host.countTasks(serviceId) < maxReplicas,
+    passes: (host, { serviceId, placement }) =>
+      placement.MaxReplicas === 0 || host.countTasks(serviceId) < placement.MaxReplicas,
     explain: () => "max replicas per node limit exceed",
   },
 ];
@@ -101,11 +101,8 @@ export function isNodePropertyFilter(name: string): boolean {
 }
 
 /** Reports whether the state and availability of a node allow a new task. */
-export function isNodeSchedulable(
-  { status, spec }: NodeRow,
-  placement: Placement | undefined,
-): boolean {
-  const isAllowed = spec.Availability === "pause" && placement?.AllowPaused === true;
+export function isNodeSchedulable({ status, spec }: NodeRow, placement: PlacementRules): boolean {
+  const isAllowed = spec.Availability === "pause" && placement.AllowPaused;
   return status.state === "ready" && (spec.Availability === "active" || isAllowed);
 }
 
@@ -194,12 +191,12 @@ function hasPlugins({ node }: SchedulerNodeInfo, { plugins }: TaskRequirements):
   });
 }
 
-function hasPlatform({ node }: SchedulerNodeInfo, { platforms }: TaskRequirements): boolean {
-  if (platforms.length === 0) return true;
+function hasPlatform({ node }: SchedulerNodeInfo, { placement }: TaskRequirements): boolean {
+  if (placement.Platforms.length === 0) return true;
   const own = node.description?.Platform;
   const same = (wanted: string | undefined, actual: string | undefined): boolean =>
     wanted === undefined || wanted === "" || wanted === actual;
-  return platforms.some(
+  return placement.Platforms.some(
     ({ OS, Architecture }: Platform) =>
       same(OS, own?.OS) &&
       same(

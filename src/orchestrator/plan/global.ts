@@ -35,11 +35,11 @@ export function planGlobalService(draft: ServiceDraft): void {
 }
 
 /** Returns the nodes on which a global service or job should have a task. */
-export function listEligibleNodes({ service, planState }: ServiceDraft): readonly NodeRow[] {
-  const { Placement } = service.spec.TaskTemplate;
-  const allows = compilePlacement(Placement);
+export function listEligibleNodes({ view, planState }: ServiceDraft): readonly NodeRow[] {
+  const { placement } = view.task;
+  const allows = compilePlacement(placement);
   const nodes: NodeRow[] = [];
   for (const { node } of planState.nodeLoads.hosts())
-    if (isNodeSchedulable(node, Placement) && allows(node)) nodes.push(node);
+    if (isNodeSchedulable(node, placement) && allows(node)) nodes.push(node);
   return nodes;
 }

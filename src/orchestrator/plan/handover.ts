@@ -11,7 +11,6 @@ import { getRestartDelayEnd } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getTaskRequirements } from "./task-requirements.ts";
-import { getUpdateBudget, hasUpdateBudget } from "./update-config.ts";
 
 const PREPARED = getTaskStateRank("ready");
 
@@ -80,7 +79,7 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
     fitness === "lost" ? isRunning(newest) : checkAvailable(draft, newest);
   // If the service has an update budget, only the update logic may stop a task early, because it
   // must account for the budget.
-  if (hasUpdateBudget(draft.service.spec))
+  if (draft.view.update.kind === "budget")
     return hasTakenOver() || (fitness === "moving" && status.state === "pending");
   // If the new task is waiting for addresses, stop the older task to free them.
   if (status.state === "new")
@@ -128,13 +127,12 @@ function holdBack(draft: ServiceDraft, task: TaskRow): TaskRow {
   return held;
 }
 
-function isStopFirst({ service }: ServiceDraft, task: TaskRow): boolean {
-  const { spec } = service;
+function isStopFirst({ view }: ServiceDraft, task: TaskRow): boolean {
+  const strategy = task.reason?.by === "rollback" ? view.rollback : view.update;
   // If the service has an update budget, stop-first applies only to a global service whose
-  // `MaxSurge` is 0. See also identity.ts.
-  if (hasUpdateBudget(spec)) return task.slot === 0 && getUpdateBudget(service).MaxSurge === 0;
-  const config = task.reason?.by === "rollback" ? spec.RollbackConfig : spec.UpdateConfig;
-  return config?.Order !== "start-first";
+  // `maxSurge` is 0. See also identity.ts.
+  if (strategy.kind === "budget") return task.slot === 0 && strategy.maxSurge === 0;
+  return strategy.order !== "start-first";
 }
 
 /**
@@ -142,11 +140,11 @@ function isStopFirst({ service }: ServiceDraft, task: TaskRow): boolean {
  * can start now.
  */
 function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
-  if (hasUpdateBudget(draft.service.spec) && !isStopFirst(draft, task)) return 0;
+  if (draft.view.update.kind === "budget" && !isStopFirst(draft, task)) return 0;
   let until = 0;
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.id === task.id || isTaskTerminal(other)) continue;
-    if (hasUpdateBudget(draft.service.spec) && shouldTaskRun(other)) continue;
+    if (draft.view.update.kind === "budget" && shouldTaskRun(other)) continue;
     // Two active runs of a job do not block each other, because the overlap policy allowed both.
     if (shouldTaskRun(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
       continue;

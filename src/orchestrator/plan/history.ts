@@ -1,6 +1,7 @@
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity } from "./identity.ts";
+import { getFailureLimit } from "./job-failures.ts";
 import { MAX_TASK_HISTORY, TASK_ORPHAN_TIMEOUT_MS } from "./limits.ts";
 import {
   getTaskStateRank,
@@ -20,9 +21,9 @@ export function reapTasks(draft: ServiceDraft): void {
   const limit = historyLimit(draft);
   const iteration = draft.service.job?.iteration;
   // Retain all tasks of the job's current run in two cases: the job has an owner, which reports the
-  // status of the tasks, or the job sets `MaxFailures`, which requires counting the failed tasks.
-  const { Owner, Mode } = draft.service.spec;
-  const keepsRun = Owner !== undefined || Mode.ReplicatedJob?.MaxFailures !== undefined;
+  // status of the tasks, or the job has a failure limit, which requires counting the failed tasks.
+  const keepsRun =
+    draft.service.spec.Owner !== undefined || getFailureLimit(draft.view) !== undefined;
   for (const [, slot] of draft.openSlots()) {
     // If a slot has exhausted its restarts, keep its last task, which records why the slot stopped.
     const last = hasSlotExhaustedRestarts(slot)
@@ -52,12 +53,12 @@ export function reapTasks(draft: ServiceDraft): void {
 }
 
 /**
- * Returns the maximum number of tasks per slot. With `MaxAttempts`, all attempts are retained for
+ * Returns the maximum number of tasks per slot. With `maxAttempts`, all attempts are retained for
  * inspection. A negative limit retains up to `MAX_TASK_HISTORY`.
  */
-function historyLimit({ context: { taskHistory }, service }: ServiceDraft): number {
-  const { MaxAttempts = 0 } = service.spec.TaskTemplate.RestartPolicy ?? {};
-  const limit = MaxAttempts > 0 ? MaxAttempts + 1 : taskHistory;
+function historyLimit({ context: { taskHistory }, view }: ServiceDraft): number {
+  const { maxAttempts } = view.task.restart.replacement;
+  const limit = maxAttempts > 0 ? maxAttempts + 1 : taskHistory;
   return limit < 0 ? MAX_TASK_HISTORY : Math.min(limit, MAX_TASK_HISTORY);
 }
 

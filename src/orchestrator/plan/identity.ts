@@ -14,7 +14,7 @@ import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./state
  */
 export function holdsSlotIdentity(draft: ServiceDraft, task: TaskRow): boolean {
   return (
-    draft.service.spec.Identity !== undefined &&
+    draft.view.identity !== "none" &&
     isTaskScheduled(task) &&
     !isTaskTerminal(task) &&
     draft.findNode(task.nodeId) !== undefined
@@ -31,7 +31,7 @@ export function isSlotOccupied(draft: ServiceDraft, slot: SlotTaskList): boolean
 
 /** Reports whether a slot of an ordered service must wait for a lower slot to become available. */
 export function isBlockedByLowerOrdinal(draft: ServiceDraft, number: number): boolean {
-  if (draft.service.spec.Identity !== "ordered" || draft.service.job !== undefined) return false;
+  if (draft.view.identity !== "ordered" || draft.service.job !== undefined) return false;
   for (let lower = 1; lower < number; lower++) if (!isUp(draft, draft.slot(lower))) return true;
   return false;
 }
@@ -42,7 +42,7 @@ function isUp(draft: ServiceDraft, slot: SlotTaskList): boolean {
 
 /** Fills exactly the slots from 1 to `replicas`, and removes all higher ones. */
 export function planStatefulReplicas(draft: ServiceDraft, replicas: number): void {
-  const isOrdered = draft.service.spec.Identity === "ordered";
+  const isOrdered = draft.view.identity === "ordered";
   const surplus = draft.slots().filter(([key]) => Number(key) > replicas);
   stopTasksInSlots(draft, surplus, {
     by: "scale",
@@ -80,7 +80,7 @@ export function stopTasksInSlots(
   slots: readonly (readonly [SlotKey, SlotTaskList])[],
   reason: StopReason,
 ): void {
-  const isOrdered = draft.service.spec.Identity === "ordered";
+  const isOrdered = draft.view.identity === "ordered";
   for (const [key, slot] of slots.toSorted(([a], [b]) => Number(b) - Number(a) || 0)) {
     for (const task of slot)
       if (reason.remove === true || (shouldTaskRun(task) && !isTaskTerminal(task)))

@@ -14,7 +14,6 @@ export { previewRebalancing } from "./preview.ts";
 export {
   applyServiceSpecUpdate,
   buildNewService,
-  isJob,
   promoteService,
   type RevisionContext,
   rollBackService,

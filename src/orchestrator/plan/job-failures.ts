@@ -1,12 +1,12 @@
-import type { TaskRow } from "../../model/workload/index.ts";
+import type { ServiceView, TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { shouldTaskRun } from "./states.ts";
 
-/** Ends a job's run once it has exceeded `MaxFailures`. Returns whether the run has failed. */
+/** Ends a job's run once it has exceeded its failure limit. Returns whether the run has failed. */
 export function enforceFailureLimit(draft: ServiceDraft): boolean {
-  const { job, spec } = draft.service;
-  const limit = spec.Mode.ReplicatedJob?.MaxFailures;
+  const { job } = draft.service;
+  const limit = getFailureLimit(draft.view);
   if (job === undefined || (limit === undefined && job.failedAt === undefined)) return false;
   const slots = draft
     .slots()
@@ -20,6 +20,11 @@ export function enforceFailureLimit(draft: ServiceDraft): boolean {
     if (shouldTaskRun(task) && task.status.state !== "complete")
       draft.stop(task, { by: "policy", message: "the job has failed too often" });
   return true;
+}
+
+/** Returns how many failures a job's run may have, or `undefined` if there is no limit. */
+export function getFailureLimit({ mode }: ServiceView): number | undefined {
+  return mode.kind === "replicated-job" ? mode.maxFailures : undefined;
 }
 
 /**

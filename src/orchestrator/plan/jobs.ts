@@ -44,14 +44,19 @@ export function planJob(draft: ServiceDraft): void {
   }
   // A scheduled job first runs when it is due, not when it is created.
   if ((scheduled && job.iteration === 0) || job.completions === 0) return;
-  if (service.spec.Mode.GlobalJob === undefined) planCompletions(draft, job.iteration);
-  else if (!scheduled || !hasFinished(draft, job.iteration)) planGlobalJob(draft, job.iteration);
+  const { mode } = draft.view;
+  if (mode.kind === "replicated-job") {
+    const completions = job.completions ?? mode.completions;
+    planCompletions(draft, job.iteration, completions, mode.maxConcurrent ?? completions);
+  } else if (!scheduled || !hasFinished(draft, job.iteration)) planGlobalJob(draft, job.iteration);
 }
 
-function planCompletions(draft: ServiceDraft, iteration: number): void {
-  const { spec, job } = draft.service;
-  const TotalCompletions = job?.completions ?? spec.Mode.ReplicatedJob?.TotalCompletions ?? 1;
-  const MaxConcurrent = spec.Mode.ReplicatedJob?.MaxConcurrent ?? TotalCompletions;
+function planCompletions(
+  draft: ServiceDraft,
+  iteration: number,
+  completions: number,
+  maxConcurrent: number,
+): void {
   const started = new Set<SlotKey>();
   let active = 0;
   for (const [key, slot] of draft.slots()) {
@@ -61,8 +66,8 @@ function planCompletions(draft: ServiceDraft, iteration: number): void {
     if (state === "active") active += 1;
   }
   const missing = Math.min(
-    TotalCompletions - started.size,
-    MaxConcurrent - active,
+    completions - started.size,
+    maxConcurrent - active,
     MAX_NEW_TASKS_PER_PLAN,
   );
   for (let slot = 1, created = 0; created < missing; slot++) {
@@ -72,7 +77,7 @@ function planCompletions(draft: ServiceDraft, iteration: number): void {
       slot,
       desiredState: "running",
       by: "scale",
-      message: `the job asks for ${TotalCompletions} completions`,
+      message: `the job asks for ${completions} completions`,
     });
     created += 1;
   }

@@ -36,8 +36,6 @@ export const MAX_LOST_TASK_SHUTDOWN_DELAY_MS = 10_000;
  * node is ready.
  */
 export const PENDING_TASK_STOP_TIMEOUT_MS = 10_000;
-/** Default time for which an update monitors a new task for failure. Matches Swarm. */
-export const DEFAULT_UPDATE_MONITOR_MS = 5_000;
 /**
  * Maximum number of restart timestamps stored for a restart policy with a `Window`. If
  * `MaxAttempts` is larger, both the attempt limit and the window are scaled down by the same ratio.

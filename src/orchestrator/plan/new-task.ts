@@ -39,7 +39,7 @@ export function addTask(
     serviceId: service.id,
     slot,
     nodeId,
-    spec: retained?.spec ?? service.spec.TaskTemplate,
+    spec: retained?.spec ?? draft.view.taskSpec,
     serviceName: service.spec.Name,
     serviceLabels: service.spec.Labels,
     specIndex: retained?.specIndex ?? service.specIndex,
@@ -74,7 +74,7 @@ export function mustKeepSpecVersion(draft: ServiceDraft, task: TaskRow): boolean
 
 /**
  * Returns the outdated task whose spec the slot must keep using, if any. A slot keeps its old spec
- * if its ordinal is below the update's `Partition`, or if the current spec is still waiting for a
+ * if its ordinal is below the update's partition, or if the current spec is still waiting for a
  * dependency.
  */
 function findRetainedVersion(

@@ -1,4 +1,9 @@
-import type { GenericResource, NodeRow, TaskRow } from "../../model/workload/index.ts";
+import {
+  type GenericResource,
+  getTaskView,
+  type NodeRow,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { AffinityIndex } from "./affinity.ts";
 import { listHostPortClaims } from "./published-ports.ts";
 import { getTaskStateRank, shouldTaskRun } from "./states.ts";
@@ -77,7 +82,7 @@ class CountedHost implements SchedulerNodeInfo {
       if (byHost.size === 0) this.#counts.delete(task.serviceId);
       else this.#counts.set(task.serviceId, byHost);
     }
-    const reserved = task.spec.Resources?.Reservations;
+    const reserved = getTaskView(task.spec).reservations;
     if (reserved !== undefined && sign > 0) this.reserving.set(task.id, task);
     else this.reserving.delete(task.id);
     this.nanoCpus += sign * (reserved?.NanoCPUs ?? 0);
@@ -90,7 +95,7 @@ class CountedHost implements SchedulerNodeInfo {
 
   /** Updates the row of a task whose resource usage is unchanged. */
   replace(task: TaskRow): void {
-    if (task.spec.Resources?.Reservations !== undefined) this.reserving.set(task.id, task);
+    if (getTaskView(task.spec).reservations !== undefined) this.reserving.set(task.id, task);
   }
 
   #addGeneric(

@@ -1,10 +1,14 @@
-import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
-import type { NodeRow, SwarmSpec, WorkloadChange } from "../../model/workload/index.ts";
+import {
+  type NodeRow,
+  parseDurationLabel,
+  type SwarmSpec,
+  type WorkloadChange,
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MAX_MISSED_HEARTBEATS } from "./limits.ts";
 import { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
-import { isTaskTerminal, nanosToMs } from "./states.ts";
+import { isTaskTerminal } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 
 /** An agent's state in the gossip pool. */
@@ -135,20 +139,14 @@ function getAbsenceTimeoutMs(
  * 0 for the default heartbeat period, which gossip's own failure detection already accounts for.
  */
 function heartbeatToleranceMs(spec: SwarmSpec | undefined): number {
-  const periodMs = nanosToMs(spec?.Dispatcher.HeartbeatPeriod ?? 0);
+  const periodMs = (spec?.Dispatcher.HeartbeatPeriod ?? 0) / 1e6;
   return MAX_MISSED_HEARTBEATS * Math.max(0, periodMs - DEFAULT_HEARTBEAT_MS);
 }
 
 function restartGraceMs(spec: SwarmSpec | undefined): number {
-  const text = spec?.Labels[RESTART_GRACE_LABEL];
-  if (text === undefined) return DEFAULT_RESTART_GRACE_MS;
-  try {
-    return parseDurationMs(text.trim());
-  } catch (error) {
-    // Fall back to the default, because earlier versions stored the label without validating it.
-    if (error instanceof DurationError) return DEFAULT_RESTART_GRACE_MS;
-    throw error;
-  }
+  const parsed = parseDurationLabel(spec?.Labels[RESTART_GRACE_LABEL] ?? "");
+  // Earlier versions stored the label without validating it.
+  return "value" in parsed ? parsed.value : DEFAULT_RESTART_GRACE_MS;
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { GenericResource, TaskRow } from "../../model/workload/index.ts";
+import { type GenericResource, getTaskView, type TaskRow } from "../../model/workload/index.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import { shouldTaskRun } from "./states.ts";
 
@@ -16,7 +16,7 @@ export function findOvercommittedTasks(host: SchedulerNodeInfo): ReadonlySet<str
     remaining.set(kind, (remaining.get(kind) ?? 0) + amount);
   const evicted = new Set<string>();
   for (const task of [...host.reserving.values()].filter(shouldTaskRun).sort(oldestFirst)) {
-    const needs = listAmounts(task.spec.Resources?.Reservations ?? {}, task.genericResources);
+    const needs = listAmounts(getTaskView(task.spec).reservations ?? {}, task.genericResources);
     if (needs.some(([kind, amount]) => amount > (remaining.get(kind) ?? 0))) evicted.add(task.id);
     else
       for (const [kind, amount] of needs) remaining.set(kind, (remaining.get(kind) ?? 0) - amount);

@@ -1,5 +1,10 @@
 import { BugError } from "../../lib/util/assert.ts";
-import { listPersistentVolumes, type NodeRow, type TaskRow } from "../../model/workload/index.ts";
+import {
+  getTaskView,
+  listPersistentVolumes,
+  type NodeRow,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { CandidateNodeQueue } from "./candidates.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";
@@ -60,7 +65,7 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
  * tasks.
  */
 function affectsNextPlacement({ spec }: TaskRow): boolean {
-  return spec.Placement?.Affinities !== undefined || hasPersistentVolumes(spec);
+  return getTaskView(spec).placement.Affinities.length > 0 || hasPersistentVolumes(spec);
 }
 
 function* placeOneByOne(draft: ServiceDraft, group: readonly TaskRow[]): Generator<void, void> {
@@ -148,12 +153,11 @@ function* placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): Generator<
     else failed.push(task);
   }
   if (free.length > 0) {
-    const preferences = first.spec.Placement?.Preferences ?? [];
     const silent = draft.context.silentAgents();
     const isSilent = ({ agentId }: NodeRow): boolean => silent.size > 0 && silent.has(agentId);
     const options = {
       serviceId: needs.serviceId,
-      preferences,
+      preferences: needs.placement.Preferences,
       order: getNodeRanking(draft.service, needs),
       failures: buildNodeFailurePredicate(draft),
       isSilent,

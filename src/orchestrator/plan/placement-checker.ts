@@ -1,9 +1,12 @@
 import {
   CAPABILITY_DISPLAY_NAMES,
   getDriverCapability,
+  getServiceView,
+  getTaskView,
   isTaskEngineUnreachable,
   matchesNodeSelectors,
   type NodeRow,
+  type PlacementRules,
   type ServiceRow,
   type TaskDecisionSource,
   type TaskRow,
@@ -74,14 +77,14 @@ function checkDriver(task: TaskRow, { description }: NodeRow): TaskPlacementStat
 /** Evaluates whether the tasks of one service can stay on their nodes. */
 export class TaskPlacementChecker {
   readonly #nodeLoads: NodeLoadTracker;
-  readonly #service: ServiceRow;
+  readonly #placement: PlacementRules;
   /** Constraint predicates, cached by spec index. */
   readonly #tests = new Map<number, NodePredicate | undefined>();
   /** The tasks whose reservations no longer fit, by node ID. */
   readonly #evictedByNode = new Map<string, ReadonlySet<string>>();
 
   constructor(service: ServiceRow, nodeLoads: NodeLoadTracker) {
-    this.#service = service;
+    this.#placement = getServiceView(service.spec).task.placement;
     this.#nodeLoads = nodeLoads;
   }
 
@@ -98,8 +101,7 @@ export class TaskPlacementChecker {
     if (blocked !== undefined) return blocked;
     // Node selectors do not evict running tasks, except those of a global service, where the
     // selectors define the set of nodes.
-    if (task.slot === 0 && !matchesNodeSelectors(this.#service.spec.TaskTemplate.Placement, node))
-      return MISPLACED;
+    if (task.slot === 0 && !matchesNodeSelectors(this.#placement, node)) return MISPLACED;
     // Swarm never evicts tasks from a paused node.
     if (node.spec.Availability === "pause") return GOOD;
     if (this.#test(task)?.(node) === false) return MISPLACED;
@@ -107,7 +109,7 @@ export class TaskPlacementChecker {
   }
 
   #exceedsCapacity({ id, nodeId, spec }: TaskRow, host: SchedulerNodeInfo): boolean {
-    if (spec.Resources?.Reservations === undefined || isWithinCapacity(host)) return false;
+    if (isWithinCapacity(host) || getTaskView(spec).reservations === undefined) return false;
     const known = this.#evictedByNode.get(nodeId) ?? findOvercommittedTasks(host);
     this.#evictedByNode.set(nodeId, known);
     return known.has(id);
@@ -119,8 +121,8 @@ export class TaskPlacementChecker {
    */
   #test({ specIndex, spec }: TaskRow): NodePredicate | undefined {
     if (this.#tests.has(specIndex)) return this.#tests.get(specIndex);
-    const own = spec.Placement?.Constraints ?? [];
-    const current = this.#service.spec.TaskTemplate.Placement?.Constraints ?? [];
+    const own = getTaskView(spec).placement.Constraints;
+    const current = this.#placement.Constraints;
     const [before, now] = [compileConstraints(own), compileConstraints(current)];
     const test: NodePredicate | undefined =
       own.length === 0 || current.length === 0 ? undefined : (node) => before(node) || now(node);

@@ -1,22 +1,23 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree } from "../../lib/util/cow-tree.ts";
-import type {
-  NetworkRow,
-  NodeRow,
-  ServiceRow,
-  TaskRow,
-  VolumeRow,
-  WorkloadChange,
+import {
+  getServiceView,
+  getTaskView,
+  type NetworkRow,
+  type NodeRow,
+  type ServiceRow,
+  type ServiceView,
+  type TaskRow,
+  type VolumeRow,
+  type WorkloadChange,
 } from "../../model/workload/index.ts";
-import { getServiceOptions } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { isSubjectToAffinityRules } from "./affinity.ts";
 import { allocateNetwork } from "./allocate-network.ts";
 import { findUnmetDependency } from "./dependencies.ts";
 import { type PlanContext, ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
 import { isNodePropertyFilter } from "./filters.ts";
-import { countContainerRestarts } from "./job-failures.ts";
+import { countContainerRestarts, getFailureLimit } from "./job-failures.ts";
 import {
   DEFAULT_TASK_HISTORY_LIMIT,
   LOST_TASK_SHUTDOWN_DELAY_MS,
@@ -140,11 +141,8 @@ export class Planner {
       if (this.#dependents.size > 0) changed.add(key);
       this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
-      if (after?.spec.Mode.Global !== undefined || after?.spec.Mode.GlobalJob !== undefined)
-        this.#global.add(key);
-      else this.#global.delete(key);
-      if (after !== undefined && isBalanced(after)) this.#balanced.add(key);
-      else this.#balanced.delete(key);
+      setMembership(this.#global, key, after !== undefined && getServiceView(after.spec).isGlobal);
+      setMembership(this.#balanced, key, after !== undefined && isBalanced(after));
       yield;
     }
     for (const { key, before: old, after } of diffTrees(
@@ -171,7 +169,7 @@ export class Planner {
       if (after !== undefined) {
         if (this.#dependents.size > 0) changed.add(after.serviceId);
         if (
-          isSubjectToAffinityRules(after.spec) &&
+          getTaskView(after.spec).isSubjectToAffinity &&
           isTaskScheduled(after) &&
           (old === undefined || !isTaskScheduled(old))
         )
@@ -185,8 +183,9 @@ export class Planner {
 
   #queueDependents(view: WorkloadStateView, changed: ReadonlySet<string>): void {
     for (const id of this.#dependents) {
-      const { DependsOn = [] } = view.services.get(id)?.spec ?? {};
-      if (DependsOn.some(({ Service }) => changed.has(view.idOf("services", Service) ?? "")))
+      const service = view.services.get(id);
+      const dependencies = service === undefined ? [] : getServiceView(service.spec).dependencies;
+      if (dependencies.some(({ Service }) => changed.has(view.idOf("services", Service) ?? "")))
         this.#queue.add(id);
     }
   }
@@ -314,13 +313,13 @@ export class Planner {
     const handovers = slots
       .map((slot) => slot.filter(shouldTaskRun))
       .filter(({ length }) => length > 1);
-    const isChanging = isUpdating(service) || isBalanced(service) || followsTasks(service);
+    const isChanging = isUpdating(service) || isBalanced(service) || followsTasks(draft.view);
     const pending = slots.flatMap((slot) => slot.filter(needsScheduling));
     setMembership(this.#waiting, service.id, pending.length > 0);
     setMembership(this.#awaitingCapacity, service.id, pending.some(mayFitWhenTaskEnds));
     const usesVolumes = pending.some(({ spec }) => hasPersistentVolumes(spec));
     setMembership(this.#awaitingVolume, service.id, usesVolumes);
-    const hasAffinities = service.spec.TaskTemplate.Placement?.Affinities !== undefined;
+    const hasAffinities = draft.view.task.placement.Affinities.length > 0;
     setMembership(
       this.#awaitingNeighbor,
       service.id,
@@ -368,15 +367,15 @@ function mayFitWhenTaskEnds({ status, reason }: TaskRow): boolean {
 }
 
 function isBalanced({ spec, rebalanceAt }: ServiceRow): boolean {
-  return rebalanceAt !== undefined || getServiceOptions(spec.Labels).rebalance === "auto";
+  return rebalanceAt !== undefined || getServiceView(spec).options.rebalance === "auto";
 }
 
 /**
  * Reports whether a service must be replanned whenever the readiness or restart count of one of its
  * tasks changes.
  */
-function followsTasks({ spec }: ServiceRow): boolean {
-  return spec.Identity === "ordered" || spec.Mode.ReplicatedJob?.MaxFailures !== undefined;
+function followsTasks(view: ServiceView): boolean {
+  return view.identity === "ordered" || getFailureLimit(view) !== undefined;
 }
 
 /** Reports whether a task's state, readiness or restart count has changed. */

@@ -1,14 +1,10 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
-import { getServiceOptions, isTaskReady } from "../../model/workload/index.ts";
+import { isTaskReady } from "../../model/workload/index.ts";
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import type { ServiceDraft } from "./draft.ts";
-import {
-  DEFAULT_UPDATE_MONITOR_MS,
-  FAILOVER_RECHECK_DELAY_MS,
-  NODE_FAILURE_WINDOW_MS,
-} from "./limits.ts";
+import { FAILOVER_RECHECK_DELAY_MS, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { nanosToMs, shouldTaskRun } from "./states.ts";
+import { shouldTaskRun } from "./states.ts";
 import { isUpdating } from "./update-status.ts";
 
 /**
@@ -19,7 +15,7 @@ import { isUpdating } from "./update-status.ts";
 export function planRebalancing(draft: ServiceDraft): void {
   const { service, planState, context } = draft;
   const requested = service.rebalanceAt !== undefined;
-  if (!requested && getServiceOptions(service.spec.Labels).rebalance !== "auto") return;
+  if (!requested && draft.view.options.rebalance !== "auto") return;
   if (isUpdating(service)) return;
   const stableAt = getUnmovableReason(service) === undefined ? getStableTime(draft) : context.now;
   // No timer is needed for an unstable service, because it is replanned when its tasks change.
@@ -44,11 +40,7 @@ export function planRebalancing(draft: ServiceDraft): void {
  * to allow a move. Returns `undefined` if any task is not ready.
  */
 function getStableTime(draft: ServiceDraft): number | undefined {
-  const { UpdateConfig } = draft.service.spec;
-  const monitorMs =
-    UpdateConfig?.Monitor === undefined
-      ? DEFAULT_UPDATE_MONITOR_MS
-      : nanosToMs(UpdateConfig.Monitor);
+  const { monitorMs } = draft.view.update;
   const { now } = draft.context;
   let from = 0;
   for (const [, slot] of draft.slots()) {

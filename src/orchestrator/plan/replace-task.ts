@@ -19,7 +19,7 @@ export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
  * early.
  */
 export function dropSupersededTasks(draft: ServiceDraft): void {
-  if (draft.service.spec.DependsOn === undefined) return;
+  if (draft.view.dependencies.length === 0) return;
   for (const [, slot] of draft.openSlots()) {
     for (const task of slot.filter(needsScheduling)) {
       if (draft.isCurrent(task) || isExemptFromUpdate(draft.service, task)) continue;

@@ -9,9 +9,8 @@ import { hasSlotExhaustedRestarts, isRunning, shouldTaskRun } from "./states.ts"
 import { isStateful } from "./volumes.ts";
 
 /** Creates tasks for missing replicas in the lowest free slots, and removes surplus replicas. */
-export function planReplicas(draft: ServiceDraft): void {
-  const replicas = draft.service.spec.Mode.Replicated?.Replicas ?? 1;
-  if (draft.service.spec.Identity !== undefined) return planStatefulReplicas(draft, replicas);
+export function planReplicas(draft: ServiceDraft, replicas: number): void {
+  if (draft.view.identity !== "none") return planStatefulReplicas(draft, replicas);
   const isUsed = ([, slot]: readonly [SlotKey, SlotTaskList]): boolean =>
     slot.some(shouldTaskRun) || hasSlotExhaustedRestarts(slot);
   if (draft.settled + draft.openSlots().filter(isUsed).length === replicas) return;
@@ -73,9 +72,9 @@ function removeSurplus(
     const idle = Number(running.length === 0) + Number(!running.some(isTaskReady));
     return { slot, number: Number(key), idle, load };
   });
-  const { Volumes = [] } = draft.service.spec.TaskTemplate;
   const byNumberOnly =
-    isStateful(draft.service) || Volumes.some(({ Persistent }) => Persistent?.PerSlot === true);
+    isStateful(draft.service) ||
+    draft.view.task.storage.some((storage) => storage.kind === "persistent" && storage.perSlot);
   ranked.sort(
     (a, b) => (byNumberOnly ? 0 : b.idle - a.idle || b.load - a.load) || b.number - a.number,
   );

@@ -1,30 +1,34 @@
 import { getDelayEnd, isWithinWindow } from "../../lib/util/wall-time.ts";
-import type { ServiceRow, TaskRestartHistory, TaskRow } from "../../model/workload/index.ts";
+import {
+  getServiceView,
+  getTaskView,
+  type ServiceRow,
+  type TaskRestartHistory,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import {
   DEFAULT_RESTART_DELAY_MS,
-  DEFAULT_UPDATE_MONITOR_MS,
   MAX_RESTART_DELAY_MS,
   MAX_RESTART_TIMESTAMPS,
   RESTARTS_BEFORE_BACKOFF,
 } from "./limits.ts";
-import { nanosToMs } from "./states.ts";
 
 /**
  * Returns whether the restart policy allows replacing a task that has ended or must leave its node.
  */
 export function isRestartAllowed(task: TaskRow, now: number): boolean {
-  const { Condition = "any", MaxAttempts = 0, Window = 0 } = task.spec.RestartPolicy ?? {};
+  const { condition, maxAttempts, windowMs } = getTaskView(task.spec).restart.replacement;
   // A completed job task is never restarted, regardless of the policy.
-  const onFailure = Condition === "on-failure" || task.jobIteration !== undefined;
-  if (Condition === "none" || (onFailure && task.status.state === "complete")) return false;
-  if (MaxAttempts === 0) return true;
+  const onFailure = condition === "on-failure" || task.jobIteration !== undefined;
+  if (condition === "never" || (onFailure && task.status.state === "complete")) return false;
+  if (maxAttempts === 0) return true;
   const { count, times } = task.restarts ?? { count: 0, times: [] };
-  if (Window === 0) return count < MaxAttempts;
-  // If `MaxAttempts` exceeds the number of stored restart times, scale the attempt limit and the
+  if (windowMs === 0) return count < maxAttempts;
+  // If `maxAttempts` exceeds the number of stored restart times, scale the attempt limit and the
   // window down by the same ratio.
-  const stored = Math.min(MaxAttempts, MAX_RESTART_TIMESTAMPS);
-  const windowMs = (nanosToMs(Window) * stored) / MaxAttempts;
-  return times.filter((at) => isWithinWindow(at, windowMs, now)).length < stored;
+  const stored = Math.min(maxAttempts, MAX_RESTART_TIMESTAMPS);
+  const scaledMs = (windowMs * stored) / maxAttempts;
+  return times.filter((at) => isWithinWindow(at, scaledMs, now)).length < stored;
 }
 
 /**
@@ -33,8 +37,8 @@ export function isRestartAllowed(task: TaskRow, now: number): boolean {
  * back off exponentially.
  */
 export function getRestartDelayMs(task: TaskRow): number {
-  const configured = task.spec.RestartPolicy?.Delay;
-  if (configured !== undefined) return nanosToMs(configured);
+  const { delayMs } = getTaskView(task.spec).restart.replacement;
+  if (delayMs !== undefined) return delayMs;
   const inRow = countConsecutiveFailures(task);
   if (inRow <= 1) return 0;
   return Math.min(
@@ -63,10 +67,8 @@ export function buildRestartHistory(
 ): TaskRestartHistory {
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
   const early = endedWithinMonitorPeriod(task, service) ? task.status.at : earlyAt;
-  const stored =
-    (task.spec.RestartPolicy?.Window ?? 0) === 0
-      ? []
-      : [now, ...times].slice(0, MAX_RESTART_TIMESTAMPS);
+  const { windowMs } = getTaskView(task.spec).restart.replacement;
+  const stored = windowMs === 0 ? [] : [now, ...times].slice(0, MAX_RESTART_TIMESTAMPS);
   const inRow = countConsecutiveFailures(task);
   return {
     count: count + 1,
@@ -81,9 +83,7 @@ export function endedWithinMonitorPeriod(
   { status }: TaskRow,
   { spec, updateStatus }: ServiceRow,
 ): boolean {
-  const config =
-    updateStatus?.state.startsWith("rollback") === true ? spec.RollbackConfig : spec.UpdateConfig;
-  const monitorMs =
-    config?.Monitor === undefined ? DEFAULT_UPDATE_MONITOR_MS : nanosToMs(config.Monitor);
+  const { update, rollback } = getServiceView(spec);
+  const { monitorMs } = updateStatus?.state.startsWith("rollback") === true ? rollback : update;
   return status.startedAt === undefined || status.at - status.startedAt < monitorMs;
 }

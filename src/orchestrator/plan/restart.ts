@@ -12,7 +12,6 @@ import {
 } from "./restart-policy.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
-import { hasUpdateBudget } from "./update-config.ts";
 import { requiresLocalVolumeNode } from "./volumes.ts";
 
 /**
@@ -108,14 +107,14 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
       });
     return;
   }
-  const { spec } = draft.service;
+  const { identity, update } = draft.view;
   // A slot with a stable identity gets a new task only after the old task has ended.
-  if (spec.Identity !== undefined) return draft.stop(task, { by, message });
+  if (identity !== "none") return draft.stop(task, { by, message });
   if (fitness.kind === "lost" && !draft.planState.canRecover)
     return draft.scheduleReplan(draft.context.now + FAILOVER_RECHECK_DELAY_MS);
   if (!isRunning(task) || (fitness.kind === "lost" && fitness.gone && !awaitsNode))
     draft.stop(task, { by, message });
-  const startFirst = hasUpdateBudget(spec) || spec.UpdateConfig?.Order === "start-first";
+  const startFirst = update.kind === "budget" || update.order === "start-first";
   addTask(draft, {
     slot: task.slot,
     desiredState: fitness.kind === "lost" || startFirst ? "running" : "ready",

@@ -1,17 +1,24 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type {
-  JobRun,
-  ServiceRow,
-  ServiceSpec,
-  ServiceVersion,
-  TaskRow,
-  UpdateStatus,
+import {
+  getServiceView,
+  type JobRun,
+  type ServiceRow,
+  type ServiceSpec,
+  type ServiceVersion,
+  type TaskRow,
+  type UpdateStatus,
 } from "../../model/workload/index.ts";
-import { getServiceOptions } from "../../model/workload/index.ts";
-import { DEFAULT_UPDATE_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
+import { MAX_SERVICE_VERSIONS } from "./limits.ts";
 import { getJobSchedule } from "./schedule.ts";
-import { classifySpecChange, haveSameWorkload, type SpecChangeKind } from "./spec-changes.ts";
-import { isRunning, isTaskTerminal, nanosToMs, shouldTaskRun } from "./states.ts";
+import {
+  classifySpecChange,
+  haveSameJobWorkload,
+  haveSameWorkload,
+  isUpdateForced,
+  type SpecChangeKind,
+  withModeOf,
+} from "./spec-changes.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import type { StoreMetadata } from "./store-metadata.ts";
 
 export interface RevisionContext {
@@ -19,10 +26,6 @@ export interface RevisionContext {
   readonly at: number;
   /** Returns the service's tasks, which show whether its current version is healthy. */
   listTasks(): readonly TaskRow[];
-}
-
-export function isJob({ Mode }: ServiceSpec): boolean {
-  return Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
 }
 
 /** Returns the row of a new service. The first run of a job starts at `now`. */
@@ -39,7 +42,7 @@ export function buildNewService(
     previousSpecIndex: undefined,
     endpoint: { spec: {}, ports: [], virtualIps: [] },
     updateStatus: undefined,
-    job: isJob(spec) ? { iteration: 0, startedAt: now } : undefined,
+    job: getServiceView(spec).isJob ? { iteration: 0, startedAt: now } : undefined,
     versions: [],
   };
 }
@@ -54,7 +57,7 @@ export function applyServiceSpecUpdate(
   context: RevisionContext,
 ): ServiceRow {
   const change = classifySpecChange(service.spec, spec);
-  const isScaledOnly = deepEqual({ ...service.spec, Mode: spec.Mode }, spec);
+  const isScaledOnly = deepEqual(withModeOf(service.spec, spec), spec);
   const specIndex = change === "none" ? service.specIndex : nextSpecIndex(service);
   const isStillPromoted = change === "scheduling" && service.promotedIndex === service.specIndex;
   return {
@@ -67,12 +70,7 @@ export function applyServiceSpecUpdate(
       ? service.versions
       : addVersion(service, context.at, isHealthy(service, context)),
     updateStatus: statusAfterEdit(service, spec, change),
-    job: jobAfterEdit(
-      service,
-      spec,
-      context.at,
-      spec.TaskTemplate.ForceUpdate > service.spec.TaskTemplate.ForceUpdate,
-    ),
+    job: jobAfterEdit(service, spec, context.at, isUpdateForced(service.spec, spec)),
   };
 }
 
@@ -184,13 +182,12 @@ function statusAfterEdit(
 }
 
 /** Returns the settings that decide whether an update pauses. */
-function getPauseRules({ Labels, UpdateConfig, RollbackConfig }: ServiceSpec): readonly unknown[] {
-  const failureRules = [UpdateConfig, RollbackConfig].map((config) => [
-    config?.FailureAction ?? "pause",
-    config?.MaxFailureRatio ?? 0,
-  ]);
-  const { canaries, updateDeadlineMs } = getServiceOptions(Labels);
-  return [canaries, updateDeadlineMs, failureRules];
+function getPauseRules(spec: ServiceSpec): readonly unknown[] {
+  const { update, rollback, options } = getServiceView(spec);
+  const failureRules = [update, rollback].map(
+    (strategy) => strategy.kind === "batches" && [strategy.onFailure, strategy.maxFailureRatio],
+  );
+  return [options.canaries, options.updateDeadlineMs, failureRules];
 }
 
 /**
@@ -206,14 +203,8 @@ function jobAfterEdit(
   const { job, spec: before } = service;
   if (job === undefined) return undefined;
   const [oldSchedule, schedule] = [getJobSchedule(service), getJobSchedule({ spec })];
-  const getCompletions = ({ Mode }: ServiceSpec): number =>
-    Mode.ReplicatedJob?.TotalCompletions ?? 1;
   const isResized = getCompletions(before) !== getCompletions(spec);
-  const getWorkload = ({ TaskTemplate }: ServiceSpec): ServiceSpec["TaskTemplate"] => ({
-    ...TaskTemplate,
-    RestartPolicy: {},
-  });
-  const isChanged = isResized || !haveSameWorkload(getWorkload(before), getWorkload(spec));
+  const isChanged = isResized || !haveSameJobWorkload(before, spec);
   if (isForced || (isChanged && !schedule.scheduled))
     return { iteration: job.iteration + 1, startedAt: at };
   let next = job;
@@ -226,25 +217,24 @@ function jobAfterEdit(
   return isResized ? { ...next, completions: job.completions ?? getCompletions(before) } : next;
 }
 
+function getCompletions(spec: ServiceSpec): number {
+  const { mode } = getServiceView(spec);
+  return mode.kind === "replicated-job" ? mode.completions : 1;
+}
+
 /** Returns whether the current spec was fully rolled out and its tasks ran successfully. */
 function isHealthy(
   { spec, specIndex, updateStatus }: ServiceRow,
   { at, listTasks }: RevisionContext,
 ): boolean {
-  if (updateStatus?.state === "completed" && spec.UpdateConfig?.FailureAction !== "continue")
-    return true;
-  if (
-    spec.Mode.ReplicatedJob === undefined &&
-    spec.Mode.GlobalJob === undefined &&
-    updateStatus !== undefined &&
-    updateStatus.completedAt === undefined
-  )
-    return false;
+  const { update, isJob, taskSpec } = getServiceView(spec);
+  if (updateStatus?.state === "completed" && update.onFailure !== "continue") return true;
+  if (!isJob && updateStatus !== undefined && updateStatus.completedAt === undefined) return false;
   const tasks = listTasks();
   const samples = new Map(tasks.map((task) => [task.specIndex, task.spec]));
   const currentIndexes = new Set(
     [...samples].flatMap(([index, sample]) =>
-      index === specIndex || haveSameWorkload(sample, spec.TaskTemplate) ? [index] : [],
+      index === specIndex || haveSameWorkload(sample, taskSpec) ? [index] : [],
     ),
   );
   const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
@@ -252,10 +242,7 @@ function isHealthy(
   // still waiting to be replaced.
   if (current.length === 0)
     return !tasks.some((task) => shouldTaskRun(task) && !isTaskTerminal(task));
-  const monitorMs =
-    spec.UpdateConfig?.Monitor === undefined
-      ? DEFAULT_UPDATE_MONITOR_MS
-      : nanosToMs(spec.UpdateConfig.Monitor);
+  const { monitorMs } = update;
   return current.some((task) => {
     const { state, startedAt, at: changedAt } = task.status;
     if (task.jobIteration !== undefined && state === "complete") return true;
@@ -294,10 +281,9 @@ function withVersion(
   at: number,
   wasHealthy: boolean,
 ): ServiceRow {
-  const spec = { ...version.spec, Mode: service.spec.Mode };
   return {
     ...service,
-    spec,
+    spec: withModeOf(version.spec, service.spec),
     specIndex: nextSpecIndex(service),
     versions: addVersion(service, at, wasHealthy),
   };

@@ -1,6 +1,5 @@
 import { getScheduleBaseTime } from "../../lib/util/wall-time.ts";
-import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
-import { getServiceOptions } from "../../model/workload/index.ts";
+import { getServiceView, type ServiceRow, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { MAX_CONCURRENT_JOB_RUNS } from "./limits.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
@@ -13,7 +12,7 @@ interface Schedule {
 }
 
 export function getJobSchedule({ spec }: Pick<ServiceRow, "spec">): Schedule {
-  const { schedule = "", timeZone = "", overlap = "forbid" } = getServiceOptions(spec.Labels);
+  const { schedule = "", timeZone = "", overlap = "forbid" } = getServiceView(spec).options;
   return { scheduled: schedule !== "", expression: schedule, timeZone, overlap };
 }
 

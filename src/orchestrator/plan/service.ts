@@ -14,7 +14,7 @@ import { planRestarts } from "./restart.ts";
 import { planScheduledJobRun } from "./schedule.ts";
 import { planSurgeRollingUpdate, stopTasksForRecreate } from "./surge-update.ts";
 import { planUpdate } from "./update.ts";
-import { hasUpdateBudget } from "./update-config.ts";
+import { getCurrentStrategy } from "./update-config.ts";
 import { recordVolumeBindings } from "./volumes.ts";
 
 /**
@@ -22,11 +22,10 @@ import { recordVolumeBindings } from "./volumes.ts";
  * units of work.
  */
 export function* planService(draft: ServiceDraft): Generator<void, void> {
-  const { Mode, Suspended } = draft.service.spec;
-  const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
+  const { isJob, isSuspended } = draft.view;
   const hasNewBindings = recordVolumeBindings(draft);
   planEndpoint(draft);
-  if (Suspended === true)
+  if (isSuspended)
     stopTasksInSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });
   else if (isJob || !stopTasksForRecreate(draft)) {
     if (isJob) planJobTasks(draft);
@@ -48,13 +47,14 @@ function planJobTasks(draft: ServiceDraft): void {
 }
 
 function planServiceTasks(draft: ServiceDraft): void {
-  const { spec } = draft.service;
+  const { mode } = draft.view;
   dropSupersededTasks(draft);
   planRestarts(draft);
-  if (spec.Mode.Global === undefined) planReplicas(draft);
+  if (mode.kind === "replicated") planReplicas(draft, mode.replicas);
   else planGlobalService(draft);
   if (draft.unmetDependency !== undefined) return;
-  if (hasUpdateBudget(spec)) planSurgeRollingUpdate(draft);
-  else planUpdate(draft);
+  const strategy = getCurrentStrategy(draft.service);
+  if (strategy.kind === "budget") planSurgeRollingUpdate(draft, strategy);
+  else planUpdate(draft, strategy);
   planRebalancing(draft);
 }

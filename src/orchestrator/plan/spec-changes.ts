@@ -1,3 +1,4 @@
+// Compares stored specs field by field. The rest of the planner reads their normalized view.
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { PortConfig, ServiceSpec, TaskSpec } from "../../model/workload/index.ts";
 
@@ -27,6 +28,23 @@ export function classifySpecChange(before: ServiceSpec, after: ServiceSpec): Spe
 /** Returns whether two task specs are equal, ignoring placement and registry credentials. */
 export function haveSameWorkload(a: TaskSpec, b: TaskSpec): boolean {
   return a === b || deepEqual(normalizeWorkload(a), normalizeWorkload(b));
+}
+
+/** Like `haveSameWorkload`, but also ignores the restart policy, which starts no new job run. */
+export function haveSameJobWorkload(a: ServiceSpec, b: ServiceSpec): boolean {
+  return haveSameWorkload(
+    { ...a.TaskTemplate, RestartPolicy: {} },
+    { ...b.TaskTemplate, RestartPolicy: {} },
+  );
+}
+
+export function isUpdateForced(before: ServiceSpec, after: ServiceSpec): boolean {
+  return after.TaskTemplate.ForceUpdate > before.TaskTemplate.ForceUpdate;
+}
+
+/** Returns `spec` with the mode and replica count of `other`. */
+export function withModeOf(spec: ServiceSpec, other: ServiceSpec): ServiceSpec {
+  return { ...spec, Mode: other.Mode };
 }
 
 export function haveSamePlacement(a: TaskSpec, b: TaskSpec): boolean {

@@ -1,5 +1,11 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { listTaskPorts, type ServiceRow, type TaskRow } from "../../model/workload/index.ts";
+import {
+  getServiceView,
+  getTaskView,
+  listTaskPorts,
+  type ServiceRow,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { compilePlacement, type NodePredicate } from "./constraint-match.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
 import type { NodeLookup } from "./node-loads.ts";
@@ -9,7 +15,6 @@ import {
   haveSameTaskPorts,
   haveSameWorkload,
 } from "./spec-changes.ts";
-import { hasUpdateBudget } from "./update-config.ts";
 
 type Verdict = "current" | "outdated" | NodePredicate;
 
@@ -34,7 +39,7 @@ export class TaskSpecMatcher {
     // because it may still have to pull its image.
     if (
       !hasTaskEverStarted(task) &&
-      !haveSameCredentials(task.spec, this.#service.spec.TaskTemplate)
+      !haveSameCredentials(task.spec, getServiceView(this.#service.spec).taskSpec)
     )
       return false;
     let verdict = this.#verdicts.get(task.specIndex);
@@ -49,16 +54,19 @@ export class TaskSpecMatcher {
   }
 
   #compare({ spec, ports }: TaskRow): Verdict {
-    const template = this.#service.spec.TaskTemplate;
+    const { taskSpec, task, update } = getServiceView(this.#service.spec);
     if (
-      !haveSameWorkload(spec, template) ||
+      !haveSameWorkload(spec, taskSpec) ||
       !haveSameTaskPorts(ports, listTaskPorts(this.#service))
     )
       return "outdated";
-    if (haveSamePlacement(spec, template)) return "current";
-    const hasSameAffinities = deepEqual(spec.Placement?.Affinities, template.Placement?.Affinities);
-    return hasUpdateBudget(this.#service.spec) || !hasSameAffinities
+    if (haveSamePlacement(spec, taskSpec)) return "current";
+    const hasSameAffinities = deepEqual(
+      getTaskView(spec).placement.Affinities,
+      task.placement.Affinities,
+    );
+    return update.kind === "budget" || !hasSameAffinities
       ? "outdated"
-      : compilePlacement(template.Placement);
+      : compilePlacement(task.placement);
   }
 }

@@ -30,11 +30,6 @@ export function isRunning({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "running";
 }
 
-/** Converts a spec duration from nanoseconds to milliseconds. */
-export function nanosToMs(nanos: number): number {
-  return nanos / 1e6;
-}
-
 /**
  * Returns whether the restart policy has given up on a slot. Such a slot counts as filled until the
  * spec changes.

@@ -1,5 +1,4 @@
-import type { ServiceRow } from "../../model/workload/index.ts";
-import { getServiceOptions } from "../../model/workload/index.ts";
+import { getServiceView, type ServiceRow } from "../../model/workload/index.ts";
 import { getAffinityPenalty } from "./affinity.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
@@ -33,7 +32,7 @@ const packOrder: NodeRanking = {
  */
 export function getNodeRanking(service: ServiceRow, needs: TaskRequirements): NodeRanking {
   const packs =
-    getServiceOptions(service.spec.Labels).placement === "binpack" &&
+    getServiceView(service.spec).options.placement === "binpack" &&
     (needs.nanoCpus > 0 || needs.memoryBytes > 0);
   const order = packs ? packOrder : spreadOrder(needs);
   if (needs.affinities.length === 0) return order;

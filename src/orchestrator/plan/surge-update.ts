@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/workload/index.ts";
+import type { BudgetStrategy, TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable, hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isNodeSchedulable } from "./filters.ts";
@@ -7,7 +7,7 @@ import { getPresumedRunningDeadline } from "./liveness.ts";
 import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
 import { getSlotKey, type SlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
-import { getUpdateBudget, getUpdateConfig, isExemptFromUpdate } from "./update-config.ts";
+import { getCurrentStrategy, isExemptFromUpdate } from "./update-config.ts";
 import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
 
 /** The state of one slot during an update. */
@@ -42,7 +42,7 @@ interface RemainingBudget {
  * highest slot. The update has no deadline. If the new tasks never become available, the update
  * stalls until the service is updated again.
  */
-export function planSurgeRollingUpdate(draft: ServiceDraft): void {
+export function planSurgeRollingUpdate(draft: ServiceDraft, strategy: BudgetStrategy): void {
   const isUpToDate = ([, slot]: readonly [SlotKey, SlotTaskList]): boolean =>
     listOutdated(draft, slot).length === 0 && !hasSlotExhaustedRestarts(slot);
   if (!isUpdating(draft.service) && draft.areSettledCurrent && draft.openSlots().every(isUpToDate))
@@ -53,19 +53,19 @@ export function planSurgeRollingUpdate(draft: ServiceDraft): void {
     .sort((a, b) => Number(a.isAvailable) - Number(b.isAvailable) || b.newest.slot - a.newest.slot);
   const waiting = slots.filter(({ phase }) => phase === "waiting");
   const surging = slots.filter(({ phase }) => phase === "surging");
-  const replicas = draft.service.spec.Mode.Replicated;
-  const total = replicas === undefined ? slots.length : (replicas.Replicas ?? 1);
+  const { mode } = draft.view;
+  const total = mode.kind === "replicated" ? mode.replicas : slots.length;
   const starting = slots.filter(({ phase, isAvailable }) => phase === "updated" && !isAvailable);
   if (waiting.length + surging.length === 0) {
     if (starting.length === 0 && slots.length >= total) completeUpdate(draft);
     return;
   }
   beginUpdate(draft);
-  const { MaxSurge, MaxUnavailable } = getUpdateBudget(draft.service);
+  const { maxSurge, maxUnavailable } = strategy;
   const budget: RemainingBudget = {
-    surge: MaxSurge - surging.length,
-    available: MaxUnavailable - (total - slots.filter(({ isAvailable }) => isAvailable).length),
-    unavailable: MaxUnavailable - starting.length,
+    surge: maxSurge - surging.length,
+    available: maxUnavailable - (total - slots.filter(({ isAvailable }) => isAvailable).length),
+    unavailable: maxUnavailable - starting.length,
   };
   for (const slot of waiting) {
     if (!startReplacement(draft, slot, budget)) continue;
@@ -134,13 +134,13 @@ function getSlotProgress(draft: ServiceDraft, slot: SlotTaskList): SlotProgress 
  * surplus slot, and for a global task whose node could not start a replacement.
  */
 function isReplica(draft: ServiceDraft, task: TaskRow): boolean {
-  const { Identity, Mode, TaskTemplate } = draft.service.spec;
+  const { identity, mode } = draft.view;
   if (task.slot !== 0)
-    return Identity === undefined || task.slot <= (Mode.Replicated?.Replicas ?? 1);
+    return identity === "none" || task.slot <= (mode.kind === "replicated" ? mode.replicas : 1);
   const node = draft.findNode(task.nodeId);
   return (
     node !== undefined &&
-    isNodeSchedulable(node, TaskTemplate.Placement) &&
+    isNodeSchedulable(node, draft.view.task.placement) &&
     draft.getFitness(task).kind === "good"
   );
 }
@@ -154,12 +154,12 @@ function isReplaced(draft: ServiceDraft, task: TaskRow): boolean {
 }
 
 /**
- * Stops all outdated tasks of a service that uses the `Recreate` strategy. Returns true if an
+ * Stops all outdated tasks of a service that recreates its tasks. Returns true if an
  * outdated task may still be running, in which case the caller must not create new tasks. Tasks on
  * lost nodes do not count as running.
  */
 export function stopTasksForRecreate(draft: ServiceDraft): boolean {
-  if (getUpdateConfig(draft.service).Recreate !== true) return false;
+  if (!getCurrentStrategy(draft.service).recreates) return false;
   if (draft.unmetDependency !== undefined) return false;
   const slots = draft.areSettledCurrent ? draft.openSlots() : draft.slots();
   let runningUntil = 0;

@@ -1,9 +1,9 @@
-import type {
-  GenericResource,
-  Placement,
-  Platform,
-  PortConfig,
-  TaskRow,
+import {
+  type GenericResource,
+  getTaskView,
+  type PlacementRules,
+  type PortConfig,
+  type TaskRow,
 } from "../../model/workload/index.ts";
 import type { AffinityTerm } from "./affinity.ts";
 import {
@@ -20,10 +20,9 @@ export interface TaskRequirements {
   readonly serviceId: string;
   readonly capabilities: readonly CapabilityRequirement[];
   readonly meetsConstraints: NodePredicate;
-  readonly placement: Placement | undefined;
+  readonly placement: PlacementRules;
   /** The task's affinity terms. They are valid only until the scheduler places another task. */
   readonly affinities: readonly AffinityTerm[];
-  readonly platforms: readonly Platform[];
   readonly nanoCpus: number;
   readonly memoryBytes: number;
   readonly generic: ReadonlyMap<string, number>;
@@ -31,8 +30,6 @@ export interface TaskRequirements {
   readonly ports: readonly string[];
   /** Plugins as `Type/Name`. */
   readonly plugins: readonly string[];
-  /** Maximum tasks of the service per node, or 0 for no limit. */
-  readonly maxReplicas: number;
 }
 
 /** The cluster state against which requirements are evaluated. */
@@ -48,19 +45,16 @@ export function getTaskRequirements(
   cluster: SchedulingClusterState,
 ): TaskRequirements {
   const { serviceId, spec, ports } = task;
-  const { Placement, Resources, ContainerSpec, LogDriver } = spec;
-  const reserved = Resources?.Reservations;
-  const volumes = (ContainerSpec?.Mounts ?? []).map(
+  const { placement, reservations: reserved, main, logDriver: log } = getTaskView(spec);
+  const volumes = (main.Mounts ?? []).map(
     ({ VolumeOptions }) => VolumeOptions?.DriverConfig?.Name ?? "",
   );
-  const log = LogDriver?.Name ?? "";
   return {
     serviceId,
     capabilities: listRequiredCapabilities(task, cluster),
-    meetsConstraints: compileConstraints(Placement?.Constraints),
-    placement: Placement,
-    affinities: cluster.nodeLoads.affinities.listTerms(spec),
-    platforms: Placement?.Platforms ?? [],
+    meetsConstraints: compileConstraints(placement.Constraints),
+    placement,
+    affinities: cluster.nodeLoads.affinities.listTerms(getTaskView(spec)),
     nanoCpus: reserved?.NanoCPUs ?? 0,
     memoryBytes: reserved?.MemoryBytes ?? 0,
     generic: getReservedAmounts(reserved?.GenericResources ?? []),
@@ -69,7 +63,6 @@ export function getTaskRequirements(
       ...volumes.filter((name) => !BUILT_IN.has(name)).map((name) => `Volume/${name}`),
       ...(log === "" || log === "none" ? [] : [`Log/${log}`]),
     ],
-    maxReplicas: Placement?.MaxReplicas ?? 0,
   };
 }
 

@@ -1,16 +1,15 @@
-import { isTaskReady, type TaskRow, type UpdateConfig } from "../../model/workload/index.ts";
+import {
+  type BatchStrategy,
+  getContainerView,
+  getTaskView,
+  isTaskReady,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { getAvailableTime } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { DEFAULT_UPDATE_MONITOR_MS } from "./limits.ts";
 import { endedWithinMonitorPeriod } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
-import {
-  hasSlotExhaustedRestarts,
-  isRunning,
-  isTaskTerminal,
-  nanosToMs,
-  shouldTaskRun,
-} from "./states.ts";
+import { hasSlotExhaustedRestarts, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { isExemptFromUpdate } from "./update-config.ts";
 
 /**
@@ -35,7 +34,7 @@ export interface UpdateProgress {
 
 interface ProgressOptions {
   readonly startedAt: number;
-  readonly config: UpdateConfig;
+  readonly strategy: BatchStrategy;
   readonly deadlineMs: number;
 }
 
@@ -87,12 +86,10 @@ export function computeUpdateProgress(
 function getTaskProgress(
   draft: ServiceDraft,
   task: TaskRow,
-  { startedAt, config, deadlineMs }: ProgressOptions,
+  { startedAt, strategy, deadlineMs }: ProgressOptions,
 ): { readonly failed: boolean; readonly busy: boolean; readonly watchUntil: number } {
   const { now } = draft.context;
-  const delayMs = nanosToMs(config.Delay ?? 0);
-  const monitorMs =
-    config.Monitor === undefined ? DEFAULT_UPDATE_MONITOR_MS : nanosToMs(config.Monitor);
+  const { delayMs, monitorMs } = strategy;
   const ownEnd =
     isTaskTerminal(task) && endedWithinMonitorPeriod(task, draft.service)
       ? task.status.at
@@ -118,7 +115,8 @@ function slotFreeAt(draft: ServiceDraft, task: TaskRow): number {
   let freeAt = task.createdAt;
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.reason?.kind !== "stopped" || other.reason.at < task.createdAt) continue;
-    const killAt = other.reason.at + nanosToMs(other.spec.ContainerSpec?.StopGracePeriod ?? 0);
+    const { stopGraceMs = 0 } = getContainerView(getTaskView(other.spec).main);
+    const killAt = other.reason.at + stopGraceMs;
     freeAt = Math.max(freeAt, isTaskTerminal(other) ? Math.min(killAt, other.status.at) : killAt);
   }
   return freeAt;

@@ -1,5 +1,4 @@
-import type { ServiceRow, UpdateConfig } from "../../model/workload/index.ts";
-import { getServiceOptions } from "../../model/workload/index.ts";
+import { type BatchStrategy, getServiceView, type ServiceRow } from "../../model/workload/index.ts";
 import { hasBeenReady } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "./limits.ts";
@@ -7,24 +6,22 @@ import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
 import { rollBackFailedUpdate } from "./revisions.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, shouldTaskRun } from "./states.ts";
-import { getUpdateConfig } from "./update-config.ts";
 import { computeUpdateProgress } from "./update-progress.ts";
 import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
 
 /** Performs a rolling update of outdated tasks. Pauses or rolls back if new tasks fail. */
-export function planUpdate(draft: ServiceDraft): void {
+export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
   const { service, context } = draft;
   const { state, startedAt = context.now } = service.updateStatus ?? {};
   if (state === "paused" || state === "rollback_paused") return dropUnfinished(draft);
   const isInProgress = isUpdating(service);
-  const config = getUpdateConfig(service);
   const slots = !isInProgress && draft.areSettledCurrent ? draft.openSlots() : draft.slots();
   const progress = computeUpdateProgress(
     draft,
     {
       startedAt: isInProgress ? startedAt : context.now,
-      config,
-      deadlineMs: getUpdateDeadlineMs(service),
+      strategy,
+      deadlineMs: draft.view.options.updateDeadlineMs ?? DEFAULT_UPDATE_DEADLINE_MS,
     },
     slots,
   );
@@ -34,17 +31,16 @@ export function planUpdate(draft: ServiceDraft): void {
   const [failed] = progress.failed;
   if (
     failed !== undefined &&
-    progress.failed.length / total > config.MaxFailureRatio &&
-    config.FailureAction !== "continue"
+    progress.failed.length / total > strategy.maxFailureRatio &&
+    strategy.onFailure !== "continue"
   )
-    return handleUpdateFailure(draft, config, failed);
+    return handleUpdateFailure(draft, strategy, failed);
   const canaries = getCanaryLimit(draft.service, total);
-  const workers = config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;
   const next = progress.outdated.slice(
     0,
-    Math.max(0, Math.min(workers - progress.busy, canaries - progress.renewed)),
+    Math.max(0, Math.min(strategy.parallelism - progress.busy, canaries - progress.renewed)),
   );
-  for (const slot of next) replace(draft, slot, config);
+  for (const slot of next) replace(draft, slot, strategy);
   if (next.length > 0 || progress.busy > 0) return;
   if (progress.watchUntil > context.now) draft.scheduleReplan(progress.watchUntil);
   else if (progress.outdated.length === 0) completeUpdate(draft);
@@ -56,12 +52,12 @@ export function planUpdate(draft: ServiceDraft): void {
     );
 }
 
-function replace(draft: ServiceDraft, slot: SlotTaskList, { Order }: UpdateConfig): void {
+function replace(draft: ServiceDraft, slot: SlotTaskList, { order }: BatchStrategy): void {
   const last = slot.find(shouldTaskRun) ?? slot[0];
   if (last === undefined) return;
   for (const task of slot)
     if (shouldTaskRun(task) && !hasBeenReady(task)) stopOutdatedTask(draft, task);
-  addUpdatedTask(draft, last, Order === "start-first" ? "running" : "ready");
+  addUpdatedTask(draft, last, order === "start-first" ? "running" : "ready");
 }
 
 /**
@@ -86,14 +82,14 @@ function dropUnfinished(draft: ServiceDraft): void {
 
 function handleUpdateFailure(
   draft: ServiceDraft,
-  { FailureAction }: UpdateConfig,
+  { onFailure }: BatchStrategy,
   taskId: string,
 ): void {
   const { service, context } = draft;
   const rollingBack = service.updateStatus?.state === "rollback_started";
   const cause = `due to failure or early termination of task ${taskId}`;
   const reverted =
-    FailureAction === "rollback" && !rollingBack
+    onFailure === "rollback" && !rollingBack
       ? rollBackFailedUpdate(service, context.now, `update rolled back ${cause}`)
       : undefined;
   if (reverted === undefined)
@@ -124,15 +120,11 @@ function getCanaryLimit(
   { spec, specIndex, promotedIndex, updateStatus }: ServiceRow,
   total: number,
 ): number {
-  const canaries = getServiceOptions(spec.Labels).canaries ?? 0;
+  const canaries = getServiceView(spec).options.canaries ?? 0;
   const applies =
     canaries > 0 &&
     canaries < total &&
     promotedIndex !== specIndex &&
     updateStatus?.state !== "rollback_started";
   return applies ? canaries : Number.POSITIVE_INFINITY;
-}
-
-function getUpdateDeadlineMs({ spec }: ServiceRow): number {
-  return getServiceOptions(spec.Labels).updateDeadlineMs ?? DEFAULT_UPDATE_DEADLINE_MS;
 }

@@ -6,6 +6,7 @@ import {
   ControlError,
   type EndpointSpec,
   expandContainerSpec,
+  getServiceView,
   type Healthcheck,
   listContainers,
   type Mount,
@@ -16,7 +17,7 @@ import {
   type TaskSpec,
   type UpdateConfig,
 } from "../../../model/workload/index.ts";
-import { isJob, parseConstraint } from "../../plan/index.ts";
+import { parseConstraint } from "../../plan/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
 import { checkExtendedServiceFields } from "./model-checks.ts";
@@ -35,7 +36,7 @@ export function checkServiceSpec(spec: ServiceSpec): void {
   checkDnsName(spec.Name);
   checkTask(spec.TaskTemplate);
   checkMode(spec);
-  if (isJob(spec)) {
+  if (getServiceView(spec).isJob) {
     if (spec.UpdateConfig !== undefined)
       throw createInvalidSpecError("Jobs may not have an update config");
   } else if (spec.UpdateConfig !== undefined) {

@@ -2,12 +2,13 @@ import { getNextCronTime } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   getServiceOptions,
+  getServiceView,
   type Labels,
   parseOptionLabel,
   SERVICE_OPTION_LABELS,
   type ServiceSpec,
 } from "../../../model/workload/index.ts";
-import { getJobSchedule, isJob } from "../../plan/index.ts";
+import { getJobSchedule } from "../../plan/index.ts";
 import { createBadRequestError } from "../errors.ts";
 
 const LABEL_PREFIX = "kvorum.";
@@ -32,7 +33,7 @@ export function checkLabels(
     if (name === routeSecret && !(routes in spec.Labels))
       return [`Label ${name} has no effect without ${routes}`];
     if (name !== SERVICE_OPTION_LABELS.schedule) return [];
-    if (!isJob(spec))
+    if (!getServiceView(spec).isJob)
       return [`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`];
     const isNeverDue = getNextCronTime(getJobSchedule({ spec }), now) === undefined;
     return isNeverDue ? [`Schedule "${value}" is never due: the job runs only with --force`] : [];

@@ -2,7 +2,8 @@ import {
   type ContainerSpec,
   type ContainerStatus,
   type ContainerWaitReason,
-  listContainers,
+  getContainerView,
+  getTaskView,
   type TaskRow,
 } from "../../../model/workload/index.ts";
 
@@ -20,24 +21,25 @@ const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
  * restarted.
  */
 export function describeContainers({ spec, status }: TaskRow): readonly string[] {
-  const specs = listContainers(spec);
+  const { containers } = getTaskView(spec);
   return (status.containers ?? []).flatMap((container, position) => {
-    const parts = [describeState(container, specs[position]), describeRestarts(container)];
+    const parts = [
+      describeState(container, containers[position]?.spec),
+      describeRestarts(container),
+    ];
     const text = parts.filter((part) => part !== "").join(" and ");
     return text === "" ? [] : [`container ${container.name} ${text}`];
   });
 }
 
-function describeState(container: ContainerStatus, spec: ContainerSpec | undefined): string {
+function describeState(container: ContainerStatus, spec: ContainerSpec = {}): string {
   const { state, reason, message, started, ready } = container;
   const detail = message === undefined || message === "" ? "" : ` (${message})`;
   if (state === "waiting") return reason === undefined ? "" : `${WAIT_REASONS[reason]}${detail}`;
   if (state === "exited") return "";
-  if (!started && spec?.Probes?.Startup !== undefined)
-    return `has not passed its startup probe${detail}`;
-  return !ready && spec?.Probes?.Readiness !== undefined
-    ? `fails its readiness probe${detail}`
-    : "";
+  const { startup, readiness } = getContainerView(spec);
+  if (!started && startup !== undefined) return `has not passed its startup probe${detail}`;
+  return !ready && readiness !== undefined ? `fails its readiness probe${detail}` : "";
 }
 
 function describeRestarts({ restarts, lastExit }: ContainerStatus): string {

@@ -1,5 +1,6 @@
 import {
   CAPABILITY_DISPLAY_NAMES,
+  getServiceView,
   isTaskNodeUnreachable,
   listMissingCapabilities,
   type NodeRow,
@@ -183,7 +184,7 @@ function summarizeService(
 ): string {
   const { spec, updateStatus, job } = service;
   const obstacles = listServiceBlockers(view, service, tasks);
-  const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode;
+  const { mode, isJob } = getServiceView(spec);
   const isLost = (task: TaskRow): boolean =>
     !isTaskTerminal(task) && isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   const wanted = tasks.filter((task) => shouldTaskRun(task) && !isLost(task));
@@ -197,12 +198,12 @@ function summarizeService(
   const waiting = wanted.filter(
     (task) => needsScheduling(task) && !obstacles.includes(task.status.error),
   );
-  const counts =
-    ReplicatedJob !== undefined || GlobalJob !== undefined
-      ? `${running} tasks run, ${completed}${ReplicatedJob === undefined ? "" : ` of ${job?.completions ?? ReplicatedJob.TotalCompletions ?? 1}`} have completed`
-      : Replicated === undefined
-        ? `${running} of ${new Set(wanted.map(({ nodeId }) => nodeId)).size} tasks run, one on each node that meets the constraints`
-        : `${running} of ${Replicated.Replicas ?? 1} ${Replicated.Replicas === 1 ? "replica runs" : "replicas run"}`;
+  const total = mode.kind === "replicated-job" ? ` of ${job?.completions ?? mode.completions}` : "";
+  const counts = isJob
+    ? `${running} tasks run, ${completed}${total} have completed`
+    : mode.kind === "replicated"
+      ? `${running} of ${mode.replicas} ${mode.replicas === 1 ? "replica runs" : "replicas run"}`
+      : `${running} of ${new Set(wanted.map(({ nodeId }) => nodeId)).size} tasks run, one on each node that meets the constraints`;
   const [first] = waiting;
   const pending =
     first === undefined

@@ -1,12 +1,13 @@
-import type {
-  NodeRow,
-  PortConfig,
-  ServiceRow,
-  TaskPlacementExplanation,
-  TaskRow,
-  WorkloadExplainResponse,
+import {
+  getServiceView,
+  type NodeRow,
+  type PortConfig,
+  SERVICE_OPTION_LABELS,
+  type ServiceRow,
+  type TaskPlacementExplanation,
+  type TaskRow,
+  type WorkloadExplainResponse,
 } from "../../../model/workload/index.ts";
-import { getServiceOptions, SERVICE_OPTION_LABELS } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
@@ -71,7 +72,8 @@ function describeUnpublished(view: WorkloadStateView, { endpoint, spec }: Servic
     ({ PublishedPort, TargetPort }) =>
       `${PublishedPort ?? "a port of each node"} for port ${TargetPort}`,
   );
-  const networks = (spec.TaskTemplate.Networks ?? spec.Networks ?? []).flatMap(
+  const service = getServiceView(spec);
+  const networks = (service.task.networks ?? service.networks).flatMap(
     ({ Target = "" }) => view.networks.get(Target)?.spec.Name ?? [],
   );
   const inside =
@@ -129,7 +131,7 @@ function summarizePort(
   const here = node?.description?.Hostname || node?.id;
   const at = `Port ${PublishedPort ?? port.TargetPort}`;
   const isHostMode = port.PublishMode === "host";
-  if (isHostMode || getServiceOptions(service.spec.Labels).publishLocally === true) {
+  if (isHostMode || getServiceView(service.spec).options.publishLocally === true) {
     const why = isHostMode
       ? "it is published with mode=host"
       : `the service has the label ${SERVICE_OPTION_LABELS.publishLocally}`;

@@ -18,7 +18,6 @@ import {
 } from "../task-requirements.ts";
 
 interface UnmetRequirement {
-  readonly task: TaskRow;
   readonly needs: TaskRequirements;
   /** Nodes that fail exactly the same filters. */
   readonly hosts: readonly SchedulerNodeInfo[];
@@ -61,7 +60,7 @@ export function suggestSchedulingFixes(
       : [nearest];
   return alternatives.flatMap(({ filters, hosts: own }) =>
     filters.flatMap((filter) =>
-      REMEDIES[filter]({ task, needs, hosts: own, names: formatHostNames(own) }),
+      REMEDIES[filter]({ needs, hosts: own, names: formatHostNames(own) }),
     ),
   );
 }
@@ -92,24 +91,24 @@ const REMEDIES: Readonly<
   plugins: ({ needs, names }) => [
     `Install the plugins it needs (${needs.plugins.join(", ")}) on ${names}`,
   ],
-  constraints: ({ task, hosts }) =>
-    (task.spec.Placement?.Constraints ?? []).flatMap((text) => {
+  constraints: ({ needs, hosts }) =>
+    needs.placement.Constraints.flatMap((text) => {
       const meets = compileConstraints([text]);
       const missing = hosts.filter(({ node }) => !meets(node));
       return missing.length === 0 ? [] : [constraintRemedy(text, formatHostNames(missing))];
     }),
   "node-selector": ({ needs, names }) => [
-    `Label ${names} to match ${(needs.placement?.NodeSelectors ?? []).map(formatSelector).join(" or ")}, or change the node selector`,
+    `Label ${names} to match ${needs.placement.NodeSelectors.map(formatSelector).join(" or ")}, or change the node selector`,
   ],
   affinity: affinityRemedies,
   platform: ({ needs, names }) => [
-    `Use an image for the platform of ${names}: this one is for ${needs.platforms.map(({ OS, Architecture }) => `${OS}/${Architecture}`).join(", ")}`,
+    `Use an image for the platform of ${names}: this one is for ${needs.placement.Platforms.map(({ OS, Architecture }) => `${OS}/${Architecture}`).join(", ")}`,
   ],
   "host-ports": ({ needs, hosts, names }) => [
     `Free port ${needs.ports.filter((port) => hosts.some(({ ports }) => ports.has(port))).join(", ")} of ${names}, or add a node`,
   ],
   "max-replicas": ({ needs }) => [
-    `Allow more than ${needs.maxReplicas} of its tasks on a node, or add a node`,
+    `Allow more than ${needs.placement.MaxReplicas} of its tasks on a node, or add a node`,
   ],
 };
 

@@ -1,4 +1,4 @@
-import type { ServiceRow, TaskRow } from "../../../model/workload/index.ts";
+import { getServiceView, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
 import { isTaskScheduled } from "../node-loads.ts";
@@ -13,18 +13,19 @@ export function listServiceBlockers(
   tasks: readonly TaskRow[],
 ): readonly string[] {
   const { spec, job } = service;
-  if (spec.Suspended === true) return ["the service is suspended"];
+  const { mode, identity, isSuspended } = getServiceView(spec);
+  if (isSuspended) return ["the service is suspended"];
   if (job?.failedAt !== undefined) return ["the job has failed too often and starts no more tasks"];
   const slots = groupBySlot(tasks);
   const active = tasks.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task));
   const unready = active.filter((task) => isRunning(task) && task.status.ready === false);
   const troubled = [...unready, ...active.filter((task) => !isRunning(task))];
-  const isShortOfReplicas = active.length < (spec.Mode.Replicated?.Replicas ?? 0);
+  const isShortOfReplicas = mode.kind === "replicated" && active.length < mode.replicas;
   return [
     findUnmetDependency(view, service, slots.values()),
     unready.length > 0 && `${unready.length} ${unready.length === 1 ? "is" : "are"} not ready`,
     troubled.flatMap(describeContainers)[0],
-    spec.Identity === "ordered" &&
+    identity === "ordered" &&
       isShortOfReplicas &&
       "each replica starts when all lower ones are ready and its previous task has ended",
   ].filter((text) => typeof text === "string");
@@ -34,7 +35,8 @@ export function listServiceBlockers(
 export function suggestBlockedSlotFix(view: WorkloadStateView, task: TaskRow): readonly string[] {
   const node = view.nodes.get(task.nodeId);
   if (node?.status.state !== "down" || !isTaskScheduled(task) || isTaskTerminal(task)) return [];
-  if (view.services.get(task.serviceId)?.spec.Identity === undefined) return [];
+  const service = view.services.get(task.serviceId);
+  if (service === undefined || getServiceView(service.spec).identity === "none") return [];
   const name = node.description?.Hostname || node.id;
   return [
     `The task may still be running, so it is not replaced. Bring ${name} back or, if it is switched off, run: kvorum node rm ${name}`,

@@ -2,6 +2,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type ContainerSpec,
   getContainerName,
+  getTaskView,
   listContainers,
   needsContainerSupervisor,
   type TaskLogOptions,
@@ -15,7 +16,7 @@ import type { ContainerAttemptId } from "./interfaces.ts";
  * an error with code `not-found` if the container does not exist.
  */
 export function findContainerSpec({ spec }: TaskRow, name: string | undefined): ContainerSpec {
-  if (!name) return spec.ContainerSpec ?? {};
+  if (!name) return getTaskView(spec).main;
   const containers = listContainers(spec);
   const found = containers.find((container) => getContainerName(container) === name);
   if (found !== undefined) return found;

@@ -1,10 +1,11 @@
 import {
+  type ActionView,
   type ContainerSpec,
   type EnvSource,
   expandContainerSpec,
   getInstanceName,
+  getTaskView,
   type NodeDescription,
-  type Probe,
   type SpecTemplateContext,
 } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
@@ -23,7 +24,7 @@ export interface ExpandedSpec {
 
 /** Returns the unexpanded container spec of a task assignment. */
 export function getContainerSpec({ task, run }: TaskAssignment): ContainerSpec {
-  return run?.spec ?? task.spec.ContainerSpec ?? {};
+  return run?.spec ?? getTaskView(task.spec).main;
 }
 
 /**
@@ -97,12 +98,11 @@ export function expandTaskSpec(
 }
 
 /** Expands `$(NAME)` in the command of a probe. Throws `TaskError` if an argument gets too long. */
-export function expandProbe(probe: Probe, { run }: ContainerAssignment): Probe {
-  if (probe.Exec === undefined || run.spec.Expansion !== "variables") return probe;
-  if (!probe.Exec.Command.some((word) => word.includes("$"))) return probe;
+export function expandProbe(action: ActionView, { run }: ContainerAssignment): ActionView {
+  if (action.kind !== "exec" || run.spec.Expansion !== "variables") return action;
+  if (!action.command.some((word) => word.includes("$"))) return action;
   const variables = resolveStaticVariables(run.spec, run.fields);
-  const Command = probe.Exec.Command.map((word) => expandVariables(word, variables));
-  return { ...probe, Exec: { Command } };
+  return { kind: "exec", command: action.command.map((word) => expandVariables(word, variables)) };
 }
 
 /**

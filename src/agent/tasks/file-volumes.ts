@@ -1,15 +1,19 @@
 import { posix } from "node:path";
 import type { DirectoryContent, PrivateFileWriter } from "../../lib/platform/index.ts";
 import {
+  getTaskView,
   listContainers,
   type Mount,
   type TaskSpec,
   type TaskVolume,
+  type VolumeStorage,
 } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment } from "./interfaces.ts";
 import { resolveValueSource, type TaskFields } from "./task-data.ts";
 import type { TaskFileStore } from "./task-files.ts";
+
+type FileVolume = Extract<VolumeStorage, { kind: "files" }>;
 
 const GROUP_READABLE = 0o440;
 const WORLD_READABLE = 0o444;
@@ -48,14 +52,16 @@ export class FileVolumeWriter {
 
   async #writeAll(work: TaskAssignment, fields: TaskFields): Promise<void> {
     const { id, spec } = work.task;
-    const volumes = listMountedVolumes(spec).filter(({ Files }) => Files !== undefined);
+    const volumes = getTaskView(spec).storage.flatMap((storage) =>
+      storage.kind === "files" && storage.isMounted ? [storage] : [],
+    );
     if (volumes.length === 0) return;
     await this.#taskFiles.createDirectory(id, { uid: -1, gid: -1 });
     const directory = await this.#taskFiles.getDirectory(id);
     const results = await Promise.allSettled(
       volumes.map(async (volume) =>
         this.#files.replaceDirectory(
-          getFileVolumePath(directory, volume.Name),
+          getFileVolumePath(directory, volume.name),
           this.#buildContent(work, volume, fields),
         ),
       ),
@@ -63,14 +69,14 @@ export class FileVolumeWriter {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  #buildContent(work: TaskAssignment, volume: TaskVolume, fields: TaskFields): DirectoryContent {
+  #buildContent(work: TaskAssignment, volume: FileVolume, fields: TaskFields): DirectoryContent {
     const { spec } = work.task;
     const canSetGroup = this.#files.fixedOwner === undefined;
     // Granting read access is safe: every container of the task belongs to the volume's group, and
     // the parent directory blocks other users on the node.
     const groupMode = canSetGroup ? GROUP_READABLE : WORLD_READABLE;
     const addedMode = spec.VolumeGroup === undefined ? 0 : groupMode;
-    const files = (volume.Files ?? []).flatMap((source) =>
+    const files = volume.files.flatMap((source) =>
       resolveValueSource(work, source, fields).map(([key, base64]) => ({
         path: normalizeFilePath(posix.join(source.Path, key)),
         base64,
@@ -79,7 +85,7 @@ export class FileVolumeWriter {
     );
     return {
       files: [...new Map(files.map((file) => [file.path, file])).values()],
-      mountPoints: listMountPoints(spec, volume.Name).filter(
+      mountPoints: listMountPoints(spec, volume.name).filter(
         (path) => !files.some((file) => file.path.split("/")[0] === path.split("/")[0]),
       ),
       gid: canSetGroup ? (spec.VolumeGroup ?? -1) : -1,

@@ -1,4 +1,4 @@
-import type { Labels } from "../../model/workload/index.ts";
+import { getTaskView, type Labels } from "../../model/workload/index.ts";
 import type { TaskAssignment, TaskInstance, TaskRuntimeInfo } from "./interfaces.ts";
 
 /** Prefix of the internal labels that Docker's tools put on services. */
@@ -13,8 +13,9 @@ export function toTaskInstance(
   { ports, address, hasHealthCheck }: TaskRuntimeInfo,
 ): TaskInstance {
   const [hostPort] = ports;
-  const { ContainerSpec: main, Sidecars = [] } = task.spec;
-  const [containerPort] = [main, ...Sidecars].flatMap((container) => container?.Ports ?? []);
+  const { main, containers } = getTaskView(task.spec);
+  const regular = containers.filter(({ role }) => role === "regular");
+  const [containerPort] = regular.flatMap(({ spec }) => spec.Ports ?? []);
   const endpoint =
     hostPort === undefined
       ? { address, port: task.ports[0]?.TargetPort ?? containerPort?.Port ?? 0 }
@@ -25,12 +26,7 @@ export function toTaskInstance(
   return {
     id: task.id,
     service: task.serviceName,
-    tags: [
-      ...new Set([
-        ...labelsToTags(task.serviceLabels),
-        ...labelsToTags(task.spec.ContainerSpec?.Labels ?? {}),
-      ]),
-    ],
+    tags: [...new Set([...labelsToTags(task.serviceLabels), ...labelsToTags(main.Labels ?? {})])],
     meta: {
       "service-id": task.serviceId,
       slot: String(task.slot),

@@ -13,8 +13,6 @@ export const DEREGISTER_TIMEOUT_MS = 1_000;
 export const STATUS_REPORT_DEBOUNCE_MS = 100;
 /** Maximum statuses per report, at a few hundred bytes each. */
 export const MAX_STATUSES_PER_REPORT = 500;
-/** Default stop grace period. Matches `docker service create`. */
-export const STOP_GRACE_MS = 10_000;
 /**
  * Extra time that the engine gets to stop a container after the grace period. The engine needs it
  * to wait for its own helper processes.
@@ -70,10 +68,6 @@ export const PULL_TIMEOUT_MS = 3_600_000;
  */
 export const PROCESS_PORT_RANGE_START = 20_000;
 export const PROCESS_PORT_RANGE_END = 29_999;
-/** Health check defaults. Matches Docker's `HEALTHCHECK`. */
-export const HEALTH_INTERVAL_MS = 30_000;
-export const HEALTH_TIMEOUT_MS = 30_000;
-export const HEALTH_RETRIES = 3;
 /** Maximum interval between health checks while a process is starting. */
 export const HEALTH_START_INTERVAL_MS = 500;
 /** Amount of health check output to retain, enough for a short error message. */

@@ -9,6 +9,7 @@ import type { Logger, RealPlatform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
+  getTaskView,
   isProcessImage,
   type LogLine,
   type MissingCapabilities,
@@ -343,7 +344,7 @@ function findContainer(tasks: TaskManager, taskId: string, name?: string): Targe
 }
 
 function isProcess({ spec }: TaskRow): boolean {
-  return isProcessImage(spec.ContainerSpec?.Image ?? "");
+  return isProcessImage(getTaskView(spec).main.Image ?? "");
 }
 
 /**

@@ -1,4 +1,9 @@
-import { isProcessImage, type TaskRow, type TaskStatus } from "../../model/workload/index.ts";
+import {
+  getTaskView,
+  isProcessImage,
+  type TaskRow,
+  type TaskStatus,
+} from "../../model/workload/index.ts";
 import type { TaskUsageTargets, UsageTarget } from "../usage/index.ts";
 import { getProcessId } from "./process/record.ts";
 import type { TaskManager } from "./tasks.ts";
@@ -22,7 +27,7 @@ function listUsageTargets(
   status: TaskStatus,
   processDirectory: string,
 ): readonly UsageTarget[] {
-  const isProcess = isProcessImage(task.spec.ContainerSpec?.Image ?? "");
+  const isProcess = isProcessImage(getTaskView(task.spec).main.Image ?? "");
   const toTarget = (id: string, run?: { name: string; number: number }): UsageTarget => {
     const name = run?.name ?? "";
     if (isProcess)

@@ -3,12 +3,14 @@ import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import type {
-  ContainerSpec,
-  LogLine,
-  NodeDescription,
-  TaskRow,
-  VolumeRow,
+import {
+  type ContainerSpec,
+  getStopGraceMs,
+  getTaskView,
+  type LogLine,
+  type NodeDescription,
+  type TaskRow,
+  type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { findContainerSpec } from "../container-attempts.ts";
 import { isTransient, TaskError } from "../errors.ts";
@@ -28,7 +30,7 @@ import type {
   TaskExit,
   TaskRuntimeInfo,
 } from "../interfaces.ts";
-import { CONTAINER_STOP_TIMEOUT_MARGIN_MS, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
+import { CONTAINER_STOP_TIMEOUT_MARGIN_MS, KILLED_EXIT_CODE } from "../limits.ts";
 import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
@@ -283,7 +285,7 @@ export class DockerTaskDriver implements TaskDriver {
         this.#options.logger.info("Stopping the container of a task that has ended", {
           task: taskId,
         });
-        await this.#stopContainer(id, task.spec.ContainerSpec ?? {});
+        await this.#stopContainer(id, getTaskView(task.spec).main);
       }),
     );
   }
@@ -350,11 +352,8 @@ export class DockerTaskDriver implements TaskDriver {
     await this.#options.files.remove(work.task.id);
   }
 
-  async #stopContainer(
-    container: string,
-    { StopGracePeriod: grace }: ContainerSpec,
-  ): Promise<void> {
-    const graceMs = grace === undefined ? STOP_GRACE_MS : grace / 1e6;
+  async #stopContainer(container: string, spec: ContainerSpec): Promise<void> {
+    const graceMs = getStopGraceMs(spec);
     await this.#engine.request({
       method: "POST",
       path: `/containers/${container}/stop?t=${Math.ceil(graceMs / 1000)}`,

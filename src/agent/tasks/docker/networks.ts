@@ -4,7 +4,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import type { NetworkRow } from "../../../model/workload/index.ts";
+import { getTaskView, type NetworkRow } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
@@ -148,7 +148,7 @@ export class DockerNetworkManager {
     return {
       mode,
       endpoints,
-      nameServers: this.#nameServers(resolvers, task.spec.ContainerSpec?.DNSConfig?.Nameservers),
+      nameServers: this.#nameServers(resolvers, getTaskView(task.spec).main.DNSConfig?.Nameservers),
     };
   }
 

@@ -1,6 +1,6 @@
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import type { ContainerSpec } from "../../../model/workload/index.ts";
+import { type ContainerSpec, getTaskView } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { findSecretOrConfigEntries } from "../task-data.ts";
@@ -32,7 +32,7 @@ export function findRegistryAuth(work: TaskAssignment, spec: ContainerSpec): str
     .filter(([prefix]) => isWithin(location, prefix))
     .sort(([one], [other]) => other.length - one.length);
   if (best === undefined)
-    return (spec.PullOptions ?? work.task.spec.ContainerSpec?.PullOptions)?.RegistryAuth ?? "";
+    return (spec.PullOptions ?? getTaskView(work.task.spec).main.PullOptions)?.RegistryAuth ?? "";
   const [, { auth, ...fields }] = best;
   const [username, password] = Buffer.from(String(auth ?? ""), "base64")
     .toString("utf8")

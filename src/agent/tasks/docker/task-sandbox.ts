@@ -3,6 +3,7 @@ import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { stripPrefixLength } from "../../../lib/util/subnet.ts";
 import {
   type ContainerSpec,
+  getTaskView,
   listContainers,
   type Mount,
   type NodeDescription,
@@ -10,7 +11,6 @@ import {
 } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { expandTemplates } from "../expand-spec.ts";
-import { listMountedVolumes } from "../file-volumes.ts";
 import type { SandboxDriver, TaskAssignment, TaskSandbox } from "../interfaces.ts";
 import type { TaskFileStore } from "../task-files.ts";
 import { buildTaskSandboxConfig } from "./container.ts";
@@ -60,7 +60,10 @@ export function needsSandboxContainer(task: TaskRow): boolean {
     ports.length > 0 ||
     (spec.NetworkMode ?? spec.IpcMode ?? spec.PidMode) !== undefined ||
     // The sandbox keeps volumes mounted, and gives the agent access to their files.
-    listMountedVolumes(spec).some(({ Files }) => Files === undefined) ||
+    getTaskView(spec).storage.some(
+      (storage) =>
+        (storage.kind === "scratch" || storage.kind === "persistent") && storage.isMounted,
+    ) ||
     mounts.some(({ Type, VolumeOptions }) => Type !== "task" && VolumeOptions?.Subpath)
   );
 }

@@ -15,6 +15,8 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   type ContainerSpec,
+  getContainerView,
+  getStopGraceMs,
   getUnsupportedProcessOptions,
   type LogLine,
   type MissingCapabilities,
@@ -32,13 +34,13 @@ import type {
   TaskExit,
   TaskRuntimeInfo,
 } from "../interfaces.ts";
-import { HEALTH_CHECK_OUTPUT_MAX_BYTES, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
+import { HEALTH_CHECK_OUTPUT_MAX_BYTES, KILLED_EXIT_CODE } from "../limits.ts";
 import {
   buildExecContext,
   type ExecContextOptions,
   markEnvSourcesOptional,
 } from "./exec-context.ts";
-import { getHealthCheckCommand, ProcessHealthChecker } from "./health.ts";
+import { ProcessHealthChecker } from "./health.ts";
 import { ProcessLogManager } from "./output.ts";
 import { ProcessPortAllocator } from "./ports.ts";
 import {
@@ -291,13 +293,12 @@ export class ProcessDriver implements TaskDriver {
 
   /** Returns the process's health checker, or `undefined` if it has no health check. */
   #health(work: TaskAssignment): ProcessHealthChecker | undefined {
-    const check = getContainerSpec(work).Healthcheck;
-    const command = getHealthCheckCommand(check);
-    if (check === undefined || command === undefined) return undefined;
+    const check = getContainerView(getContainerSpec(work)).healthCheck;
+    if (check === undefined) return undefined;
     return new ProcessHealthChecker({
       clock: this.#options.clock,
       check,
-      probe: (timeoutMs, signal) => this.exec(work, command, { timeoutMs, signal }),
+      probe: (timeoutMs, signal) => this.exec(work, check.command, { timeoutMs, signal }),
     });
   }
 
@@ -402,7 +403,7 @@ export class ProcessDriver implements TaskDriver {
       containerId: "",
       ports: record.ports,
       address: "",
-      hasHealthCheck: getHealthCheckCommand(getContainerSpec(work).Healthcheck) !== undefined,
+      hasHealthCheck: getContainerView(getContainerSpec(work)).healthCheck !== undefined,
     };
     const { pid, exitCode } = await detached.outcome(this.#taskDirectory(getProcessId(work)).path);
     if (exitCode === undefined && (await detached.isAlive(record)))
@@ -427,9 +428,5 @@ export class ProcessDriver implements TaskDriver {
 }
 
 function getStopPolicy(spec: ContainerSpec): { readonly signal: string; readonly graceMs: number } {
-  const { StopSignal: signal, StopGracePeriod: graceNs } = spec;
-  return {
-    signal: signal || "SIGTERM",
-    graceMs: graceNs === undefined ? STOP_GRACE_MS : graceNs / 1e6,
-  };
+  return { signal: spec.StopSignal || "SIGTERM", graceMs: getStopGraceMs(spec) };
 }

@@ -1,24 +1,10 @@
 import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import type { Healthcheck } from "../../../model/workload/index.ts";
-import {
-  HEALTH_INTERVAL_MS,
-  HEALTH_RETRIES,
-  HEALTH_START_INTERVAL_MS,
-  HEALTH_TIMEOUT_MS,
-} from "../limits.ts";
-
-/** Returns the command of a Docker `HEALTHCHECK`, or `undefined` if there is none. */
-export function getHealthCheckCommand({
-  Test: test = [],
-}: Healthcheck = {}): readonly string[] | undefined {
-  const [kind, ...rest] = test;
-  if (kind === undefined || kind === "NONE" || rest.length === 0) return undefined;
-  return kind === "CMD-SHELL" ? ["/bin/sh", "-c", rest.join(" ")] : rest;
-}
+import type { HealthCheckView } from "../../../model/workload/index.ts";
+import { HEALTH_START_INTERVAL_MS } from "../limits.ts";
 
 export interface ProcessHealthCheckerOptions {
   readonly clock: Clock;
-  readonly check: Healthcheck;
+  readonly check: HealthCheckView;
   /** Runs the check once. Returns the failure reason, or `undefined` if healthy. */
   probe(timeoutMs: number, signal: AbortSignal): Promise<string | undefined>;
 }
@@ -26,16 +12,9 @@ export interface ProcessHealthCheckerOptions {
 /** Runs a process's health check periodically. */
 export class ProcessHealthChecker {
   readonly #options: ProcessHealthCheckerOptions;
-  readonly #intervalMs: number;
-  readonly #timeoutMs: number;
-  readonly #retries: number;
 
   constructor(options: ProcessHealthCheckerOptions) {
-    const { Interval: interval, Timeout: timeout, Retries: retries } = options.check;
     this.#options = options;
-    this.#intervalMs = interval ? interval / 1e6 : HEALTH_INTERVAL_MS;
-    this.#timeoutMs = timeout ? timeout / 1e6 : HEALTH_TIMEOUT_MS;
-    this.#retries = retries || HEALTH_RETRIES;
   }
 
   /**
@@ -45,27 +24,28 @@ export class ProcessHealthChecker {
    */
   async waitUntilHealthy(signal: AbortSignal): Promise<string | undefined> {
     const { clock, check } = this.#options;
-    const end = clock.now() + (check.StartPeriod ?? 0) / 1e6 + this.#retries * this.#intervalMs;
+    const end = clock.now() + check.startPeriodMs + check.retries * check.intervalMs;
     for (;;) {
-      const failure = await this.#options.probe(this.#timeoutMs, signal);
+      const failure = await this.#options.probe(check.timeoutMs, signal);
       if (failure === undefined || signal.aborted) return undefined;
       if (clock.now() >= end) return failure;
-      await sleepUnlessAborted(clock, Math.min(this.#intervalMs, HEALTH_START_INTERVAL_MS), signal);
+      await sleepUnlessAborted(clock, Math.min(check.intervalMs, HEALTH_START_INTERVAL_MS), signal);
     }
   }
 
   /**
-   * Resolves to the failure reason after `Retries` consecutive failures, or to `undefined` on
+   * Resolves to the failure reason after `retries` consecutive failures, or to `undefined` on
    * abort.
    */
   async waitUntilUnhealthy(signal: AbortSignal): Promise<string | undefined> {
+    const { clock, check } = this.#options;
     for (let failures = 0; !signal.aborted; ) {
-      await sleepUnlessAborted(this.#options.clock, this.#intervalMs, signal);
+      await sleepUnlessAborted(clock, check.intervalMs, signal);
       const failure = signal.aborted
         ? undefined
-        : await this.#options.probe(this.#timeoutMs, signal);
+        : await this.#options.probe(check.timeoutMs, signal);
       failures = failure === undefined ? 0 : failures + 1;
-      if (failures >= this.#retries && !signal.aborted) return failure;
+      if (failures >= check.retries && !signal.aborted) return failure;
     }
     return undefined;
   }

@@ -3,7 +3,7 @@ import { isJsonArray } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import {
   type ContainerSpec,
-  listContainers,
+  getTaskView,
   type PortConfig,
   type TaskRow,
 } from "../../../model/workload/index.ts";
@@ -59,9 +59,9 @@ export class ProcessSandboxDriver implements SandboxDriver {
 
   /** Allocates the task's published ports, then the other ports that its containers declare. */
   async #allocate(task: TaskRow): Promise<readonly PortConfig[]> {
-    const { ContainerSpec: main = {} } = task.spec;
+    const { main, containers } = getTaskView(task.spec);
     const taken = [...(await this.#ports.take(listMainProcessPorts(task), main))];
-    for (const spec of listContainers(task.spec)) {
+    for (const { spec } of containers) {
       const declared = listFurtherPorts(spec, taken);
       if (declared.length > 0) taken.push(...(await this.#ports.take(declared, spec)));
     }
@@ -84,12 +84,12 @@ export function findFirstDeclaredPort({ task, run }: ContainerAssignment): PortC
   const { ports } = run.sandbox;
   const [declared] = run.spec.Ports ?? [];
   if (declared !== undefined) return ports.find(({ TargetPort }) => TargetPort === declared.Port);
-  return run.spec.Name === task.spec.ContainerSpec?.Name ? ports[0] : undefined;
+  return run.spec.Name === getTaskView(task.spec).main.Name ? ports[0] : undefined;
 }
 
 /** Returns the ports of a task's main process: the published ones, then those that it declares. */
 export function listMainProcessPorts({ ports, spec }: TaskRow): readonly PortConfig[] {
-  return [...ports, ...listFurtherPorts(spec.ContainerSpec ?? {}, ports)];
+  return [...ports, ...listFurtherPorts(getTaskView(spec).main, ports)];
 }
 
 function listFurtherPorts(

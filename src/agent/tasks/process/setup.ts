@@ -1,5 +1,6 @@
 import type { CgroupManager, Logger, UserAccount } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { getTaskView } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { type ExpandedSpec, getContainerSpec } from "../expand-spec.ts";
 import type { TaskAssignment } from "../interfaces.ts";
@@ -43,8 +44,8 @@ export async function applyCgroupLimits(
   pid: number,
   { limitedGroups, logger }: { readonly limitedGroups: CgroupManager; readonly logger: Logger },
 ): Promise<void> {
-  const { Limits = work.task.spec.Resources?.Limits, CpuShares } = getContainerSpec(work);
-  const { NanoCPUs: cpus, MemoryBytes: memory, Pids: maxPids = 0 } = Limits ?? {};
+  const { Limits = getTaskView(work.task.spec).limits, CpuShares } = getContainerSpec(work);
+  const { NanoCPUs: cpus, MemoryBytes: memory, Pids: maxPids = 0 } = Limits;
   const id = getProcessId(work);
   const limits = {
     memoryBytes: memory || undefined,

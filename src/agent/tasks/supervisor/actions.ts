@@ -9,7 +9,7 @@ import {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { ContainerAction, PortReference } from "../../../model/workload/index.ts";
+import type { ActionView, PortReference } from "../../../model/workload/index.ts";
 import { checkGrpcHealth } from "../../discovery/index.ts";
 import { TaskError } from "../errors.ts";
 import type { ActionTimeoutOptions, ContainerAssignment, TaskDriver } from "../interfaces.ts";
@@ -27,15 +27,15 @@ export interface ContainerActionDeps {
  * Rejects if the engine is unavailable, because an engine outage is not a failure of the container.
  */
 export async function runContainerAction(
-  action: ContainerAction,
+  action: ActionView,
   work: ContainerAssignment,
   options: ContainerActionDeps & ActionTimeoutOptions,
 ): Promise<string | undefined> {
   const { clock, driver, timeoutMs, signal } = options;
-  if (action.Exec !== undefined)
-    return driver.exec(work, action.Exec.Command, { timeoutMs, signal });
-  if (action.Sleep !== undefined) {
-    await sleepUnlessAborted(clock, Math.min(action.Sleep / 1e6, timeoutMs), signal);
+  if (action.kind === "none") return "no action is specified";
+  if (action.kind === "exec") return driver.exec(work, action.command, { timeoutMs, signal });
+  if (action.kind === "sleep") {
+    await sleepUnlessAborted(clock, Math.min(action.durationMs, timeoutMs), signal);
     return undefined;
   }
   try {
@@ -47,24 +47,21 @@ export async function runContainerAction(
 }
 
 async function performNetworkAction(
-  { Http, Tcp, Grpc }: ContainerAction,
+  action: Extract<ActionView, { kind: "http" | "grpc" | "tcp" }>,
   work: ContainerAssignment,
   { web, grpc, timeoutMs, signal }: ContainerActionDeps & ActionTimeoutOptions,
 ): Promise<string | undefined> {
-  const port = (Http ?? Tcp ?? Grpc)?.Port;
-  if (port === undefined) return "no action is specified";
-  const target = resolvePort(work, port);
+  const target = resolvePort(work, action.port);
   const { namespace } = target;
   const address = formatAddress(target.host, target.port);
   // Tasks rarely have a certificate for their IP address, so TLS is not verified.
   const request = { skipVerify: true, timeoutMs, signal };
-  if (Http !== undefined) {
-    const path = Http.Path.startsWith("/") ? Http.Path : `/${Http.Path}`;
+  if (action.kind === "http") {
     const { status } = await web.request({
       ...request,
       method: "GET",
-      url: `${Http.Tls === true ? "https" : "http"}://${address}${path}`,
-      headers: buildHeaders(Http.Headers ?? []),
+      url: `${action.scheme}://${address}${action.path}`,
+      headers: buildHeaders(action.headers),
       direct: { namespace },
       // Do not follow redirects, because a task could use them to make the agent send requests to
       // any address.
@@ -73,8 +70,8 @@ async function performNetworkAction(
     });
     return status >= 200 && status < 400 ? undefined : `HTTP status ${status}`;
   }
-  if (Grpc !== undefined)
-    return checkGrpcHealth(grpc, Grpc.Service ?? "", {
+  if (action.kind === "grpc")
+    return checkGrpcHealth(grpc, action.service, {
       ...request,
       target: address,
       namespace,
@@ -85,17 +82,14 @@ async function performNetworkAction(
 }
 
 function buildHeaders(
-  configured: readonly { readonly Name: string; readonly Value: string }[],
+  configured: readonly (readonly [string, string])[],
 ): readonly (readonly [string, string])[] {
-  const names = new Set(configured.map(({ Name }) => Name.toLowerCase()));
+  const names = new Set(configured.map(([name]) => name.toLowerCase()));
   const defaults = [
     ["User-Agent", "kvorum-probe"],
     ["Accept", "*/*"],
   ] as const;
-  return [
-    ...configured.map(({ Name, Value }) => [Name, Value] as const),
-    ...defaults.filter(([name]) => !names.has(name.toLowerCase())),
-  ];
+  return [...configured, ...defaults.filter(([name]) => !names.has(name.toLowerCase()))];
 }
 
 /** Returns where the agent reaches a container's port. Throws `TaskError` for an unknown name. */

@@ -4,10 +4,15 @@ import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   type ContainerExit,
+  type ContainerRole,
   type ContainerSpec,
   type ContainerStatus,
   getContainerName,
-  type TaskSpec,
+  getContainerView,
+  getStopGraceMs,
+  getTaskView,
+  type TaskRestart,
+  withStopGrace,
 } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import type { HostShutdownTracker } from "../host-shutdown.ts";
@@ -18,24 +23,17 @@ import {
   RESTART_BACKOFF_MIN_MS,
   RESTART_BACKOFF_RESET_MS,
   START_FAILED_EXIT_CODE,
-  STOP_GRACE_MS,
 } from "../limits.ts";
 import type { ContainerActionDeps } from "./actions.ts";
 import { createChildAbortController } from "./link-abort.ts";
 import { monitorContainer, runHooks } from "./probes.ts";
 import type { ContainerRecord } from "./record.ts";
 
-/**
- * An `init` container runs to completion before the regular containers start. A `background`
- * container starts before the regular containers and stops after them.
- */
-export type ContainerRole = "init" | "background" | "regular";
-
 /** The operations and settings that the task supervisor provides to each container supervisor. */
 export interface ContainerSupervisorDeps extends ContainerActionDeps {
   readonly driver: TaskDriver;
   readonly hostShutdown: Pick<HostShutdownTracker, "assertRunning" | "explain">;
-  readonly restart: TaskSpec["ContainerRestart"];
+  readonly restart: TaskRestart;
   /** Builds the assignment for one run of a container from the task's latest assignment. */
   getWork(run: Pick<ContainerAttempt, "name" | "number" | "spec">): ContainerAssignment;
   /** Creates a run's container in the current sandbox, retrying if the task allows it. */
@@ -117,7 +115,7 @@ export class ContainerSupervisor {
    * Stops the current run. `since` is when its grace period began, on the monotonic clock.
    * `restart` decides whether the container will run again.
    */
-  async stop(since: number, restart?: TaskSpec["ContainerRestart"]): Promise<void> {
+  async stop(since: number, restart?: TaskRestart): Promise<void> {
     const { state } = this.#status;
     if (state === "exited") return;
     const info = await this.#terminate(since);
@@ -127,7 +125,7 @@ export class ContainerSupervisor {
       info === undefined
         ? await this.#host.driver.ended(this.work, NEVER_ABORTED)
         : { info, error: "" };
-    const mayBeShutdown = this.#isInherited || restart !== undefined;
+    const mayBeShutdown = this.#isInherited || restart?.kind === "in-place";
     this.#recordExit(mayBeShutdown ? await this.#explain(exit) : exit, restart);
   }
 
@@ -189,7 +187,7 @@ export class ContainerSupervisor {
   }
 
   #monitor(signal: AbortSignal): Promise<string | undefined> {
-    const needsProbe = this.spec.Probes?.Readiness !== undefined;
+    const needsProbe = getContainerView(this.spec).readiness !== undefined;
     const saveUpdate = (fields: StatusFields): void => {
       if (this.#update(fields)) void this.#host.save();
     };
@@ -217,20 +215,20 @@ export class ContainerSupervisor {
   async #terminate(since: number): ReturnType<TaskDriver["stop"]> {
     const { driver, clock } = this.#host;
     const { work } = this;
-    const graceNs = this.spec.StopGracePeriod ?? work.task.spec.ContainerSpec?.StopGracePeriod;
-    const graceMs = graceNs === undefined ? STOP_GRACE_MS : graceNs / 1e6;
+    const { preStop, stopGraceMs } = getContainerView(this.spec);
+    const graceMs = stopGraceMs ?? getStopGraceMs(getTaskView(work.task.spec).main);
     const getLeftMs = (): number => since + graceMs - clock.now();
     if (this.#status.state === "running") {
       // A failed hook does not prevent the stop.
       const limits = { timeoutMs: getLeftMs(), signal: NEVER_ABORTED };
-      await runHooks(this.spec.Hooks?.PreStop, work, { ...this.#host, ...limits });
+      await runHooks(preStop, work, { ...this.#host, ...limits });
     }
     const leftMs = Math.max(getLeftMs(), Math.min(graceMs, MIN_STOP_GRACE_MS));
-    const spec = { ...this.spec, StopGracePeriod: leftMs * 1e6 };
+    const spec = withStopGrace(this.spec, leftMs);
     return driver.stop({ ...work, run: { ...work.run, spec } });
   }
 
-  #recordExit({ info, error }: RunExit, restart: TaskSpec["ContainerRestart"]): void {
+  #recordExit({ info, error }: RunExit, restart: TaskRestart | undefined): void {
     const finishedAt = this.#host.clock.wall();
     const lastExit: ContainerExit = {
       code: info.exitCode ?? 0,
@@ -299,11 +297,11 @@ export function isFailedContainerExit({ code, message }: ContainerExit): boolean
 
 function shouldRestart(
   role: ContainerRole,
-  restart: TaskSpec["ContainerRestart"],
+  restart: TaskRestart | undefined,
   exit: ContainerExit,
 ): boolean {
-  if (restart === undefined) return false;
+  if (restart?.kind !== "in-place") return false;
   if (role === "background") return true;
-  if (restart === "never") return false;
-  return isFailedContainerExit(exit) || (restart === "always" && role === "regular");
+  if (restart.condition === "never") return false;
+  return isFailedContainerExit(exit) || (restart.condition === "always" && role === "regular");
 }

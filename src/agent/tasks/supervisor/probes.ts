@@ -1,7 +1,11 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { ContainerAction, Probe } from "../../../model/workload/index.ts";
+import {
+  type ActionView,
+  getContainerView,
+  type ProbeView,
+} from "../../../model/workload/index.ts";
 import { CheckThresholds } from "../../discovery/index.ts";
 import { expandProbe } from "../expand-spec.ts";
 import type { ActionTimeoutOptions, ContainerAssignment } from "../interfaces.ts";
@@ -28,25 +32,25 @@ export async function monitorContainer(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { work, hasStarted } = options;
-  const { Probes: { Startup, Readiness, Liveness } = {}, Hooks } = work.run.spec;
+  const { startup, readiness, liveness, postStart } = getContainerView(work.run.spec);
   if (!hasStarted) {
     const limits = { timeoutMs: POST_START_TIMEOUT_MS, signal };
-    const hookFailure = await runHooks(Hooks?.PostStart, work, { ...options, ...limits });
+    const hookFailure = await runHooks(postStart, work, { ...options, ...limits });
     if (hookFailure !== undefined) return `post-start hook failed: ${hookFailure}`;
-    if (Startup !== undefined) {
-      const { value: failure } = await runProbe(Startup, options, signal).next();
+    if (startup !== undefined) {
+      const { value: failure } = await runProbe(startup, options, signal).next();
       if (failure !== undefined) return `startup probe failed: ${failure}`;
     }
     if (signal.aborted) return undefined;
     options.onStarted();
   }
-  const trackReadiness = async (probe: Probe): Promise<void> => {
+  const trackReadiness = async (probe: ProbeView): Promise<void> => {
     for await (const failure of runProbe(probe, options, signal, INITIAL_READINESS_INTERVAL_MS))
       options.onReadiness(failure);
   };
-  if (Readiness !== undefined) trackReadiness(Readiness).catch(crashOnBug);
-  if (Liveness === undefined) return undefined;
-  for await (const failure of runProbe(Liveness, options, signal))
+  if (readiness !== undefined) trackReadiness(readiness).catch(crashOnBug);
+  if (liveness === undefined) return undefined;
+  for await (const failure of runProbe(liveness, options, signal))
     if (failure !== undefined) return `liveness probe failed: ${failure}`;
   return undefined;
 }
@@ -56,13 +60,13 @@ export async function monitorContainer(
  * hook that fails.
  */
 export async function runHooks(
-  hooks: readonly ContainerAction[] | undefined,
+  hooks: readonly ActionView[],
   work: ContainerAssignment,
   options: ContainerActionDeps & ActionTimeoutOptions,
 ): Promise<string | undefined> {
   const { clock } = options;
   const deadline = clock.now() + options.timeoutMs;
-  for (const hook of hooks ?? []) {
+  for (const hook of hooks) {
     const timeoutMs = deadline - clock.now();
     if (timeoutMs <= 0) return "timed out";
     const failure = await runContainerAction(hook, work, { ...options, timeoutMs });
@@ -77,27 +81,27 @@ export async function runHooks(
  * `firstIntervalMs`.
  */
 async function* runProbe(
-  probe: Probe,
+  probe: ProbeView,
   options: ProbeOptions,
   signal: AbortSignal,
   firstIntervalMs = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<string | undefined, undefined> {
   const { clock, work, startedAt } = options;
-  let action: ContainerAction;
+  let action: ActionView;
   try {
-    action = expandProbe(probe, work);
+    action = expandProbe(probe.action, work);
   } catch (error) {
     crashOnBug(error);
     yield getErrorMessage(error);
     return;
   }
   const thresholds = new CheckThresholds({
-    successBeforePassing: probe.SuccessThreshold,
-    failuresBeforeCritical: probe.FailureThreshold,
+    successBeforePassing: probe.successThreshold,
+    failuresBeforeCritical: probe.failureThreshold,
   });
-  const limits = { timeoutMs: probe.Timeout / 1e6, signal };
-  const delayMs = probe.InitialDelay / 1e6;
-  let intervalMs = Math.min(probe.Interval / 1e6, firstIntervalMs);
+  const limits = { timeoutMs: probe.timeoutMs, signal };
+  const delayMs = probe.initialDelayMs;
+  let intervalMs = Math.min(probe.intervalMs, firstIntervalMs);
   await sleepUnlessAborted(
     clock,
     Math.max(0, Math.min(delayMs, startedAt + delayMs - clock.wall())),
@@ -107,7 +111,7 @@ async function* runProbe(
     try {
       const failure = await runContainerAction(action, work, { ...options, ...limits });
       if (signal.aborted) return;
-      if (failure === undefined) intervalMs = probe.Interval / 1e6;
+      if (failure === undefined) intervalMs = probe.intervalMs;
       if (thresholds.shouldReport({ status: failure === undefined ? "passing" : "critical" }))
         yield failure;
     } catch (error) {

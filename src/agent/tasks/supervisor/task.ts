@@ -3,7 +3,7 @@ import { type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts"
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { listContainers } from "../../../model/workload/index.ts";
+import { getTaskView } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import type { FileVolumeWriter } from "../file-volumes.ts";
 import type {
@@ -66,10 +66,10 @@ export class TaskSupervisor implements TaskLifecycle {
   constructor(work: TaskAssignment, options: TaskSupervisorOptions) {
     this.#options = options;
     this.#work = work;
-    const { spec } = work.task;
+    const { restart, containers } = getTaskView(work.task.spec);
     const host: ContainerSupervisorDeps = {
       ...options,
-      restart: spec.ContainerRestart,
+      restart,
       getWork: (run) => ({
         ...this.#work,
         run: { ...run, sandbox: this.#sandbox, fields: this.#getFields() },
@@ -78,11 +78,9 @@ export class TaskSupervisor implements TaskLifecycle {
       onChange: () => this.#publish(),
       save: () => this.#save(),
     };
-    this.#containers = listContainers(spec).map((container, index) => {
-      const init = spec.InitContainers?.[index];
-      const role = init === undefined ? "regular" : init.Background ? "background" : "init";
-      return new ContainerSupervisor(container, role, host);
-    });
+    this.#containers = containers.map(
+      ({ spec, role }) => new ContainerSupervisor(spec, role, host),
+    );
     this.#regular = this.#containers.filter(({ role }) => role === "regular");
   }
 
@@ -205,11 +203,11 @@ export class TaskSupervisor implements TaskLifecycle {
    */
   async #abandonSandbox(): Promise<boolean> {
     const { clock, driver } = this.#options;
-    const restart = this.#work.task.spec.ContainerRestart;
+    const { restart } = getTaskView(this.#work.task.spec);
     const since = clock.now();
     await Promise.all(this.#containers.map((container) => container.stop(since, restart)));
     const hasRun = this.#containers.some(({ status }) => status.startedAt !== undefined);
-    if (hasRun && (restart === undefined || restart === "never")) return false;
+    if (hasRun && (restart.kind === "new-task" || restart.condition === "never")) return false;
     if (this.#regular.every(({ status }) => status.state === "exited")) return false;
     for (const container of this.#containers) {
       if (container.role === "init") container.setWaiting(undefined);
@@ -243,7 +241,7 @@ export class TaskSupervisor implements TaskLifecycle {
       }
       if (!this.#record.isInitialized) await this.#save({ isInitialized: true });
       const regular = this.#regular.map(launch);
-      const endsWithFirstExit = this.#work.task.spec.ContainerRestart === undefined;
+      const endsWithFirstExit = getTaskView(this.#work.task.spec).restart.kind === "new-task";
       await Promise.race([
         ...background,
         ...(endsWithFirstExit ? regular : [Promise.all(regular)]),
@@ -294,7 +292,8 @@ export class TaskSupervisor implements TaskLifecycle {
         const { reason = "creating", isWaitingForData = false } =
           error instanceof TaskError ? error : {};
         const message = getErrorMessage(error);
-        const isRetried = attempted.task.spec.ContainerRestart !== undefined || isWaitingForData;
+        const { restart } = getTaskView(attempted.task.spec);
+        const isRetried = restart.kind === "in-place" || isWaitingForData;
         if (!isRetried && !isTransient(error)) throw new TaskError(message, { cause: error });
         for (const container of blocked) container.setWaiting(reason, message);
         const maxMs =

@@ -11,6 +11,7 @@ export interface ContainerView {
   readonly preStop: readonly ActionView[];
   /** The Docker health check that the spec defines. An image may define one too. */
   readonly healthCheck: HealthCheckView | undefined;
+  /** Absent if the spec sets none. See `getStopGraceMs`. */
   readonly stopGraceMs: number | undefined;
 }
 
@@ -47,6 +48,8 @@ export interface HealthCheckView {
   readonly retries: number;
 }
 
+/** The default of `docker service create`. */
+const STOP_GRACE_MS = 10_000;
 // The defaults of Docker's `HEALTHCHECK`.
 const HEALTH_INTERVAL_NS = 30e9;
 const HEALTH_TIMEOUT_NS = 30e9;
@@ -64,6 +67,15 @@ export const getContainerView = memoizeByObject(
     stopGraceMs: StopGracePeriod === undefined ? undefined : StopGracePeriod / 1e6,
   }),
 );
+
+/** Returns how long a container may take to stop before it is killed. */
+export function getStopGraceMs(spec: ContainerSpec): number {
+  return getContainerView(spec).stopGraceMs ?? STOP_GRACE_MS;
+}
+
+export function withStopGrace(spec: ContainerSpec, graceMs: number): ContainerSpec {
+  return { ...spec, StopGracePeriod: graceMs * 1e6 };
+}
 
 function toProbe(probe: Probe): ProbeView {
   return {

@@ -185,11 +185,9 @@ describe("variable expansion", () => {
   });
 
   it("expands $(NAME) in a probe command only if Expansion is variables", () => {
-    const timing = { InitialDelay: 0, Interval: 1, Timeout: 1 };
-    const Exec = { Command: ["$(DIR)", "$(date)", "$(DATA)"] };
-    const probe = { ...timing, SuccessThreshold: 1, FailureThreshold: 1, Exec };
+    const probe = { kind: "exec", command: ["$(DIR)", "$(date)", "$(DATA)"] } as const;
     const expanded = expandProbe(probe, assign(withVariables));
-    assert.deepEqual(expanded.Exec?.Command, ["logs-n", "$(date)", "$(DATA)"]);
+    assert.deepEqual(expanded, { kind: "exec", command: ["logs-n", "$(date)", "$(DATA)"] });
     assert.equal(expandProbe(probe, assign({ ...withVariables, Expansion: "none" })), probe);
   });
 

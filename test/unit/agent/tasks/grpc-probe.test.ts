@@ -27,10 +27,10 @@ function createHealthHandler(statuses: ReadonlyMap<string, number>) {
   };
 }
 
-function probe(port: number, Service: string, timeoutMs = 60_000): Promise<string | undefined> {
+function probe(port: number, service: string, timeoutMs = 60_000): Promise<string | undefined> {
   const run = { spec: {}, sandbox: { address: "127.0.0.1", ports: [] } };
   return runContainerAction(
-    { Grpc: { Port: port, Service } },
+    { kind: "grpc", port, service },
     { run } as unknown as ContainerAssignment,
     {
       clock: realClock,

@@ -21,6 +21,7 @@ export const EXTRA_ENTRY_POINTS = ["src/model/workload/index.ts"];
 /** The other modules that each module may import. Imports go through the module's `index.ts`. */
 export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "lib/template": [],
+  "lib/archive": ["lib/platform"],
   "lib/docker-client": ["lib/platform"],
   "lib/hcl": [],
   "lib/pki": [],
@@ -79,6 +80,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "agent/network/overlay": ["lib/platform", "model", "agent/network/host"],
   "agent/network/proxy": ["lib/platform", "model", "agent/network/host"],
   "agent/tasks": ["lib/platform", "model", "lib/docker-client", "agent/discovery", "agent/usage"],
+  "agent/transfer": ["lib/platform", "model", "lib/archive", "lib/docker-client"],
   "agent/usage": ["lib/platform", "model", "lib/docker-client"],
   "agent/watch": ["lib/platform", "agent/watch/core"],
   "agent/watch/core": [],

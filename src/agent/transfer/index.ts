@@ -1,0 +1,1 @@
+export { VolumeWorkerLauncher } from "./volume-workers.ts";

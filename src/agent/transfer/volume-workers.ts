@@ -1,0 +1,236 @@
+import { addAbortSignal, type Duplex } from "node:stream";
+import { type ArchiveLink, dialLink } from "../../lib/archive/index.ts";
+import { type DockerClient, DockerFrameReader } from "../../lib/docker-client/index.ts";
+import type { RandomSource } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
+import { MAX_WORKER_STDERR_LENGTH, WORKER_CPU_SHARES } from "./limits.ts";
+import { ensureWorkerImage, type WorkerImage } from "./worker-image.ts";
+import {
+  WORKER_VOLUME_PATH,
+  type WorkerEvent,
+  type WorkerJob,
+  type WorkerProgress,
+  type WorkerRequest,
+} from "./worker-jobs.ts";
+
+/** Marks a worker's container. The value is the name of its volume. */
+const LABEL_WORKER = "io.kvorum.volume-worker";
+const KEY_BYTES = 32;
+const READ_CAPABILITIES = ["DAC_OVERRIDE"];
+const WRITE_CAPABILITIES = [...READ_CAPABILITIES, "CHOWN", "FOWNER", "FSETID", "SETFCAP"];
+
+export interface VolumeWorkerOptions {
+  readonly engine: DockerClient;
+  readonly random: RandomSource;
+  /** The address is the one at which other nodes reach this node. */
+  readonly node: { readonly name: string; readonly address: string };
+}
+
+/** Reads and writes the volumes of the local engine, by their names in that engine. */
+export class VolumeWorkerLauncher {
+  readonly #options: VolumeWorkerOptions;
+  #imageCheck: Promise<WorkerImage> | undefined;
+
+  constructor(options: VolumeWorkerOptions) {
+    this.#options = options;
+  }
+
+  /** Imports the worker's image if it is missing. `run` does so too. */
+  prepare(): Promise<WorkerImage> {
+    this.#imageCheck ??= ensureWorkerImage(this.#options.engine).finally(() => {
+      this.#imageCheck = undefined;
+    });
+    return this.#imageCheck;
+  }
+
+  /** Returns the engine's description of a volume, or `undefined` if it does not exist. */
+  async inspect(volume: string): Promise<JsonObject | undefined> {
+    const request = { method: "GET", path: `/volumes/${encodeURIComponent(volume)}` };
+    const { engine } = this.#options;
+    return (await engine.call(request)).status === 404 ? undefined : engine.object(request);
+  }
+
+  /** Returns the containers that mount a volume, whether or not they run. Omits workers. */
+  async listUsers(volume: string): Promise<readonly JsonObject[]> {
+    const containers = await this.#listContainers({ volume: [volume] });
+    return containers.filter(({ Labels }) => !(isJsonObject(Labels) && LABEL_WORKER in Labels));
+  }
+
+  /** Removes the workers that an earlier run of the agent left on a volume. */
+  async removeWorkers(volume: string): Promise<void> {
+    for (const { Id } of await this.#listContainers({ label: [`${LABEL_WORKER}=${volume}`] }))
+      await this.#removeContainer(String(Id));
+  }
+
+  /** Runs a job in a new container, and returns its warnings. The worker has ended by then. */
+  async run(
+    volume: string,
+    job: WorkerJob,
+    signal: AbortSignal,
+    onProgress: (progress: WorkerProgress) => void = () => undefined,
+  ): Promise<readonly string[]> {
+    const { engine, random, node } = this.#options;
+    const image = await this.prepare();
+    // The engine would create a missing volume.
+    if ((await this.inspect(volume)) === undefined)
+      throw new KvorumError("not-found", `${node.name} has no volume named ${volume}`);
+    const idOffset = getIdOffset(await engine.object({ method: "GET", path: "/info", signal }));
+    const body = buildContainer(image, volume, job.kind === "send");
+    const id = String(
+      (await engine.object({ method: "POST", path: "/containers/create", body }))["Id"],
+    );
+    try {
+      const path = `/containers/${id}/attach?stream=1&stdin=1&stdout=1&stderr=1`;
+      const { connection } = await engine.hijack({ method: "POST", path, signal });
+      addAbortSignal(signal, connection).on("error", () => undefined); // reported by the read
+      await engine.request({ method: "POST", path: `/containers/${id}/start`, signal });
+      const key = Buffer.from(random.bytes(KEY_BYTES)).toString("hex");
+      const listen = { host: node.address, key };
+      const request: WorkerRequest = { job, nodeName: node.name, listen, idOffset };
+      connection.write(`${JSON.stringify(request)}\n`);
+      return await this.#readResult(connection, onProgress);
+    } finally {
+      await this.#removeContainer(id);
+    }
+  }
+
+  /** Passes a volume to `consume` as a tar archive, and returns warnings about changing files. */
+  readArchive(
+    volume: string,
+    consume: (archive: AsyncIterable<Uint8Array>) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    return this.#runLinked(volume, { kind: "send", isCopy: false }, signal, async (link) => {
+      await link.receiveMessage();
+      await consume(link.receiveData());
+      await link.sendMessage({});
+    });
+  }
+
+  /**
+   * Extracts an archive beside a volume's contents, and returns warnings. A `commit` job with the
+   * same ID then replaces the contents.
+   */
+  stageArchive(
+    volume: string,
+    archive: AsyncIterable<Uint8Array>,
+    options: { readonly id: string; readonly keepsSetuid: boolean; readonly signal: AbortSignal },
+  ): Promise<readonly string[]> {
+    const { id, keepsSetuid, signal } = options;
+    return this.#runLinked(volume, { kind: "stage", id, keepsSetuid }, signal, async (link) => {
+      await link.sendArchive(archive);
+    });
+  }
+
+  /** Runs a job that listens, with this process as the other side. */
+  async #runLinked(
+    volume: string,
+    job: WorkerJob,
+    signal: AbortSignal,
+    use: (link: ArchiveLink) => Promise<void>,
+  ): Promise<readonly string[]> {
+    const failed = new AbortController();
+    let peer: Promise<void> | undefined;
+    const onProgress = ({ endpoint }: WorkerProgress): void => {
+      if (endpoint === undefined) return;
+      const connect = async (): Promise<void> => {
+        using link = await dialLink(endpoint);
+        await use(link);
+      };
+      peer = connect().catch((error: unknown) => failed.abort(error));
+    };
+    try {
+      return await this.run(volume, job, AbortSignal.any([signal, failed.signal]), onProgress);
+    } catch (error) {
+      throw failed.signal.aborted ? failed.signal.reason : error;
+    } finally {
+      await peer;
+    }
+  }
+
+  async #readResult(
+    connection: Duplex,
+    onProgress: (progress: WorkerProgress) => void,
+  ): Promise<readonly string[]> {
+    const frames = new DockerFrameReader();
+    let partialLine = Buffer.alloc(0);
+    let stderr = "";
+    for await (const chunk of connection)
+      for (const { stream, payload } of frames.take(chunk)) {
+        if (stream === 1) partialLine = Buffer.concat([partialLine, payload]);
+        else stderr = (stderr + payload.toString()).slice(0, MAX_WORKER_STDERR_LENGTH);
+        for (let end = partialLine.indexOf("\n"); end >= 0; end = partialLine.indexOf("\n")) {
+          const event: WorkerEvent = JSON.parse(partialLine.toString("utf8", 0, end));
+          partialLine = partialLine.subarray(end + 1);
+          const { warnings, error, ...progress } = event;
+          if (error !== undefined) throw new WorkerJobError(error);
+          onProgress(progress);
+          if (warnings !== undefined) return warnings;
+        }
+      }
+    const output = stderr === "" ? "" : `: ${stderr.trim()}`;
+    throw new WorkerJobError(`${this.#options.node.name}: the volume worker ended early${output}`);
+  }
+
+  async #listContainers(filters: JsonObject): Promise<readonly JsonObject[]> {
+    const query = new URLSearchParams({ all: "1", filters: JSON.stringify(filters) });
+    const request = { method: "GET", path: `/containers/json?${query}` };
+    return (await this.#options.engine.list(request)).filter(isJsonObject);
+  }
+
+  async #removeContainer(id: string): Promise<void> {
+    const { engine } = this.#options;
+    const { status } = await engine.call({ method: "DELETE", path: `/containers/${id}?force=1` });
+    // The engine is already removing it.
+    if (status === 409)
+      await engine.call({ method: "POST", path: `/containers/${id}/wait?condition=removed` });
+  }
+}
+
+/** A worker's job failed. The message starts with the name of the node that is the cause. */
+export class WorkerJobError extends KvorumError {
+  override readonly name = "WorkerJobError";
+  constructor(message: string) {
+    super("unavailable", message);
+  }
+}
+
+function buildContainer(image: WorkerImage, volume: string, isReadOnly: boolean): JsonObject {
+  return {
+    ...image,
+    User: "0:0",
+    Labels: { [LABEL_WORKER]: volume },
+    AttachStdin: true,
+    OpenStdin: true,
+    StdinOnce: true,
+    HostConfig: {
+      Mounts: [
+        {
+          Type: "volume",
+          Source: volume,
+          Target: WORKER_VOLUME_PATH,
+          ReadOnly: isReadOnly,
+          VolumeOptions: { NoCopy: true },
+        },
+      ],
+      NetworkMode: "host",
+      // With userns-remap, the engine allows the host's network only in the host's user namespace.
+      UsernsMode: "host",
+      ReadonlyRootfs: true,
+      CapDrop: ["ALL"],
+      CapAdd: isReadOnly ? READ_CAPABILITIES : WRITE_CAPABILITIES,
+      SecurityOpt: ["no-new-privileges"],
+      CpuShares: WORKER_CPU_SHARES,
+      AutoRemove: true,
+      LogConfig: { Type: "none" },
+    },
+  };
+}
+
+/** With userns-remap, the engine's data directory is named after the IDs of the containers' root. */
+function getIdOffset({ SecurityOptions, DockerRootDir }: JsonObject): WorkerRequest["idOffset"] {
+  const isRemapped = isJsonArray(SecurityOptions) && SecurityOptions.includes("name=userns");
+  const [, uid = 0, gid = 0] = (isRemapped && /\/(\d+)\.(\d+)$/.exec(String(DockerRootDir))) || [];
+  return { uid: Number(uid), gid: Number(gid) };
+}

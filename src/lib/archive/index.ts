@@ -1,0 +1,13 @@
+export { checkFreeSpace, TreeExtractor } from "./extract.ts";
+export { loadFileCalls } from "./file-calls.ts";
+export {
+  type ArchiveLink,
+  acceptLink,
+  dialLink,
+  type LinkEndpoint,
+  type LinkMessage,
+  LinkPeerError,
+} from "./link.ts";
+export { TreePacker } from "./pack.ts";
+export { commitStagedContents, discardStagedContents, stageContents } from "./replace.ts";
+export { digestTree, measureTree, type Tree } from "./tree.ts";

@@ -1,0 +1,139 @@
+import { type BigIntStats, closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
+import { crc32 } from "node:zlib";
+import { getSystemErrorCode } from "../platform/index.ts";
+import {
+  BLOCK_BYTES,
+  countStoredBytes,
+  type Entry,
+  type Extent,
+  getPadding,
+  resolvePath,
+  WarningList,
+} from "./entry.ts";
+import type { FileCalls } from "./file-calls.ts";
+import { CHUNK_BYTES, HOLE_BYTES, MAX_EXTENTS } from "./limits.ts";
+import { encodeHeader } from "./tar-header.ts";
+import { listEntries, type Tree } from "./tree.ts";
+
+const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+const ZEROS = Buffer.alloc(HOLE_BYTES);
+
+/** Writes a tree as a tar archive. It uses blocking I/O, so it must not run in an agent. */
+export class TreePacker {
+  readonly #tree: Tree;
+  readonly warnings = new WarningList();
+  /** The bytes of file data that have been read. */
+  bytes = 0;
+  /** The CRC-32 of that data. */
+  checksum = 0;
+  /** Whether a file changed while it was read. */
+  sawChanges = false;
+
+  constructor(tree: Tree) {
+    this.#tree = tree;
+  }
+
+  /** Yields the archive in chunks of about `CHUNK_BYTES`. */
+  *pack(): Generator<Buffer> {
+    let pieces: Buffer[] = [];
+    let length = 0;
+    for (const piece of this.#generatePieces()) {
+      pieces.push(piece);
+      length += piece.length;
+      if (length < CHUNK_BYTES) continue;
+      yield pieces.length === 1 ? piece : Buffer.concat(pieces);
+      [pieces, length] = [[], 0];
+    }
+    yield Buffer.concat([...pieces, Buffer.alloc(2 * BLOCK_BYTES)]);
+  }
+
+  *#generatePieces(): Generator<Buffer> {
+    const skip = (path: string): void => this.warnings.add(path, "is a device and was skipped");
+    for (const { entry, stats } of listEntries(this.#tree, skip))
+      if (entry.size === 0) yield encodeHeader(entry);
+      else yield* this.#packFile(entry, stats);
+  }
+
+  *#packFile(entry: Entry, stats: BigIntStats): Generator<Buffer> {
+    let fd: number;
+    try {
+      fd = openSync(resolvePath(this.#tree.root, entry.path), OPEN_FLAGS);
+    } catch (error) {
+      if (getSystemErrorCode(error) !== "ENOENT") throw error;
+      return this.#reportChange(entry);
+    }
+    try {
+      // A running workload could have replaced a parent directory with a symbolic link.
+      const opened = fstatSync(fd, { bigint: true });
+      if (opened.dev !== stats.dev || !opened.isFile()) return this.#reportChange(entry);
+      const mayHaveHoles = stats.blocks * 512n < stats.size;
+      const extents = mayHaveHoles
+        ? findExtents(fd, entry.size, this.#tree.calls)
+        : [{ offset: 0, length: entry.size }];
+      yield encodeHeader({ ...entry, extents });
+      for (const chunk of readExtents(fd, extents)) {
+        this.bytes += chunk.length;
+        this.checksum = crc32(chunk, this.checksum);
+        yield chunk;
+      }
+      yield ZEROS.subarray(0, getPadding(countStoredBytes(extents)));
+      if (fstatSync(fd, { bigint: true }).ctimeNs !== stats.ctimeNs) this.#reportChange(entry);
+    } finally {
+      closeSync(fd);
+    }
+  }
+
+  #reportChange({ path }: Entry): void {
+    this.sawChanges = true;
+    this.warnings.add(path, "changed while it was read");
+  }
+}
+
+/**
+ * Reads ranges of a file, with zeros in place of data that no longer exists. With `scratch`, each
+ * chunk overwrites the previous one.
+ */
+export function* readExtents(
+  fd: number,
+  extents: readonly Extent[],
+  scratch?: Buffer,
+): Generator<Buffer> {
+  for (const { offset, length } of extents)
+    for (let done = 0; done < length; ) {
+      const wanted = Math.min(CHUNK_BYTES, length - done);
+      const chunk = scratch?.subarray(0, wanted) ?? Buffer.allocUnsafe(wanted);
+      const count = readSync(fd, chunk, 0, wanted, offset + done);
+      done += count || wanted;
+      yield count === 0 ? chunk.fill(0) : chunk.subarray(0, count);
+    }
+}
+
+/** Returns the ranges of a file that are not holes. */
+function findExtents(fd: number, size: number, calls: FileCalls | undefined): readonly Extent[] {
+  const extents: { offset: number; length: number }[] = [];
+  for (const { start, end } of calls ? seekData(fd, size, calls) : scanForData(fd, size)) {
+    const last = extents.at(-1);
+    if (last && (last.offset + last.length === start || extents.length === MAX_EXTENTS))
+      last.length = end - last.offset;
+    else extents.push({ offset: start, length: end - start });
+  }
+  return extents;
+}
+
+type Ranges = Generator<{ readonly start: number; readonly end: number }>;
+
+function* seekData(fd: number, size: number, calls: FileCalls): Ranges {
+  let range = calls.findData(fd, 0);
+  for (; range !== undefined && range.start < size; range = calls.findData(fd, range.end))
+    yield { start: range.start, end: Math.min(size, range.end) };
+}
+
+function* scanForData(fd: number, size: number): Ranges {
+  let start = 0;
+  for (const chunk of readExtents(fd, [{ offset: 0, length: size }], Buffer.alloc(CHUNK_BYTES)))
+    for (let at = 0; at < chunk.length; at += HOLE_BYTES) {
+      const block = chunk.subarray(at, at + HOLE_BYTES);
+      if (!block.equals(ZEROS)) yield { start, end: start + block.length };
+      start += block.length;
+    }
+}

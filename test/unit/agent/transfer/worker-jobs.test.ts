@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { describe, it } from "node:test";
+import {
+  type WorkerEvent,
+  type WorkerJob,
+  WorkerJobRunner,
+} from "../../../../src/agent/transfer/worker-jobs.ts";
+import { dialLink, type LinkEndpoint, type Tree } from "../../../../src/lib/archive/index.ts";
+import { realClock } from "../../../../src/lib/platform/index.ts";
+import { until } from "../../../support/until.ts";
+import { describeTree, runIn, Scratch, toChunks } from "../../lib/archive/support.ts";
+
+/** Runs a job in this process. */
+class Job {
+  readonly #events: WorkerEvent[] = [];
+  readonly result: Promise<WorkerEvent | undefined>;
+
+  constructor(nodeName: string, tree: Tree, job: WorkerJob) {
+    const listen = { host: "127.0.0.1", key: "ab".repeat(32) };
+    const emit = (event: WorkerEvent): void => void this.#events.push(event);
+    const request = { job, nodeName, listen, idOffset: tree.idOffset };
+    const runner = new WorkerJobRunner(request, { tree, clock: realClock, emit });
+    this.result = runner.run().then(() => this.#events.at(-1));
+  }
+
+  async getEndpoint(): Promise<LinkEndpoint> {
+    const find = (): LinkEndpoint | undefined =>
+      this.#events.find((each) => each.endpoint)?.endpoint;
+    await until("the job listens", () => find() !== undefined);
+    return find() ?? assert.fail();
+  }
+}
+
+describe("a volume worker", { concurrency: true }, () => {
+  it("copies a volume to the peer that knows the key, and to no other", async () => {
+    using scratch = new Scratch();
+    const [source, target] = [scratch.createSample(), scratch.createTree("target")];
+    const sender = new Job("a", source, { kind: "send", isCopy: true });
+    const from = await sender.getEndpoint();
+    await assert.rejects(dialLink({ ...from, key: "cd".repeat(32) }), /cannot connect/);
+    const receiver = new Job("b", target, { kind: "copy", from });
+    for (const { result } of [sender, receiver]) assert.deepEqual((await result)?.warnings, []);
+    assert.equal(describeTree(target), describeTree(source));
+  });
+
+  it("fails on both sides if the copy differs from the original", async () => {
+    using scratch = new Scratch();
+    const sender = new Job("a", scratch.createTree("source"), { kind: "send", isCopy: true });
+    const target = scratch.createTree("target", "touch extra");
+    const receiver = new Job("b", target, { kind: "copy", from: await sender.getEndpoint() });
+    for (const { result } of [sender, receiver])
+      assert.equal((await result)?.error, "b: the copy differs from the original");
+  });
+
+  it("stages nothing if the sender disconnects, even after a whole archive", async () => {
+    using scratch = new Scratch();
+    const tree = scratch.createTree("tree", "touch old");
+    const job = new Job("a", tree, { kind: "stage", id: "1", keepsSetuid: false });
+    const failing = async function* (): AsyncGenerator<Uint8Array> {
+      yield* toChunks(runIn(scratch.createTree("source", "touch new"), "tar c ."));
+      throw new Error("the client left");
+    };
+    {
+      using link = await dialLink(await job.getEndpoint());
+      await assert.rejects(link.sendArchive(failing()), /the client left/);
+    }
+    assert.match((await job.result)?.error ?? "", /connection broke/);
+    assert.deepEqual(readdirSync(tree.root), ["old"]);
+  });
+});

@@ -12,7 +12,7 @@ import { toDockerErrorResponse } from "./errors.ts";
 import { buildResponse } from "./request-context.ts";
 import { findRoute, READ_ROUTES, WRITE_ROUTES } from "./routes.ts";
 import { requiresNewerApiVersion } from "./services/input.ts";
-import { ServiceTaskCounter } from "./services/task-counts.ts";
+import { ServiceTaskCounter } from "../../../orchestrator/queries/task-counts.ts";
 
 const UPGRADE_REQUIRED =
   "The service uses options that older managers would ignore: upgrade all managers first";

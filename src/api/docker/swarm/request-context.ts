@@ -11,7 +11,7 @@ import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { ChunkStreamOpener, OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { decodeGoJson, type GoSchema } from "./schemas/go-schema.ts";
-import type { ServiceTaskCounter } from "./services/task-counts.ts";
+import type { ServiceTaskCounter } from "../../../orchestrator/queries/task-counts.ts";
 
 /**
  * Maximum number of unknown fields that get individual warnings. A larger number of unknown fields

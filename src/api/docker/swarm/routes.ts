@@ -1,14 +1,14 @@
 import type { EngineRequest } from "../../../model/workload/index.ts";
 import { createNotFoundError } from "../../../orchestrator/index.ts";
 import { createInternalServerError } from "./errors.ts";
-import { handleExplainRequest } from "./explain.ts";
+import { handleExplainRequest } from "../../../orchestrator/queries/explain.ts";
 import { inspectNetwork, listNetworks } from "./networks/read.ts";
 import { createNetwork, pruneNetworks, removeNetwork } from "./networks/write.ts";
 import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
 import { previewRebalance, startRebalance } from "./rebalance.ts";
 import type { RoutedRequest, SwarmReadHandler, SwarmWriteHandler } from "./request-context.ts";
 import { createSecretConfigHandlers } from "./secrets-configs.ts";
-import { getServiceDetails } from "./services/details.ts";
+import { getServiceDetails } from "../../../orchestrator/queries/service-details.ts";
 import { inspectService, listServices, listServiceVersions } from "./services/read.ts";
 import {
   createService,

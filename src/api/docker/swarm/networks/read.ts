@@ -16,8 +16,8 @@ import { serializeNetwork } from "../json/network.ts";
 import { iterateRows, type ListRequest, respondWithList } from "../list.ts";
 import { parseBool, parseStrictBoolParam } from "../query.ts";
 import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../request-context.ts";
-import { serializeNetworkPeers } from "./peers.ts";
-import { serializeNetworkStatus } from "./status.ts";
+import { serializeNetworkPeers } from "../../../../orchestrator/queries/network-peers.ts";
+import { serializeNetworkStatus } from "../../../../orchestrator/queries/network-status.ts";
 
 type NetworkListRequest = ListRequest & Pick<SwarmReadContext, "view" | "query">;
 

@@ -12,7 +12,7 @@ import { serializeService, serializeServiceVersions } from "../json/service.ts";
 import { iterateRows, respondWithList } from "../list.ts";
 import { parseLenientBoolParam, parseStrictBoolParam } from "../query.ts";
 import { buildResponse, type SwarmReadHandler } from "../request-context.ts";
-import { getTaskCounts, type TaskCountsByService } from "./task-counts.ts";
+import { getTaskCounts, type TaskCountsByService } from "../../../../orchestrator/queries/task-counts.ts";
 
 const SECOND = 1e9;
 const UPDATE: UpdateConfig = {

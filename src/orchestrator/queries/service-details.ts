@@ -1,5 +1,5 @@
-import { TimeSlicer } from "../../../../lib/platform/index.ts";
-import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { TimeSlicer } from "../../lib/platform/index.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   ENDPOINT_DOMAIN,
   listContainers,
@@ -9,11 +9,11 @@ import {
   type ServiceEndpointSpec,
   type ServiceRow,
   type ServiceSpec,
-} from "../../../../model/workload/index.ts";
-import { findService } from "../../../../orchestrator/index.ts";
-import type { WorkloadStateView } from "../../../../server/state/index.ts";
-import { buildResponse, type SwarmReadHandler } from "../request-context.ts";
-import { getServiceModeName, getServiceStatus } from "./read.ts";
+} from "../../model/workload/index.ts";
+import { findService } from "../index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { buildResponse, type SwarmReadHandler } from "../../api/docker/swarm/request-context.ts";
+import { getServiceModeName, getServiceStatus } from "../../api/docker/swarm/services/read.ts";
 
 const STACK_LABEL = "com.docker.stack.namespace";
 /** Maximum number of nodes listed for one volume. */

@@ -4,9 +4,9 @@ import {
   getSubnetSize,
   parseSubnet,
   type Subnet,
-} from "../../../../lib/util/subnet.ts";
-import type { NetworkRow } from "../../../../model/workload/index.ts";
-import type { WorkloadStateView } from "../../../../server/state/index.ts";
+} from "../../lib/util/subnet.ts";
+import type { NetworkRow } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 
 interface SubnetStatus {
   readonly IPsInUse: number;

@@ -1,14 +1,14 @@
-import { diffTrees } from "../../../../lib/util/cow-diff.ts";
-import { CowTree, type FrozenTree, type TreeView } from "../../../../lib/util/cow-tree.ts";
+import { diffTrees } from "../../lib/util/cow-diff.ts";
+import { CowTree, type FrozenTree, type TreeView } from "../../lib/util/cow-tree.ts";
 import {
   isTaskNodeUnreachable,
   isTaskReady,
   type NodeRow,
   type ServiceRow,
   type TaskRow,
-} from "../../../../model/workload/index.ts";
-import { shouldTaskRun } from "../../../../orchestrator/plan/index.ts";
-import type { WorkloadStateView } from "../../../../server/state/index.ts";
+} from "../../model/workload/index.ts";
+import { shouldTaskRun } from "../plan/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 
 interface TaskCounts {
   readonly running: number;

@@ -1,10 +1,10 @@
-import { formatGoJsonTime, TimeSlicer } from "../../../lib/platform/index.ts";
+import { formatGoJsonTime, TimeSlicer } from "../../lib/platform/index.ts";
 import type {
   ServiceRow,
   TaskRow,
   WorkloadExplainResponse,
-} from "../../../model/workload/index.ts";
-import { ControlError } from "../../../model/workload/index.ts";
+} from "../../model/workload/index.ts";
+import { ControlError } from "../../model/workload/index.ts";
 import {
   createBadRequestError,
   createNotFoundError,
@@ -14,15 +14,15 @@ import {
   getNextRunTime,
   getNodeHostname,
   listRows,
-} from "../../../orchestrator/index.ts";
+} from "../index.ts";
 import {
   type ExplanationSubject,
   explainPlacement,
   explainPortRouting,
   getJobSchedule,
-} from "../../../orchestrator/plan/index.ts";
-import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "./request-context.ts";
+} from "../plan/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../../api/docker/swarm/request-context.ts";
 
 const FINDERS: readonly ((view: WorkloadStateView, name: string) => ExplanationSubject)[] = [
   (view, name) => ({ kind: "service", row: findService(view, name) }),

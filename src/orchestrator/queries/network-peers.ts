@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
-import { stripPrefixLength } from "../../../../lib/util/subnet.ts";
-import type { NetworkRow, NodeRow, TaskRow } from "../../../../model/workload/index.ts";
-import { formatTaskName } from "../../../../orchestrator/index.ts";
-import { isTaskTerminal } from "../../../../orchestrator/plan/index.ts";
-import type { WorkloadStateView } from "../../../../server/state/index.ts";
+import { stripPrefixLength } from "../../lib/util/subnet.ts";
+import type { NetworkRow, NodeRow, TaskRow } from "../../model/workload/index.ts";
+import { formatTaskName } from "../index.ts";
+import { isTaskTerminal } from "../plan/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 
 interface ServiceOnNetwork {
   readonly VIP: string;

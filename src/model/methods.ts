@@ -93,7 +93,14 @@ import type {
 } from "./workload/calls.ts";
 import { CONTROL_METHODS } from "./workload/control-methods.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
-import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./workload/rows.ts";
+import { QUERY_METHODS } from "./workload/queries.ts";
+import type {
+  MissingCapabilities,
+  NetworkRow,
+  NodeRow,
+  ServiceRow,
+  TaskRow,
+} from "./workload/rows.ts";
 import { STREAM_METHODS } from "./workload/streams.ts";
 import type { RoutingTableUpdate } from "./workload/traffic.ts";
 
@@ -452,15 +459,21 @@ export const RPC_METHODS = {
   ),
 
   ...CONTROL_METHODS,
+  ...QUERY_METHODS,
+  /** Older servers reject this method with `not-found`. */
+  "Network.List": defineReadMethod(
+    {},
+    declareResponseType<readonly Omit<NetworkRow, "containers">[]>(),
+  ),
   "Workload.List": defineReadMethod(
     { namespace: stringSchema },
     declareResponseType<NamespaceContents>(),
   ),
 
   /**
-   * Handles a cluster-level Docker Engine API request. Agents use this method for reads, and for
-   * writes when the agent or the server is too old to support `CONTROL_METHODS`. If the API request
-   * fails, the error is returned in the response.
+   * Handles a cluster-level Docker Engine API request. Agents use this method to pass on the reads
+   * of Docker clients, and in place of a typed method that the agent or the server is too old to
+   * support. If the API request fails, the error is returned in the response.
    */
   "Swarm.Request": defineWriteMethod(
     { request: engineRequest },

@@ -100,6 +100,7 @@ const FORMATS = {
   "Swarm.Services": LIST,
   "Swarm.Tasks": LIST,
   "Swarm.Nodes": LIST,
+  "Network.List": LIST,
   "Workload.List": {
     countRows: (page) => Object.values(page).reduce((sum, rows) => sum + rows.length, 0),
     join: (pages) => {

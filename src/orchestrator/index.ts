@@ -1,10 +1,10 @@
-export type { Autoscaler } from "./autoscale/autoscaler.ts";
 export { bootstrapSwarm, type ClusterOptions, DEFAULT_ADDRESS_POOL } from "./bootstrap.ts";
 export { diffClusterEvents, watchClusterEvents, watchWorkloadTables } from "./cluster-events.ts";
 export * from "./control/index.ts";
-export { getNextRunTime } from "./next-run.ts";
 export {
   createOrchestrator,
   type EngineAdapterFactory,
-  type PublishedPortStatusSource,
 } from "./orchestrator.ts";
+export { handleQuery } from "./queries/handlers.ts";
+export { getServiceModeName } from "./queries/service-details.ts";
+export { getServiceStatus, type ServiceTaskCounter } from "./queries/task-counts.ts";

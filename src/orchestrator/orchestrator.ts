@@ -13,6 +13,9 @@ import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
 import { TaskLogBroker } from "./log-broker.ts";
 import type { WorkloadSummaryCache } from "./overview/cache.ts";
+import type { LeaderQuerySources } from "./queries/context.ts";
+import { handleQuery } from "./queries/handlers.ts";
+import { ServiceTaskCounter } from "./queries/task-counts.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing-publisher.ts";
@@ -20,25 +23,13 @@ import { StreamRelay } from "./streams/relay.ts";
 import { resolveStreamTarget } from "./streams/target.ts";
 import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
-/** Reports the status of published ports on nodes. */
-export interface PublishedPortStatusSource {
-  /**
-   * Returns why a port such as `8080/tcp` is not open on a node, or an empty string if no error is
-   * known.
-   */
-  getPortError(nodeId: string, port: string): string;
-}
-
 /**
  * Creates the handler for `Swarm.Request`. The factory is injected because the Docker API layer,
  * which implements it, depends on the orchestrator.
  */
-export type EngineAdapterFactory = (leader: {
-  readonly context: OrchestratorContext;
-  readonly ports: PublishedPortStatusSource;
-  readonly autoscaler?: Pick<Autoscaler, "explain">;
-  readonly control: OrchestratorService["control"];
-}) => OrchestratorService["request"];
+export type EngineAdapterFactory = (
+  leader: LeaderQuerySources & Pick<OrchestratorService, "control">,
+) => OrchestratorService["request"];
 
 function rejectEngineRequest(): never {
   throw new KvorumError("internal", "This server does not serve the Docker API");
@@ -63,6 +54,7 @@ export function createOrchestrator(
   const logs = new TaskLogBroker(context.platform.clock);
   const relay = new StreamRelay(context.platform);
   const traffic = new RoutingTablePublisher(context);
+  const sources = { context, ports: traffic, autoscaler, taskCounts: new ServiceTaskCounter() };
   let summaries: WorkloadSummaryCache | undefined;
   /**
    * The latest leadership term in which this server became ready. The server is ready once it has
@@ -132,7 +124,8 @@ export function createOrchestrator(
       const { deleteObject } = await import("./kubernetes/registry/index.ts");
       return deleteObject(context, request);
     },
-    request: onceReady(createEngineAdapter({ context, ports: traffic, autoscaler, control })),
+    query: onceReady((method, request) => handleQuery(sources, method, request)),
+    request: onceReady(createEngineAdapter({ ...sources, control })),
     // Wait until the leader has applied all earlier writes. Otherwise it would drop reports for
     // tasks that are not in its store yet.
     report: onceReady(async (report) => {

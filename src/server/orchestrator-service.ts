@@ -29,6 +29,7 @@ import type {
   TaskLogChunk,
   TaskReport,
   WorkloadChange,
+  WorkloadQueryClient,
   WorkloadTable,
   WorkloadWriteResult,
 } from "../model/workload/index.ts";
@@ -75,6 +76,7 @@ export interface OrchestratorService {
     allowsHost: boolean,
   ): Promise<ResourceWriteResult>;
   deleteObject(request: MethodRequest<"Kubernetes.Delete">): Promise<ResourceWriteResult>;
+  readonly query: WorkloadQueryClient;
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
   /**
    * Summarizes the services and nodes, or resolves with `undefined` if there is no swarm. Unlike

@@ -19,6 +19,7 @@ import {
   StatusError,
   type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
+import { findServiceDetails, type ServiceDetails } from "../../model/workload/index.ts";
 import { MAX_WATCH_STALENESS_MS, WATCH_BOOKMARK_INTERVAL_MS } from "./limits.ts";
 import type { ObjectSelector } from "./selection.ts";
 
@@ -107,19 +108,8 @@ export class ResourceClient {
    * Returns the description of an orchestrated service from any front end, or `undefined` if there
    * is none. Rejects with code `permission-denied` if the token may not read services.
    */
-  async findServiceDetails(name: string): Promise<unknown> {
-    const request = {
-      method: "GET",
-      path: `/services/${encodeURIComponent(name)}/details`,
-      query: "",
-      version: "1.41",
-      body: undefined,
-      node: "",
-      registryAuth: "",
-    };
-    const options = { datacenter: "", token: this.token };
-    const { status, body } = await this.#backend.call("Swarm.Request", { request, options });
-    return status === 200 ? body : undefined;
+  findServiceDetails(name: string): Promise<ServiceDetails | undefined> {
+    return findServiceDetails(this.#backend, name, { datacenter: "", token: this.token });
   }
 
   async listNodeUsage(): Promise<readonly NodeUsage[]> {

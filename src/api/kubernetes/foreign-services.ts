@@ -1,11 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { ResourceTarget } from "../../model/index.ts";
 import { getWorkloadServiceName, type Kind } from "../../model/kubernetes/index.ts";
-import {
-  createNotFoundError,
-  getNestedField,
-  StatusError,
-} from "../../model/kubernetes/schema/index.ts";
+import { createNotFoundError, StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { ResourceClient } from "./client.ts";
 
 /** The kinds that users create to run a service, and may therefore confuse with a Swarm service. */
@@ -67,13 +63,13 @@ async function findForeignService(
   const details = await client.findServiceDetails(name).catch((error: unknown) => {
     // A token that may not read services gets no hint. Other failures must not fail the request.
     if (!(error instanceof KvorumError)) throw error;
+    return undefined;
   });
-  const frontEnd = getNestedField(details, "Owner.FrontEnd");
   // The lookup also matches the prefix of an ID, so compare the name.
-  if (getNestedField(details, "Name") !== name || frontEnd === "kubernetes") return undefined;
+  if (details?.Name !== name || details.Owner.FrontEnd === "kubernetes") return undefined;
   const prefix = `service ${name} is managed by`;
-  const owner = getNestedField(details, "Owner.Name");
-  if (getNestedField(details, "Owner.Kind") === "stack")
+  const { FrontEnd: frontEnd, Kind: kind, Name: owner } = details.Owner;
+  if (kind === "stack")
     return { ownership: `${prefix} Swarm stack ${owner}`, command: "kvorum stack" };
   return frontEnd === "compose"
     ? { ownership: `${prefix} Compose project ${owner}`, command: "kvorum compose" }

@@ -85,6 +85,10 @@ export function createOnDemandOrchestrator(
       if (needsNodes(request)) await activate();
       return (await get()).request(request, checkHost);
     },
+    async query(method, request) {
+      if (method === "Workload.Explain" || method === "Workload.ExplainPort") await activate();
+      return (await get()).query(method, request);
+    },
     async control(method, request, checkHost) {
       await activate();
       return (await get()).control(method, request, checkHost);

@@ -4,6 +4,7 @@ import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
+import { listRows } from "../../orchestrator/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
 import { convertSwarmErrorsToResponse, SwarmRequestError } from "./errors.ts";
 import { initSwarm } from "./init.ts";
@@ -70,7 +71,7 @@ async function forwardToLeader(
   }: { readonly backend: RpcBackend; readonly request: EngineRequest; readonly token: string },
 ): Promise<EngineResponse> {
   try {
-    return await sendSwarmRequest(backend, request, WRITE);
+    return await sendSwarmRequest(backend, request, WRITE, clock);
   } catch (error) {
     const isList = request.method === "GET" && request.path === "/networks";
     if (
@@ -82,12 +83,9 @@ async function forwardToLeader(
       throw error;
     // Require the same permission as for any other swarm read.
     await agent.access?.checkSwarm(token, "events");
-    return listNetworks({
-      context: { platform: { clock } },
-      view: agent.state.workloads.view(),
-      request,
-      query: new URLSearchParams(request.query),
-    });
+    const query = new URLSearchParams(request.query);
+    const networks = listRows(agent.state.workloads.view().networks);
+    return listNetworks({ context: { platform: { clock } }, request, query }, networks);
   }
 }
 

@@ -151,12 +151,6 @@ export type ControlResponseValue<M extends ControlMethod> = Extract<
   { readonly value: unknown }
 >["value"];
 
-/** Calls a control method on the leader. */
-export type ControlRpcClient = <M extends ControlMethod>(
-  method: M,
-  request: ControlRequest<M>,
-) => Promise<ControlResult<ControlResponseValue<M>>>;
-
 /** Builds a table with one entry per control method, by calling `create` for each method. */
 export function buildControlMethodTable<T>(
   create: (method: ControlMethod) => T,

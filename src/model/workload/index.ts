@@ -33,6 +33,8 @@ export * from "./network-options.ts";
 export * from "./node-labels.ts";
 export type * from "./ownership.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./process-options.ts";
+export * from "./queries.ts";
+export * from "./query-calls.ts";
 export * from "./route-label.ts";
 export * from "./routing.ts";
 export * from "./rows.ts";

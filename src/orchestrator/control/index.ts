@@ -11,7 +11,6 @@ export {
   formatTaskName,
   getNodeHostname,
   listRows,
-  requireNetwork,
 } from "./references.ts";
 export { findSecretOrConfig } from "./secrets-configs.ts";
 export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";

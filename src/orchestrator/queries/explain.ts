@@ -1,28 +1,28 @@
-import { formatGoJsonTime, TimeSlicer } from "../../lib/platform/index.ts";
+import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import type {
   ServiceRow,
   TaskRow,
   WorkloadExplainResponse,
+  WorkloadQuery,
 } from "../../model/workload/index.ts";
 import { ControlError } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
-  createBadRequestError,
   createNotFoundError,
   findNode,
   findService,
   findTask,
-  getNextRunTime,
   getNodeHostname,
   listRows,
-} from "../index.ts";
+} from "../control/index.ts";
+import { getNextRunTime } from "../next-run.ts";
 import {
   type ExplanationSubject,
   explainPlacement,
   explainPortRouting,
   getJobSchedule,
 } from "../plan/index.ts";
-import type { WorkloadStateView } from "../../server/state/index.ts";
-import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../../api/docker/swarm/request-context.ts";
+import type { QueryContext } from "./context.ts";
 
 const FINDERS: readonly ((view: WorkloadStateView, name: string) => ExplanationSubject)[] = [
   (view, name) => ({ kind: "service", row: findService(view, name) }),
@@ -39,30 +39,23 @@ function findNewestInSlot(view: WorkloadStateView, name: string): TaskRow | unde
   return tasks.sort((a, b) => b.createIndex - a.createIndex)[0];
 }
 
-/**
- * Handles `GET /swarm/why?name=web`, a Kvorum extension that explains the placement of a task, or
- * of all tasks of a service or node. With `port=8080`, the response explains how the node that
- * received the request routes connections to that port, and `name` is optional.
- */
-export const handleExplainRequest: SwarmReadHandler = async (call) => {
-  const slices = new TimeSlicer(call.context.platform.clock);
-  if (call.query.has("port"))
-    return buildResponse(200, await slices.drive(explainRequestedPort(call)));
-  const subject = resolveSubject(call);
-  const explained = await slices.drive(
-    explainPlacement(call.view, subject, call.context.platform.clock.wall()),
-  );
-  if (subject.kind !== "service") return buildResponse(200, explained);
+export function* explainWorkload(
+  call: QueryContext,
+  request: WorkloadQuery<"Workload.Explain">,
+): Generator<void, WorkloadExplainResponse> {
+  const subject = resolveSubject(call.view, request);
+  const explained = yield* explainPlacement(call.view, subject, call.now);
+  if (subject.kind !== "service") return explained;
   const more = [...describeNextRun(call, subject.row), ...describeClosedPorts(call, subject.row)];
   const summary = [explained.summary, ...more].join("; ");
   const autoscaling = call.autoscaler?.explain(subject.row);
-  return buildResponse(200, { ...explained, summary, ...(autoscaling && { autoscaling }) });
-};
+  return { ...explained, summary, ...(autoscaling && { autoscaling }) };
+}
 
-function describeNextRun({ context }: SwarmReadContext, service: ServiceRow): readonly string[] {
+function describeNextRun({ now }: QueryContext, service: ServiceRow): readonly string[] {
   const schedule = getJobSchedule(service);
   if (!schedule.scheduled || service.job === undefined) return [];
-  const next = getNextRunTime(schedule, context.platform.clock.wall());
+  const next = getNextRunTime(schedule, now);
   return [
     next === undefined
       ? "its schedule has no future runs"
@@ -75,7 +68,7 @@ function describeNextRun({ context }: SwarmReadContext, service: ServiceRow): re
  * is named.
  */
 function describeClosedPorts(
-  { view, ports }: SwarmReadContext,
+  { view, ports }: QueryContext,
   { endpoint }: ServiceRow,
 ): readonly string[] {
   const nodes = listRows(view.nodes);
@@ -94,18 +87,10 @@ function describeClosedPorts(
   });
 }
 
-function explainRequestedPort({
-  query,
-  view,
-  request,
-  ports,
-  context,
-}: SwarmReadContext): Generator<void, WorkloadExplainResponse> {
-  const name = query.get("name") ?? "";
-  const text = query.get("port") ?? "";
-  const port = Number(text);
-  if (!/^\d+$/.test(text) || port < 1 || port > 65_535)
-    throw createBadRequestError(`invalid port '${text}': expected a number from 1 to 65535`);
+export function explainPort(
+  { view, ports, now }: QueryContext,
+  { target: name, port, nodeId }: WorkloadQuery<"Workload.ExplainPort">,
+): Generator<void, WorkloadExplainResponse> {
   const service =
     name === ""
       ? view
@@ -113,26 +98,24 @@ function explainRequestedPort({
           .find(({ endpoint }) => endpoint.ports.some((one) => one.PublishedPort === port))
       : findService(view, name);
   if (service === undefined) throw createNotFoundError(`no service publishes port ${port}`);
-  const node = view.nodes.get(request.node);
+  const node = view.nodes.get(nodeId);
   return explainPortRouting(view, {
     service,
     port,
     node,
-    now: context.platform.clock.wall(),
+    now,
     getPortError: (published) => (node === undefined ? "" : ports.getPortError(node.id, published)),
   });
 }
 
 /**
- * Resolves `name`. Exact names and IDs take precedence over ID prefixes, and services over tasks
+ * Resolves `target`. Exact names and IDs take precedence over ID prefixes, and services over tasks
  * and nodes. `kind` restricts the object type.
  */
-function resolveSubject({ query, view }: SwarmReadContext): ExplanationSubject {
-  const name = query.get("name") ?? "";
-  const kind = query.get("kind") ?? "";
-  if (name === "") throw createBadRequestError("name of a service, task or node is missing");
-  if (!["", "service", "task", "node"].includes(kind))
-    throw createBadRequestError(`invalid kind '${kind}': expected service, task or node`);
+function resolveSubject(
+  view: WorkloadStateView,
+  { target: name, kind }: WorkloadQuery<"Workload.Explain">,
+): ExplanationSubject {
   const found = FINDERS.flatMap((find) => {
     try {
       return [find(view, name)];
@@ -140,9 +123,9 @@ function resolveSubject({ query, view }: SwarmReadContext): ExplanationSubject {
       if (!(error instanceof ControlError) || error.failure.code !== "not-found") throw error;
       return [];
     }
-  }).filter((subject) => kind === "" || subject.kind === kind);
+  }).filter((subject) => kind === undefined || subject.kind === kind);
   const subject = found.find(({ row }) => !row.id.startsWith(name) || row.id === name) ?? found[0];
   if (subject === undefined)
-    throw createNotFoundError(`${kind === "" ? "service, task or node" : kind} ${name} not found`);
+    throw createNotFoundError(`${kind ?? "service, task or node"} ${name} not found`);
   return subject;
 }

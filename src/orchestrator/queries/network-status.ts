@@ -5,22 +5,14 @@ import {
   parseSubnet,
   type Subnet,
 } from "../../lib/util/subnet.ts";
-import type { NetworkRow } from "../../model/workload/index.ts";
+import type { NetworkRow, SubnetStatus } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 
-interface SubnetStatus {
-  readonly IPsInUse: number;
-  readonly DynamicIPsAvailable: number;
-}
-
-/**
- * Serializes a network's `Status`, which counts the used and free addresses of each subnet. Yields
- * after each address.
- */
-export function* serializeNetworkStatus(
+/** Counts the used and free addresses of each subnet. Yields after each address. */
+export function* countSubnetAddresses(
   view: WorkloadStateView,
   network: NetworkRow,
-): Generator<void, object> {
+): Generator<void, Readonly<Record<string, SubnetStatus>>> {
   const assigned = yield* listAssignedAddresses(view, network);
   const subnets: Record<string, SubnetStatus> = {};
   for (const { Subnet: cidr = "", IPRange = "", Gateway = "" } of network.ipam.Config) {
@@ -29,7 +21,7 @@ export function* serializeNetworkStatus(
     const range = parseSubnet(IPRange) ?? subnet;
     subnets[cidr] = yield* countAddresses(subnet, range, [Gateway, ...assigned]);
   }
-  return { IPAM: { Subnets: subnets } };
+  return subnets;
 }
 
 function* listAssignedAddresses(

@@ -1,4 +1,3 @@
-import { TimeSlicer } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   ENDPOINT_DOMAIN,
@@ -6,41 +5,45 @@ import {
   type Mount,
   parseRoutesFromLabels,
   type RouteRule,
+  type ServiceDetails,
   type ServiceEndpointSpec,
+  type ServiceOwner,
+  type ServiceRoute,
   type ServiceRow,
   type ServiceSpec,
+  type ServiceVersionSummary,
+  type ServiceVolume,
+  type WorkloadQuery,
 } from "../../model/workload/index.ts";
-import { findService } from "../index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { buildResponse, type SwarmReadHandler } from "../../api/docker/swarm/request-context.ts";
-import { getServiceModeName, getServiceStatus } from "../../api/docker/swarm/services/read.ts";
+import { findService } from "../control/index.ts";
+import type { QueryContext } from "./context.ts";
+import { getServiceStatus } from "./task-counts.ts";
 
 const STACK_LABEL = "com.docker.stack.namespace";
 /** Maximum number of nodes listed for one volume. */
 const MAX_VOLUME_NODES = 10;
 
-/**
- * An address at which clients can reach a service. `Target` is the task port that receives the
- * traffic.
- */
-interface ServiceRoute {
-  readonly Kind: "http" | "port" | "host-port" | "dns";
-  readonly Address: string;
-  readonly Target: string;
+const MODES = {
+  Replicated: "replicated",
+  Global: "global",
+  ReplicatedJob: "replicated-job",
+  GlobalJob: "global-job",
+} as const;
+
+export function getServiceModeName({ Mode }: ServiceSpec): ServiceDetails["Mode"] {
+  return MODES[Object.keys(Mode)[0] as keyof typeof MODES];
 }
 
-/**
- * Handles `GET /services/{id}/details`, a Kvorum extension. It describes Docker, Compose and
- * Kubernetes services in one format, including settings that Docker's JSON cannot represent.
- */
-export const getServiceDetails: SwarmReadHandler = async (call) => {
-  const { view, context, taskCounts } = call;
-  const service = findService(view, call.id);
-  const slices = new TimeSlicer(context.platform.clock);
-  const counts = await slices.drive(taskCounts.count(view));
+export function* describeService(
+  { view, taskCounts }: QueryContext,
+  { target }: WorkloadQuery<"Service.Describe">,
+): Generator<void, ServiceDetails> {
+  const service = findService(view, target);
+  const counts = yield* taskCounts.count(view);
   const { spec, updateStatus } = service;
   const { ContainerSpec: main, Resources: resources } = spec.TaskTemplate;
-  return buildResponse(200, {
+  return {
     ID: service.id,
     Name: spec.Name,
     Mode: getServiceModeName(spec),
@@ -51,13 +54,13 @@ export const getServiceDetails: SwarmReadHandler = async (call) => {
     Reservations: resources?.Reservations ?? {},
     Limits: main?.Limits ?? resources?.Limits ?? {},
     Update: updateStatus ? { State: updateStatus.state, Message: updateStatus.message } : null,
-    Routes: await slices.drive(listRoutes(view, service)),
+    Routes: yield* listRoutes(view, service),
     Volumes: listVolumes(view, service),
     Versions: listVersions(service),
-  });
-};
+  };
+}
 
-function describeOwner({ Owner: owner, Namespace = "", Labels }: ServiceSpec): object {
+function describeOwner({ Owner: owner, Namespace = "", Labels }: ServiceSpec): ServiceOwner {
   if (owner !== undefined)
     return { FrontEnd: owner.FrontEnd, Kind: owner.Kind, Name: owner.Name, Namespace };
   const stack = Labels[STACK_LABEL] ?? "";
@@ -130,7 +133,7 @@ function* listEndpointRoutes(
   });
 }
 
-function listVolumes(view: WorkloadStateView, service: ServiceRow): readonly object[] {
+function listVolumes(view: WorkloadStateView, service: ServiceRow): readonly ServiceVolume[] {
   return listContainers(service.spec.TaskTemplate)
     .flatMap(({ Mounts = [] }) => Mounts)
     .map((mount) => {
@@ -168,7 +171,7 @@ function resolveMount(
 }
 
 /** Lists the current and previous versions, newest first. The current one has no `ReplacedAt`. */
-function listVersions({ spec, specIndex, versions }: ServiceRow): readonly object[] {
+function listVersions({ spec, specIndex, versions }: ServiceRow): readonly ServiceVersionSummary[] {
   const all = [{ number: specIndex, spec, at: null, unhealthy: false }, ...versions];
   return all.map((version, position) => {
     const earlier = all[position + 1];

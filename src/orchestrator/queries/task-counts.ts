@@ -4,11 +4,13 @@ import {
   isTaskNodeUnreachable,
   isTaskReady,
   type NodeRow,
+  type ServiceReplicaCount,
   type ServiceRow,
+  type ServiceTaskCounts,
   type TaskRow,
 } from "../../model/workload/index.ts";
-import { shouldTaskRun } from "../plan/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { shouldTaskRun } from "../plan/index.ts";
 
 interface TaskCounts {
   readonly running: number;
@@ -17,8 +19,8 @@ interface TaskCounts {
   readonly wanted: number;
 }
 
-/** The task counts of all services in one view of the store. Read them with `getTaskCounts`. */
-export type TaskCountsByService = TreeView<TaskCounts>;
+/** The task counts of all services in one view of the store. Read them with `getServiceStatus`. */
+type TaskCountsByService = TreeView<TaskCounts>;
 
 interface CountedView {
   readonly view: WorkloadStateView;
@@ -29,12 +31,36 @@ interface CountedView {
 
 const NO_TASKS: TaskCounts = { running: 0, completed: 0, wanted: 0 };
 
-/** Returns a service's task counts. For a job, only the latest run is counted. */
-export function getTaskCounts(
+/**
+ * Returns the running, desired and completed task counts that `docker service ls` shows. For a job,
+ * only the latest run is counted.
+ */
+export function getServiceStatus(
   counts: TaskCountsByService,
-  { id, job }: Pick<ServiceRow, "id" | "job">,
-): TaskCounts {
-  return counts.get(countsKey(id, job?.iteration)) ?? NO_TASKS;
+  { id, job, spec }: ServiceRow,
+): ServiceTaskCounts {
+  const { running, completed, wanted } = counts.get(countsKey(id, job?.iteration)) ?? NO_TASKS;
+  const { Replicated, ReplicatedJob } = spec.Mode;
+  return {
+    RunningTasks: running,
+    DesiredTasks: Replicated?.Replicas ?? ReplicatedJob?.MaxConcurrent ?? wanted,
+    CompletedTasks: job === undefined ? 0 : completed,
+  };
+}
+
+/** Counts the running and desired tasks of every service, yielding after each one. */
+export function* countReplicas(
+  view: WorkloadStateView,
+  counter: ServiceTaskCounter,
+): Generator<void, readonly ServiceReplicaCount[]> {
+  const counts = yield* counter.count(view);
+  const replicas: ServiceReplicaCount[] = [];
+  for (const [, service] of view.services.entries()) {
+    const { RunningTasks: running, DesiredTasks: desired } = getServiceStatus(counts, service);
+    replicas.push({ name: service.spec.Name, running, desired: service.job ? null : desired });
+    yield;
+  }
+  return replicas;
 }
 
 /**

@@ -221,6 +221,12 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   // that it is about to write.
   ...buildControlMethodTable(() => operatorWrite),
   "Workload.List": operatorRead,
+  "Service.Describe": operatorRead,
+  "Service.CountReplicas": operatorRead,
+  "Workload.Explain": operatorRead,
+  "Workload.ExplainPort": operatorRead,
+  "Network.Describe": operatorRead,
+  "Network.List": operatorRead,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
     authorize: ({ authorizer }, { request }) =>

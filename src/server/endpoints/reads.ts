@@ -155,6 +155,10 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     state.workloads.list("tasks", watch, indexOnly, scan),
   "Swarm.Nodes": (state, { indexOnly }, watch, scan) =>
     state.workloads.list("nodes", watch, indexOnly, scan),
+  "Network.List": (state, _request, watch, scan) => {
+    const { index, value } = state.workloads.list("networks", watch, false, scan);
+    return { index, value: value.map(({ containers: _, ...network }) => network) };
+  },
   "Query.Get": (state, { id }, watch) => {
     checkQueryId(id);
     const { index, value } = state.queries.get(id, watch);

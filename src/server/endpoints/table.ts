@@ -148,6 +148,16 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),
   ...CONTROL_HANDLERS,
+  "Service.Describe": (deps, request) =>
+    requireOrchestrator(deps).query("Service.Describe", request),
+  "Service.CountReplicas": (deps, request) =>
+    requireOrchestrator(deps).query("Service.CountReplicas", request),
+  "Workload.Explain": (deps, request) =>
+    requireOrchestrator(deps).query("Workload.Explain", request),
+  "Workload.ExplainPort": (deps, request) =>
+    requireOrchestrator(deps).query("Workload.ExplainPort", request),
+  "Network.Describe": (deps, request) =>
+    requireOrchestrator(deps).query("Network.Describe", request),
   "Swarm.Request": (deps, { request, options }) =>
     requireOrchestrator(deps).request(
       request,

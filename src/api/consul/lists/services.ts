@@ -1,6 +1,7 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { ClusterProblem } from "../../../model/index.ts";
+import { countServiceReplicas, type ServiceReplicaCount } from "../../../model/workload/index.ts";
 import { parseReadOptions, parseWriteOptions } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
@@ -15,19 +16,8 @@ import { forEachRow, type UiListHandler, type UiListRow, type UiRowHealthStatus 
 const WORKLOAD_WAIT_MS = 1_200;
 
 /** An orchestrator service and its most severe problem. */
-interface Workload {
-  readonly name: string;
-  readonly running: number;
-  /** The desired number of tasks, or `null` for a job, whose tasks run to completion. */
-  readonly desired: number | null;
+interface Workload extends ServiceReplicaCount {
   readonly problem: ClusterProblem | undefined;
-}
-
-/** The fields that this module reads from each service in `GET /services?status=true`. */
-interface EngineService {
-  readonly Spec: { readonly Name: string };
-  readonly JobStatus?: unknown;
-  readonly ServiceStatus: { readonly RunningTasks: number; readonly DesiredTasks: number };
 }
 
 /**
@@ -70,7 +60,7 @@ async function fetchWorkloads(
   call: HttpApiRequest,
   context: RouteContext,
 ): Promise<readonly Workload[]> {
-  const { backend, agent } = context;
+  const { backend } = context;
   const options = parseWriteOptions(call, context);
   const overview = await backend.call("Internal.Overview", {
     service: "",
@@ -78,26 +68,11 @@ async function fetchWorkloads(
     options,
   });
   if (overview.Totals.Services === 0) return [];
-  const request = {
-    method: "GET",
-    path: "/services",
-    query: "status=true&brief=1",
-    version: "1.41",
-    body: undefined,
-    node: agent.swarm?.nodeId ?? "",
-    registryAuth: "",
-  };
-  const { status, body } = await backend.call("Swarm.Request", { request, options });
-  if (status !== 200) return [];
+  const counts = await countServiceReplicas(backend, options);
   // Problems are sorted most severe first. Reverse them, so that the map keeps the most severe
   // problem of each service.
   const problems = new Map(overview.Problems.toReversed().map((each) => [each.Service, each]));
-  return (body as readonly EngineService[]).map(({ Spec, JobStatus, ServiceStatus }) => ({
-    name: Spec.Name,
-    running: ServiceStatus.RunningTasks,
-    desired: JobStatus === undefined ? ServiceStatus.DesiredTasks : null,
-    problem: problems.get(Spec.Name),
-  }));
+  return counts.map((count) => ({ ...count, problem: problems.get(count.name) }));
 }
 
 /**

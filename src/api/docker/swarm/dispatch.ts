@@ -1,87 +1,103 @@
-import { KvorumError } from "../../../lib/util/errors.ts";
-import type { MethodRequest, RpcBackend, WriteOptions } from "../../../model/index.ts";
+import type { Clock } from "../../../lib/platform/index.ts";
 import {
+  gatherPages,
+  type ReadOptions,
+  type RpcBackend,
+  type WriteOptions,
+} from "../../../model/index.ts";
+import {
+  type ControlMethod,
   type ControlResult,
-  type ControlRpcClient,
   type EngineRequest,
   type EngineResponse,
+  isUnknownMethodError,
   unwrapControlResult,
+  type WorkloadQueryMethod,
 } from "../../../model/workload/index.ts";
-import type { EngineAdapterFactory } from "../../../orchestrator/index.ts";
+import { type EngineAdapterFactory, handleQuery } from "../../../orchestrator/index.ts";
 import { toDockerErrorResponse } from "./errors.ts";
+import { listNetworks } from "./networks/read.ts";
 import { buildResponse } from "./request-context.ts";
-import { findRoute, READ_ROUTES, WRITE_ROUTES } from "./routes.ts";
+import { findRoute, hasRoute, QUERY_ROUTES, READ_ROUTES, WRITE_ROUTES } from "./routes.ts";
 import { requiresNewerApiVersion } from "./services/input.ts";
-import { ServiceTaskCounter } from "../../../orchestrator/queries/task-counts.ts";
 
 const UPGRADE_REQUIRED =
   "The service uses options that older managers would ignore: upgrade all managers first";
 
+const LEADER_READ = {
+  consistency: "default",
+  maxStaleMs: undefined,
+  minIndex: 0,
+  maxWaitMs: 0,
+  filter: "",
+} as const;
+
 /**
- * Serves a cluster request on an agent. The agent decodes a write request and calls the matching
- * control RPC. A read request is forwarded to the leader, which encodes the response directly from
- * its store.
+ * Serves a cluster request on an agent. The agent decodes a request that has a typed method, and
+ * calls that method. Other reads are forwarded to the leader, which encodes the response directly
+ * from its store.
  */
 export async function sendSwarmRequest(
   backend: RpcBackend,
   request: EngineRequest,
   options: WriteOptions,
+  clock: Clock,
 ): Promise<EngineResponse> {
-  if (request.method === "GET") {
-    const acceptsPages = request.acceptsBytes === true;
-    return backend.call("Swarm.Request", { request, options: { ...options, acceptsPages } });
-  }
-  // The casts are needed because TypeScript cannot match the control method types to the RPC method
-  // types when the method name is generic.
-  const call: ControlRpcClient = async (method, fields) =>
-    (await backend.call(method, { ...fields, options } as MethodRequest<
-      typeof method
-    >)) as ControlResult<never>;
+  // The casts are needed because TypeScript cannot match the types of a request and its response
+  // when the method name is generic.
+  const call = async (method: ControlMethod | WorkloadQueryMethod, fields: object) =>
+    unwrapControlResult(
+      (await backend.call(method, { ...fields, options } as never)) as ControlResult<never>,
+    );
+  const isRead = request.method === "GET";
   try {
-    return await handleWrite(request, call);
+    if (!isRead) {
+      const { handler, ...route } = findRoute(WRITE_ROUTES, request);
+      return await handler({ ...route, control: call });
+    }
+    if (hasRoute(QUERY_ROUTES, request)) {
+      const { handler, ...route } = findRoute(QUERY_ROUTES, request);
+      return await handler({ ...route, ask: call });
+    }
+    if (request.path === "/networks") {
+      const read: ReadOptions = { ...options, ...LEADER_READ, acceptsPages: true };
+      const response = await backend.call("Network.List", { options: read });
+      const { value } = await gatherPages("Network.List", response);
+      const query = new URLSearchParams(request.query);
+      return await listNetworks({ context: { platform: { clock } }, request, query }, value);
+    }
   } catch (error) {
-    // A `not-found` error means that an older server does not implement the method. It cannot mean
-    // a missing object, because the RPC reports missing objects in its result.
-    if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
-    if (requiresNewerApiVersion(request)) return buildResponse(503, { message: UPGRADE_REQUIRED });
-    return backend.call("Swarm.Request", { request, options });
+    if (!isUnknownMethodError(error)) return toDockerErrorResponse(error);
+    if (!isRead && requiresNewerApiVersion(request))
+      return buildResponse(503, { message: UPGRADE_REQUIRED });
   }
+  const acceptsPages = isRead && request.acceptsBytes === true;
+  return backend.call("Swarm.Request", { request, options: { ...options, acceptsPages } });
 }
 
-/**
- * Creates the leader's handler for read requests, and for write requests that older agents forward.
- */
-export const createEngineAdapter: EngineAdapterFactory = ({ control, ...leader }) => {
-  const taskCounts = new ServiceTaskCounter();
-  return async (request, checkHost, openChunks) => {
-    if (request.method !== "GET")
-      return handleWrite(request, (method, fields) => control(method, fields, checkHost));
+/** Creates the leader's handler for forwarded reads, and for any request from an older agent. */
+export const createEngineAdapter: EngineAdapterFactory =
+  ({ control, ...sources }) =>
+  async (request, checkHost, openChunks) => {
     try {
+      if (request.method !== "GET") {
+        const { handler, ...route } = findRoute(WRITE_ROUTES, request);
+        return await handler({
+          ...route,
+          control: async (method, fields) =>
+            unwrapControlResult(await control(method, fields, checkHost)),
+        });
+      }
       const { handler, ...route } = findRoute(READ_ROUTES, request);
       return await handler({
         ...route,
-        ...leader,
-        taskCounts,
+        ...sources,
         openChunks,
-        view: leader.context.view(),
+        view: sources.context.view(),
+        ask: async (method, fields) =>
+          unwrapControlResult(await handleQuery(sources, method, fields)),
       });
     } catch (error) {
       return toDockerErrorResponse(error);
     }
   };
-};
-
-async function handleWrite(
-  request: EngineRequest,
-  call: ControlRpcClient,
-): Promise<EngineResponse> {
-  try {
-    const { handler, ...route } = findRoute(WRITE_ROUTES, request);
-    return await handler({
-      ...route,
-      control: async (method, fields) => unwrapControlResult(await call(method, fields)),
-    });
-  } catch (error) {
-    return toDockerErrorResponse(error);
-  }
-}

@@ -5,13 +5,14 @@ import type {
   ControlResponseValue,
   EngineRequest,
   EngineResponse,
+  WorkloadQuery,
+  WorkloadQueryMethod,
+  WorkloadQueryValue,
 } from "../../../model/workload/index.ts";
-import type { Autoscaler, PublishedPortStatusSource } from "../../../orchestrator/index.ts";
-import { createBadRequestError } from "../../../orchestrator/index.ts";
+import { createBadRequestError, type ServiceTaskCounter } from "../../../orchestrator/index.ts";
 import type { ChunkStreamOpener, OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { decodeGoJson, type GoSchema } from "./schemas/go-schema.ts";
-import type { ServiceTaskCounter } from "../../../orchestrator/queries/task-counts.ts";
 
 /**
  * Maximum number of unknown fields that get individual warnings. A larger number of unknown fields
@@ -27,13 +28,20 @@ export interface RoutedRequest {
   readonly id: string;
 }
 
-/** The context of a read, which runs on the leader. */
-export interface SwarmReadContext extends RoutedRequest {
+/** The context of a read that only calls query methods, and can therefore run on any agent. */
+export interface SwarmQueryContext extends RoutedRequest {
+  /** Queries the leader. Throws `ControlError` if it rejects the request. */
+  readonly ask: <M extends WorkloadQueryMethod>(
+    method: M,
+    request: WorkloadQuery<M>,
+  ) => Promise<WorkloadQueryValue<M>>;
+}
+
+/** The context of a read that runs on the leader. */
+export interface SwarmReadContext extends SwarmQueryContext {
   readonly context: OrchestratorContext;
   /** Snapshot of all objects at the start of the request. */
   readonly view: WorkloadStateView;
-  readonly ports: PublishedPortStatusSource;
-  readonly autoscaler?: Pick<Autoscaler, "explain">;
   readonly taskCounts: ServiceTaskCounter;
   /** Set if the caller can receive a long list in chunks. */
   readonly openChunks?: ChunkStreamOpener | undefined;
@@ -49,6 +57,7 @@ export interface SwarmWriteContext extends RoutedRequest {
 }
 
 export type SwarmReadHandler = (call: SwarmReadContext) => EngineResponse | Promise<EngineResponse>;
+export type SwarmQueryHandler = (call: SwarmQueryContext) => Promise<EngineResponse>;
 export type SwarmWriteHandler = (call: SwarmWriteContext) => Promise<EngineResponse>;
 
 /**

@@ -1,15 +1,25 @@
 import type { EngineRequest } from "../../../model/workload/index.ts";
 import { createNotFoundError } from "../../../orchestrator/index.ts";
 import { createInternalServerError } from "./errors.ts";
-import { handleExplainRequest } from "../../../orchestrator/queries/explain.ts";
+import { handleExplainRequest } from "./explain.ts";
+import { iterateRows } from "./list.ts";
 import { inspectNetwork, listNetworks } from "./networks/read.ts";
 import { createNetwork, pruneNetworks, removeNetwork } from "./networks/write.ts";
 import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
 import { previewRebalance, startRebalance } from "./rebalance.ts";
-import type { RoutedRequest, SwarmReadHandler, SwarmWriteHandler } from "./request-context.ts";
+import type {
+  RoutedRequest,
+  SwarmQueryHandler,
+  SwarmReadHandler,
+  SwarmWriteHandler,
+} from "./request-context.ts";
 import { createSecretConfigHandlers } from "./secrets-configs.ts";
-import { getServiceDetails } from "../../../orchestrator/queries/service-details.ts";
-import { inspectService, listServices, listServiceVersions } from "./services/read.ts";
+import {
+  getServiceDetails,
+  inspectService,
+  listServices,
+  listServiceVersions,
+} from "./services/read.ts";
 import {
   createService,
   promoteServiceUpdate,
@@ -29,8 +39,16 @@ import { inspectTask, listTasks } from "./tasks.ts";
 const secrets = createSecretConfigHandlers("secret");
 const configs = createSecretConfigHandlers("config");
 
-/** Handlers by route. `*` matches an object name or ID. */
+/** The reads that an agent translates to query methods. `*` matches an object name or ID. */
+export const QUERY_ROUTES: Readonly<Record<string, SwarmQueryHandler>> = {
+  "GET /networks/*": inspectNetwork,
+  "GET /services/*/details": getServiceDetails,
+  "GET /swarm/why": handleExplainRequest,
+};
+
+/** The reads that the leader serves. */
 export const READ_ROUTES: Readonly<Record<string, SwarmReadHandler>> = {
+  ...QUERY_ROUTES,
   "GET /info": getClusterInfo,
   "GET /swarm": inspectSwarm,
   "GET /swarm/unlockkey": getUnlockKey,
@@ -44,11 +62,8 @@ export const READ_ROUTES: Readonly<Record<string, SwarmReadHandler>> = {
   "GET /secrets/*": secrets.inspect,
   "GET /configs": configs.list,
   "GET /configs/*": configs.inspect,
-  "GET /networks": listNetworks,
-  "GET /networks/*": inspectNetwork,
+  "GET /networks": (call) => listNetworks(call, iterateRows(call.view.networks)),
   "GET /services/*/versions": listServiceVersions,
-  "GET /services/*/details": getServiceDetails,
-  "GET /swarm/why": handleExplainRequest,
   "GET /swarm/rebalance": previewRebalance,
 };
 
@@ -74,17 +89,29 @@ export const WRITE_ROUTES: Readonly<Record<string, SwarmWriteHandler>> = {
   "POST /swarm/rebalance": startRebalance,
 };
 
+/** Returns the request's method and path with `*` in place of the object name, and that name. */
+function toPattern({ method, path }: EngineRequest): readonly [pattern: string, id: string] {
+  const [, table = "", id = "", ...rest] = path.split("/");
+  return [id === "" ? "" : `${method} /${[table, "*", ...rest].join("/")}`, id];
+}
+
+export function hasRoute(routes: object, request: EngineRequest): boolean {
+  return (
+    Object.hasOwn(routes, `${request.method} ${request.path}`) ||
+    Object.hasOwn(routes, toPattern(request)[0])
+  );
+}
+
 /** Matches a request to a route. Throws Docker's error if there is none. */
 export function findRoute<Handler>(
   routes: Readonly<Record<string, Handler>>,
   request: EngineRequest,
 ): RoutedRequest & { readonly handler: Handler } {
-  const { method, path } = request;
   const query = new URLSearchParams(request.query);
-  const exact = routes[`${method} ${path}`];
+  const exact = routes[`${request.method} ${request.path}`];
   if (exact !== undefined) return { handler: exact, request, query, id: "" };
-  const [, table = "", id = "", ...rest] = path.split("/");
-  const handler = id === "" ? undefined : routes[`${method} /${[table, "*", ...rest].join("/")}`];
+  const [pattern, id] = toPattern(request);
+  const handler = routes[pattern];
   if (handler === undefined) throw createNotFoundError("page not found");
   try {
     return { handler, request, query, id: decodeURIComponent(id) };

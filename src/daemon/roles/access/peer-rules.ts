@@ -127,6 +127,13 @@ export const PEER_AUTHORIZATION_RULES: {
   "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : createAdminOnlyRule()),
   ...buildControlMethodTable(() => createAdminOnlyRule),
   "Workload.List": createAdminOnlyRule,
+  "Service.Describe": createAdminOnlyRule,
+  "Service.CountReplicas": createAdminOnlyRule,
+  "Workload.Explain": createAdminOnlyRule,
+  "Workload.ExplainPort": createAdminOnlyRule,
+  // A worker's Engine API lists networks, and looks them up to attach containers.
+  "Network.List": open,
+  "Network.Describe": open,
   "Swarm.Services": createAdminOnlyRule,
   "Swarm.Tasks": createAdminOnlyRule,
   "Swarm.Nodes": createAdminOnlyRule,
@@ -190,9 +197,11 @@ export const PEER_AUTHORIZATION_RULES: {
 };
 
 /**
- * Reports whether the request lists or inspects swarm networks. A worker's Engine API sends such
- * requests to list networks and to attach containers.
+ * Reports whether the request is an older worker's form of `Network.List` or `Network.Describe`.
  */
 function readsNetworks({ method, path }: EngineRequest): boolean {
-  return method === "GET" && /^\/networks(\/[^/]+)?$/.test(path);
+  const [root, collection, name, ...rest] = path.split("/");
+  return (
+    method === "GET" && root === "" && collection === "networks" && name !== "" && rest.length === 0
+  );
 }

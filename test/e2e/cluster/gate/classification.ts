@@ -92,6 +92,7 @@ const METHODS = {
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
     Operator.AutopilotGetConfig; Operator.AutopilotHealth; Operator.Usage;
     Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close; Usage.Nodes; Usage.NodeHistory;
+    Network.List; Network.Describe;
   `,
   admin: `
     Acl.Read; Acl.Write; Acl.Delete; Swarm.Request; Swarm.Services; Swarm.Tasks; Swarm.Nodes;
@@ -102,7 +103,8 @@ const METHODS = {
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;
-    Usage.ServiceHistory;
+    Usage.ServiceHistory; Service.Describe; Service.CountReplicas; Workload.Explain;
+    Workload.ExplainPort;
     Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
   `,
   managers: `

@@ -1,5 +1,5 @@
 import type { MethodName } from "../../../../src/model/index.ts";
-import { CONTROL_METHODS } from "../../../../src/model/workload/index.ts";
+import { CONTROL_METHODS, QUERY_METHODS } from "../../../../src/model/workload/index.ts";
 import { DEFAULT_SWARM_SPEC } from "../../../../src/orchestrator/index.ts";
 import { NODE, type SampleTargets } from "./guarded-server.ts";
 
@@ -54,6 +54,12 @@ export function buildRpcSample(
     ...(method.startsWith("ConfigEntry") && {
       kind: "service-defaults",
       entry: { kind: "service-defaults", name: "web", fields: "{}" },
+    }),
+    ...(method in QUERY_METHODS && {
+      target: "web",
+      port: 80,
+      withSubnets: false,
+      withServices: false,
     }),
     ...(method === "Workload.List" && { namespace: "web" }),
     ...(method.startsWith("Usage") && {

@@ -77,23 +77,32 @@ describe("web UI lists", () => {
   });
 
   it("include orchestrator services that are not in the catalog, if the token may read them", async () => {
-    const workload = (Name: string, RunningTasks: number, DesiredTasks: number): object => ({
-      Spec: { Name },
-      ServiceStatus: { RunningTasks, DesiredTasks },
-    });
+    const counts = [
+      { name: "a", running: 1, desired: 2 },
+      { name: "gpu", running: 0, desired: 1 },
+      { name: "off", running: 0, desired: 0 },
+    ];
     const Problems = [
       { Code: "unschedulable", Severity: "critical", Service: "gpu", Message: "no node" },
     ];
+    let isServerOld = false;
     const { port } = await start({
       ...script,
       "Internal.Overview": () =>
         ({ Totals: { Services: 3 }, Problems }) as unknown as ClusterOverview,
+      "Service.CountReplicas": ({ options }) => {
+        if (isServerOld) throw new KvorumError("not-found", "Unknown method");
+        if (options.token !== "") throw new KvorumError("permission-denied", "Permission denied");
+        return { value: counts };
+      },
       "Swarm.Request": ({ options }) => {
         if (options.token !== "") throw new KvorumError("permission-denied", "Permission denied");
-        return {
-          status: 200,
-          body: [workload("a", 1, 2), workload("gpu", 0, 1), workload("off", 0, 0)],
-        };
+        assert.ok(isServerOld);
+        const body = counts.map(({ name, running, desired }) => ({
+          Spec: { Name: name },
+          ServiceStatus: { RunningTasks: running, DesiredTasks: desired },
+        }));
+        return { status: 200, body };
       },
     });
     const summarize = async (target: string): Promise<string[]> =>
@@ -101,14 +110,16 @@ describe("web UI lists", () => {
         `${Name} ${Status} ${Reason}`.trim(),
       );
     const [b, c] = ["b critical HTTP: refused", "c warning HTTP"];
-    assert.deepEqual(await summarize("services"), [
-      b,
-      "gpu critical no node",
-      "a warning",
-      c,
-      "off none",
-    ]);
-    assert.deepEqual(await summarize("services?token=app"), [b, c, "a passing"]);
+    for (isServerOld of [false, true]) {
+      assert.deepEqual(await summarize("services"), [
+        b,
+        "gpu critical no node",
+        "a warning",
+        c,
+        "off none",
+      ]);
+      assert.deepEqual(await summarize("services?token=app"), [b, c, "a passing"]);
+    }
   });
 
   it("list the instances of one service", async () => {

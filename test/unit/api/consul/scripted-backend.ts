@@ -105,6 +105,8 @@ const COORDINATE: NodeCoordinate = {
 
 const NO_ACL = { rows: {}, names: {} };
 
+const rejectAsNotFound = () => ({ error: { code: "not-found", message: "not found" } }) as const;
+
 /** A default response for every method, so that every route returns data. */
 const DEFAULTS: Required<Script> = {
   "KV.Apply": () => true,
@@ -182,9 +184,7 @@ const DEFAULTS: Required<Script> = {
   "Query.Resolve": () => ({ value: { query: QUERY, instances: [] }, meta: META }),
   "Query.Instances": () => ({ value: FOUND, meta: META }),
   "Query.Execute": () => ({ found: FOUND, failovers: 0, meta: META }),
-  ...buildControlMethodTable(
-    () => () => ({ error: { code: "not-found", message: "not found" } }) as const,
-  ),
+  ...buildControlMethodTable(() => rejectAsNotFound),
   "Workload.Apply": () => ({ value: { objects: [] } }),
   "Workload.List": () => ({
     value: {
@@ -198,6 +198,12 @@ const DEFAULTS: Required<Script> = {
     },
     meta: META,
   }),
+  "Service.Describe": rejectAsNotFound,
+  "Service.CountReplicas": () => ({ value: [] }),
+  "Workload.Explain": rejectAsNotFound,
+  "Workload.ExplainPort": rejectAsNotFound,
+  "Network.Describe": rejectAsNotFound,
+  "Network.List": () => ({ value: [], meta: META }),
   "Swarm.Request": () => ({ status: 200, body: [] }),
   "Swarm.Report": () => ({ known: true }),
   "Swarm.TellLogs": () => ({ isWanted: false }),

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { sendSwarmRequest } from "../../../../src/api/docker/swarm/index.ts";
+import { realClock } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
 
@@ -17,6 +18,7 @@ async function createService(container: object, respond: (method: string) => unk
     { call } as unknown as RpcBackend,
     { ...route, body, node: "", registryAuth: "" },
     { datacenter: "", token: "" },
+    realClock,
   );
   return { ...response, methods };
 }
@@ -56,5 +58,43 @@ describe("a Docker write on an agent", () => {
     const container = { Privileges: { NoNewPrivileges: true } };
     const { status, methods } = await createService(container, respondAsOldServer);
     assert.deepEqual({ status, methods }, { status: 503, methods: ["Service.Create"] });
+  });
+});
+
+describe("a Docker read on an agent", () => {
+  const TYPED_READS = {
+    "/networks": "Network.List",
+    "/networks/web": "Network.Describe",
+    "/services/web/details": "Service.Describe",
+    "/swarm/why?name=web": "Workload.Explain",
+    "/swarm/why?port=80": "Workload.ExplainPort",
+  };
+  const read = async (target: string, respond: (method: string) => unknown) => {
+    const methods: string[] = [];
+    const call = (method: string): unknown => {
+      methods.push(method);
+      return respond(method);
+    };
+    const [path = "", query = ""] = target.split("?");
+    const { status } = await sendSwarmRequest(
+      { call } as unknown as RpcBackend,
+      { method: "GET", path, query, version: "1.44", body: undefined, node: "", registryAuth: "" },
+      { datacenter: "", token: "" },
+      realClock,
+    );
+    return { status, methods };
+  };
+
+  it("tries its typed method, and falls back to Swarm.Request if the server lacks it", async () => {
+    for (const [target, method] of Object.entries(TYPED_READS))
+      assert.deepEqual((await read(target, respondAsOldServer)).methods, [method, "Swarm.Request"]);
+  });
+
+  it("does not fall back if the object is missing", async () => {
+    const error = { code: "not-found", message: "network web not found" };
+    assert.deepEqual(await read("/networks/web", () => ({ error })), {
+      status: 404,
+      methods: ["Network.Describe"],
+    });
   });
 });

@@ -66,11 +66,18 @@ describe("a Kubernetes workload with the name of another front end's service", (
   describe("in the error for a missing workload", () => {
     const target = { kind: "Deployment", namespace: "default", name: "web" } as const;
     const notFound = createNotFoundError(target);
-    const explain = (call: () => Promise<object>): Promise<unknown> =>
+    const explain = (call: (method: string) => Promise<object>): Promise<unknown> =>
       explainNotFound(new ResourceClient({ call } as unknown as RpcBackend, ""), target, notFound);
     const respondWith = (FrontEnd: string) => async () => ({
-      status: 200,
-      body: { Name: "web", Owner: { FrontEnd, Kind: "project", Name: "shop" } },
+      value: { Name: "web", Owner: { FrontEnd, Kind: "project", Name: "shop" } },
+    });
+
+    it("is read through Swarm.Request if the server lacks the typed method", async () => {
+      const error = await explain(async (method) => {
+        if (method !== "Swarm.Request") throw new KvorumError("not-found", "Unknown method");
+        return { status: 200, body: (await respondWith("compose")()).value };
+      });
+      assert.match(String(error), /managed by Compose project shop/);
     });
 
     it("names a Compose project, but not another Kubernetes object", async () => {

@@ -178,8 +178,11 @@ describe("a worker in a swarm that limits administrative calls to administrators
       "Swarm.Admit",
       { admission: { ...admission, managerAddress: "192.0.2.9:2377" } },
     ],
+    ["list the networks", true, "Network.List", {}],
+    ["describe a network", true, "Network.Describe", { target: "web" }],
+    ["describe a service", false, "Service.Describe", { target: "web" }],
     [
-      "inspect a network",
+      "inspect a network as an older agent does",
       true,
       "Swarm.Request",
       { request: { method: "GET", path: "/networks/web" } },

@@ -2,6 +2,7 @@ import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
 import type { EngineResponse } from "../../../../src/model/workload/index.ts";
 import { CONTROL_METHODS, type ControlRequest } from "../../../../src/model/workload/index.ts";
 import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
+import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
 import { FakeSwarm } from "../support/fake-swarm.ts";
 
 export interface ApiRequestOptions {
@@ -19,6 +20,7 @@ export class ApiSwarm extends FakeSwarm {
   #portFault = "";
   readonly #handle = createEngineAdapter({
     context: this.context,
+    taskCounts: new ServiceTaskCounter(),
     ports: {
       getPortError: () => this.#portFault,
     },

@@ -7,6 +7,7 @@ export const WORKLOAD_METHODS = [
   "Swarm.Services",
   "Swarm.Tasks",
   "Swarm.Nodes",
+  "Network.List",
   "Swarm.Request",
 ] as const satisfies readonly PagedMethodName[];
 
@@ -172,6 +173,11 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   "describes the work of one node": ["Swarm.Assignments", "Swarm.Networks"],
   "is computed in time slices, and has short rows": [
     "Internal.Overview",
+    "Service.Describe",
+    "Service.CountReplicas",
+    "Workload.Explain",
+    "Workload.ExplainPort",
+    "Network.Describe",
     "Usage.Nodes",
     "Usage.Services",
     "Usage.Tasks",

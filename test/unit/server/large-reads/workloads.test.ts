@@ -11,6 +11,7 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { buildResourceId, getMorePages } from "../../../../src/model/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
 import { readNamespace } from "../../../../src/server/endpoints/namespace.ts";
 import { CORE, TestApi } from "../../../support/kubernetes-api.ts";
 import { testOptions } from "../../api/consul/scripted-backend.ts";
@@ -62,7 +63,13 @@ describe("a large list of workloads, read through a follower", () => {
       orchestrator: (context) => {
         const leader = createOrchestrator(context);
         const ports = { getPortError: () => "" };
-        const request = createEngineAdapter({ context, ports, control: leader.control });
+        const taskCounts = new ServiceTaskCounter();
+        const request = createEngineAdapter({
+          context,
+          ports,
+          taskCounts,
+          control: leader.control,
+        });
         return { ...leader, request, start: async () => undefined };
       },
     });

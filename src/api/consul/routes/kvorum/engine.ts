@@ -125,6 +125,7 @@ async function handleEngineRequest(
     context.backend,
     request,
     parseWriteOptions(call, context),
+    context.platform.clock,
   );
   return toRouteResponse((await swarm?.refine?.(request, response)) ?? response, headers);
 }

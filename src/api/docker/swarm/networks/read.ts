@@ -1,10 +1,8 @@
-import { TimeSlicer } from "../../../../lib/platform/index.ts";
 import {
   type EngineResponse,
   isPredefinedNetwork,
   type NetworkRow,
 } from "../../../../model/workload/index.ts";
-import { requireNetwork } from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import {
   matchesFilter,
@@ -13,13 +11,11 @@ import {
   parseFilters,
 } from "../filters.ts";
 import { serializeNetwork } from "../json/network.ts";
-import { iterateRows, type ListRequest, respondWithList } from "../list.ts";
+import { type ListRequest, respondWithList } from "../list.ts";
 import { parseBool, parseStrictBoolParam } from "../query.ts";
-import { buildResponse, type SwarmReadContext, type SwarmReadHandler } from "../request-context.ts";
-import { serializeNetworkPeers } from "../../../../orchestrator/queries/network-peers.ts";
-import { serializeNetworkStatus } from "../../../../orchestrator/queries/network-status.ts";
+import { buildResponse, type RoutedRequest, type SwarmQueryHandler } from "../request-context.ts";
 
-type NetworkListRequest = ListRequest & Pick<SwarmReadContext, "view" | "query">;
+type NetworkListRequest = ListRequest & Pick<RoutedRequest, "query">;
 
 const FILTERS = ["driver", "type", "name", "id", "label", "scope", "dangling"];
 
@@ -27,7 +23,10 @@ const FILTERS = ["driver", "type", "name", "id", "label", "scope", "dangling"];
  * Handles `GET /networks` for swarm-scoped networks. As in Docker, filters treat every swarm
  * network as user-defined and unused.
  */
-export function listNetworks(call: NetworkListRequest): Promise<EngineResponse> {
+export function listNetworks(
+  call: NetworkListRequest,
+  networks: Iterable<NetworkRow>,
+): Promise<EngineResponse> {
   const filters = parseFilters(call, FILTERS);
   const matches = ({ id, spec }: NetworkRow): boolean =>
     !isPredefinedNetwork({ spec }) &&
@@ -38,22 +37,23 @@ export function listNetworks(call: NetworkListRequest): Promise<EngineResponse> 
     matchesFilter(filters, "scope", "swarm") &&
     matchesFilter(filters, "type", "custom") &&
     (filters.get("dangling") ?? []).every((text) => parseBool(text) !== false);
-  return respondWithList(call, iterateRows(call.view.networks), (network) =>
+  return respondWithList(call, networks, (network) =>
     matches(network) ? serializeNetwork(network, call.request.version) : undefined,
   );
 }
 
 /** `GET /networks/{id}` */
-export const inspectNetwork: SwarmReadHandler = async (call) => {
-  const { view, request, context } = call;
-  const network = requireNetwork(view, call.id);
-  const slices = new TimeSlicer(context.platform.clock);
-  const verbose = parseStrictBoolParam(call, "verbose");
+export const inspectNetwork: SwarmQueryHandler = async (call) => {
+  const { version } = call.request;
+  const { network, subnets, peers, services } = await call.ask("Network.Describe", {
+    target: call.id,
+    withSubnets: !isOlderApiVersion(version, "1.52"),
+    withServices: parseStrictBoolParam(call, "verbose"),
+  });
   return buildResponse(200, {
-    ...serializeNetwork(network, request.version),
-    ...(!isOlderApiVersion(request.version, "1.52") && {
-      Status: await slices.drive(serializeNetworkStatus(view, network)),
-    }),
-    ...(await slices.drive(serializeNetworkPeers(view, network, verbose))),
+    ...serializeNetwork(network, version),
+    ...(subnets && { Status: { IPAM: { Subnets: subnets } } }),
+    Peers: peers,
+    ...(services && { Services: services }),
   });
 };

@@ -1,6 +1,10 @@
 import { TimeSlicer } from "../../../../lib/platform/index.ts";
 import type { ServiceRow, ServiceSpec, UpdateConfig } from "../../../../model/workload/index.ts";
-import { findService } from "../../../../orchestrator/index.ts";
+import {
+  findService,
+  getServiceModeName,
+  getServiceStatus,
+} from "../../../../orchestrator/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import {
   matchesFilter,
@@ -11,8 +15,11 @@ import {
 import { serializeService, serializeServiceVersions } from "../json/service.ts";
 import { iterateRows, respondWithList } from "../list.ts";
 import { parseLenientBoolParam, parseStrictBoolParam } from "../query.ts";
-import { buildResponse, type SwarmReadHandler } from "../request-context.ts";
-import { getTaskCounts, type TaskCountsByService } from "../../../../orchestrator/queries/task-counts.ts";
+import {
+  buildResponse,
+  type SwarmQueryHandler,
+  type SwarmReadHandler,
+} from "../request-context.ts";
 
 const SECOND = 1e9;
 const UPDATE: UpdateConfig = {
@@ -26,8 +33,8 @@ const UPDATE: UpdateConfig = {
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
 /**
- * Handles `GET /services`. The Kvorum-specific parameter `brief=1` reduces each service to its name
- * and task counts.
+ * Handles `GET /services`. Older agents set the Kvorum-specific parameter `brief=1`, which reduces
+ * each service to its name and task counts.
  */
 export const listServices: SwarmReadHandler = async (call) => {
   const { view, request, context, taskCounts } = call;
@@ -69,31 +76,9 @@ export const inspectService: SwarmReadHandler = (call) => {
 export const listServiceVersions: SwarmReadHandler = ({ view, id }) =>
   buildResponse(200, serializeServiceVersions(findService(view, id)));
 
-const MODES = {
-  Replicated: "replicated",
-  Global: "global",
-  ReplicatedJob: "replicated-job",
-  GlobalJob: "global-job",
-} as const;
-
-export function getServiceModeName({ Mode }: ServiceSpec): string {
-  return MODES[Object.keys(Mode)[0] as keyof typeof MODES];
-}
-
-/** Returns the running, desired and completed task counts that `docker service ls` shows. */
-export function getServiceStatus(
-  counts: TaskCountsByService,
-  service: ServiceRow,
-): Readonly<Record<string, number>> {
-  const { running, completed, wanted } = getTaskCounts(counts, service);
-  const { Replicated, ReplicatedJob } = service.spec.Mode;
-  const isJob = service.job !== undefined;
-  return {
-    RunningTasks: running,
-    DesiredTasks: Replicated?.Replicas ?? ReplicatedJob?.MaxConcurrent ?? wanted,
-    CompletedTasks: isJob ? completed : 0,
-  };
-}
+/** Handles `GET /services/{id}/details`, a Kvorum extension. */
+export const getServiceDetails: SwarmQueryHandler = async ({ ask, id }) =>
+  buildResponse(200, await ask("Service.Describe", { target: id }));
 
 /** Fills in defaults for unset fields, for `?insertDefaults=true`. */
 function applyServiceDefaults(spec: ServiceSpec): ServiceSpec {

@@ -1,31 +1,25 @@
 import { createHash } from "node:crypto";
 import { stripPrefixLength } from "../../lib/util/subnet.ts";
-import type { NetworkRow, NodeRow, TaskRow } from "../../model/workload/index.ts";
-import { formatTaskName } from "../index.ts";
-import { isTaskTerminal } from "../plan/index.ts";
+import type {
+  NetworkDetails,
+  NetworkRow,
+  NodeRow,
+  ServiceOnNetwork,
+  TaskRow,
+  WorkloadQuery,
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { formatTaskName, requireNetwork } from "../control/references.ts";
+import { isTaskTerminal } from "../plan/index.ts";
+import type { QueryContext } from "./context.ts";
+import { countSubnetAddresses } from "./network-status.ts";
 
-interface ServiceOnNetwork {
-  readonly VIP: string;
-  readonly Ports: readonly string[];
-  readonly LocalLBIndex: number;
-  readonly Tasks: {
-    readonly Name: string;
-    readonly EndpointID: string;
-    readonly EndpointIP: string;
-    readonly Info: { readonly "Host IP": string };
-  }[];
-}
-
-/**
- * Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name.
- * Yields after each task.
- */
-export function* serializeNetworkPeers(
-  view: WorkloadStateView,
-  network: NetworkRow,
-  verbose: boolean,
-): Generator<void, Readonly<Record<string, unknown>>> {
+export function* describeNetwork(
+  { view }: QueryContext,
+  { target, withSubnets, withServices }: WorkloadQuery<"Network.Describe">,
+): Generator<void, NetworkDetails> {
+  const row = requireNetwork(view, target);
+  const { containers: _, ...network } = row;
   const tasks = view
     .tasksOfNetwork(network.id)
     .filter(
@@ -35,14 +29,18 @@ export function* serializeNetworkPeers(
   const nodes = [...new Set(tasks.map(({ nodeId }) => nodeId))].flatMap(
     (id) => view.nodes.get(id) ?? [],
   );
-  const peers = { Peers: nodes.map((node) => ({ Name: peerName(node), IP: node.status.address })) };
-  if (!verbose) return peers;
+  const details = {
+    network,
+    peers: nodes.map((node) => ({ Name: peerName(node), IP: node.status.address })),
+    ...(withSubnets && { subnets: yield* countSubnetAddresses(view, row) }),
+  };
+  if (!withServices) return details;
   const services: Record<string, ServiceOnNetwork> = {};
   for (const task of tasks) {
     services[task.serviceName] = addTask(view, network, task, services[task.serviceName]);
     yield;
   }
-  return { ...peers, Services: services };
+  return { ...details, services };
 }
 
 function addTask(

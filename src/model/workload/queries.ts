@@ -1,0 +1,150 @@
+import {
+  booleanSchema,
+  nonNegativeIntSchema,
+  oneOf,
+  optional,
+  stringSchema,
+} from "../../lib/util/schema.ts";
+import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
+import type { ControlResult } from "./control.ts";
+import type { ServiceTaskCounts } from "./engine-json.ts";
+import type { WorkloadExplainResponse } from "./explanation.ts";
+import type { OwnershipMetadata } from "./ownership.ts";
+import type { NetworkRow, UpdateStatus } from "./rows.ts";
+import type { Resources } from "./spec.ts";
+
+/**
+ * Describes a Docker, Compose or Kubernetes service in one format. It is also the response of
+ * `GET /services/{id}/details`.
+ */
+export interface ServiceDetails extends ServiceTaskCounts {
+  readonly ID: string;
+  readonly Name: string;
+  readonly Mode: "replicated" | "global" | "replicated-job" | "global-job";
+  readonly Owner: ServiceOwner;
+  readonly Image: string;
+  readonly Command: readonly string[];
+  readonly Reservations: Resources;
+  readonly Limits: Resources;
+  readonly Update: { readonly State: UpdateStatus["state"]; readonly Message: string } | null;
+  readonly Routes: readonly ServiceRoute[];
+  readonly Volumes: readonly ServiceVolume[];
+  /** Ordered from newest to oldest. */
+  readonly Versions: readonly ServiceVersionSummary[];
+}
+
+export interface ServiceOwner {
+  readonly FrontEnd: NonNullable<OwnershipMetadata["Owner"]>["FrontEnd"] | "docker";
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Namespace: string;
+}
+
+/** An address at which clients can reach a service. */
+export interface ServiceRoute {
+  readonly Kind: "http" | "port" | "host-port" | "dns";
+  readonly Address: string;
+  /** The task port that receives the traffic. */
+  readonly Target: string;
+}
+
+export interface ServiceVolume {
+  readonly Type: string;
+  readonly Source: string;
+  readonly Target: string;
+  readonly ReadOnly: boolean;
+  /** Host names of the nodes that hold the data of a local volume. */
+  readonly Nodes: readonly string[];
+}
+
+export interface ServiceVersionSummary {
+  readonly Number: number;
+  readonly Image: string;
+  /** `null` for the current version. */
+  readonly ReplacedAt: number | null;
+  readonly Unhealthy: boolean;
+  /** The fields that differ from the version before. */
+  readonly Changes: readonly string[];
+}
+
+export interface ServiceReplicaCount {
+  readonly name: string;
+  readonly running: number;
+  /** The desired number of tasks, or `null` for a job, whose tasks run to completion. */
+  readonly desired: number | null;
+}
+
+export interface NetworkDetails {
+  readonly network: Omit<NetworkRow, "containers">;
+  /** The address counts of each subnet, if they were requested. */
+  readonly subnets?: Readonly<Record<string, SubnetStatus>>;
+  /** The nodes that run tasks on the network. */
+  readonly peers: readonly { readonly Name: string; readonly IP: string }[];
+  /** The services on the network by name, if they were requested. */
+  readonly services?: Readonly<Record<string, ServiceOnNetwork>>;
+}
+
+export interface SubnetStatus {
+  readonly IPsInUse: number;
+  readonly DynamicIPsAvailable: number;
+}
+
+export interface ServiceOnNetwork {
+  readonly VIP: string;
+  readonly Ports: readonly string[];
+  readonly LocalLBIndex: number;
+  readonly Tasks: {
+    readonly Name: string;
+    readonly EndpointID: string;
+    readonly EndpointIP: string;
+    readonly Info: { readonly "Host IP": string };
+  }[];
+}
+
+const yields = <T>() => declareResponseType<ControlResult<T>>();
+
+/**
+ * The reads that the leader derives from the workloads. `target` is an ID, a name or an ID prefix.
+ * Older servers reject these methods with `not-found`.
+ */
+export const QUERY_METHODS = {
+  "Service.Describe": defineLeaderQueryMethod({ target: stringSchema }, yields<ServiceDetails>()),
+  "Service.CountReplicas": defineLeaderQueryMethod({}, yields<readonly ServiceReplicaCount[]>()),
+  /**
+   * Explains the placement of a task, or of all tasks of a service or node. `kind` restricts the
+   * type of object that `target` may match.
+   */
+  "Workload.Explain": defineLeaderQueryMethod(
+    { target: stringSchema, kind: optional(oneOf("service", "task", "node")) },
+    yields<WorkloadExplainResponse>(),
+  ),
+  /**
+   * Explains how a node routes connections to a published port. If `target` is empty, the service
+   * is the one that publishes the port.
+   */
+  "Workload.ExplainPort": defineLeaderQueryMethod(
+    { target: stringSchema, port: nonNegativeIntSchema, nodeId: stringSchema },
+    yields<WorkloadExplainResponse>(),
+  ),
+  "Network.Describe": defineLeaderQueryMethod(
+    { target: stringSchema, withSubnets: booleanSchema, withServices: booleanSchema },
+    yields<NetworkDetails>(),
+  ),
+} as const;
+
+type Methods = typeof QUERY_METHODS;
+export type WorkloadQueryMethod = keyof Methods;
+export type WorkloadQuery<M extends WorkloadQueryMethod> = Omit<
+  ReturnType<Methods[M]["request"]>,
+  "options"
+>;
+export type WorkloadQueryValue<M extends WorkloadQueryMethod> = Extract<
+  NonNullable<Methods[M]["response"]["type"]>["of"],
+  { readonly value: unknown }
+>["value"];
+
+/** Calls a query method on the leader. */
+export type WorkloadQueryClient = <M extends WorkloadQueryMethod>(
+  method: M,
+  request: WorkloadQuery<M>,
+) => Promise<ControlResult<WorkloadQueryValue<M>>>;

@@ -1,0 +1,25 @@
+import type { OrchestratorContext } from "../../server/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import type { Autoscaler } from "../autoscale/autoscaler.ts";
+import type { ServiceTaskCounter } from "./task-counts.ts";
+
+/** The store, and the state that exists only in the leader's memory. */
+export interface LeaderQuerySources {
+  readonly context: OrchestratorContext;
+  readonly ports: {
+    /**
+     * Returns why a port such as `8080/tcp` is not open on a node, or an empty string if no error
+     * is known.
+     */
+    getPortError(nodeId: string, port: string): string;
+  };
+  readonly autoscaler?: Pick<Autoscaler, "explain">;
+  readonly taskCounts: ServiceTaskCounter;
+}
+
+export interface QueryContext extends LeaderQuerySources {
+  /** Snapshot of all objects at the start of the query. */
+  readonly view: WorkloadStateView;
+  /** The Unix time in milliseconds at the start of the query. */
+  readonly now: number;
+}

@@ -1,0 +1,43 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
+import {
+  ControlError,
+  type ControlResult,
+  type WorkloadQuery,
+  type WorkloadQueryMethod,
+  type WorkloadQueryValue,
+} from "../../model/workload/index.ts";
+import type { LeaderQuerySources, QueryContext } from "./context.ts";
+import { explainPort, explainWorkload } from "./explain.ts";
+import { describeNetwork } from "./network-details.ts";
+import { describeService } from "./service-details.ts";
+import { countReplicas } from "./task-counts.ts";
+
+/** Each handler yields regularly, so that it can run in time slices. */
+const HANDLERS: {
+  readonly [M in WorkloadQueryMethod]: (
+    call: QueryContext,
+    request: WorkloadQuery<M>,
+  ) => Generator<void, WorkloadQueryValue<M>>;
+} = {
+  "Service.Describe": describeService,
+  "Service.CountReplicas": ({ view, taskCounts }) => countReplicas(view, taskCounts),
+  "Workload.Explain": explainWorkload,
+  "Workload.ExplainPort": explainPort,
+  "Network.Describe": describeNetwork,
+};
+
+/** Answers a query from one view of the store. A rejection is returned as a result. */
+export async function handleQuery<M extends WorkloadQueryMethod>(
+  sources: LeaderQuerySources,
+  method: M,
+  request: WorkloadQuery<M>,
+): Promise<ControlResult<WorkloadQueryValue<M>>> {
+  const { clock } = sources.context.platform;
+  const call = { ...sources, view: sources.context.view(), now: clock.wall() };
+  try {
+    return { value: await new TimeSlicer(clock).drive(HANDLERS[method](call, request)) };
+  } catch (error) {
+    if (!(error instanceof ControlError)) throw error;
+    return { error: error.failure };
+  }
+}

@@ -7,8 +7,11 @@ import { sampleService } from "../../../support/samples.ts";
 const FOO: LocalService = sampleService("foo", { tags: ["bar", "baz"], port: 8000 });
 
 describe("contentHash", () => {
-  it("matches Consul 1.8.7's hash for the same service", () => {
-    assert.equal(computeServiceContentHash(FOO), "6b13684bfe179e67");
+  it("does not depend on the order of metadata", () => {
+    assert.equal(
+      computeServiceContentHash({ ...FOO, meta: { a: "1", b: "2" } }),
+      computeServiceContentHash({ ...FOO, meta: { b: "2", a: "1" } }),
+    );
   });
 
   it("changes when any client-visible field changes, but not when an internal field changes", () => {

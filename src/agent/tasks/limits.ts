@@ -88,13 +88,6 @@ export const LOG_WATCH_RESYNC_INTERVAL_MS = 60_000;
 /** Maximum number of DNS servers that the engine uses for a container. */
 export const MAX_NAME_SERVERS = 3;
 /**
- * The sandbox pool waits this long after the last task start or exit before it creates or removes
- * sandboxes, so that pool maintenance does not slow down tasks.
- */
-export const SANDBOX_POOL_RESIZE_DELAY_MS = 1_000;
-/** Delay before retrying after the engine rejects a sandbox operation. */
-export const SANDBOX_RETRY_MS = 60_000;
-/**
  * Initial backoff for container restarts. The first restart is immediate, and the delay then
  * doubles from this value up to the maximum, as in Kubernetes.
  */

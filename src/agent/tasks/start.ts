@@ -95,8 +95,6 @@ export interface TaskRunnerOptions {
   readonly directory: string;
   /** Defaults to the probe for this machine. */
   readonly hostProbe?: HostProbe | undefined;
-  /** Number of spare network sandboxes to keep ready. Defaults to 0. */
-  readonly spareSandboxes?: number;
   /** Options for process tasks, or `undefined` to disable them. */
   readonly processes:
     | {
@@ -147,7 +145,7 @@ const NO_ENGINE =
  */
 export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskRunner {
   const { platform, logger, nodeId, port, registrations } = options;
-  const { spareSandboxes = 0, tls = () => undefined } = options;
+  const { tls = () => undefined } = options;
   const { clock } = platform;
   // Disable the listener limit, because every task that waits for a retry listens to this signal.
   setMaxListeners(0, scope.signal);
@@ -188,7 +186,6 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
           hostFiles: platform.files,
           pausedList: { files: platform.files, path: `${options.directory}/paused` },
           node,
-          spareSandboxes,
           sharedNetworks: options.sharedNetworks,
         });
   const processDirectory = `${options.directory}/processes`;
@@ -275,7 +272,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     removeAll: async () => {
       const hadContainers = tasks.all().some((task) => !isProcess(task));
       const isComplete = await tasks.removeAll();
-      if (isComplete) await containers?.removeSandboxes();
+      if (isComplete) await containers?.removePooledSandboxes();
       await taskFiles.removeAll();
       if (isComplete || !hadContainers) return;
       logger.warn("Cannot remove the containers of this node while its engine is unavailable");

@@ -4,15 +4,10 @@ import type { EngineSettings } from "./runtime.ts";
 
 /** The `engine` value that disables containers on this node, even if an engine is installed. */
 const NO_ENGINE = "none";
-/**
- * Maximum number of sandbox containers to create in advance. Each uses about 4 MB of memory and one
- * of the 1,023 ports of a Linux bridge.
- */
-const MAX_SPARE_SANDBOXES = 250;
 const MAX_PORT = 65_535;
 
 /**
- * Reads `engine`, `engine_api`, `enable_process_tasks`, `spare_sandboxes` and `publish_path`.
+ * Reads `engine`, `engine_api`, `enable_process_tasks` and `publish_path`.
  * Records an error for an address that is neither a Unix socket nor a TCP address.
  */
 export function readEngineSettings(reader: ConfigReader): EngineSettings {
@@ -21,11 +16,6 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
   if (path !== "auto" && path !== "agent" && path !== "kernel")
     reader.errors.push(`publish_path must be auto, agent or kernel, not ${JSON.stringify(path)}`);
   const none = reader.string("engine").trim() === NO_ENGINE;
-  const spareSandboxes = reader.number("spare_sandboxes", 0);
-  if (spareSandboxes < 0 || spareSandboxes > MAX_SPARE_SANDBOXES)
-    reader.errors.push(
-      `spare_sandboxes must be from 0 to ${MAX_SPARE_SANDBOXES}, not ${spareSandboxes}`,
-    );
   const taskPortAllowedCidrs = reader.strings("task_port_allowed_cidrs").map((cidr) => cidr.trim());
   for (const cidr of taskPortAllowedCidrs)
     if (parseCidr(cidr) === undefined)
@@ -37,7 +27,6 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
     host: none ? NO_ENGINE : readAddress(reader, "engine"),
     api: readAddress(reader, "engine_api"),
     processes,
-    spareSandboxes,
     ingressPorts: readIngressPorts(reader),
     publishPath: path === "kernel" || path === "agent" ? path : "auto",
   };

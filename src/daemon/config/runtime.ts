@@ -113,11 +113,6 @@ export interface EngineSettings {
    * default in dev mode.
    */
   readonly processes: boolean;
-  /**
-   * Number of sandbox (pause) containers to create in advance, so that a new task's network is
-   * already set up.
-   */
-  readonly spareSandboxes: number;
   /** Selects whether the agent or the kernel forwards connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
   /** The ports on which this node serves HTTP routes. A port that is not positive is disabled. */

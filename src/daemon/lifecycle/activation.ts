@@ -33,9 +33,9 @@ export async function startsAsNode(
   config: RuntimeConfig,
   { files, userId }: { readonly files: Pick<FileSystem, "size">; readonly userId: number },
 ): Promise<boolean> {
-  const { api, host, processes, spareSandboxes } = config.engine;
+  const { api, host, processes } = config.engine;
   const hasEngine = host !== "" && host !== "none";
-  if (api !== "" || hasEngine || spareSandboxes > 0 || (processes && !config.devMode)) return true;
+  if (api !== "" || hasEngine || (processes && !config.devMode)) return true;
   try {
     return (await files.size(getTaskDirectory(config, userId))) !== undefined;
   } catch (error) {

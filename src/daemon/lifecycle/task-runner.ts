@@ -174,7 +174,6 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       onAttachable: (listener) => overlay.onAttachable(listener),
     },
     directory,
-    spareSandboxes: config.engine.spareSandboxes,
     processes: config.engine.processes ? environment : undefined,
   });
   scope.use(options.usage.track(runner.measured));

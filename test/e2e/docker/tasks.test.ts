@@ -59,11 +59,7 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
 
   const engineTest = (
     name: string,
-    run: (
-      servers: FakeServers,
-      on: Daemon,
-      start: (spareSandboxes?: number) => TestNode,
-    ) => Promise<void>,
+    run: (servers: FakeServers, on: Daemon, start: () => TestNode) => Promise<void>,
   ): void => {
     it(name, async (t: TestContext) => {
       if (daemon === undefined) {
@@ -73,8 +69,8 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
       const engine = daemon.host;
       const servers = new FakeServers();
       const nodes: TestNode[] = [];
-      const start = (spareSandboxes = 0): TestNode => {
-        const node = new TestNode(servers, { engine, directory, spareSandboxes });
+      const start = (): TestNode => {
+        const node = new TestNode(servers, { engine, directory });
         nodes.push(node);
         return node;
       };
@@ -102,49 +98,41 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
     (await engine.docker("inspect", "-f", `{{.${field}}}`, id)).trim();
 
   engineTest(
-    "use a spare sandbox when possible, keep it across an agent restart and remove it on exit",
+    "keep a sandbox from the pool of version 0.1 until they end, while spare ones are removed",
     async (servers, engine, start) => {
-      const first = start(2);
-      await until(
-        "two spare sandboxes exist",
-        async () => (await sandboxes(engine)).length === 2,
-        60_000,
+      const run = async (...flags: readonly string[]): Promise<string> => {
+        const ofNode = ["-l", `com.docker.swarm.node.id=${NODE}`];
+        return (
+          await engine.docker("run", "-d", ...ofNode, ...flags, "busybox:latest", ...IDLE)
+        ).trim();
+      };
+      const used = await run("-l", "io.kvorum.sandbox");
+      await run("-l", "io.kvorum.sandbox");
+      const one = idle();
+      const name = buildTaskName(one);
+      const containerId = await run(
+        ...["--name", name, "--network", `container:${used}`],
+        ...["-l", `com.docker.swarm.task.id=${one.id}`, "-l", `com.docker.swarm.task.name=${name}`],
       );
-      const [plain, named] = [idle(), idle({ Hostname: "own" })];
-      servers.assign(plain);
-      servers.assign(named);
-      const getNetworkMode = async ({ id }: TaskRow): Promise<string> =>
-        inspectField(
-          engine,
-          (await servers.reached(id, "running")).containerId,
-          "HostConfig.NetworkMode",
-        );
-      const [kind, sandbox = ""] = (await getNetworkMode(plain)).split(":");
-      assert.equal(kind, "container");
-      assert.doesNotMatch(await getNetworkMode(named), /^container:/);
-      assert.equal(
-        first.registered.get(plain.id)?.address,
-        await inspectField(engine, sandbox, "NetworkSettings.Networks.bridge.IPAddress"),
-      );
-      await until(
-        "the used spare is replaced",
-        async () => (await sandboxes(engine)).length === 3,
-        60_000,
-      );
-
-      await first[Symbol.asyncDispose]();
-      start(0);
+      servers.assign(one);
+      const node = start();
+      assert.equal((await servers.reached(one.id, "running")).containerId, containerId);
       await until(
         "only the sandbox in use remains",
-        async () => (await sandboxes(engine, "-a")).join() === sandbox,
+        async () => (await sandboxes(engine, "-a")).join() === used,
         60_000,
       );
-      await engine.docker("kill", buildTaskName(plain));
-      await until(
-        "the sandbox is removed with its task",
-        async () => (await sandboxes(engine, "-a")).length === 0,
-        60_000,
+      assert.equal(
+        node.registered.get(one.id)?.address,
+        await inspectField(engine, used, "NetworkSettings.Networks.bridge.IPAddress"),
       );
+      await engine.docker("kill", used);
+      assert.match(
+        (await servers.reached(one.id, "failed")).error,
+        /the sandbox that held its network has ended/,
+      );
+      await node.runner.removeAll();
+      assert.deepEqual(await sandboxes(engine, "-a"), []);
     },
   );
 
@@ -167,55 +155,14 @@ describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => 
         ...labels,
         "busybox:latest",
       );
-      start(3);
+      start();
       await until(
         "the stray container is removed",
         async () => (await engine.docker("ps", "-aq", "--filter", "name=stray")).trim() === "",
         60_000,
       );
-      // The node removes old sandboxes before it pre-creates new ones, so this count includes only
-      // new, unused sandboxes.
-      await until(
-        "three spare sandboxes exist",
-        async () => (await sandboxes(engine)).length === 3,
-        60_000,
-      );
       assert.equal(await inspectField(engine, "database", "State.Running"), "true");
       await engine.docker("rm", "-f", "database");
-    },
-  );
-
-  engineTest(
-    "fail when their sandbox is removed, and the node replenishes its spares",
-    async (servers, engine, start) => {
-      const node = start(2);
-      await until(
-        "two spare sandboxes exist",
-        async () => (await sandboxes(engine)).length === 2,
-        60_000,
-      );
-      const one = idle();
-      servers.assign(one);
-      const { containerId } = await servers.reached(one.id, "running");
-      await engine.docker(
-        "rm",
-        "-f",
-        (await inspectField(engine, containerId, "HostConfig.NetworkMode")).replace(
-          "container:",
-          "",
-        ),
-      );
-      assert.match(
-        (await servers.reached(one.id, "failed")).error,
-        /the sandbox that held its network has ended/,
-      );
-      await until(
-        "the spare sandboxes are replenished",
-        async () => (await sandboxes(engine)).length === 2,
-        60_000,
-      );
-      await node.runner.removeAll();
-      assert.deepEqual(await sandboxes(engine, "-a"), []);
     },
   );
 

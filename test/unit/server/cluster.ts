@@ -57,7 +57,6 @@ export function createServerConfig(
       host: "",
       api: "",
       processes: false,
-      spareSandboxes: 0,
       ingressPorts: { http: 80, https: 443 },
       publishPath: "agent",
       taskPortAllowedCidrs: [],

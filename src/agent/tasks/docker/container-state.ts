@@ -72,10 +72,10 @@ export function getSandboxId(container: JsonObject): string | undefined {
 }
 
 /**
- * Reports whether a container belongs to the sandbox pool. A sandbox created for a specific task
- * has a task ID label and is not part of the pool.
+ * Reports whether a container is a sandbox that version 0.1 created in advance. A sandbox created
+ * for a specific task has a task ID label.
  */
-export function isSandbox(container: JsonObject): boolean {
+export function isPooledSandbox(container: JsonObject): boolean {
   const labels = getObjectField(container, "Labels");
   return LABEL_SANDBOX in labels && !(LABEL_TASK_ID in labels);
 }

@@ -1,6 +1,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
@@ -41,11 +42,11 @@ import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
 import { ContainerMountBuilder, type ContainerMountBuilderOptions } from "./mounts.ts";
 import { getDockerContainerName } from "./names.ts";
-import { type ContainerNetworkConfig, DockerNetworkManager } from "./networks.ts";
-import { createContainer, removeContainer } from "./operations.ts";
+import { DockerNetworkManager } from "./networks.ts";
+import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
 import { findRegistryAuth } from "./registry-auth.ts";
-import { canUseSandbox, SandboxPool } from "./sandboxes.ts";
+import { removePooledSandboxes } from "./sandboxes.ts";
 import {
   capCpuLimit,
   checkSecurityOptionsSupported,
@@ -64,7 +65,6 @@ export interface DockerTaskDriverOptions extends ContainerMountBuilderOptions {
   readonly logger: Logger;
   readonly nodeId: string;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
-  readonly spareSandboxes: number;
   node(): Promise<NodeDescription>;
 }
 
@@ -77,7 +77,6 @@ export class DockerTaskDriver implements TaskDriver {
   readonly #options: DockerTaskDriverOptions;
   readonly #engine: DockerClient;
   readonly #watch: ContainerWatcher;
-  readonly #pool: SandboxPool;
   readonly #images: ImagePuller;
   readonly #networks: DockerNetworkManager;
   readonly #volumes: DockerVolumeManager;
@@ -85,16 +84,13 @@ export class DockerTaskDriver implements TaskDriver {
   readonly #commands: ContainerCommandRunner;
   /** Names of newly created containers, which are known not to have started yet. */
   readonly #fresh = new Set<string>();
+  #mayHavePooledSandboxes = true;
 
   constructor(scope: Scope, options: DockerTaskDriverOptions) {
     const { engine, sharedNetworks } = options;
     this.#options = options;
     this.#engine = engine;
-    this.#watch = new ContainerWatcher(scope, {
-      ...options,
-      taskIn: (sandbox) => this.#pool.findTask(sandbox),
-    });
-    this.#pool = new SandboxPool(scope, { ...options, watch: this.#watch });
+    this.#watch = new ContainerWatcher(scope, options);
     this.#images = new ImagePuller(options);
     this.#networks = new DockerNetworkManager(scope, options);
     this.#volumes = new DockerVolumeManager(engine, this.#watch, options.nodeId);
@@ -102,7 +98,6 @@ export class DockerTaskDriver implements TaskDriver {
     this.#commands = new ContainerCommandRunner(engine);
     this.sandboxes = new DockerSandboxDriver({
       ...options,
-      pool: this.#pool,
       networks: this.#networks,
       volumes: this.#volumes,
       mounts: this.#mounts,
@@ -149,7 +144,7 @@ export class DockerTaskDriver implements TaskDriver {
       const expansion = expandTemplates(work, await this.#options.node());
       await this.#writePayloads(work, expansion);
       const call = { method: "POST", path: `/containers/${name}/start`, signal };
-      const start = () => this.#pool.pauseDuring(this.#engine.request(call));
+      const start = () => this.#engine.request(call);
       await wrapDockerErrors(() => this.#mounts.start(work, expansion.spec, start), {
         prefix: START_FAILED,
       });
@@ -161,7 +156,7 @@ export class DockerTaskDriver implements TaskDriver {
     }
     if (!state.running || state.health === "unhealthy") return undefined;
     if (state.sandbox === undefined || work.run !== undefined) return state.info;
-    const sandbox = await this.#pool.inspect(state.sandbox);
+    const sandbox = await inspectContainer(this.#engine, state.sandbox);
     return { ...state.info, address: sandbox?.info.address ?? "" };
   }
 
@@ -189,7 +184,7 @@ export class DockerTaskDriver implements TaskDriver {
         await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
       } else if (
         state.sandbox !== undefined &&
-        (await this.#pool.inspect(state.sandbox))?.running !== true
+        (await inspectContainer(this.#engine, state.sandbox))?.running !== true
       ) {
         error = "the sandbox that held its network has ended";
         await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
@@ -239,18 +234,16 @@ export class DockerTaskDriver implements TaskDriver {
   async remove(taskId: string): Promise<void> {
     // The list is newest first, so a sandbox is removed after the containers that joined it.
     const containers = await this.#watch.list(taskId);
-    for (const { id, name, sandbox, isRunning } of containers) {
+    for (const { id, name, isRunning } of containers) {
       this.#fresh.delete(name);
       // Stop a leftover container with Docker's default grace period. If that fails, the forced
       // removal below kills it.
       if (isRunning) await this.#engine.call({ method: "POST", path: `/containers/${id}/stop` });
-      if (sandbox !== undefined) this.#pool.adopt(taskId, sandbox);
       await removeContainer(this.#engine, id);
       if (this.#options.files.fixedOwner !== undefined)
         await removeFileWriterContainer(this.#engine, name);
     }
     await this.#volumes.removeScratch(taskId);
-    this.#pool.release(taskId);
     await this.#options.files.remove(taskId);
   }
 
@@ -258,9 +251,14 @@ export class DockerTaskDriver implements TaskDriver {
     return this.#volumes.removePersistent(volume);
   }
 
-  /** Removes all sandboxes. Called after the tasks are removed when the node leaves its cluster. */
-  async removeSandboxes(): Promise<void> {
-    await this.#pool.removeAll();
+  /** Removes the unused sandboxes of version 0.1's pool. A failure is only logged. */
+  async removePooledSandboxes(): Promise<void> {
+    try {
+      this.#mayHavePooledSandboxes &&= await removePooledSandboxes(this.#engine, this.#watch);
+    } catch (error) {
+      crashOnBug(error);
+      this.#options.logger.warn("Cannot remove spare sandboxes", { error: getErrorMessage(error) });
+    }
   }
 
   async listTaskIds(): Promise<readonly string[]> {
@@ -288,6 +286,7 @@ export class DockerTaskDriver implements TaskDriver {
         await this.#stopContainer(id, getTaskView(task.spec).main);
       }),
     );
+    await this.removePooledSandboxes();
   }
 
   get lostReason(): string | undefined {
@@ -301,7 +300,7 @@ export class DockerTaskDriver implements TaskDriver {
 
   async #create(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
     const joinsSandbox = work.run !== undefined && needsSandboxContainer(work.task);
-    const attachments = joinsSandbox ? undefined : await this.#attach(work, spec);
+    const attachments = joinsSandbox ? undefined : await this.#networks.attach(work);
     await this.sandboxes.holdVolumes(work, spec, signal);
     const mounts = await this.#mounts.prepare(work, spec);
     const name = getDockerContainerName(work);
@@ -313,20 +312,6 @@ export class DockerTaskDriver implements TaskDriver {
       signal,
     });
     if (isNew) this.#fresh.add(name);
-  }
-
-  /**
-   * Returns the network configuration for a task without a dedicated sandbox. The container joins
-   * a pre-created sandbox if one is available and suitable, and otherwise gets its own network
-   * namespace.
-   */
-  async #attach(work: TaskAssignment, spec: ContainerSpec): Promise<ContainerNetworkConfig> {
-    const { task } = work;
-    const sandbox = canUseSandbox(task, spec) ? await this.#pool.take(task.id) : undefined;
-    return {
-      ...(await this.#networks.attach(work)),
-      ...(sandbox !== undefined && { mode: `container:${sandbox}` }),
-    };
   }
 
   /**
@@ -348,7 +333,6 @@ export class DockerTaskDriver implements TaskDriver {
    */
   async #release(work: TaskAssignment): Promise<void> {
     if (work.run !== undefined) return this.#commands.forget(getDockerContainerName(work));
-    this.#pool.release(work.task.id);
     await this.#options.files.remove(work.task.id);
   }
 
@@ -363,10 +347,7 @@ export class DockerTaskDriver implements TaskDriver {
 
   async #inspect(work: TaskAssignment, signal: AbortSignal | undefined): Promise<ContainerState> {
     const path = `/containers/${getDockerContainerName(work)}/json`;
-    const state = parseContainerState(await this.#engine.object({ method: "GET", path, signal }));
-    if (state.sandbox !== undefined && work.run === undefined)
-      this.#pool.adopt(work.task.id, state.sandbox);
-    return state;
+    return parseContainerState(await this.#engine.object({ method: "GET", path, signal }));
   }
 
   async #writePayloads(work: TaskAssignment, expansion: ExpandedSpec): Promise<void> {

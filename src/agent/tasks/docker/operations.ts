@@ -1,6 +1,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import { wrapDockerErrors } from "./errors.ts";
+import { type ContainerState, parseContainerState } from "./container-state.ts";
+import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import type { ContainerNetworkConfig } from "./networks.ts";
 
 export interface ContainerCreateRequest {
@@ -35,6 +36,21 @@ export async function createContainer(
     await wrapDockerErrors(() => engine.request(connect), { ignoredStatuses: [403] });
   }
   return created !== undefined;
+}
+
+/** Inspects a container. Returns `undefined` if it does not exist. */
+export async function inspectContainer(
+  engine: DockerClient,
+  container: string,
+): Promise<ContainerState | undefined> {
+  try {
+    return parseContainerState(
+      await engine.object({ method: "GET", path: `/containers/${container}/json` }),
+    );
+  } catch (error) {
+    if (isDockerErrorWithStatus(error, 404)) return undefined;
+    throw error;
+  }
 }
 
 /** Removes a container with its anonymous volumes, unless it is already gone or being removed. */

@@ -6,7 +6,7 @@ import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { isSwarmId } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID } from "../labels.ts";
-import { getObjectField, isSandbox } from "./container-state.ts";
+import { getObjectField, isPooledSandbox } from "./container-state.ts";
 import { findTaskId } from "./ownership.ts";
 
 export interface OrphanedContainerCleanerOptions {
@@ -99,7 +99,7 @@ export class OrphanedContainerCleaner {
 
   async #remove(container: JsonObject): Promise<void> {
     const { engine } = this.#options;
-    if (!isSandbox(container) && (await findTaskId(engine, container)) === undefined) return;
+    if (!isPooledSandbox(container) && (await findTaskId(engine, container)) === undefined) return;
     const id = String(container["Id"]);
     // If the stop fails, the forced removal below kills the container.
     await engine.call({ method: "POST", path: `/containers/${id}/stop` });

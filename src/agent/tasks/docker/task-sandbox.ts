@@ -18,14 +18,14 @@ import { wrapDockerErrors } from "./errors.ts";
 import { type ContainerMountBuilder, mountToJson } from "./mounts.ts";
 import { getSandboxName } from "./names.ts";
 import type { ContainerNetworkConfig, DockerNetworkManager } from "./networks.ts";
-import { createContainer, removeContainer } from "./operations.ts";
-import type { SandboxPool } from "./sandboxes.ts";
+import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
+import { buildBaseSandboxConfig, ensureSandboxImage } from "./sandboxes.ts";
 import { VOLUMES_DIRECTORY, VolumeFileAccessor } from "./volume-access.ts";
 import type { DockerVolumeManager } from "./volumes.ts";
 
 export interface DockerSandboxDriverOptions {
   readonly engine: DockerClient;
-  readonly pool: SandboxPool;
+  readonly nodeId: string;
   readonly networks: DockerNetworkManager;
   readonly volumes: DockerVolumeManager;
   readonly mounts: ContainerMountBuilder;
@@ -74,11 +74,12 @@ function getAssignedAddress({ networks }: TaskRow): string {
 }
 
 /**
- * Creates dedicated sandboxes for tasks. A dedicated sandbox runs the same idle process as a pooled
- * sandbox, but has the task's labels, networks, ports and volumes.
+ * Creates the sandboxes of tasks. A sandbox runs an idle process, and has its task's labels,
+ * networks, ports and volumes.
  */
 export class DockerSandboxDriver implements SandboxDriver {
   readonly #options: DockerSandboxDriverOptions;
+  #imageCheck: Promise<void> | undefined;
 
   constructor(options: DockerSandboxDriverOptions) {
     this.#options = options;
@@ -86,7 +87,7 @@ export class DockerSandboxDriver implements SandboxDriver {
 
   async find(work: TaskAssignment): Promise<TaskSandbox | undefined> {
     if (!needsSandboxContainer(work.task)) return this.#buildPlaceholder(work);
-    const state = await this.#options.pool.inspect(getSandboxName(work.task));
+    const state = await inspectContainer(this.#options.engine, getSandboxName(work.task));
     if (state?.running !== true) return undefined;
     const { address, ports } = state.info;
     const own = work.task.networks.flatMap(({ addresses }) => addresses.map(stripPrefixLength));
@@ -96,7 +97,7 @@ export class DockerSandboxDriver implements SandboxDriver {
   }
 
   async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskSandbox> {
-    const { engine, pool, networks, volumes, removeLeftovers } = this.#options;
+    const { engine, networks, volumes, removeLeftovers } = this.#options;
     if (!needsSandboxContainer(work.task)) {
       await networks.attach(work);
       return this.#buildPlaceholder(work);
@@ -107,7 +108,7 @@ export class DockerSandboxDriver implements SandboxDriver {
     const taskVolumes = await volumes.create(work);
     await this.#create(work, { taskVolumes, attachments: await networks.attach(work), signal });
     const start = { method: "POST", path: `/containers/${name}/start`, signal };
-    await wrapDockerErrors(() => pool.pauseDuring(engine.request(start)), {
+    await wrapDockerErrors(() => engine.request(start), {
       prefix: "starting the sandbox failed: ",
     });
     const access = new VolumeFileAccessor(engine, name);
@@ -148,7 +149,7 @@ export class DockerSandboxDriver implements SandboxDriver {
       readonly signal: AbortSignal;
     },
   ): Promise<void> {
-    const { engine, pool, mounts } = this.#options;
+    const { engine, nodeId, mounts } = this.#options;
     const { taskVolumes, attachments, signal } = settings;
     const { task } = work;
     const node = await this.#options.node();
@@ -157,8 +158,10 @@ export class DockerSandboxDriver implements SandboxDriver {
     const held = [...taskVolumes.map((Source) => ({ Source })), ...emulated.flat()].map(
       toHeldMount,
     );
+    this.#imageCheck ??= ensureSandboxImage(engine).finally(() => (this.#imageCheck = undefined));
+    await this.#imageCheck;
     const body = buildTaskSandboxConfig(task, {
-      base: await pool.prepareConfig(),
+      base: buildBaseSandboxConfig(nodeId),
       spec: attachments === NO_NETWORK ? undefined : expandTemplates(work, node).spec,
       mounts: [...new Map(held.map((mount) => [mount.Source, mountToJson(mount)])).values()],
       attachments,

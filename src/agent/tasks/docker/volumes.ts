@@ -87,7 +87,7 @@ export class DockerVolumeManager {
    */
   async removePersistent(volume: VolumeRow): Promise<void> {
     const name = getPersistentVolumeName(volume);
-    for (const { Id, State, Mounts } of await this.#watch.all(undefined, LABEL_TASK_ID)) {
+    for (const { Id, State, Mounts } of await this.#watch.all(LABEL_TASK_ID)) {
       const mounts = isJsonArray(Mounts) ? Mounts.filter(isJsonObject) : [];
       if (State !== "running" && State !== "paused" && mounts.some(({ Name }) => Name === name))
         await removeContainer(this.#engine, String(Id));

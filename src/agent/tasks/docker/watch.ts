@@ -3,7 +3,6 @@ import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
-import { getSandboxId } from "./container-state.ts";
 import { findTaskId } from "./ownership.ts";
 
 export interface ContainerWatcherOptions {
@@ -11,8 +10,6 @@ export interface ContainerWatcherOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
-  /** Returns the ID of the task that uses a sandbox. */
-  taskIn(sandbox: string): string | undefined;
 }
 
 export interface TaskContainer {
@@ -20,7 +17,6 @@ export interface TaskContainer {
   readonly name: string;
   readonly taskId: string;
   readonly isRunning: boolean;
-  readonly sandbox: string | undefined;
 }
 
 /** Lists this node's task containers and notifies subscribers of their events. */
@@ -40,10 +36,11 @@ export class ContainerWatcher {
           label: [`${LABEL_NODE_ID}=${nodeId}`],
           event: ["die", "destroy", "health_status"],
         },
-        onEvent: ({ id, attributes }) => {
+        onEvent: ({ attributes }) => {
           const taskId = attributes[LABEL_TASK_ID];
           if (taskId !== undefined) this.notify(taskId, attributes["exitCode"]);
-          else for (const key of [LABEL_SANDBOX, options.taskIn(id) ?? ""]) this.notify(key);
+          // A pooled sandbox does not name the task that uses it.
+          else if (LABEL_SANDBOX in attributes) this.notifyAll();
         },
         // Events may have been missed while disconnected, so make every task inspect its container.
         onConnected: () => this.notifyAll(),
@@ -53,10 +50,7 @@ export class ContainerWatcher {
     );
   }
 
-  /**
-   * Subscribes to a task's container events until disposed. Pass `LABEL_SANDBOX` to subscribe to
-   * all sandboxes.
-   */
+  /** Subscribes to a task's container events until disposed. */
   subscribe(taskId: string): ContainerSubscription {
     const changes = new ContainerSubscription(() => {
       subscribers.delete(changes);
@@ -74,10 +68,7 @@ export class ContainerWatcher {
 
   /** Lists the containers of this node's tasks, running or not, or only those of one task. */
   async list(taskId?: string): Promise<readonly TaskContainer[]> {
-    const all = await this.all(
-      undefined,
-      taskId === undefined ? LABEL_TASK_ID : `${LABEL_TASK_ID}=${taskId}`,
-    );
+    const all = await this.all(taskId === undefined ? LABEL_TASK_ID : `${LABEL_TASK_ID}=${taskId}`);
     const owners = await Promise.all(
       all.map((container) => findTaskId(this.#options.engine, container)),
     );
@@ -90,7 +81,6 @@ export class ContainerWatcher {
           name: String(container["Names"]).slice(1),
           taskId: owner,
           isRunning: container["State"] === "running",
-          sandbox: getSandboxId(container),
         },
       ];
     });
@@ -106,7 +96,7 @@ export class ContainerWatcher {
    * Lists this node's containers with the given labels, including sandboxes, in the engine's
    * format.
    */
-  async all(signal?: AbortSignal, ...labels: readonly string[]): Promise<readonly JsonObject[]> {
+  async all(...labels: readonly string[]): Promise<readonly JsonObject[]> {
     const filters = encodeURIComponent(
       JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#options.nodeId}`, ...labels] }),
     );
@@ -114,7 +104,6 @@ export class ContainerWatcher {
       await this.#options.engine.list({
         method: "GET",
         path: `/containers/json?all=1&filters=${filters}`,
-        signal,
       })
     ).filter(isJsonObject);
   }

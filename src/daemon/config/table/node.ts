@@ -209,14 +209,11 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
     "Address on which to serve the cluster-wide Docker Engine API: unix://PATH or tcp://IP:PORT.",
     { flag: "engine-api", own: true },
   ),
-  intSetting(
-    "spare_sandboxes",
-    "Number of sandbox containers to create in advance, each with a network ready for a task. Speeds up the start of tasks that have no ports or networks.",
-    {
-      flag: "spare-sandboxes",
-      own: true,
-    },
-  ),
+  intSetting("spare_sandboxes", "Ignored: agents no longer create sandboxes in advance.", {
+    flag: "spare-sandboxes",
+    own: true,
+    effect: "none",
+  }),
   boolSetting(
     "enable_process_tasks",
     "Allows tasks with the image `process` to run as plain processes on this node. Enabled by -dev.",

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { buildContainerConfig } from "../../../../src/agent/tasks/docker/container.ts";
 import { findRegistryAuth } from "../../../../src/agent/tasks/docker/registry-auth.ts";
-import { canUseSandbox } from "../../../../src/agent/tasks/docker/sandboxes.ts";
 import {
   capCpuLimit,
   checkSecurityOptionsSupported,
@@ -66,7 +65,6 @@ describe("the engine's container settings", () => {
       { spec, mounts: { Mounts: [] }, attachments },
     );
     assert.match(JSON.stringify(config), /"SecurityOpt":\["apparmor=web"\].*"NetworkMode":"none"/);
-    assert.equal(canUseSandbox(row, spec), false);
     assert.throws(() => checkSecurityOptionsSupported(row.spec, {}), /does not support AppArmor/);
   });
 

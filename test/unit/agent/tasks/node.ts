@@ -24,10 +24,7 @@ export class TestNode implements AsyncDisposable {
 
   constructor(
     port: FakeServers,
-    options: Pick<
-      TaskRunnerOptions,
-      "engine" | "directory" | "sharedNetworks" | "spareSandboxes" | "hostProbe"
-    > & {
+    options: Pick<TaskRunnerOptions, "engine" | "directory" | "sharedNetworks" | "hostProbe"> & {
       readonly processes?: boolean;
       readonly clock?: Clock;
       readonly nodeId?: string;
@@ -53,7 +50,6 @@ export class TestNode implements AsyncDisposable {
       engine: options.engine,
       hostProbe: options.hostProbe,
       sharedNetworks: options.sharedNetworks,
-      spareSandboxes: options.spareSandboxes ?? 0,
       directory: options.directory,
       processes:
         options.processes === true ? { workingDirectory: "/", env: process.env } : undefined,

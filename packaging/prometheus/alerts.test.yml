@@ -72,6 +72,17 @@ tests:
           - { value: 1, labels: 'ALERTS{alertname="KvorumDiskFilling",alertstate="firing",severity="warning",node="filling"}' }
           - { value: 1, labels: 'ALERTS{alertname="KvorumDiskAlmostFull",alertstate="firing",severity="critical",node="full"}' }
 
+  # A node that has recovered by removing images, and one that has not.
+  - interval: 1m
+    input_series:
+      - { series: 'consul_node_disk_pressure{instance="recovered"}', values: 0 0 1 1 0 }
+      - { series: 'consul_node_disk_pressure{instance="short"}', values: 0 1 1 1 1 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumNodeDiskPressure",alertstate="firing",severity="critical",instance="short"}' }
+
   # Servers whose next snapshot needs 10%, 80% and, for two minutes, all of the available space.
   - interval: 1m
     input_series:

@@ -68,6 +68,15 @@ groups:
           summary: "The data disk of {{ $labels.node }} is {{ $value | humanizePercentage }} full"
           description: "A server cannot write to a full disk. Free space now."
 
+      - alert: KvorumNodeDiskPressure
+        expr: consul_node_disk_pressure == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} is short of disk space and gets no new tasks"
+          description: "Removing unused images did not help. Free space on the file systems of Docker and of the data directory."
+
       # The next snapshot needs as much space as the data, so these can fire on a half-empty disk.
       - alert: KvorumSnapshotSpaceLow
         expr: consul_raft_disk_needed_bytes / consul_raft_disk_available_bytes > 0.7

@@ -90,6 +90,7 @@ import type {
   NodeAssignments,
   NodeNetworks,
   NodeReport,
+  NodeReportResult,
 } from "./workload/calls.ts";
 import { CONTROL_METHODS } from "./workload/control-methods.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
@@ -136,6 +137,7 @@ const nodeReport = record<NodeReport>({
   description: optional(
     validateListedFields({
       Hostname: stringSchema,
+      DiskPressure: optional(stringSchema),
       MissingCapabilities: optional(missingCapabilities),
     }),
   ),
@@ -143,6 +145,7 @@ const nodeReport = record<NodeReport>({
   issuer: optional(stringSchema),
   leaving: optional(booleanSchema),
   stopping: optional(booleanSchema),
+  images: optional(list(stringSchema)),
   removedVolumes: optional(list(stringSchema)),
   // The schema accepts any string as the task state, because the handler validates it.
   statuses: list(
@@ -485,7 +488,7 @@ export const RPC_METHODS = {
    */
   "Swarm.Report": defineWriteMethod(
     { report: nodeReport },
-    declareResponseType<{ readonly known: boolean }>(),
+    declareResponseType<NodeReportResult>(),
   ),
   /**
    * Admits a node that presents a join token secret. Rejects with code `permission-denied` if the

@@ -50,6 +50,7 @@ export type ProblemCode =
   | "node-down"
   | "node-draining"
   | "engine-down"
+  | "disk-pressure"
   | "check-failing"
   | "unschedulable"
   | "dependency-unmet"

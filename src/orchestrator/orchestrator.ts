@@ -1,3 +1,4 @@
+import { TimeSlicer } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { SerialQueue } from "../lib/util/serial-queue.ts";
@@ -21,6 +22,7 @@ import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing-publisher.ts";
 import { StreamRelay } from "./streams/relay.ts";
 import { resolveStreamTarget } from "./streams/target.ts";
+import { findUnusedImages } from "./unused-images.ts";
 import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
 /**
@@ -130,7 +132,13 @@ export function createOrchestrator(
     // tasks that are not in its store yet.
     report: onceReady(async (report) => {
       await deleteRemovedVolumes(context, report);
-      return reports.submit(report);
+      const result = await reports.submit(report);
+      if (report.images === undefined || !result.known) return result;
+      const search = findUnusedImages(context.view(), report.images);
+      return {
+        ...result,
+        unusedImages: await new TimeSlicer(context.platform.clock).drive(search),
+      };
     }),
     async summarize() {
       if (context.view().cluster === undefined) return undefined;

@@ -19,6 +19,7 @@ import type {
   NodeAdmissionRequest,
   NodeAdmissionResult,
   NodeReport,
+  NodeReportResult,
   PendingTaskStream,
   ReceivedFrames,
   RoutingTableUpdate,
@@ -77,7 +78,7 @@ export interface OrchestratorService {
   ): Promise<ResourceWriteResult>;
   deleteObject(request: MethodRequest<"Kubernetes.Delete">): Promise<ResourceWriteResult>;
   readonly query: WorkloadQueryClient;
-  report(report: NodeReport): Promise<{ readonly known: boolean }>;
+  report(report: NodeReport): Promise<NodeReportResult>;
   /**
    * Summarizes the services and nodes, or resolves with `undefined` if there is no swarm. Unlike
    * the other methods, it is also called on followers.

@@ -34,6 +34,8 @@ export interface NodeDescriberOptions {
   missingCapabilities(): Promise<MissingCapabilities>;
   /** Returns the node's TLS info, or `undefined` if it has no certificate yet. */
   tls(): NodeDescription["TLSInfo"];
+  /** Returns why the node has no room for new tasks, if it has none. */
+  diskPressure(): string | undefined;
   /** Called with the first description and on every change. */
   onChange(description: NodeDescription): void;
 }
@@ -41,30 +43,35 @@ export interface NodeDescriberOptions {
 /** Describes this node at startup, periodically, and when its engine fails or recovers. */
 export class NodeDescriber {
   readonly #options: NodeDescriberOptions;
+  #wake = new AbortController();
   #last: NodeDescription | undefined;
   #resolveFirst: () => void = () => undefined;
   readonly #first = new Promise<void>((resolve) => (this.#resolveFirst = resolve));
 
   constructor(scope: Scope, options: NodeDescriberOptions) {
     this.#options = options;
-    let wake = new AbortController();
-    options.monitor?.onChange(() => wake.abort());
-    scope.signal.addEventListener("abort", () => wake.abort(), { once: true });
+    options.monitor?.onChange(() => this.refresh());
+    scope.signal.addEventListener("abort", () => this.refresh(), { once: true });
     scope.spawn("node description", async (signal) => {
       await options.monitor?.probed;
       while (!signal.aborted) {
-        wake = new AbortController();
+        this.#wake = new AbortController();
         const read = await this.#read();
         await sleepUnlessAborted(
           options.clock,
           read ? NODE_DESCRIPTION_REFRESH_MS : RETRY_MAX_MS,
-          wake.signal,
+          this.#wake.signal,
         );
       }
       // Release the tasks that are waiting for the description, so that they do not delay the
       // agent's shutdown.
       this.#resolveFirst();
     });
+  }
+
+  /** Describes the node again without waiting for the next period. */
+  refresh(): void {
+    this.#wake.abort();
   }
 
   /** Resolves with the description. Rejects with code `unavailable` if the agent stops first. */
@@ -105,6 +112,7 @@ export class NodeDescriber {
       ...(outage && { containers: { reason: outage.reason } }),
     };
     const tlsInfo = tls();
+    const pressure = this.#options.diskPressure();
     return {
       ...base,
       FeatureLevel: TASK_FEATURE_LEVEL,
@@ -114,6 +122,7 @@ export class NodeDescriber {
       },
       ...(tlsInfo && { TLSInfo: tlsInfo }),
       ...(Object.keys(missing).length > 0 && { MissingCapabilities: missing }),
+      ...(pressure !== undefined && { DiskPressure: pressure }),
       ...(outage && { EngineOutage: outage.isLost ? "lost" : "recent" }),
     };
   }

@@ -8,6 +8,7 @@ import type {
   NetworkRow,
   NodeAssignments,
   NodeReport,
+  NodeReportResult,
   PortConfig,
   TaskField,
   TaskLogOptions,
@@ -21,8 +22,8 @@ export interface TaskDispatcherClient {
    * minutes with the current state. Never returns stale state. Rejects if no server is reachable.
    */
   assignments(minIndex: number, signal: AbortSignal): Promise<ReadResponse<NodeAssignments>>;
-  /** Sends a status report. `known` is false if this node is not in the cluster. */
-  report(report: NodeReport): Promise<{ readonly known: boolean }>;
+  /** Sends a status report. */
+  report(report: NodeReport): Promise<NodeReportResult>;
 }
 
 /** A running task, as registered in the service catalog. */

@@ -132,3 +132,24 @@ export const MAX_TASK_OUTCOMES = 2_000;
 export const HOST_STATE_TIMEOUT_MS = 1_000;
 /** Tasks that exit within this time share one query. */
 export const HOST_STATE_CACHE_MS = 100;
+
+export const DISK_CHECK_INTERVAL_MS = 10_000;
+/**
+ * A node is under disk pressure while less than its reserve is free. The reserve is capped, because
+ * a few percent of a large disk are still plenty.
+ */
+export const DISK_RESERVE_RATIO = 0.05;
+export const DISK_RESERVE_MAX_BYTES = 5 * 2 ** 30;
+/** Pressure ends once this many reserves are free, so that a node does not flap. */
+export const PRESSURE_END_RESERVES = 1.5;
+/** Unused images are removed while fewer than this many reserves are free. */
+export const IMAGE_REMOVAL_RESERVES = 3;
+/** Minimum pause between attempts to remove images, each of which asks the leader. */
+export const IMAGE_REMOVAL_INTERVAL_MS = 60_000;
+/** Maximum number of pulled images on record. The least recently used are forgotten, and stay. */
+export const MAX_PULLED_IMAGES = 2000;
+
+/** The default limits of a container's log, which are also those of a kubelet. */
+export const LOG_ROTATION = { "max-size": "10m", "max-file": "5" } as const;
+/** How long the agent trusts what it has found out about the engine's default log options. */
+export const LOG_DEFAULTS_TTL_MS = 10 * 60_000;

@@ -23,10 +23,12 @@ import {
 import type { LocalTaskLister } from "../usage/index.ts";
 import { findContainerSpec, selectContainerAttempt } from "./container-attempts.ts";
 import { NodeDescriber } from "./description.ts";
-import { DockerTaskDriver } from "./docker/driver.ts";
+import { DiskPressureMonitor } from "./disk-pressure.ts";
+import { DockerTaskDriver, type DockerTaskDriverOptions } from "./docker/driver.ts";
 import { EngineMonitor } from "./docker/monitor.ts";
 import { getDockerContainerName } from "./docker/names.ts";
 import { OrphanedContainerCleaner } from "./docker/orphan-cleaner.ts";
+import { PulledImageStore } from "./docker/pulled-images.ts";
 import { TaskError } from "./errors.ts";
 import { FileVolumeWriter } from "./file-volumes.ts";
 import { createHostProbe, type HostProbe, HostShutdownTracker } from "./host-shutdown.ts";
@@ -68,6 +70,7 @@ export interface TaskRunnerOptions {
     | "growingFiles"
     | "web"
     | "grpc"
+    | "metrics"
   >;
   readonly logger: Logger;
   readonly port: TaskDispatcherClient;
@@ -153,41 +156,29 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
   if (options.engine !== undefined && engineError !== undefined)
     logger.warn("Cannot run containers", { reason: engineError });
-  const engine =
+  const docker =
     options.engine === undefined || engineError !== undefined
       ? undefined
-      : scope.use(new DockerClient(parseDockerHost(options.engine), clock));
-  const monitor = engine && new EngineMonitor(scope, { engine, clock, logger });
+      : connectEngine(scope, options.engine, options);
+  const { engine, monitor, orphanCleaner, pulledImages } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = new TaskFileStore(platform.privateFiles, {
     nodeId,
     onDisk: `${options.directory}/files`,
   });
-  const orphanCleaner =
-    engine &&
-    new OrphanedContainerCleaner({
-      engine,
-      logger,
-      nodeId,
-      owner: resolve(options.directory),
-      platform,
-    });
   const containers =
-    engine === undefined || monitor === undefined || orphanCleaner === undefined
-      ? undefined
-      : new DockerTaskDriver(scope, {
-          engine,
-          monitor,
-          orphanCleaner,
-          nodeId,
-          clock,
-          logger,
-          files: taskFiles,
-          hostFiles: platform.files,
-          pausedList: { files: platform.files, path: `${options.directory}/paused` },
-          node,
-          sharedNetworks: options.sharedNetworks,
-        });
+    docker &&
+    new DockerTaskDriver(scope, {
+      ...docker,
+      nodeId,
+      clock,
+      logger,
+      files: taskFiles,
+      hostFiles: platform.files,
+      pausedList: { files: platform.files, path: `${options.directory}/paused` },
+      node,
+      sharedNetworks: options.sharedNetworks,
+    });
   const processDirectory = `${options.directory}/processes`;
   const processes =
     options.processes === undefined
@@ -205,6 +196,15 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     containers ?? unavailableDriver("containers", engineError ?? NO_ENGINE);
   const getDriver = (task: TaskRow): TaskDriver =>
     isProcess(task) ? processDriver : containerDriver;
+  const disks = new DiskPressureMonitor(scope, {
+    ...platform,
+    logger,
+    directory: options.directory,
+    ready: monitor?.probed,
+    getEngineDirectory: () => monitor?.localDirectory,
+    removeImages: async (isNeeded) => pulledImages?.removeUnused(isNeeded),
+    onChange: () => description.refresh(),
+  });
   const description: NodeDescriber = new NodeDescriber(scope, {
     clock,
     logger,
@@ -212,6 +212,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     monitor,
     processes: processes !== undefined,
     tls,
+    diskPressure: () => disks.pressure,
     missingCapabilities: async () => ({
       ...(await options.missingCapabilities?.()),
       ...(await processDriver.missingCapabilities?.()),
@@ -281,9 +282,30 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
   };
 }
 
+/** Creates the client for an engine, and the objects that maintain the engine besides its tasks. */
+function connectEngine(
+  scope: Scope,
+  address: string,
+  { platform, logger, directory, port, nodeId }: TaskRunnerOptions,
+): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
+  readonly pulledImages: PulledImageStore;
+} {
+  const { clock, files } = platform;
+  const engine = scope.use(new DockerClient(parseDockerHost(address), clock));
+  const findUnused = async (images: readonly string[]): Promise<readonly string[] | undefined> =>
+    (await port.report({ nodeId, statuses: [], images })).unusedImages;
+  const owner = resolve(directory);
+  return {
+    engine,
+    monitor: new EngineMonitor(scope, { engine, clock, logger }),
+    orphanCleaner: new OrphanedContainerCleaner({ engine, logger, nodeId, owner, platform }),
+    pulledImages: new PulledImageStore({ engine, logger, files, directory, findUnused }),
+  };
+}
+
 /** Creates the task manager's dependencies for supervising containers and removing volumes. */
 function createTaskServices(
-  { platform, logger, port, nodeId, node, directory, hostProbe }: TaskRunnerOptions,
+  { platform, logger, port, nodeId, node, directory, hostProbe, processes }: TaskRunnerOptions,
   drivers: Pick<TaskManagerOptions, "getDriver"> & {
     readonly taskFiles: TaskFileStore;
     readonly containers: DockerTaskDriver | undefined;
@@ -305,7 +327,9 @@ function createTaskServices(
     host: hostShutdown,
     createLifecycle: (work) => {
       const driver = drivers.getDriver(work.task);
-      return needsContainerSupervisor(work.task.spec)
+      // A supervisor would retry forever without a driver. The stub fails the task instead.
+      const available = isProcess(work.task) ? processes : drivers.containers;
+      return available !== undefined && needsContainerSupervisor(work.task.spec)
         ? new TaskSupervisor(work, {
             clock,
             web,

@@ -1,6 +1,11 @@
 import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
 import type { ReadOptions, ReadResponse, RpcBackend } from "../../model/index.ts";
-import type { NodeAssignments, NodeNetworks, NodeReport } from "../../model/workload/index.ts";
+import type {
+  NodeAssignments,
+  NodeNetworks,
+  NodeReport,
+  NodeReportResult,
+} from "../../model/workload/index.ts";
 import { MAX_ASSIGNMENT_STALENESS_MS } from "./limits.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
@@ -117,6 +122,6 @@ async function runBlockingQuery<T>(
 export async function sendNodeReport(
   backend: RpcBackend,
   nodeReport: NodeReport,
-): Promise<{ readonly known: boolean }> {
+): Promise<NodeReportResult> {
   return backend.call("Swarm.Report", { report: nodeReport, options: WRITE });
 }

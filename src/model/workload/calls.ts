@@ -144,7 +144,16 @@ export interface NodeReport {
   readonly stopping?: boolean | undefined;
   /** IDs of the volumes marked `removing` whose data the node has deleted. */
   readonly removedVolumes?: readonly string[] | undefined;
+  /** References of images that the node would remove if no service needed them. */
+  readonly images?: readonly string[] | undefined;
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
+}
+
+export interface NodeReportResult {
+  /** False if the node is not in the cluster. */
+  readonly known: boolean;
+  /** The reported `images` that no version of any service has. Older leaders omit this field. */
+  readonly unusedImages?: readonly string[];
 }
 
 /**

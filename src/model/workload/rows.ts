@@ -181,6 +181,8 @@ export interface NodeDescription {
    * unknown. This field is not part of Docker's API.
    */
   readonly EngineOutage?: "recent" | "lost";
+  /** Describes the node's shortage of disk space, if any. It is not part of Docker's API. */
+  readonly DiskPressure?: string;
   /**
    * Indicates which task options the agent supports. Absent for older agents, which support only
    * the options of Engine API 1.41 and ignore newer ones. This field is not part of Docker's API.

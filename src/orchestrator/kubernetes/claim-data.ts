@@ -99,7 +99,7 @@ export function releaseRow(pass: ReconcileContext, row: VolumeRow): void {
   updateRow(pass, row, {
     spec: {
       ...spec,
-      Name: `${spec.Name}@${row.id.slice(0, ID_SUFFIX_LENGTH)}`,
+      Name: `${spec.Name}~${row.id.slice(0, ID_SUFFIX_LENGTH)}`,
       Owner: { FrontEnd: "kubernetes", Kind: "PersistentVolume", Name: name, Uid: uid },
     },
   });

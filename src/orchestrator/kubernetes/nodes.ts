@@ -90,13 +90,24 @@ function buildNode(pass: ReconcileContext, row: NodeRow, name: string): Node {
     reason: isReady ? "AgentReady" : "AgentNotReady",
     ...(row.status.message !== "" && { message: row.status.message }),
   };
+  const shortage = row.description?.DiskPressure;
+  const diskPressure = {
+    type: "DiskPressure",
+    status: toConditionStatus(shortage !== undefined),
+    reason: shortage === undefined ? "AgentHasNoDiskPressure" : "AgentHasDiskPressure",
+    ...(shortage !== undefined && { message: shortage }),
+  };
   return {
     ...withAnnotation(header, SPEC_HASH_ANNOTATION, hashSpec(row)),
     spec: { ...spec, ...(row.spec.Availability !== "active" && { unschedulable: true }) },
     status: {
       capacity,
       allocatable: capacity,
-      conditions: setConditionTransitionTimes([ready], existing?.status?.conditions, pass.now),
+      conditions: setConditionTransitionTimes(
+        [diskPressure, ready],
+        existing?.status?.conditions,
+        pass.now,
+      ),
       addresses: [
         { type: "InternalIP", address: row.status.address },
         { type: "Hostname", address: name },

@@ -96,6 +96,10 @@ function listNodeProblems({ status, description }: NodeRow, node: OverviewNode):
   const problems: ClusterProblem[] = [];
   if (node.Status === "draining")
     problems.push({ ...subject, Code: "node-draining", Severity: "warning" });
+  if (description?.DiskPressure !== undefined) {
+    const Message = `The node gets no new tasks: ${description.DiskPressure}`;
+    problems.push({ ...subject, Code: "disk-pressure", Severity: "critical", Message });
+  }
   // A node that never had a Docker Engine also reports an outage. Skip such nodes, which have an
   // empty engine version.
   if (description?.EngineOutage === "lost" && description.Engine.EngineVersion !== "") {

@@ -15,6 +15,7 @@ import type { TaskRequirements } from "./task-requirements.ts";
 export type SchedulerFilterName =
   | "ready"
   | "capabilities"
+  | "disk"
   | "resources"
   | "plugins"
   | "constraints"
@@ -46,6 +47,11 @@ const FILTERS: readonly Filter[] = [
     name: "capabilities",
     passes: ({ node }, { capabilities }) => findMissingCapability(node, capabilities) === undefined,
     explain: (count) => `missing capability on ${nodes(count)}`,
+  },
+  {
+    name: "disk",
+    passes: ({ node }, { isPinned }) => isPinned || node.description?.DiskPressure === undefined,
+    explain: (count) => `insufficient disk space on ${nodes(count)}`,
   },
   {
     name: "resources",
@@ -89,6 +95,7 @@ const FILTERS: readonly Filter[] = [
 const NODE_PROPERTY_FILTERS: ReadonlySet<string> = new Set<SchedulerFilterName>([
   "ready",
   "capabilities",
+  "disk",
   "plugins",
   "constraints",
   "node-selector",

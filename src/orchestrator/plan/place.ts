@@ -145,7 +145,7 @@ function* placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): Generator<
     if (task.nodeId === "") {
       const { dataNode } = required;
       if (dataNode === undefined) free.push(task);
-      else placeBound(draft, task, dataNode, needs);
+      else placeBound(draft, task, dataNode, { ...needs, isPinned: true });
       continue;
     }
     const host = nodeLoads.host(task.nodeId);

@@ -18,6 +18,11 @@ import { listHostPortConflicts } from "./published-ports.ts";
 /** The requirements that a node must meet to run a task. */
 export interface TaskRequirements {
   readonly serviceId: string;
+  /**
+   * Whether the task can run on only one node, as a global task or because of its data. Such a task
+   * starts despite disk pressure, since it may be the only one that can free the space.
+   */
+  readonly isPinned: boolean;
   readonly capabilities: readonly CapabilityRequirement[];
   readonly meetsConstraints: NodePredicate;
   readonly placement: PlacementRules;
@@ -51,6 +56,7 @@ export function getTaskRequirements(
   );
   return {
     serviceId,
+    isPinned: task.slot === 0,
     capabilities: listRequiredCapabilities(task, cluster),
     meetsConstraints: compileConstraints(placement.Constraints),
     placement,

@@ -83,6 +83,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/description.MissingCapabilities": [2, "keep"],
   "nodes/description.EngineOutage": [2, "keep"],
   "nodes/description.MissingCapabilities.task-options": [3, "keep"],
+  "nodes/description.DiskPressure": [4, "keep"],
   "nodes/description.FeatureLevel": [3, "keep"],
   "nodes/description.ReportsVolumes": [4, "keep"],
   "nodes/inventory": [4, "keep"],

@@ -18,6 +18,11 @@ export const PROBLEM_MESSAGES = {
     ru: "Docker Engine недоступен",
     zh: "Docker Engine 不可用",
   },
+  "disk-pressure": {
+    en: "Node short of disk space",
+    ru: "На узле мало места",
+    zh: "节点磁盘空间不足",
+  },
   "check-failing": { en: "Health check failing", ru: "Проверка не проходит", zh: "健康检查失败" },
   unschedulable: { en: "Cannot be scheduled", ru: "Нет подходящего узла", zh: "无法调度" },
   "dependency-unmet": { en: "Waiting for dependency", ru: "Ожидает зависимость", zh: "等待依赖" },

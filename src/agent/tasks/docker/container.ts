@@ -27,8 +27,10 @@ export function buildContainerConfig(
     spec,
     mounts,
     attachments,
+    logConfig,
   }: {
     readonly spec: ContainerSpec;
+    readonly logConfig?: JsonObject | undefined;
     readonly mounts: HostConfigMounts;
     readonly attachments: ContainerNetworkConfig | undefined;
   },
@@ -61,6 +63,7 @@ export function buildContainerConfig(
       ...buildResources(task, spec),
       ...namespaces.HostConfig,
       ...mounts,
+      ...(logConfig && { LogConfig: logConfig }),
     },
   };
 }
@@ -151,7 +154,7 @@ function joinSandbox(task: TaskRow): ConfigPart {
 }
 
 function buildHostConfig({ spec: task }: TaskRow, spec: ContainerSpec): JsonObject {
-  const { LogDriver: log, VolumeGroup: group } = task;
+  const { VolumeGroup: group } = task;
   return omitUndefined({
     GroupAdd: group === undefined ? spec.Groups : [...(spec.Groups ?? []), String(group)],
     ReadonlyRootfs: spec.ReadOnly,
@@ -167,7 +170,6 @@ function buildHostConfig({ spec: task }: TaskRow, spec: ContainerSpec): JsonObje
     CapDrop: spec.CapabilityDrop,
     Ulimits: (spec.Ulimits ?? []).map(({ Name, Hard, Soft }) => ({ Name, Hard, Soft })),
     SecurityOpt: buildSecurityOptions(spec),
-    LogConfig: log?.Name === undefined ? undefined : { Type: log.Name, Config: log.Options ?? {} },
   });
 }
 

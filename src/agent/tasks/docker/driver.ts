@@ -1,5 +1,4 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
-import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
@@ -37,7 +36,8 @@ import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import { ContainerCommandRunner } from "./exec.ts";
-import { ImagePuller } from "./images.ts";
+import { ImagePuller, type ImagePullerOptions } from "./images.ts";
+import { LogConfigBuilder } from "./log-config.ts";
 import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
 import { ContainerMountBuilder, type ContainerMountBuilderOptions } from "./mounts.ts";
@@ -58,11 +58,9 @@ import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
 import { DockerVolumeManager } from "./volumes.ts";
 import { ContainerWatcher } from "./watch.ts";
 
-export interface DockerTaskDriverOptions extends ContainerMountBuilderOptions {
+export interface DockerTaskDriverOptions extends ContainerMountBuilderOptions, ImagePullerOptions {
   readonly monitor: EngineMonitor;
   readonly orphanCleaner: OrphanedContainerCleaner;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly nodeId: string;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
   node(): Promise<NodeDescription>;
@@ -78,6 +76,7 @@ export class DockerTaskDriver implements TaskDriver {
   readonly #engine: DockerClient;
   readonly #watch: ContainerWatcher;
   readonly #images: ImagePuller;
+  readonly #logConfig: LogConfigBuilder;
   readonly #networks: DockerNetworkManager;
   readonly #volumes: DockerVolumeManager;
   readonly #mounts: ContainerMountBuilder;
@@ -92,6 +91,7 @@ export class DockerTaskDriver implements TaskDriver {
     this.#engine = engine;
     this.#watch = new ContainerWatcher(scope, options);
     this.#images = new ImagePuller(options);
+    this.#logConfig = new LogConfigBuilder(options);
     this.#networks = new DockerNetworkManager(scope, options);
     this.#volumes = new DockerVolumeManager(engine, this.#watch, options.nodeId);
     this.#mounts = new ContainerMountBuilder(options);
@@ -299,6 +299,7 @@ export class DockerTaskDriver implements TaskDriver {
   }
 
   async #create(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
+    const logConfig = await this.#logConfig.build(work.task.spec.LogDriver, spec.Image ?? "");
     const joinsSandbox = work.run !== undefined && needsSandboxContainer(work.task);
     const attachments = joinsSandbox ? undefined : await this.#networks.attach(work);
     await this.sandboxes.holdVolumes(work, spec, signal);
@@ -306,7 +307,7 @@ export class DockerTaskDriver implements TaskDriver {
     const name = getDockerContainerName(work);
     const isNew = await createContainer(this.#engine, {
       name,
-      body: buildContainerConfig(work, { spec, mounts, attachments }),
+      body: buildContainerConfig(work, { spec, mounts, attachments, logConfig }),
       platform: spec.Platform,
       endpoints: attachments?.endpoints ?? [],
       signal,

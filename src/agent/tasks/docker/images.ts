@@ -9,12 +9,14 @@ import type { ContainerSpec, TaskRow } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import { PULL_TIMEOUT_MS, REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
+import { type LocalImage, type PulledImageStore, parseLocalImage } from "./pulled-images.ts";
 import { getRegistryHost } from "./registry-auth.ts";
 
 export interface ImagePullerOptions {
   readonly engine: DockerClient;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly pulledImages: Pick<PulledImageStore, "recordUse" | "recordPull">;
 }
 
 export interface ImagePullRequest extends Pick<ContainerSpec, "PullPolicy" | "Platform"> {
@@ -67,6 +69,8 @@ export class ImagePuller {
       path: `/images/${encodeURIComponent(image)}/json`,
       signal,
     });
+    const local = parseLocalImage(inspected);
+    if (local !== undefined) await this.#options.pulledImages.recordUse(image, local);
     const isLocal = inspected.status === 200 && (!platform || isFor(inspected.body, platform));
     if (isLocal && (isPinned(image) || policy === "missing" || policy === "never"))
       return undefined;
@@ -75,7 +79,7 @@ export class ImagePuller {
         reason: "image-missing",
       });
     const canFallBack = isLocal && policy === undefined;
-    const pull = this.#startPull(task, request);
+    const pull = this.#startPull(task, request, local);
     const error = await raceWithAbortSignal(
       canFallBack ? this.#resultOrTimeout(pull, getRegistryHost(image)) : pull.result,
       signal,
@@ -113,7 +117,11 @@ export class ImagePuller {
     return timedOut;
   }
 
-  #startPull({ serviceId, specIndex }: TaskRow, request: ImagePullRequest): Pull {
+  #startPull(
+    { serviceId, specIndex }: TaskRow,
+    request: ImagePullRequest,
+    local: LocalImage | undefined,
+  ): Pull {
     const { image, Platform = "" } = request;
     // A newer service version must not reuse a pull that is in progress, because its image may have
     // been pushed after that pull began.
@@ -126,6 +134,7 @@ export class ImagePuller {
       this.#unresponsiveUntil.delete(getRegistryHost(image));
     };
     const result = this.#pull(request, onResponse)
+      .then(() => this.#options.pulledImages.recordPull(image, local))
       .then(
         () => undefined,
         (error: unknown) => {

@@ -95,6 +95,13 @@ export class EngineMonitor {
     return this.#info;
   }
 
+  /** The engine's data directory, unless the engine may be on another machine. */
+  get localDirectory(): string | undefined {
+    const directory = this.#info?.info["DockerRootDir"];
+    const isLocal = this.#client.address.socketPath !== undefined;
+    return isLocal && typeof directory === "string" ? directory : undefined;
+  }
+
   get outage(): EngineOutage | undefined {
     return this.#outage;
   }

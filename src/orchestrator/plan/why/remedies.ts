@@ -87,6 +87,12 @@ const REMEDIES: Readonly<
     ];
   },
   capabilities: capabilityRemedies,
+  disk: ({ hosts }) =>
+    hosts
+      .slice(0, MAX_NODES_IN_EXPLANATION)
+      .map(
+        (host) => `Free disk space on ${getHostName(host)}: ${host.node.description?.DiskPressure}`,
+      ),
   resources: resourceRemedies,
   plugins: ({ needs, names }) => [
     `Install the plugins it needs (${needs.plugins.join(", ")}) on ${names}`,

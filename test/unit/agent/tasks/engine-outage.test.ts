@@ -167,6 +167,15 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     );
   });
 
+  it("fails a running supervised task after a restart without an engine", async () => {
+    const pod = task({ Image: "a" });
+    const spec = { ...pod.spec, ContainerRestart: "always" } as const;
+    servers.assign({ ...pod, spec, status: { ...pod.status, state: "running" } });
+    await using _node = new TestNode(servers, { engine: undefined, directory, clock });
+    await servers.reached(pod.id, "failed");
+    assert.match(getStatus(pod)?.error ?? "", /configured without a container engine/);
+  });
+
   it("leaves the cluster while the engine is down, and removes the containers when the engine recovers", async () => {
     await using engine = await MockEngine.start(directory);
     await using node = new TestNode(servers, { engine: engine.url, directory, clock });

@@ -38,6 +38,7 @@ export function serializeNode(
 function dockerDescription({
   MissingCapabilities: _missing,
   EngineOutage: _outage,
+  DiskPressure: _pressure,
   FeatureLevel: _featureLevel,
   ReportsVolumes: _reportsVolumes,
   ...description

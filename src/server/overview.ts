@@ -57,7 +57,9 @@ export async function readClusterOverview(
     service === "" || Service.toLowerCase() === service.toLowerCase();
   const problems = [
     ...listQuorumProblems(Quorum, nodes),
-    ...(canReadOperator ? [...listDiskProblems(context), ...listQuotaProblems(context)] : []),
+    ...(canReadOperator
+      ? [...listDiskProblems(context, canRead), ...listQuotaProblems(context)]
+      : []),
     ...agents.filter(isDown).map(({ Name }) => buildNodeProblem("node-down", Name)),
     ...scheduled.problems,
     // Omit the failing checks of tasks, because the orchestrator already reports those failures in
@@ -118,11 +120,17 @@ function listQuorumProblems(
   ];
 }
 
-function listDiskProblems({ raft }: ServerContext): readonly ClusterProblem[] {
-  if (raft.getDiskShortage() === undefined) return [];
+function listDiskProblems({ raft }: ServerContext, canRead: CanRead): readonly ClusterProblem[] {
+  const low = raft.listLowDisks();
   const Message =
     "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk";
-  return [{ ...buildNodeProblem("disk-low", ""), Message }];
+  return raft
+    .status()
+    .configuration.servers.filter(({ id }) => low.includes(id))
+    .map(({ name }) => ({
+      ...buildNodeProblem("disk-low", canRead("node", name) ? name : ""),
+      Message,
+    }));
 }
 
 function listQuotaProblems({ quota }: ServerContext): readonly ClusterProblem[] {

@@ -184,6 +184,10 @@ export class RaftDriver implements RaftNode {
     return buildRaftStatus(this.#options, this.#engine, this.#contacts);
   }
 
+  listLowDisks(): readonly NodeId[] {
+    return this.#engine.space.listLowDisks();
+  }
+
   getDiskShortage(): string | undefined {
     return this.#engine.space.getShortage();
   }

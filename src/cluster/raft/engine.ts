@@ -204,9 +204,7 @@ export class RaftEngine {
     this.#deps.options.transport.send(
       to,
       findServer(this.core.configuration, to)?.address ?? "",
-      this.space.isDiskLow && message.kind === "heartbeat-ok"
-        ? { ...message, lowDisk: true }
-        : message,
+      this.space.annotate(message),
     );
   }
 
@@ -277,6 +275,7 @@ export class RaftEngine {
     const { options, metrics } = this.#deps;
     const { clock, log, storage } = options;
     return new SpaceManager({
+      id: options.id,
       clock,
       log,
       metrics,

@@ -90,6 +90,8 @@ export interface RaftNode extends AsyncDisposable {
    * `undefined` if the disks have room.
    */
   getDiskShortage(): string | undefined;
+  /** Returns the servers whose disks have no room for a snapshot, as far as this server knows. */
+  listLowDisks(): readonly NodeId[];
   /** Returns the approximate size of a snapshot of the current state. */
   estimateSnapshotBytes(): number;
   /** Traces the next entry that this server appends as leader, and calls the listener once. */

@@ -24,6 +24,7 @@ import type { Snapshotter } from "./snapshotter.ts";
 type DiskLevel = "ample" | "tight" | "low" | "full";
 
 export interface SpaceManagerOptions {
+  readonly id: NodeId;
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: RaftMetrics;
@@ -42,7 +43,7 @@ export interface SpaceManagerOptions {
  */
 export class SpaceManager {
   readonly #options: SpaceManagerOptions;
-  /** The peers whose last heartbeat response reported a low disk. */
+  /** The peers with a low disk, according to their heartbeat responses or the leader's heartbeat. */
   readonly #lowPeers = new Set<NodeId>();
   #space: RaftDiskSpace | undefined;
   #level: DiskLevel = "ample";
@@ -107,14 +108,33 @@ export class SpaceManager {
     this.#isTrimDue = false;
   }
 
+  /** Adds what this server knows about low disks to a heartbeat or its response. */
+  annotate(message: RaftMessage): RaftMessage {
+    if (message.kind === "heartbeat-ok" && this.isDiskLow) return { ...message, lowDisk: true };
+    if (message.kind === "heartbeat" && (this.isDiskLow || this.#lowPeers.size > 0))
+      return { ...message, lowDisks: this.listLowDisks() };
+    return message;
+  }
+
+  /** Implements `RaftNode.listLowDisks`. */
+  listLowDisks(): readonly NodeId[] {
+    const { id: self, core } = this.#options;
+    return core.configuration.servers
+      .map(({ id }) => id)
+      .filter((id) => (id === self ? this.isDiskLow : this.#lowPeers.has(id)));
+  }
+
   /**
-   * Notes what a received message says about the sender's disk. Returns false for an append that
+   * Notes what a received message says about low disks. Returns false for an append that
    * this server has no room for. The leader treats it as lost, and sends it again.
    */
   admit(from: NodeId, message: RaftMessage): boolean {
     if (message.kind === "append" && (this.#level === "full" || this.isLogFull))
       return message.entries.every(({ kind }) => kind !== "command");
-    if (message.kind === "heartbeat-ok") {
+    if (message.kind === "heartbeat") {
+      if (this.#lowPeers.size > 0) this.#lowPeers.clear();
+      for (const id of message.lowDisks ?? []) if (id !== this.#options.id) this.#lowPeers.add(id);
+    } else if (message.kind === "heartbeat-ok") {
       if (message.lowDisk === true) this.#lowPeers.add(from);
       else this.#lowPeers.delete(from);
     }
@@ -139,7 +159,8 @@ export class SpaceManager {
       const reserve = formatMebibytes(getLogRoomBytes(this.#space));
       return `the leader has ${available} available, and needs ${snapshot} for a snapshot and ${reserve} for the Raft log. Delete data, free disk space or enlarge the disk`;
     }
-    if (this.#lowPeers.size === 0 || this.#hasQuorumWithSpace()) return undefined;
+    if (this.#lowPeers.size === 0 || this.#options.core.role !== "leader") return undefined;
+    if (this.#hasQuorumWithSpace()) return undefined;
     const voters = this.#options.core.configuration.servers.filter(isVoter);
     const low = voters.filter(({ id }) => this.#lowPeers.has(id));
     if (low.length === 0) return undefined;

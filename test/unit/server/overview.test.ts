@@ -53,7 +53,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       quota: { getStatus: () => ({ level: "ok" }) },
       raft: {
         status: () => ({ ...status, configuration: { servers } }),
-        getDiskShortage: () => "the disk is small",
+        listLowDisks: () => ["lost"],
       },
       members: { servers: () => [{ id: self.id, status: "alive" }] },
       state: new StateStore({ pause: async () => undefined }),
@@ -64,7 +64,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       Problems.map(({ Code, Node, Severity }) => [Code, Node, Severity]),
       [
         ["server-unhealthy", "s2", "critical"],
-        ["disk-low", "", "critical"],
+        ["disk-low", "s2", "critical"],
       ],
     );
   });

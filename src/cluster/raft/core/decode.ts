@@ -33,6 +33,7 @@ export function decodeRaftMessage(raw: unknown): RaftMessage {
       expectUint(message, "commit");
       expectUint(message, "sent");
       expectUint(message, "read");
+      if (message["lowDisks"] !== undefined) checkServerIds(message, "lowDisks");
       break;
     case "heartbeat-ok":
       expectUint(message, "sent");
@@ -114,6 +115,12 @@ export function decodeSnapshotMeta(raw: unknown): SnapshotMeta {
   expectUint(meta, "configurationIndex");
   decodeConfiguration(meta["configuration"]);
   return raw as SnapshotMeta;
+}
+
+function checkServerIds(message: Fields, name: string): void {
+  const ids = message[name];
+  const isList = Array.isArray(ids) && ids.length <= MAX_SERVERS;
+  if (!isList || ids.some((id) => typeof id !== "string")) throwInvalid(name);
 }
 
 function checkAppend(message: Fields): void {

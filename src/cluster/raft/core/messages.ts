@@ -1,4 +1,4 @@
-import type { LogIndex, Term } from "../../../lib/util/ids.ts";
+import type { LogIndex, NodeId, Term } from "../../../lib/util/ids.ts";
 import type { RaftLogEntry, SnapshotMeta } from "./types.ts";
 
 /**
@@ -92,6 +92,8 @@ export interface Heartbeat {
   readonly sent: number;
   /** The latest read batch awaiting leadership confirmation, or 0 if none. */
   readonly read: number;
+  /** Set by the driver to the servers whose disks lack room for a snapshot. The core ignores it. */
+  readonly lowDisks?: readonly NodeId[];
 }
 
 export interface HeartbeatResponse {

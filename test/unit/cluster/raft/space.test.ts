@@ -144,6 +144,10 @@ describe("a shortage of disk space", () => {
     setFree(followers[0], RESERVE_BYTES / 2);
     await passChecks(1);
     assert.equal(world.node(leader).getDiskShortage(), undefined);
+    const bystander = world.node(followers[1]);
+    await world.until(() => bystander.listLowDisks().length > 0);
+    assert.deepEqual(bystander.listLowDisks(), [followers[0]]);
+    assert.equal(bystander.getDiskShortage(), undefined);
 
     setFree(followers[1], RESERVE_BYTES / 2);
     await passChecks(1);

@@ -133,6 +133,7 @@ export const HOST_STATE_TIMEOUT_MS = 1_000;
 /** Tasks that exit within this time share one query. */
 export const HOST_STATE_CACHE_MS = 100;
 
+/** How often the agent measures the free space of the file systems that tasks fill. */
 export const DISK_CHECK_INTERVAL_MS = 10_000;
 /**
  * A node is under disk pressure while less than its reserve is free. The reserve is capped, because

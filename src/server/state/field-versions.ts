@@ -189,6 +189,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
 
   // Kubernetes objects
   "clusters/kubernetes": [3, "reject"],
+  "resources/object.spec.volumeClaimTemplates.spec.selector": [4, "keep"],
   "swarm.write/changes.table=resources": [3, "reject"],
   ...declareRequired(
     3,

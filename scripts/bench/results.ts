@@ -72,7 +72,7 @@ const MIN_ROUNDS_FOR_INTERVAL = 20;
  * Returns the geometric mean of the ratios of each round, with its 95% confidence interval. Pairing
  * the rounds cancels slow changes in the machine's speed. Returns `undefined` for too few rounds.
  */
-export function estimatePairedRatio(
+function estimatePairedRatio(
   ours: readonly number[],
   theirs: readonly number[],
 ): { readonly ratio: number; readonly low: number; readonly high: number } | undefined {

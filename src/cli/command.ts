@@ -21,7 +21,7 @@ export interface Terminal {
 }
 
 /** Runs a command with its parsed flags and returns the exit code. */
-export type CommandHandler = (flags: FlagSet, terminal: Terminal) => Promise<number>;
+type CommandHandler = (flags: FlagSet, terminal: Terminal) => Promise<number>;
 
 export interface Command {
   /** The text that follows `Usage: kvorum`. */

@@ -7,7 +7,7 @@ import { DurationError, parseDuration } from "../lib/util/duration.ts";
  * `-b=false`. A `boolValue` flag requires a value, such as `-cleanup-dead-servers=true`. A
  * `strings` flag may be repeated.
  */
-export type FlagKind = "bool" | "boolValue" | "string" | "int" | "uint" | "duration" | "strings";
+type FlagKind = "bool" | "boolValue" | "string" | "int" | "uint" | "duration" | "strings";
 
 export interface FlagSpec {
   readonly name: string;

@@ -3,7 +3,7 @@ import type { MethodName, MethodRequest, MethodResponse } from "./methods.ts";
 import type { ReadOptions, WriteOptions } from "./options.ts";
 
 /** A stream of bytes, used to save and restore snapshots. */
-export interface ByteChunkStream {
+interface ByteChunkStream {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 

@@ -2,12 +2,12 @@
  * A check's status, normally `passing`, `warning` or `critical`. The catalog also accepts other
  * strings and stores them unchanged.
  */
-export type CheckStatus = string;
+type CheckStatus = string;
 /**
  * Empty, `connect-proxy`, `mesh-gateway`, `terminating-gateway` or `ingress-gateway`. The catalog
  * also accepts other strings.
  */
-export type ServiceKind = string;
+type ServiceKind = string;
 
 /** A node in the catalog. Node names are case-insensitive. */
 export interface CatalogNode {

@@ -1,6 +1,6 @@
 export * from "./acl.ts";
 export type * from "./acl-calls.ts";
-export { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
+
 export {
   type AdvertisedAddresses,
   getEffectivePort,

@@ -59,7 +59,7 @@ export type JournalPayload =
   /** The entire state was restored from a snapshot. */
   | { readonly kind: "restore" };
 
-export type MemberChange = "join" | "leave" | "failed" | "forgotten";
+type MemberChange = "join" | "leave" | "failed" | "forgotten";
 /**
  * The type of a deployment event: either a user changed an orchestrated service, or the service's
  * update changed state.

@@ -12,7 +12,7 @@ export interface AutopilotConfig {
   readonly modifyIndex: number;
 }
 
-export interface RaftServerInfo {
+interface RaftServerInfo {
   readonly id: string;
   readonly node: string;
   readonly address: string;
@@ -116,7 +116,7 @@ export interface StoreCapacity {
   readonly restoreBytes: number;
 }
 
-export interface RaftProgress {
+interface RaftProgress {
   readonly role: "leader" | "follower" | "candidate" | "pre-candidate";
   readonly term: number;
   readonly commitIndex: number;

@@ -17,7 +17,7 @@ export interface ClusterOverview {
   readonly Totals: OverviewTotals;
 }
 
-export interface OverviewTotals {
+interface OverviewTotals {
   readonly Problems: number;
   readonly Rollouts: number;
   readonly Nodes: number;

@@ -7,12 +7,11 @@ export type {
   LanPoolMember,
   Member,
   MemberSource,
-  ServerOptions,
   ServerSettings,
   SuspectedMember,
 } from "./interfaces.ts";
 export { DEAD_SERVER_TIMEOUT_MS, MAX_QUERY_WAIT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
-export type { LocalReadResult, LocalStateReader } from "./local-reads.ts";
+
 export type {
   ChunkStreamOpener,
   OrchestratorContext,

@@ -7,7 +7,7 @@ import type { ReadRouter } from "./reads.ts";
 import { PageScan, type StateStore, WatchSet } from "./state/index.ts";
 
 /** The result of a read from local state. */
-export interface LocalReadResult<M extends ReadMethodName> {
+interface LocalReadResult<M extends ReadMethodName> {
   readonly value: ReadMethodValue<M>;
   readonly meta: ReadMeta;
   /**

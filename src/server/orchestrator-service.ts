@@ -144,7 +144,7 @@ export interface WorkloadSummary {
 }
 
 /** Relays streams between clients and tasks. See `STREAM_METHODS`. */
-export interface StreamService {
+interface StreamService {
   /**
    * `checkAccess` is called for as long as the stream is open, and so is `checkHost` if the task
    * has host privileges. Both throw to deny access.

@@ -11,7 +11,7 @@ export interface HealthCheck {
   readonly ServiceID: string;
   readonly ServiceName: string;
 }
-export interface CatalogService {
+interface CatalogService {
   readonly ID: string;
   readonly Service: string;
   readonly Address: string;

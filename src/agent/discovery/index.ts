@@ -1,8 +1,8 @@
 export { LocalAgent } from "./agent.ts";
-export type { LocalNodeInfo } from "./catalog-diff.ts";
+
 export { checkGrpcHealth } from "./checks/grpc.ts";
 export { CheckThresholds } from "./checks/thresholds.ts";
-export { CoordinateReporter, type CoordinateReporterOptions } from "./coordinate-reporter.ts";
+export { CoordinateReporter } from "./coordinate-reporter.ts";
 export { broadcastUserEvent } from "./event-broadcast.ts";
 export { type AgentService, UserEventManager, type UserEventManagerOptions } from "./events.ts";
 export { queryKeyring } from "./keyring.ts";

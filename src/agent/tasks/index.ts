@@ -2,7 +2,6 @@ export type {
   TaskDispatcherClient,
   TaskInstance,
   TaskRegistrar,
-  TaskRuntimeInfo,
 } from "./interfaces.ts";
 export {
   startTaskRunner,

@@ -10,5 +10,5 @@ export {
   WatchStateMachine,
 } from "./core/index.ts";
 export { type AgentWatch, checkWatchEndpoint, decodeWatches } from "./definition.ts";
-export { runWatch, type WatchDeps, type WatchHandlerInput } from "./run.ts";
-export { type WatchClient, WatchManager } from "./watches.ts";
+export { runWatch, type WatchHandlerInput } from "./run.ts";
+export { WatchManager } from "./watches.ts";

@@ -27,7 +27,7 @@ const MAX_CONCURRENT_HANDLERS = 32;
 const SLOW_HANDLER_THRESHOLD_MS = 1_000;
 
 /** A client that queries the agent with a fixed token. */
-export interface WatchClient extends Disposable {
+interface WatchClient extends Disposable {
   readonly ask: WatchDeps["ask"];
 }
 

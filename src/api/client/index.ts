@@ -1,5 +1,5 @@
 export { type Endpoint, parseEndpoint } from "./address.ts";
-export { type BlockingQueryEndpoint, runBlockingQuery } from "./blocking.ts";
+export { runBlockingQuery } from "./blocking.ts";
 export {
   type Answer,
   type CallOptions,
@@ -15,7 +15,6 @@ export {
   type Environment,
   getEnvVariable,
   readTlsFilesFromEnv,
-  type TlsFiles,
 } from "./environment.ts";
 export { isConnectionRefused, StatusError, TransportError } from "./errors.ts";
 export {
@@ -27,9 +26,9 @@ export {
   type KvPair,
   type KvReadOptions,
 } from "./kv.ts";
-export { type DistributedLock, LockConflictError } from "./lock/distributed-lock.ts";
-export { type DistributedLockOptions, Mutex } from "./lock/mutex.ts";
+export { type DistributedLock } from "./lock/distributed-lock.ts";
+export { Mutex } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { Semaphore } from "./lock/semaphore.ts";
-export { createSession, destroySession, renewSession, type SessionRequest } from "./sessions.ts";
+
 export { sleepUnlessAborted } from "./sleep.ts";

@@ -20,7 +20,7 @@ export type { ProjectOptions } from "./project/discover.ts";
 export { type ComposeLoaderHost, createInMemoryLoaderHost, STDIN_PATH } from "./project/files.ts";
 export { type ComposeProject, findProjectName, loadComposeProject } from "./project/load.ts";
 export { loadStackProject } from "./project/load-stack.ts";
-export type { ComposeBuild } from "./schema/build.ts";
+
 export { getServiceProgress, isTaskLive, listNewestTasks, type ServiceProgress } from "./status.ts";
 export { getImageName } from "./translate/container.ts";
 export {

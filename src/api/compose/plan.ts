@@ -65,7 +65,7 @@ export interface ComposePlan {
   readonly warnings: readonly Diagnostic[];
 }
 
-export function getProjectOwner(name: string): ObjectOwner {
+function getProjectOwner(name: string): ObjectOwner {
   return { FrontEnd: "compose", Kind: "project", Name: name };
 }
 

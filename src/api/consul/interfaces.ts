@@ -41,7 +41,7 @@ export interface AgentEvent {
   readonly ltime: bigint;
 }
 
-export interface FireEventRequest
+interface FireEventRequest
   extends Pick<AgentEvent, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
   /** The target datacenter, or empty for the local one. */
   readonly datacenter: string;
@@ -63,7 +63,7 @@ export interface UserEventService {
   onNext(run: () => void): Disposable;
 }
 
-export interface JoinOutcome {
+interface JoinOutcome {
   /** The number of addresses joined successfully. */
   readonly joined: number;
   /** The failed addresses. `resolved` is true if name resolution succeeded. */
@@ -156,7 +156,7 @@ export interface LocalServiceRegistry {
 }
 
 /** A member that is suspected of having failed and can still refute the suspicion. */
-export interface MemberSuspicion {
+interface MemberSuspicion {
   readonly name: string;
   readonly forMs: number;
   /** The members that reported the suspicion, in order of reporting. */

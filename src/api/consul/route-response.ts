@@ -70,7 +70,7 @@ export function formatBody({ body, json }: RouteResponse, pretty: boolean): Resp
   return `${indentJson(typeof body === "string" ? body : Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString())}\n`;
 }
 
-export const NO_HEADERS: readonly string[] = [];
+const NO_HEADERS: readonly string[] = [];
 /** Marks a response from which ACLs removed rows. */
 export const FILTERED_BY_ACLS_HEADERS: readonly string[] = [
   "X-Consul-Results-Filtered-By-ACLs",

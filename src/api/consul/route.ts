@@ -53,7 +53,7 @@ export type RequestBodyRule =
   | { readonly kind: "stream"; readonly description: string };
 
 /** Describes each status code that a route can return. */
-export type ResponseDescriptions = Readonly<Record<number, string>>;
+type ResponseDescriptions = Readonly<Record<number, string>>;
 
 /**
  * An API route. Its handler parses the request, calls the backend and returns a response, without

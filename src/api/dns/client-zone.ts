@@ -13,7 +13,7 @@ const MAX_ALIASES = 8;
 const SRV_WEIGHT = 100;
 
 /** The records of one name in a zone. */
-export type ZoneRecords =
+type ZoneRecords =
   | { readonly kind: "missing" }
   | { readonly kind: "alias"; readonly target: string }
   | {

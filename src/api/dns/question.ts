@@ -10,7 +10,7 @@ import {
 import { LABEL_MAX_BYTES, NAME_MAX_BYTES } from "./limits.ts";
 
 /** The EDNS Client Subnet option (RFC 7871 §6). */
-export interface ClientSubnet {
+interface ClientSubnet {
   /** 1 for IPv4, 2 for IPv6, or 0 if there is no address. */
   readonly family: number;
   /** 4 or 16 bytes. */

@@ -3,7 +3,7 @@ import { parseIpToBytes } from "./ip.ts";
 import { TXT_STRING_MAX_BYTES } from "./limits.ts";
 
 /** The RDATA of a record. Names have no trailing dot. */
-export type RecordData =
+type RecordData =
   | { readonly kind: "bytes"; readonly bytes: Uint8Array }
   | { readonly kind: "name"; readonly target: string }
   | {

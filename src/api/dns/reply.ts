@@ -1,4 +1,4 @@
-import { type DnsResponseCode, EDNS_CLIENT_SUBNET_OPTION, RCODE, RECORD_TYPE } from "./codes.ts";
+import { type DnsResponseCode, EDNS_CLIENT_SUBNET_OPTION, RCODE } from "./codes.ts";
 import type { DnsQuestion, EdnsOptions, QueryHeader } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 
@@ -84,9 +84,4 @@ function subnetOption({ subnet }: EdnsOptions, global: boolean): Uint8Array {
   const spare = shown * 8 - prefix;
   if (spare > 0) option[option.length - 1] = (option[option.length - 1] ?? 0) & (0xff << spare);
   return option;
-}
-
-/** Returns whether the record is A or AAAA. */
-export function isAddressRecord({ type }: DnsRecord): boolean {
-  return type === RECORD_TYPE.A || type === RECORD_TYPE.AAAA;
 }

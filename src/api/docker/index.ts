@@ -4,4 +4,4 @@ export { buildSwarmInfo } from "./info.ts";
 export type { LocalSwarmStatus, SwarmNodeApi } from "./interfaces.ts";
 export { isLogsRequest } from "./logs/path.ts";
 export { readLogs } from "./logs/serve.ts";
-export { type EngineApiOptions, type EngineApiServer, startEngineApiServer } from "./server.ts";
+export { startEngineApiServer } from "./server.ts";

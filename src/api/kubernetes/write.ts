@@ -26,7 +26,7 @@ import { type ApiRequest, isDryRun, parseBoolQueryParam, parseEnumParam } from "
 import { createMethodNotAllowedError } from "./route.ts";
 import { listWarnings } from "./warnings.ts";
 
-export const APPLY_PATCH_MEDIA_TYPE = "application/apply-patch+yaml";
+const APPLY_PATCH_MEDIA_TYPE = "application/apply-patch+yaml";
 const PATCHERS = {
   "application/json-patch+json": applyJsonPatch,
   "application/merge-patch+json": applyMergePatch,

@@ -40,7 +40,7 @@ import { StartupSignalBuffer } from "../startup-signals.ts";
 import { SystemdNotifier } from "../systemd.ts";
 
 /** Flag definitions for the `agent` command. Also used by `validate` and the help text. */
-export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS].map(
+const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS].map(
   ({ name, kind, help }) => ({
     name,
     help,
@@ -205,7 +205,7 @@ function getExitCode(reason: StopReason): number {
 }
 
 /** Converts parsed flags to the input of the configuration loader. */
-export function toConfigFlags(flags: FlagSet): FlagValues {
+function toConfigFlags(flags: FlagSet): FlagValues {
   const values = new Map<string, string | number | boolean | readonly string[]>();
   for (const [name, value] of flags.values) if (typeof value !== "bigint") values.set(name, value);
   return values;

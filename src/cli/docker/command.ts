@@ -105,7 +105,7 @@ export async function runDockerCommand(
   }
 }
 
-export function formatDockerHelp({ usage, help, flags }: DockerCommand): string {
+function formatDockerHelp({ usage, help, flags }: DockerCommand): string {
   const list = (specs: readonly DockerFlag[]): string => {
     const names = specs.map(({ name, short, kind, value }) => {
       const placeholder =

@@ -23,7 +23,7 @@ export const SWARM_OBJECT_KINDS = {
 } as const satisfies Record<SwarmObjectKind["name"], SwarmObjectKind>;
 
 /** Thrown when an object does not exist. The message matches Docker's. */
-export class NoSuchObjectError extends EngineResponseError {
+class NoSuchObjectError extends EngineResponseError {
   override readonly name = "NoSuchObjectError";
   readonly #text: string;
 
@@ -65,7 +65,7 @@ export function getSwarmObject<P extends EngineCollection>(
  * Runs an operation for each argument and prints its result. Prints any errors at the end and
  * returns 1 if there were any.
  */
-export async function runForEachArgument(
+async function runForEachArgument(
   { args, terminal }: Pick<DockerCommandContext, "args" | "terminal">,
   run: (nameOrId: string) => Promise<string>,
   separator = "\n",

@@ -49,7 +49,7 @@ export async function loadInitialGossipKeys(
 }
 
 /** Decodes a base64 key. Throws an error with code `bad-request` if it is invalid. */
-export function decodeGossipKey(text: string): Uint8Array {
+function decodeGossipKey(text: string): Uint8Array {
   const key = Uint8Array.from(Buffer.from(text, "base64"));
   validateGossipKey(key);
   return key;

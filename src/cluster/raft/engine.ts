@@ -27,7 +27,7 @@ import { IndexWaiters } from "./waiters.ts";
 export type RaftRequestOutcome = RaftEffect & { readonly kind: "accepted" | "refused" };
 
 /** Callbacks from the engine to the driver. */
-export interface RaftEngineHooks {
+interface RaftEngineHooks {
   readonly role: (effect: RaftEffect & { readonly kind: "role" }) => void;
   readonly configuration: (effect: RaftEffect & { readonly kind: "configuration" }) => void;
   readonly readReady: (batch: number, index: LogIndex) => void;

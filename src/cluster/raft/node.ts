@@ -36,7 +36,7 @@ export interface RaftStatus {
   readonly peers: readonly PeerStatus[];
 }
 
-export interface PeerStatus {
+interface PeerStatus {
   readonly id: NodeId;
   readonly matchIndex: LogIndex;
   /** Time since the peer's last response, or `undefined` if there was none in this term. */

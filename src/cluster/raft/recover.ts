@@ -98,7 +98,7 @@ export async function recoverRaft(
 }
 
 /** Returns the metadata of the recovery snapshot, or `undefined` if there is no stored state. */
-export function buildRecoverySnapshotMeta(
+function buildRecoverySnapshotMeta(
   stored: PersistedRaftState,
   configuration: RaftConfiguration,
 ): SnapshotMeta | undefined {

@@ -5,7 +5,7 @@ import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 /** Identifies the protocol in the handshake, so that other protocols are detected immediately. */
 const MAGIC = "kvorum-rpc";
 /** Incremented on changes that an older server cannot understand. */
-export const RPC_PROTOCOL_VERSION = 1;
+const RPC_PROTOCOL_VERSION = 1;
 
 /**
  * The purpose of a connection: `cluster` between servers of one cluster, `client` from a client

@@ -1,7 +1,5 @@
-export { AddressBook, type AddressSource } from "./address-book.ts";
 export { type Deadline, DeadlineScheduler } from "./deadlines.ts";
-export type { ConnectionPurpose, HelloMessage } from "./hello.ts";
-export type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
+
 export { ConnectionLostError } from "./remote-error.ts";
 export { RpcTransport } from "./rpc.ts";
 export type { PeerAuthorizer, RpcPeer, RpcTlsConfig } from "./security.ts";

@@ -1,12 +1,11 @@
-export { type DataDirectory, openDataDirectory } from "./data-directory.ts";
+export { openDataDirectory } from "./data-directory.ts";
 export { decryptBackup, encryptBackup } from "./encryption/backup-cipher.ts";
 export { DataEncryption } from "./encryption/data-encryption.ts";
 export { type MasterKey, readMasterKeys } from "./encryption/master-key.ts";
 export { openInMemoryStorage } from "./memory.ts";
-export { type LevelDbStorageOptions, loadLevelDb, openLevelDbStorage } from "./open-level.ts";
+export { loadLevelDb, openLevelDbStorage } from "./open-level.ts";
 export {
   deletePeersFile,
-  type PeersFile,
   readPeersFile,
   toRaftConfiguration,
   writePeersInfo,

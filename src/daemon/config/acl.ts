@@ -2,7 +2,7 @@ import type { ConfigReader } from "./reader.ts";
 import { ACL_SETTINGS, ACL_TOKEN_SETTINGS } from "./table/acl.ts";
 import { readSettings, type SettingValues } from "./table/entry.ts";
 
-export type AclDownPolicy = "allow" | "deny" | "extend-cache" | "async-cache";
+type AclDownPolicy = "allow" | "deny" | "extend-cache" | "async-cache";
 
 /**
  * The `acl` settings, including the legacy keys from before Consul 1.4. Durations are in

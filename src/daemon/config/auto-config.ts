@@ -21,7 +21,7 @@ export interface AutoConfig extends SettingValues<typeof AUTO_CONFIG_SETTINGS> {
   readonly authorization: AutoConfigAuthorization | undefined;
 }
 
-export interface AutoConfigAuthorization {
+interface AutoConfigAuthorization {
   /** Same format as the configuration of a `jwt` auth method. */
   readonly method: Readonly<Record<string, unknown>>;
   /** Filter expressions, which may contain `${node}`. */

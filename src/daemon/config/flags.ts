@@ -5,7 +5,7 @@ import type { SettingDefinition } from "./table/entry.ts";
 import { ALL_SETTINGS } from "./table/index.ts";
 
 /** The value type of an `agent` flag. `pairs` is a repeatable `key:value` flag. */
-export type AgentFlagKind = "string" | "bool" | "int" | "strings" | "pairs";
+type AgentFlagKind = "string" | "bool" | "int" | "strings" | "pairs";
 
 export interface AgentFlag {
   readonly name: string;

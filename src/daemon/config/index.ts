@@ -1,25 +1,22 @@
 export type { AclConfig, AgentTokens } from "./acl.ts";
 export { LAST_ADVERTISE_ADDRESS_FILE } from "./addresses.ts";
-export type { AutoConfig, AutoConfigAuthorization } from "./auto-config.ts";
+
 export type { BackupSettings } from "./backup.ts";
-export { buildConfig, type HostInfo } from "./build.ts";
+
 export { buildDebugConfig } from "./debug-config.ts";
 export { ConfigError } from "./decode.ts";
-export type { DnsConfig } from "./dns.ts";
+
 export { getKeysRequiringRestart } from "./effects.ts";
 export {
   AGENT_FLAGS,
-  type AgentFlag,
-  type AgentFlagKind,
   type FlagValues,
   KVORUM_AGENT_FLAGS,
 } from "./flags.ts";
-export type { NetInterface, NetworkInterfaceLister } from "./interfaces.ts";
-export { getIpFamily, isInNetwork, joinHostPort, type ListenAddress } from "./ip.ts";
+export type { NetInterface } from "./interfaces.ts";
+export { getIpFamily, isInNetwork } from "./ip.ts";
 export {
   type ConfigFileSystem,
   type ConfigOverride,
-  type LoadConfigOptions,
   loadConfig,
   loadServiceAndCheckDefinitions,
   parseConfigSource,
@@ -28,4 +25,4 @@ export { localConfigFileSystem, localHostInfo } from "./local-host.ts";
 export type * from "./runtime.ts";
 export type { SettingsTree, SettingValue } from "./settings.ts";
 export { expandAddressTemplate } from "./sockaddr/template.ts";
-export type { ProtocolTlsSettings, TlsSettings } from "./tls.ts";
+export type { ProtocolTlsSettings } from "./tls.ts";

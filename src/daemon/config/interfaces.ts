@@ -1,5 +1,5 @@
 /** Network interface flags, as reported by the operating system. */
-export interface InterfaceFlags {
+interface InterfaceFlags {
   readonly up: boolean;
   readonly broadcast: boolean;
   readonly pointToPoint: boolean;

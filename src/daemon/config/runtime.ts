@@ -38,12 +38,12 @@ export interface PortSettings {
   readonly serfWan: number;
 }
 
-export type AutopilotSettings = SettingValues<typeof AUTOPILOT_SETTINGS>;
+type AutopilotSettings = SettingValues<typeof AUTOPILOT_SETTINGS>;
 
 /** Raft settings. `multiplier` scales all Raft timeouts. */
-export type RaftSettings = SettingValues<typeof RAFT_SETTINGS>;
+type RaftSettings = SettingValues<typeof RAFT_SETTINGS>;
 
-export type LimitSettings = SettingValues<typeof LIMIT_SETTINGS>;
+type LimitSettings = SettingValues<typeof LIMIT_SETTINGS>;
 
 export interface HttpSettings extends SettingValues<typeof HTTP_SETTINGS> {
   readonly connectionLimits: SettingValues<typeof HTTP_CONNECTION_SETTINGS>;
@@ -58,9 +58,9 @@ export interface LogSettings extends SettingValues<typeof LOG_SETTINGS> {
   readonly level: LogLevel;
 }
 
-export type TelemetrySettings = SettingValues<typeof TELEMETRY_SETTINGS>;
+type TelemetrySettings = SettingValues<typeof TELEMETRY_SETTINGS>;
 
-export type JoinSettings = SettingValues<typeof JOIN_SETTINGS>;
+type JoinSettings = SettingValues<typeof JOIN_SETTINGS>;
 
 /** One gossip pool of this agent. */
 export interface GossipPoolSettings {
@@ -94,7 +94,7 @@ export interface GossipSettings {
 }
 
 /** Web UI settings. `contentPath` begins and ends with a slash. */
-export type UiSettings = SettingValues<typeof UI_SETTINGS>;
+type UiSettings = SettingValues<typeof UI_SETTINGS>;
 
 /** Settings for using and serving the Docker Engine API. */
 export interface EngineSettings {

@@ -1,6 +1,2 @@
-export {
-  initClusterOffline,
-  type OfflineClusterInitOptions,
-  type OfflineClusterInitResult,
-} from "./offline-init.ts";
+export { initClusterOffline } from "./offline-init.ts";
 export { type AgentProcess, startAgentProcess } from "./start.ts";

@@ -15,12 +15,10 @@ export type {
   NodeOptions,
   NodePlatform,
   OpenedStorage,
-  OpenStorageOptions,
   RunningAgent,
   RunningClient,
   RunningServer,
   StopReason,
-  StorageOpener,
 } from "./options.ts";
 export {
   planRecovery,

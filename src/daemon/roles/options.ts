@@ -69,7 +69,7 @@ export interface OpenedStorage extends AsyncDisposable {
  * Opens storage and determines the server's ID. This is `openNodeStorage` in production and a
  * simulated disk in tests.
  */
-export type StorageOpener = (request: OpenStorageOptions) => Promise<OpenedStorage>;
+type StorageOpener = (request: OpenStorageOptions) => Promise<OpenedStorage>;
 
 export interface NodeOptions {
   readonly config: RuntimeConfig;

@@ -92,10 +92,7 @@ export async function readRecoveryConfiguration(at: {
 }
 
 /** Returns the latest configuration in the log or snapshot. */
-export function getLastRaftConfiguration({
-  entries,
-  snapshot,
-}: PersistedRaftState): RaftConfiguration {
+function getLastRaftConfiguration({ entries, snapshot }: PersistedRaftState): RaftConfiguration {
   for (let at = entries.length - 1; at >= 0; at--) {
     const entry = entries[at];
     if (entry?.kind === "config") return entry.configuration;

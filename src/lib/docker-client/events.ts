@@ -10,7 +10,7 @@ import {
   EVENTS_RETRY_MIN_MS,
 } from "./limits.ts";
 
-export interface EngineEvent {
+interface EngineEvent {
   /** `container`, `image`, `network` … */
   readonly type: string;
   /** The event action, such as `die` or `health_status: healthy`. */

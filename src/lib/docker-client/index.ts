@@ -7,11 +7,9 @@ export {
 export {
   DockerClient,
   type DockerRequest,
-  type DockerResponse,
-  type HijackedConnection,
 } from "./engine.ts";
 export { DockerApiError } from "./errors.ts";
-export { type DockerEventStreamOptions, type EngineEvent, followDockerEvents } from "./events.ts";
+export { followDockerEvents } from "./events.ts";
 export {
   DockerFrameReader,
   type DockerStreamFrame,

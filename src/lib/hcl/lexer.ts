@@ -1,6 +1,6 @@
 import { HclError } from "./error.ts";
 
-export type HclTokenKind =
+type HclTokenKind =
   | "identifier"
   | "string"
   | "heredoc"

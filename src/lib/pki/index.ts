@@ -1,8 +1,4 @@
-export type {
-  AgentCaRequest,
-  AgentCertificateRequest,
-  CertificateUsage,
-} from "./agent-certificates.ts";
+export type { CertificateUsage } from "./agent-certificates.ts";
 export {
   createAgentCa,
   createCa,
@@ -27,9 +23,6 @@ export {
   isRenewalDue,
 } from "./renewal.ts";
 export type {
-  CaInfo,
   CertificateAuthority,
   CertificateIssueRequest,
-  CertificateKeyPair,
-  CertificateRequest,
 } from "./types.ts";

@@ -47,7 +47,7 @@ export {
 } from "./json-stream.ts";
 export { enableTcpKeepAlive } from "./keep-alive.ts";
 export { MAX_LOG_COMPACTION_BYTES } from "./limits.ts";
-export { formatLogJson, formatLogLine, isLevelAtLeast } from "./log-format.ts";
+export { formatLogJson, formatLogLine } from "./log-format.ts";
 export type { MetricFilterRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";
 export { dialInNamespace, type NamespacedDialTarget } from "./namespace-dial.ts";
@@ -60,13 +60,12 @@ export { readBootId } from "./process-identity.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
 export { startProcess } from "./processes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
-export { RecurringTask, type RecurringTaskOptions } from "./recurring.ts";
+export { RecurringTask } from "./recurring.ts";
 export { isLargeBody, readBoundedBody } from "./request-bodies.ts";
 export { sleepUnlessAborted } from "./sleep.ts";
 export { ensureSocketRelay } from "./socket-relay.ts";
 export { createStallLogger } from "./stall-log.ts";
 export {
-  type StandbyServerOptions,
   startStandbyServer,
   stopStandbyServer,
 } from "./standby-server.ts";

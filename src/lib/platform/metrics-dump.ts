@@ -14,7 +14,7 @@ export function dumpMetricsOnSignal(
  * Formats metrics in Consul's layout: one line per gauge (`G`), and one per counter (`C`) or sample
  * (`S`) that has values in the interval.
  */
-export function formatMetrics({ Timestamp, Gauges, Counters, Samples }: MetricsReport): string {
+function formatMetrics({ Timestamp, Gauges, Counters, Samples }: MetricsReport): string {
   const lines = Gauges.map((gauge) => `[G] '${formatName(gauge)}': ${gauge.Value.toFixed(3)}`);
   const addActiveSeries = (kind: string, all: readonly MetricsSeries[]): void => {
     for (const series of all)

@@ -77,7 +77,7 @@ export function durationToMs(duration: Nanoseconds): number {
 }
 
 /** Converts milliseconds to a duration, truncating to whole nanoseconds. */
-export function msToDuration(ms: number): Nanoseconds {
+function msToDuration(ms: number): Nanoseconds {
   return BigInt(Math.trunc(ms * 1e6));
 }
 

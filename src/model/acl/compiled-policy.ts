@@ -6,7 +6,7 @@ import type { AccessLevel, GlobalResource, NamedResource, PolicyRules } from "./
 export type RuleTableName = NamedResource | "intentions";
 export type GlobalRules = { [R in GlobalResource]?: AccessLevel };
 
-export interface PrefixRule {
+interface PrefixRule {
   readonly length: number;
   readonly access: AccessLevel;
 }
@@ -66,7 +66,7 @@ export function mergeCompiledPolicies(policies: readonly CompiledPolicy[]): Comp
  * The rules for one resource type. The cost of a lookup depends on the length of the name, not on
  * the number of rules.
  */
-export class RuleTable {
+class RuleTable {
   readonly exact = new Map<string, AccessLevel>();
   readonly prefixes = new Map<string, AccessLevel>();
   readonly #tree = new PrefixTree<PrefixRule>();

@@ -2,13 +2,7 @@ export { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL } from "./author
 export { withDenialDetail } from "./denial.ts";
 export { type AclGrants, AuthorizerFactory } from "./grants.ts";
 export { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
-export {
-  type AccessLevel,
-  type GlobalResource,
-  type NamedResource,
-  type PolicyRules,
-  parseAclRules,
-} from "./rules.ts";
+export { parseAclRules } from "./rules.ts";
 export {
   getTemplatedPolicyError,
   isValidIdentityName,

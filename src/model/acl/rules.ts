@@ -29,7 +29,7 @@ export type NamedResource = (typeof NAMED_RESOURCES)[number];
  * Resource types with a single, unnamed rule. `host` (running privileged programs on agent hosts)
  * is a Kvorum extension that Consul ignores.
  */
-export const GLOBAL_RESOURCES = ["acl", "host", "keyring", "mesh", "operator"] as const;
+const GLOBAL_RESOURCES = ["acl", "host", "keyring", "mesh", "operator"] as const;
 export type GlobalResource = (typeof GLOBAL_RESOURCES)[number];
 
 export interface NamedRule {

@@ -24,7 +24,7 @@ export function writeDatacenterCoordinates(datacenters: readonly DatacenterCoord
   );
 }
 
-export function writeCoordinate({ vec, error, adjustment, height }: Coordinate): string {
+function writeCoordinate({ vec, error, adjustment, height }: Coordinate): string {
   return `{"Vec":[${vec.join(",")}],"Error":${error},"Adjustment":${adjustment},"Height":${height}}`;
 }
 

@@ -28,7 +28,7 @@ export class UnknownFieldError extends JsonDecodeError {
   }
 }
 
-export interface FieldLocation extends GoLocation {
+interface FieldLocation extends GoLocation {
   /** Ignores unknown and unsupported fields at any depth. */
   readonly loose?: boolean | undefined;
 }
@@ -86,7 +86,7 @@ export const raftIndexField: GoFieldDecoder<number> = {
   read: (value, location) => clampToSafeInteger(goUint64.read(value, location)),
 };
 
-export function clampToSafeInteger(value: bigint): number {
+function clampToSafeInteger(value: bigint): number {
   return value > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(value);
 }
 

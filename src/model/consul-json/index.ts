@@ -23,7 +23,6 @@ export {
   decodeToken,
 } from "./acl-body.ts";
 export {
-  type NilTagsJsonEncoding,
   writeInstancesWithChecks,
   writeInstanceWithChecks,
   writeNode,
@@ -35,13 +34,11 @@ export {
   writeServiceNodes,
   writeServiceTags,
 } from "./catalog.ts";
-export { inferCheckType, writeCheck, writeCheckList, writeChecks } from "./check.ts";
+export { writeCheck, writeCheckList, writeChecks } from "./check.ts";
 export { toApiDefinition, unwrapConfigDefinition } from "./config-definition.ts";
 export { decodeConfigEntry, writeConfigEntry } from "./config-entry.ts";
 export {
-  type CoordinateUpdate,
   decodeCoordinateUpdate,
-  writeCoordinate,
   writeCoordinates,
   writeDatacenterCoordinates,
   writeNodeCoordinate,
@@ -82,5 +79,5 @@ export {
 export { decodePreparedQuery, writePreparedQuery } from "./query.ts";
 export { decodeDeregistration, decodeRegistration } from "./registration.ts";
 export { decodeSessionBody, type SessionBody, writeSession, writeSessions } from "./session.ts";
-export { decodeTxn, type TxnBody, writeTxnErrors, writeTxnResult } from "./txn.ts";
+export { decodeTxn, writeTxnErrors, writeTxnResult } from "./txn.ts";
 export { writeJsonList, writeStringList } from "./write.ts";

@@ -7,7 +7,7 @@ import { type GoFieldDecoder, UnknownFieldError } from "./go-struct.ts";
  * and `defaultValue`, because clients send such fields even when they are unset. Any other value
  * causes an error that names the field.
  */
-export function createUnsupportedFieldDecoder(
+function createUnsupportedFieldDecoder(
   reason: string,
   defaultValue = "",
 ): GoFieldDecoder<undefined> {

@@ -10,14 +10,11 @@ export {
   serviceNodeFilterType,
 } from "./rows.ts";
 export {
-  booleanFilterType,
-  createListFilterType,
   createMapFilterType,
   createStructFilterType,
   type FilterPredicate,
   type FilterType,
   filterField,
-  integerFilterType,
   stringFilterType,
   stringListFilterType,
 } from "./types.ts";

@@ -28,7 +28,7 @@ export interface HpaResourceSource {
   readonly target?: HpaMetricValue & { readonly type: string };
 }
 
-export interface HpaMetricValue {
+interface HpaMetricValue {
   /** Average usage as a percentage of the pods' resource requests. */
   readonly averageUtilization?: number;
   readonly averageValue?: Quantity;

@@ -63,7 +63,7 @@ export interface EndpointSlice extends KubeObject<"EndpointSlice"> {
   }[];
 }
 
-export interface EndpointAddress {
+interface EndpointAddress {
   readonly ip: string;
   readonly hostname?: string;
   readonly nodeName?: string;
@@ -85,7 +85,7 @@ export interface IngressBackend {
   };
 }
 
-export interface IngressPath {
+interface IngressPath {
   readonly path?: string;
   readonly pathType: "Exact" | "Prefix" | "ImplementationSpecific";
   readonly backend: IngressBackend;

@@ -86,7 +86,7 @@ export interface ResourceRequirements {
   readonly limits?: ResourceList;
 }
 
-export interface ContainerPort {
+interface ContainerPort {
   readonly name?: string;
   readonly containerPort: number;
   readonly protocol: Protocol;
@@ -121,11 +121,11 @@ export interface OptionalReference {
   readonly optional?: boolean;
 }
 
-export interface KeySelector extends OptionalReference {
+interface KeySelector extends OptionalReference {
   readonly key: string;
 }
 
-export interface EnvFromSource {
+interface EnvFromSource {
   readonly prefix?: string;
   readonly configMapRef?: OptionalReference;
   readonly secretRef?: OptionalReference;
@@ -164,7 +164,7 @@ export interface Probe extends ProbeHandler {
   readonly terminationGracePeriodSeconds?: number;
 }
 
-export interface SecurityProfile {
+interface SecurityProfile {
   readonly type: "RuntimeDefault" | "Unconfined" | "Localhost";
 }
 
@@ -179,7 +179,7 @@ export interface CommonSecurityContext {
   readonly windowsOptions?: object;
 }
 
-export interface PodSecurityContext extends CommonSecurityContext {
+interface PodSecurityContext extends CommonSecurityContext {
   readonly fsGroup?: number;
   readonly supplementalGroups?: readonly number[];
   readonly supplementalGroupsPolicy?: string;
@@ -194,7 +194,7 @@ export interface SecurityContext extends CommonSecurityContext {
   readonly procMount?: string;
 }
 
-export interface KeyToPath {
+interface KeyToPath {
   readonly key: string;
   readonly path: string;
   readonly mode?: number;
@@ -236,7 +236,7 @@ export interface Volume {
   };
 }
 
-export interface NodeSelectorTerm {
+interface NodeSelectorTerm {
   readonly matchExpressions?: readonly SelectorRequirement[];
   readonly matchFields?: readonly SelectorRequirement[];
 }
@@ -259,7 +259,7 @@ export interface PodAffinity {
   }[];
 }
 
-export interface Affinity {
+interface Affinity {
   readonly nodeAffinity?: {
     readonly requiredDuringSchedulingIgnoredDuringExecution?: NodeSelector;
     readonly preferredDuringSchedulingIgnoredDuringExecution?: readonly {
@@ -271,7 +271,7 @@ export interface Affinity {
   readonly podAntiAffinity?: PodAffinity;
 }
 
-export interface TopologySpreadConstraint {
+interface TopologySpreadConstraint {
   readonly maxSkew: number;
   readonly topologyKey: string;
   readonly whenUnsatisfiable: "DoNotSchedule" | "ScheduleAnyway";

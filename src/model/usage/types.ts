@@ -42,14 +42,14 @@ export const NODE_METRICS = [
 export type NodeMetric = (typeof NODE_METRICS)[number];
 
 /** A metric is `null` if the node's operating system does not provide it. */
-export type NodeUsageSample = SampleTiming & Readonly<Record<NodeMetric, number | null>>;
+type NodeUsageSample = SampleTiming & Readonly<Record<NodeMetric, number | null>>;
 
 export interface NodeCapacity extends ResourceUsage {
   readonly diskBytes: number | null;
 }
 
 /** `unreachable`: the agent has failed. `no-data`: it is alive, but has sent no recent sample. */
-export type MissingUsageReason = "unreachable" | "no-data";
+type MissingUsageReason = "unreachable" | "no-data";
 
 export interface NodeUsage {
   /** The agent's name in gossip and the catalog. */

@@ -83,7 +83,7 @@ export const EMPTY_ASSIGNMENTS: NodeAssignments = {
   networks: [],
 };
 
-export interface AssignmentDelta {
+interface AssignmentDelta {
   readonly since: number;
   /**
    * New tasks and tasks whose desired state changed. A status that the node itself reported does

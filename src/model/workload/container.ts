@@ -57,7 +57,7 @@ export interface ContainerOptions {
   readonly CpuSet?: string;
 }
 
-export interface DeviceMapping {
+interface DeviceMapping {
   readonly Source: string;
   readonly Target: string;
   /** A combination of `r`, `w` and `m`. */

@@ -12,7 +12,7 @@ export type TaskObservation =
   | { readonly state: "starting" | "warming" | "missing" };
 
 /** The reason why a metric recommends leaving the replica count unchanged. */
-export type NoScaleReason = "no-base" | "missing" | "starting" | "on-target";
+type NoScaleReason = "no-base" | "missing" | "starting" | "on-target";
 
 export interface MetricReading {
   readonly metric: ScalingMetric;

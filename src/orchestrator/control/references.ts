@@ -32,7 +32,7 @@ export function resolveReference<R extends { readonly id: string }>(
 }
 
 /** Returns the rows with the given ID prefix, ordered by ID. */
-export function findByIdPrefix<R>(rows: FrozenTree<R>, text: string): R[] {
+function findByIdPrefix<R>(rows: FrozenTree<R>, text: string): R[] {
   const found: R[] = [];
   for (const [id, row] of rows.entries(text)) {
     if (!id.startsWith(text)) break;

@@ -1,5 +1,5 @@
 export { allocateNetwork } from "./allocate-network.ts";
-export { type PlacementConstraint, parseConstraint } from "./constraint.ts";
+export { parseConstraint } from "./constraint.ts";
 export { compileConstraints } from "./constraint-match.ts";
 export { findUnmetDependency } from "./dependencies.ts";
 export { evictTask } from "./eviction.ts";

@@ -353,7 +353,7 @@ function markPending(
 }
 
 /** Counts the nodes that each filter excludes. */
-export function countNodesExcludedByFilter(
+function countNodesExcludedByFilter(
   hosts: Iterable<SchedulerNodeInfo>,
   needs: TaskRequirements,
 ): Readonly<Partial<Record<SchedulerFilterName, number>>> {

@@ -50,6 +50,6 @@ export class IngressPortRegistry {
 }
 
 /** Returns whether a port is published on all nodes (ingress mode). */
-export function isIngressPort({ PublishMode = "ingress", PublishedPort = 0 }: PortConfig): boolean {
+function isIngressPort({ PublishMode = "ingress", PublishedPort = 0 }: PortConfig): boolean {
   return PublishMode === "ingress" && PublishedPort !== 0;
 }

@@ -69,7 +69,7 @@ export function filterReadableInstances<T extends ServiceWithNode | InstanceWith
   );
 }
 
-export function filterReadableNode<
+function filterReadableNode<
   T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },
 >(requester: AuthorizationContext, found: T): T | undefined {
   if (!canReadNode(requester, found.node.node)) return undefined;

@@ -12,7 +12,7 @@ const REFRESH_INTERVAL_MS = 1_000;
 /** The number of key servers whose keys are cached. The least recently fetched is evicted. */
 const MAX_KEY_SETS = 256;
 
-export interface SigningKey {
+interface SigningKey {
   readonly key: KeyObject;
   /** The `kid` of a published key. */
   readonly id?: string | undefined;

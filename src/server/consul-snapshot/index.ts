@@ -1,3 +1,3 @@
 export { ConsulStateConverter } from "./convert.ts";
 export { formatConsulRecord, getConsulRecordKey } from "./display.ts";
-export { type ConsulRecord, readConsulRecords, SNAPSHOT_HEADER_RECORD_TYPE } from "./records.ts";
+export { SNAPSHOT_HEADER_RECORD_TYPE } from "./records.ts";

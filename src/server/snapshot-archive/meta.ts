@@ -8,7 +8,7 @@ import {
   type Term,
 } from "../../lib/util/ids.ts";
 
-export interface SnapshotArchiveServerInfo {
+interface SnapshotArchiveServerInfo {
   readonly id: NodeId;
   readonly address: string;
   readonly suffrage: "voter" | "learner";

@@ -11,7 +11,7 @@
  * With `reject`, the write fails with code `unavailable`. Use this for fields that must never be
  * ignored.
  */
-export type VersionSkewPolicy = "keep" | "omit" | "reject";
+type VersionSkewPolicy = "keep" | "omit" | "reject";
 
 export type FieldVersion = readonly [since: number, policy: VersionSkewPolicy];
 

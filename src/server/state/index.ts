@@ -12,14 +12,13 @@ export {
   READ_PAGE_BYTES,
 } from "./limits.ts";
 export { LOG_VERSION } from "./log-version.ts";
-export type { CommandOutcome } from "./outcome.ts";
-export { collectRows, PageScan, selectRows } from "./page-scan.ts";
+
+export { PageScan } from "./page-scan.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore-step.ts";
 export { measureKvEntry, measureValue } from "./size.ts";
 export {
   getSnapshotClusterVersion,
   inspectSnapshot,
-  type SnapshotSummary,
   type StateSnapshot,
 } from "./snapshot.ts";
 export { SnapshotBuilder } from "./snapshot-builder.ts";
@@ -28,8 +27,8 @@ export { SnapshotRecordReader } from "./snapshot-format.ts";
 export { measureSnapshot } from "./snapshot-size.ts";
 export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 export type { PagePosition, StateRead } from "./state-read.ts";
-export { type CommandObserver, StateStore, type StateStoreOptions } from "./store.ts";
-export type { ServiceQuery } from "./tables/catalog-reader.ts";
+export { type CommandObserver, StateStore } from "./store.ts";
+
 export { findCheck } from "./tables/checks.ts";
 export { INTERNAL_CONFIG_KIND } from "./tables/config-entry-reader.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";

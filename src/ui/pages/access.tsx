@@ -24,7 +24,7 @@ export interface AclResource {
 }
 export const getAclResourceId = ({ ID, AccessorID }: AclResource): string => AccessorID ?? ID ?? "";
 
-export function AclTabs({ at }: { readonly at: AclSection }) {
+function AclTabs({ at }: { readonly at: AclSection }) {
   return <Tabs at={`acls/${at}`} of={ACL_SECTIONS.map((area) => [`acls/${area}`, t(area)])} />;
 }
 

@@ -84,7 +84,7 @@ interface TaskRow {
   readonly Node: string;
   readonly Reason: string;
 }
-export const TASK_STATUS_MESSAGE_KEYS = {
+const TASK_STATUS_MESSAGE_KEYS = {
   critical: "failed",
   warning: "onItsWay",
   passing: "running",

@@ -4,7 +4,7 @@ import { type LiveQueryState, useLiveQuery } from "../live.ts";
 const SAMPLE_INTERVAL_MS = 5_000;
 
 /** An amount of CPU and memory. An unknown value is `null`, never 0. */
-export interface ResourceUsage {
+interface ResourceUsage {
   readonly cpuCores: number | null;
   readonly memoryBytes: number | null;
 }

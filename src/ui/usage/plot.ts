@@ -1,7 +1,7 @@
 import UPlot from "uplot";
 
 /** Times in Unix seconds and their values. `null` is drawn as a gap. */
-export type PlotData = readonly [readonly number[], readonly (number | null)[]];
+type PlotData = readonly [readonly number[], readonly (number | null)[]];
 
 export interface PlotOptions {
   readonly isBytes: boolean;

@@ -5,7 +5,7 @@ import type { Failure, Response } from "../replay/http.ts";
 /** How long to wait after the last response to see whether the server closes the connection. */
 const CLOSE_WAIT_MS = 300;
 
-export interface RawResponse extends Response {
+interface RawResponse extends Response {
   readonly version: string;
 }
 

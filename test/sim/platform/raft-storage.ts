@@ -90,7 +90,7 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
 }
 
 /** Applies a synced write to the disk image. */
-export function applyWrite(image: RaftImage, batch: LogWriteBatch): void {
+function applyWrite(image: RaftImage, batch: LogWriteBatch): void {
   if (batch.hardState !== undefined) image.hardState = batch.hardState;
   const { truncateFrom } = batch;
   if (truncateFrom !== undefined)

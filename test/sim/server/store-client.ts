@@ -37,7 +37,7 @@ export interface ServerEndpoint {
 /**
  * The node that client sessions are bound to. It has no health checks that could invalidate them.
  */
-export const CLIENT_NODE = "clients";
+const CLIENT_NODE = "clients";
 const CALL_TIMEOUT_MS = 8_000;
 export const WRITE = { datacenter: "", token: "" };
 

@@ -1,5 +1,5 @@
-export { Firewall, type FirewallOptions } from "./firewall.ts";
-export { type ReconcilePassOptions, Reconciler, type ReconcilerOptions } from "./reconciler.ts";
+export { Firewall } from "./firewall.ts";
+export { type ReconcilePassOptions, Reconciler } from "./reconciler.ts";
 export {
   canonicalizeCidr,
   EMPTY_IPTABLES_RULE_SET,

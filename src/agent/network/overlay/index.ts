@@ -1,6 +1,1 @@
-export type { DockerNetworkSettings } from "./engine-network.ts";
-export {
-  type OverlayClusterClient,
-  OverlayNetworkManager,
-  type OverlayNetworkManagerOptions,
-} from "./overlay.ts";
+export { OverlayNetworkManager } from "./overlay.ts";

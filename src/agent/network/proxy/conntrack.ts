@@ -91,7 +91,7 @@ export class Conntrack {
 }
 
 /** Parses the output of `conntrack -L` and removes duplicate flows. */
-export function parseFlows(listed: string): readonly ConntrackFlow[] {
+function parseFlows(listed: string): readonly ConntrackFlow[] {
   const flows = new Map<string, ConntrackFlow>();
   for (const [, name, state, port, host = "", taskPort] of listed.matchAll(ENTRY)) {
     const protocol = name === "udp" ? "udp" : "tcp";

@@ -6,7 +6,6 @@ export type {
   IngressProxy,
   IngressState,
   RoutingTableClient,
-  VirtualIpBalancer,
 } from "./interfaces.ts";
 export { getDrainTimeoutMs } from "./labels.ts";
 export type { PortForwardingMode } from "./path-selector.ts";

@@ -144,7 +144,7 @@ export class TaskPortFirewall implements AsyncDisposable {
 }
 
 /** Returns the node ports of a running task that serve only as backends of published ports. */
-export function listTaskBackendPorts({ ports, status }: LocalTask): readonly PortConfig[] {
+function listTaskBackendPorts({ ports, status }: LocalTask): readonly PortConfig[] {
   if (status.state !== "running") return [];
   return status.ports.filter(({ TargetPort, Protocol = "tcp" }) => {
     const published = ports.filter(

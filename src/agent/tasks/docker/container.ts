@@ -195,7 +195,7 @@ function extraHost(line: string): readonly string[] {
   return address === undefined || name === undefined ? [] : [`${name}:${address}`];
 }
 
-export function formatDockerPort({ TargetPort, Protocol }: PortConfig): string {
+function formatDockerPort({ TargetPort, Protocol }: PortConfig): string {
   return `${TargetPort ?? 0}/${Protocol ?? "tcp"}`;
 }
 

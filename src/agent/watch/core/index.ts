@@ -1,4 +1,4 @@
-export { type WatchOptions, WatchStateMachine } from "./core.ts";
+export { WatchStateMachine } from "./core.ts";
 export { WatchConfigError, WatchParameters } from "./parameters.ts";
 export {
   type CommonWatchParams,

@@ -5,7 +5,6 @@ import {
   structOf,
   withRequiredKey,
   withShorthand,
-  type YamlDecoderResult,
 } from "./decoders.ts";
 import {
   booleanDecoder,
@@ -70,4 +69,3 @@ export const composeBuildSchema = withShorthand(
     sbom: declareIgnoredKey(NOT_PASSED),
   }),
 );
-export type ComposeBuild = YamlDecoderResult<typeof composeBuildSchema>;

@@ -1,7 +1,7 @@
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
 import { interpolate, type VariableScope } from "./interpolate.ts";
 
-export interface EnvEntry {
+interface EnvEntry {
   readonly value: string;
   readonly at: SourceLocation;
 }

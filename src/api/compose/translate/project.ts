@@ -16,7 +16,7 @@ import { buildSecretOrConfigSpec, type SecretOrConfigSection } from "./secrets-c
 import { buildServiceSpec } from "./service.ts";
 
 /** An object to deploy, with its location in the Compose files. */
-export interface SpecWithLocation<Spec> {
+interface SpecWithLocation<Spec> {
   readonly spec: Spec;
   readonly at: SourceLocation;
 }

@@ -62,7 +62,7 @@ const RAW_HEADERS = [
   "nosniff",
 ] as const;
 
-export const kvGetRoute: Route = {
+const kvGetRoute: Route = {
   method: "GET",
   path: "/v1/kv/*key",
   description: "Read a key, or list the entries or key names under a prefix",
@@ -167,7 +167,7 @@ function entryResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse
     : jsonResponse(writeSingleKvEntryList(value), buildQueryMetaHeaders(meta));
 }
 
-export const kvPutRoute: Route = {
+const kvPutRoute: Route = {
   method: "PUT",
   path: "/v1/kv/*key",
   description: "Create or update a key",
@@ -213,7 +213,7 @@ export const kvPutRoute: Route = {
   },
 };
 
-export const kvDeleteRoute: Route = {
+const kvDeleteRoute: Route = {
   method: "DELETE",
   path: "/v1/kv/*key",
   description: "Delete a key or all keys under a prefix",

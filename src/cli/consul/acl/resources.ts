@@ -70,7 +70,7 @@ const BUILT_IN: Readonly<Record<string, string>> = {
  * Resolves `-id` or `-name` to a resource key. Rejects with Consul's error message unless exactly
  * one resource matches.
  */
-export async function resolveAclResourceKey(
+async function resolveAclResourceKey(
   client: Client,
   kind: AclResourceKind,
   flags: FlagSet,

@@ -5,7 +5,7 @@ import type { LamportTime, UserEvent, UserEventSlot } from "./messages.ts";
  * Number of slots in the deduplication buffer, one per Lamport time. Messages that lag the clock by
  * more than this number are dropped.
  */
-export const EVENT_BUFFER_SLOTS = 512;
+const EVENT_BUFFER_SLOTS = 512;
 
 interface Seen<T> {
   readonly ltime: LamportTime;

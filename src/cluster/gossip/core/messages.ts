@@ -5,7 +5,7 @@ export type LamportTime = bigint;
  * The reply address of a ping. Acks are sent to this address rather than to the datagram's source
  * address. Memberlist always sets all three fields.
  */
-export interface ProbeSource {
+interface ProbeSource {
   /** 4 or 16 bytes of an IP address. */
   readonly sourceAddr: Uint8Array | undefined;
   readonly sourcePort: number;
@@ -99,7 +99,7 @@ export interface PushPullMessage {
   /** The encoded Serf state. */
   readonly userState: Uint8Array;
 }
-export interface StreamError {
+interface StreamError {
   readonly kind: "error";
   readonly error: string;
 }
@@ -181,11 +181,11 @@ export interface QueryResponse {
   readonly payload: Uint8Array | undefined;
 }
 /** Response to `_serf_conflict`: the responder's record for the name. */
-export interface ConflictResponse {
+interface ConflictResponse {
   readonly kind: "conflict";
   readonly member: MemberRecord | undefined;
 }
-export interface KeyRequest {
+interface KeyRequest {
   readonly kind: "key-request";
   readonly key: Uint8Array | undefined;
 }

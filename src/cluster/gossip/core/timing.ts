@@ -75,19 +75,6 @@ export const WAN_TIMING: GossipTiming = {
   pushPullIntervalMs: 60_000,
   streamTimeoutMs: 30_000,
 };
-export const LOCAL_TIMING: GossipTiming = {
-  ...COMMON,
-  probeIntervalMs: 1_000,
-  probeTimeoutMs: 200,
-  suspicionMult: 3,
-  indirectChecks: 1,
-  retransmitMult: 2,
-  gossipIntervalMs: 100,
-  gossipNodes: 3,
-  gossipToTheDeadMs: 15_000,
-  pushPullIntervalMs: 15_000,
-  streamTimeoutMs: 1_000,
-};
 /** Fast timing for `agent -dev` on a single machine. */
 export const DEV_TIMING: GossipTiming = {
   ...LAN_TIMING,

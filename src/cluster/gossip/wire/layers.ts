@@ -14,7 +14,7 @@ const compress: Codec<{ algorithm: number; buffer: Uint8Array | undefined }> = s
 const CRC_BYTES = 5;
 
 /** Returns the header size of a compound message with `parts` parts. */
-export function getCompoundHeaderSize(parts: number): number {
+function getCompoundHeaderSize(parts: number): number {
   return 2 + 2 * parts;
 }
 

@@ -71,7 +71,7 @@ export function decodeRaftMessage(raw: unknown): RaftMessage {
 }
 
 /** Validates a stored or received log entry. */
-export function decodeEntry(raw: unknown): RaftLogEntry {
+function decodeEntry(raw: unknown): RaftLogEntry {
   const entry = expectObject(raw, "entry");
   expectUint(entry, "term");
   expectUint(entry, "index");
@@ -108,7 +108,7 @@ export function decodeConfiguration(raw: unknown): RaftConfiguration {
 }
 
 /** Validates snapshot metadata. */
-export function decodeSnapshotMeta(raw: unknown): SnapshotMeta {
+function decodeSnapshotMeta(raw: unknown): SnapshotMeta {
   const meta = expectObject(raw, "meta");
   expectUint(meta, "index");
   expectUint(meta, "term");

@@ -14,7 +14,7 @@ interface IndexedConfiguration {
   readonly configuration: RaftConfiguration;
 }
 
-export const EMPTY_CONFIGURATION: RaftConfiguration = { servers: [] };
+const EMPTY_CONFIGURATION: RaftConfiguration = { servers: [] };
 
 /**
  * The configurations in the log and snapshot. The latest is in effect, whether or not it is

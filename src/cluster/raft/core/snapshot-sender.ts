@@ -23,7 +23,7 @@ export function startSnapshotTransfer(state: RaftCoreState, peer: Progress): voi
 }
 
 /** Sends chunks until the flow control window is full. */
-export function sendSnapshotChunks(state: RaftCoreState, peer: Progress): void {
+function sendSnapshotChunks(state: RaftCoreState, peer: Progress): void {
   const { sending } = peer;
   if (sending === undefined) return;
   while (sending.sent < sending.sizeBytes && sending.sent - sending.acked < SNAPSHOT_WINDOW_BYTES) {

@@ -7,7 +7,7 @@ import { type LevelDbManifest, readManifest } from "./manifest.ts";
 import { verifySstable } from "./table-file.ts";
 
 /** A write-ahead log whose last record is incomplete. */
-export interface TornWalInfo {
+interface TornWalInfo {
   readonly path: string;
   readonly brokenAt: number;
   readonly sizeBytes: number;

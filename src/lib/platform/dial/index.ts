@@ -1,6 +1,6 @@
 export { formatAddress, type HostPort, parseAddress } from "./address.ts";
 export { checkCertificateTrust } from "./certificate-errors.ts";
-export { type ConnectOptions, connectToHost } from "./connect.ts";
+export { connectToHost } from "./connect.ts";
 export { dial, dialTls } from "./dial.ts";
 export { dialUrl, getUrlEndpoint, type UrlConnection } from "./dial-url.ts";
 export {

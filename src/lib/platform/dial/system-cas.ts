@@ -27,7 +27,7 @@ const CERTIFICATE =
  * Returns the trusted CA certificates in PEM format, without duplicates. `SSL_CERT_FILE` and
  * `SSL_CERT_DIR` override the default locations, and `NODE_EXTRA_CA_CERTS` adds to them.
  */
-export async function findSystemCas(
+async function findSystemCas(
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<readonly string[]> {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories, NODE_EXTRA_CA_CERTS: extra } = env;

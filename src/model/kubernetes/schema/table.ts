@@ -55,7 +55,7 @@ export interface StructType {
   readonly atomic: boolean;
 }
 
-export interface MapType {
+interface MapType {
   readonly kind: "map";
   readonly item: ValueType;
   readonly atomic: boolean;

@@ -230,7 +230,7 @@ function resourceRemedy(
   ];
 }
 
-export function getHostName({ node }: SchedulerNodeInfo): string {
+function getHostName({ node }: SchedulerNodeInfo): string {
   return node.description?.Hostname || node.id;
 }
 

@@ -29,7 +29,7 @@ export const AUTOPILOT_COMMANDS = {
  * Sets the autopilot configuration. Returns false if `cas` is set and differs from the current
  * modify index (0 if there is none).
  */
-export function applyAutopilotSet(
+function applyAutopilotSet(
   tx: WriteTx,
   input: Omit<AutopilotConfig, "createIndex" | "modifyIndex">,
   cas: number | undefined,

@@ -23,7 +23,7 @@ export const COORDINATE_COMMANDS = {
  * Sets node coordinates. Skips unknown nodes, which may have been removed while the update was in
  * flight.
  */
-export function applyCoordinates(tx: WriteTx, updates: readonly NodeCoordinate[]): void {
+function applyCoordinates(tx: WriteTx, updates: readonly NodeCoordinate[]): void {
   for (const update of updates) {
     if (tx.tables.nodes.rows.get(normalizeNameCase(update.node)) === undefined) continue;
     tx.tables.coordinates.put(update);

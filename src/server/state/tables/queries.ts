@@ -37,7 +37,7 @@ export const QUERY_COMMANDS = {
  * Creates or replaces a prepared query. Throws `CommandRejectedError` if its name matches another
  * query's name or ID, or if its session does not exist.
  */
-export function applyQuerySet(
+function applyQuerySet(
   tx: WriteTx,
   input: Omit<PreparedQuery, "createIndex" | "modifyIndex">,
 ): void {

@@ -87,7 +87,7 @@ interface SyncBody {
  * Registers a node with an optional service and checks. Unchanged data advances no index. Throws
  * `CommandRejectedError`.
  */
-export function applyRegister(
+function applyRegister(
   tx: WriteTx,
   { node, skipNodeUpdate, service, checks }: CatalogRegistration,
 ): void {
@@ -106,10 +106,7 @@ export function applyRegister(
  * deregistered after the agent's cutoff timestamps, and returns their IDs. Checks of a deregistered
  * service are also skipped, and the service's ID is returned for them.
  */
-export function applyAntiEntropySync(
-  tx: WriteTx,
-  { registration, heeds }: SyncBody,
-): RemovedCatalogIds {
+function applyAntiEntropySync(tx: WriteTx, { registration, heeds }: SyncBody): RemovedCatalogIds {
   const { node, service, checks } = registration;
   const getRemoval = (serviceId: string, checkId: string): DeregistrationTombstone | undefined =>
     findCatalogTombstone(tx.tables, { node: node.node, serviceId, checkId });
@@ -176,7 +173,7 @@ export function applyDeregisterWithTombstone(
  * Deletes a service or check, or the whole node if neither ID is set. A missing target is not an
  * error.
  */
-export function applyDeregister(tx: WriteTx, { node, serviceId, checkId }: CatalogTarget): void {
+function applyDeregister(tx: WriteTx, { node, serviceId, checkId }: CatalogTarget): void {
   if (serviceId !== "") tx.defer(deleteService(tx, node, serviceId));
   else if (checkId !== "") deleteCheck(tx, node, checkId);
   else tx.defer(deleteNode(tx, node));

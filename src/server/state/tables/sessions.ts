@@ -46,7 +46,7 @@ export const SESSION_COMMANDS = {
  * Creates a session. Throws `CommandRejectedError` if its node is missing or any of its checks is
  * missing or critical.
  */
-export function applySessionCreate(
+function applySessionCreate(
   tx: WriteTx,
   input: Omit<Session, "createIndex" | "modifyIndex">,
 ): string {
@@ -79,7 +79,7 @@ export function applySessionCreate(
 }
 
 /** Destroys a session if it exists. Throws `CommandRejectedError` if the ID is not a UUID. */
-export function applySessionDestroy(tx: WriteTx, id: string): void {
+function applySessionDestroy(tx: WriteTx, id: string): void {
   const problem = validateSessionId(id);
   if (problem !== undefined) throw new CommandRejectedError(problem);
   tx.defer(invalidateSession(tx, id));

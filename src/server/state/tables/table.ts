@@ -27,7 +27,7 @@ export interface SnapshotTable {
   load(body: Uint8Array, name: string): void;
 }
 
-export interface RowCodec<Row> {
+interface RowCodec<Row> {
   readonly write: (to: SnapshotChunkWriter, row: Row) => void;
   /** Throws `KvorumError` with code `corrupt`. */
   readonly read: (body: Uint8Array) => Row;

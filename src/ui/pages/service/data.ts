@@ -24,7 +24,7 @@ export interface TaskPlacementExplanation {
   readonly remedies?: readonly string[];
 }
 
-export interface AutoscalingStatus {
+interface AutoscalingStatus {
   readonly min: number;
   readonly max: number;
   readonly summary: string;
@@ -70,7 +70,7 @@ export interface ServiceVolume {
   readonly Nodes: readonly string[];
 }
 
-export interface ServiceVersion {
+interface ServiceVersion {
   readonly Number: number;
   readonly Image: string;
   /** `null` for the current version. */

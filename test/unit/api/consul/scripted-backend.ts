@@ -76,7 +76,7 @@ const CHECK: LocalCheck = sampleCheck("service:web", {
   serviceTags: ["a"],
   type: "ttl",
 });
-export const SESSION: Session = {
+const SESSION: Session = {
   id: "d9e0f1a2-1111-2222-3333-444455556666",
   name: "s",
   node: "n1",
@@ -390,7 +390,7 @@ export class TestLog implements LogBroadcaster {
   }
 }
 
-export const NO_METRICS: Metrics = {
+const NO_METRICS: Metrics = {
   counter: () => ({ add: () => undefined }),
   gauge: () => ({ set: () => undefined }),
   histogram: () => ({ observe: () => undefined }),

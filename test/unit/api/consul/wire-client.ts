@@ -46,7 +46,7 @@ export async function turns(count: number): Promise<void> {
 }
 
 /** Returns whether `text` contains at least one complete response. */
-export function hasCompleteResponse(text: string): boolean {
+function hasCompleteResponse(text: string): boolean {
   return splitResponses(text).length >= 1;
 }
 

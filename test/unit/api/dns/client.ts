@@ -145,7 +145,7 @@ export function exchangeTcp(
 }
 
 /** Decodes and normalizes a response. */
-export function parseTestResponse(bytes: Buffer): TestDnsResponse {
+function parseTestResponse(bytes: Buffer): TestDnsResponse {
   const packet = dnsPacket.decode(bytes);
   return {
     head: formatHeader(packet, bytes),

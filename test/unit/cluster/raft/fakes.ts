@@ -16,7 +16,7 @@ import type {
 import { asTerm, type LogIndex, type NodeId } from "../../../../src/lib/util/ids.ts";
 
 /** Lets all pending promise callbacks run. */
-export const flushPromises = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const flushPromises = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** A manually advanced clock. */
 export class FakeClock implements Clock {

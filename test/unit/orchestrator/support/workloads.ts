@@ -18,7 +18,7 @@ import { FakeSwarm } from "./fake-swarm.ts";
 export const SECOND = 1e9;
 
 /** Tasks become ready after half a second, except those of the image `broken`. */
-export const SLOW_READINESS: Partial<Behaviour> = {
+const SLOW_READINESS: Partial<Behaviour> = {
   ready: ({ spec }, ranMs) => ranMs >= 500 && spec.ContainerSpec?.Image !== "broken",
 };
 

@@ -34,7 +34,7 @@ export interface GoSchema<T> extends GoDecoder<T, DecodeContext> {
   readonly since?: string;
 }
 
-export interface DecodeContext extends GoLocation {
+interface DecodeContext extends GoLocation {
   /** Collects the paths of unknown fields that have a value, for warnings. */
   readonly unknown: string[];
 }

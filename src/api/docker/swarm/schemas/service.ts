@@ -21,7 +21,7 @@ import {
  */
 const strings = goSlice(goString());
 const labels = goMap(goString());
-export const annotationFields = {
+const annotationFields = {
   Name: omitEmpty(goString()),
   Labels: alwaysEncodedField(labels),
 } as const;

@@ -8,22 +8,8 @@ export interface Spread {
   readonly modelMs: number;
 }
 
-/**
- * Returns the share of `n` members reached after the specified rounds, per Serf's convergence
- * simulator.
- */
-export function modelShare(options: {
-  readonly n: number;
-  readonly fanout: number;
-  readonly loss: number;
-  readonly rounds: number;
-}): number {
-  const { n, fanout, loss, rounds } = options;
-  return 1 / (1 + (n + 1) * Math.exp(-fanout * (1 - loss) * rounds));
-}
-
 /** Returns the time at which the model reaches `share`. */
-export function modelMs(options: {
+function modelMs(options: {
   readonly n: number;
   readonly share: number;
   readonly loss: number;

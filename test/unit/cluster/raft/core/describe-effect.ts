@@ -69,7 +69,7 @@ function describeMeta({ index, term }: SnapshotMeta): string {
   return `${index}/${term}`;
 }
 
-export function describeMessage(message: RaftMessage): string {
+function describeMessage(message: RaftMessage): string {
   const head = `${message.kind}, term ${message.term}`;
   switch (message.kind) {
     case "vote-request":

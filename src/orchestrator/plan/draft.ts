@@ -1,3 +1,4 @@
+import { assertMayAdd, assertMayChange, assertMayDelete } from "./invariants.ts";
 import {
   getServiceView,
   type NodeRow,
@@ -187,6 +188,9 @@ export class ServiceDraft {
     const key = getSlotKey(task);
     const list = this.slot(key);
     const at = list.findIndex(({ id }) => id === task.id);
+    const before = list[at];
+    if (before !== undefined) assertMayChange(before, task, this.findNode(task.nodeId));
+    else if (task.status.state === "new") assertMayAdd(task, list, this.view.isJob);
     this.#slots.set(key, at === -1 ? [task, ...list] : list.with(at, task));
     this.#open.add(key);
     this.#touched.set(task.id, task);
@@ -202,6 +206,7 @@ export class ServiceDraft {
   }
 
   delete(task: TaskRow): void {
+    assertMayDelete(task);
     const key = getSlotKey(task);
     const rest = this.slot(key).filter(({ id }) => id !== task.id);
     if (rest.length === 0) this.#slots.delete(key);

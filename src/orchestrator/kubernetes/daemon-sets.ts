@@ -21,6 +21,7 @@ export function* reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): Ste
   const tasks = yield* syncService(pass, {
     object: set,
     pod: { template, revision, instance: { Prefix: metadata.name, Suffix: "id" } },
+    replace: "always",
     service: {
       Mode: { Global: {} },
       UpdateConfig: buildUpdateConfig(

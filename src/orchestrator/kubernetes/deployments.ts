@@ -54,6 +54,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
       revision: getHash(current),
       instance: { Prefix: current.metadata.name, Suffix: "id" },
     },
+    replace: "always",
     service: {
       Mode: { Replicated: { Replicas: spec.replicas } },
       UpdateConfig: buildUpdateConfig(

@@ -62,10 +62,8 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
       },
       Suspended: spec.suspend === true || parallelism === 0 || previous?.type === "Failed",
     },
-    adjust: (task) => ({
-      ...(spec.completionMode === "Indexed" ? withCompletionIndex(task) : task),
-      RestartPolicy: { Condition: "on-failure" },
-    }),
+    replace: "on-failure",
+    adjust: (task) => (spec.completionMode === "Indexed" ? withCompletionIndex(task) : task),
   });
   const live = yield* syncPods(pass, tasks, (task) => ({
     controller: job,

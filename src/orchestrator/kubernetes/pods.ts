@@ -265,7 +265,7 @@ function* reconcileStandalonePod(pass: ReconcileContext, pod: Pod): Steps {
       Mode: { Replicated: { Replicas: 1 } },
       UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first", Recreate: true },
     },
-    adjust: (task) => ({ ...task, RestartPolicy: { Condition: "none" } }),
+    replace: "never",
   });
   const [task] = filterByRevision(tasks, revision).toSorted(
     (a, b) => b.createIndex - a.createIndex,

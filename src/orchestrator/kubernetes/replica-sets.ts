@@ -27,6 +27,7 @@ export function* reconcileReplicaSet(
       revision: getTemplateRevision(omitHashLabel(template)),
       instance: { Prefix: set.metadata.name, Suffix: "id" },
     },
+    replace: "always",
     service: {
       Mode: { Replicated: { Replicas: replicas } },
       UpdateConfig: buildUpdateConfig(set.spec, { Manual: true }),

@@ -27,6 +27,7 @@ export function* reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet):
       revision,
       instance: { Prefix: metadata.name, Suffix: "ordinal" },
     },
+    replace: "always",
     service: {
       Mode: { Replicated: { Replicas: spec.replicas } },
       Identity: spec.podManagementPolicy === "Parallel" ? "parallel" : "ordered",

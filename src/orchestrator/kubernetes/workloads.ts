@@ -22,11 +22,20 @@ import { restoreServiceLinks } from "./translate/service-links.ts";
 import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
 import { findFatalProblem, findRuleViolation } from "./validation.ts";
 
+const REPLACEMENT_FIELDS = {
+  // The stored form of `always` is an absent policy.
+  always: {},
+  "on-failure": { RestartPolicy: { Condition: "on-failure" } },
+  never: { RestartPolicy: { Condition: "none" } },
+} as const;
+
 /** A Kubernetes workload and the settings of the service that runs its pods. */
 export interface Workload {
   readonly object: KubeObject;
   readonly pod: PodSource;
   readonly service: Pick<ServiceSpec, "Mode" | "UpdateConfig" | "Identity" | "Suspended">;
+  /** When a pod that has ended is replaced by a new one. */
+  readonly replace: keyof typeof REPLACEMENT_FIELDS;
   /** Overrides for the translated task spec. */
   readonly adjust?: (task: TaskSpec) => TaskSpec;
 }
@@ -77,7 +86,7 @@ function* buildServiceSpec(
   workload: Workload,
   row: ServiceRow | undefined,
 ): Steps<ServiceSpec | undefined> {
-  const { object, pod, service, adjust = (task) => task } = workload;
+  const { object, pod, service, replace, adjust = (task) => task } = workload;
   const header = {
     Name: row?.spec.Name ?? chooseServiceName(pass, object),
     Labels: {},
@@ -94,7 +103,9 @@ function* buildServiceSpec(
     return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };
   }
   const translated = yield* translatePod(pass, pod);
-  return translated && { ...header, ...translated, TaskTemplate: adjust(translated.TaskTemplate) };
+  if (translated === undefined) return undefined;
+  const TaskTemplate = { ...adjust(translated.TaskTemplate), ...REPLACEMENT_FIELDS[replace] };
+  return { ...header, ...translated, TaskTemplate };
 }
 
 /** Returns the name for a workload's service, with a suffix if the name is taken or too long. */

@@ -1,15 +1,17 @@
 // Turns a translated project and the state of a cluster into one `ApplyRequest`. Performs no I/O.
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type {
-  ApplyRequest,
-  ControlFailure,
-  NamespaceContents,
-  ObjectOwner,
-  ObjectRemovalRequest,
-  ServiceRow,
-  ServiceSpec,
-  TaskSpec,
-  VolumeSpec,
+import {
+  type ApplyRequest,
+  type ControlFailure,
+  getServiceView,
+  type NamespaceContents,
+  type ObjectOwner,
+  type ObjectRemovalRequest,
+  SERVICE_OPTION_LABELS,
+  type ServiceRow,
+  type ServiceSpec,
+  type TaskSpec,
+  type VolumeSpec,
 } from "../../model/workload/index.ts";
 import {
   type ComposeError,
@@ -80,7 +82,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
   const services = workload.services.flatMap((translated): ServiceSpec[] => {
     const row = rows.get(translated.spec.Name);
     if (row !== undefined && recreate === "never") return [];
-    const own = listVolumes(workload, translated.spec);
+    const own = listVolumes(workload, translated.spec, row);
     for (const volume of own)
       volumes.set(volume.Name, keepExistingVolume(volume, translated, current, diagnostics));
     const { DependsOn = [], ...spec } = withImage(
@@ -174,9 +176,16 @@ function withImage(spec: ServiceSpec, image: ResolvedImage | undefined): Service
  * mounts it to the node that stores its data. Global services are skipped, because they have a
  * separate volume on each node.
  */
-function listVolumes({ project }: TranslatedProject, spec: ServiceSpec): VolumeSpec[] {
-  const isGlobal = spec.Mode.Global !== undefined || spec.Mode.GlobalJob !== undefined;
-  if (isGlobal || spec.Labels["kvorum.volumes"] === "cache") return [];
+function listVolumes(
+  { project }: TranslatedProject,
+  spec: ServiceSpec,
+  row: ServiceRow | undefined,
+): VolumeSpec[] {
+  const { isGlobal, options } = getServiceView(spec);
+  // Earlier releases missed spellings such as `Cache`. Unpinning such a service would restart it.
+  const label = spec.Labels[SERVICE_OPTION_LABELS.volumes];
+  const staysPinned = label !== options.volumes && row?.spec.TaskTemplate.Volumes !== undefined;
+  if (isGlobal || (options.volumes === "cache" && !staysPinned)) return [];
   const mounts = (spec.TaskTemplate.ContainerSpec?.Mounts ?? []).filter(
     // Skip external volumes, which do not have the project label.
     (mount) => isLocalVolume(mount) && mount.VolumeOptions?.Labels?.[STACK_NAMESPACE_LABEL],

@@ -1,12 +1,14 @@
 import { sleepUnlessAborted } from "../../api/client/index.ts";
-import type { EngineService, EngineTask } from "../../model/workload/index.ts";
+import {
+  type EngineService,
+  type EngineTask,
+  getServiceOptions,
+} from "../../model/workload/index.ts";
 import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { EngineApiClient } from "./engine-api.ts";
 import { checkUpdateStopped } from "./update-outcome.ts";
 
-/** Label that makes a job run only on its schedule. */
-const SCHEDULE_LABEL = "kvorum.schedule";
 /** Polling interval. Matches Docker. */
 const POLL_INTERVAL_MS = 200;
 /** How long tasks must keep running if the service sets no monitor period. Matches Docker. */
@@ -52,7 +54,7 @@ export async function waitForServiceConvergence(
     );
     if (blocked !== undefined) report("pending", blocked.Status.Err ?? "");
     if (service.JobStatus !== undefined) {
-      const isScheduled = service.Spec.Labels?.[SCHEDULE_LABEL] !== undefined;
+      const isScheduled = getServiceOptions(service.Spec.Labels ?? {}).schedule !== undefined;
       if (isScheduled || (service.JobStatus.JobIteration?.Index ?? 0) === previousRun) return 0;
       const state = reportJobProgress(service, tasks, report);
       if (state === "failed") terminal.error(`job failed${formatLatestTaskError(tasks)}`);

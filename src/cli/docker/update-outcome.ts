@@ -1,4 +1,4 @@
-import type { EngineService } from "../../model/workload/index.ts";
+import { type EngineService, getServiceOptions } from "../../model/workload/index.ts";
 import type { EngineApiClient } from "./engine-api.ts";
 
 /** Result of an update that stopped before the service converged. */
@@ -41,7 +41,7 @@ export async function checkUpdateStopped(
 async function awaitsPromotion(api: EngineApiClient, service: EngineService): Promise<boolean> {
   // Earlier versions recorded the cause of the pause only in the status message.
   if (service.UpdateStatus?.Message?.includes(" as canaries: ")) return true;
-  if (service.Spec.Labels?.["kvorum.update.canary"] === undefined) return false;
+  if (getServiceOptions(service.Spec.Labels ?? {}).canaries === undefined) return false;
   const explanation = await api.get("/swarm/why", {
     query: { name: service.ID, kind: "service" },
   });

@@ -1,4 +1,5 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import { type AutoscalingTargetValue, parseCpuTarget, parseMemoryTarget } from "./autoscaling.ts";
 import type { ParsedLabel } from "./common.ts";
 import { getRouteLabelError, ROUTE_LABEL, ROUTE_TLS_LABEL } from "./route-label.ts";
@@ -128,25 +129,16 @@ const PARSERS: {
 };
 
 const OPTIONS = Object.keys(SERVICE_OPTION_LABELS) as readonly Option[];
-/**
- * Caches parsed options, because the planner and the proxy read them on hot paths. Stored labels
- * are immutable, so entries never become stale.
- */
-const cache = new WeakMap<Labels, ServiceOptions>();
 
-/** Returns the options that a service's labels set. */
-export function getServiceOptions(labels: Labels): ServiceOptions {
-  const cached = cache.get(labels);
-  if (cached !== undefined) return cached;
+/** Returns the options that a service's labels set. The result is cached. */
+export const getServiceOptions = memoizeByObject((labels: Labels): ServiceOptions => {
   const entries = OPTIONS.flatMap((option) => {
     const text = labels[SERVICE_OPTION_LABELS[option]];
     const parsed = text === undefined ? undefined : PARSERS[option](text);
     return parsed !== undefined && "value" in parsed ? [[option, parsed.value] as const] : [];
   });
-  const options: ServiceOptions = Object.fromEntries(entries);
-  cache.set(labels, options);
-  return options;
-}
+  return Object.fromEntries(entries);
+});
 
 /** Parses one label. Returns `undefined` if it does not set an option. */
 export function parseOptionLabel(label: string, text: string): ParsedLabel<unknown> | undefined {

@@ -1,7 +1,11 @@
 import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import { getServiceProgress, type ServiceProgress } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
-import type { NamespaceContents, ServiceRow } from "../../../model/workload/index.ts";
+import {
+  getServiceOptions,
+  type NamespaceContents,
+  type ServiceRow,
+} from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import { getComposeServiceName } from "./project.ts";
@@ -93,7 +97,7 @@ function isRolledBack({ id, updateStatus }: ServiceRow, before: NamespaceContent
 }
 
 function hasReachedGoal({ row, state }: ServiceState, goal: WaitOptions["goal"]): boolean {
-  if (row.spec.Labels["kvorum.schedule"] !== undefined) return true;
+  if (getServiceOptions(row.spec.Labels).schedule !== undefined) return true;
   return (
     state === "ready" ||
     state === "completed" ||

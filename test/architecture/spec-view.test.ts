@@ -3,13 +3,15 @@ import { describe, it } from "node:test";
 import { SERVICE_OPTION_LABELS } from "../../src/model/workload/service-options.ts";
 import { listProjectFiles, readProjectFile } from "./files.ts";
 
+const VOLUME_FIELDS = ["Volumes", "Scratch", "Files", "Persistent"];
 /** The stored fields that `model/workload/view` normalizes, and functions that bypass it. */
 const STORED_NAMES = [
   ...["TaskTemplate", "Replicated", "ReplicatedJob", "Global", "GlobalJob", "Identity"],
   ...["Suspended", "UpdateConfig", "RollbackConfig", "DependsOn", "EndpointSpec"],
   ...["RestartPolicy", "ContainerRestart", "InitContainers", "Sidecars", "Placement"],
   ...["Reservations", "Probes", "Hooks", "Healthcheck", "StopGracePeriod"],
-  ...["Volumes", "Scratch", "Files", "Persistent", "getServiceOptions"],
+  ...VOLUME_FIELDS,
+  "getServiceOptions",
 ];
 /** `ContainerSpec` is also the name of a type, so only its uses as a field count. */
 const STORED_NAME = new RegExp(
@@ -21,6 +23,11 @@ const STORED_NAME = new RegExp(
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // Compares stored specs.
   "src/orchestrator/plan/spec-changes.ts": [...STORED_NAMES, "ContainerSpec"],
+  // Translate task volumes to the engine's volumes and mounts.
+  "src/agent/tasks/docker/mounts.ts": VOLUME_FIELDS,
+  "src/agent/tasks/docker/volumes.ts": VOLUME_FIELDS,
+  "src/agent/tasks/file-volumes.ts": ["Volumes"],
+  "src/orchestrator/plan/volumes.ts": STORED_NAMES,
   // Passes the check to Docker Engine, which merges it with the image's.
   "src/agent/tasks/docker/container.ts": ["Healthcheck"],
   // Builds the spec of an exec session.

@@ -1,4 +1,3 @@
-import { assertMayAdd, assertMayChange, assertMayDelete } from "./invariants.ts";
 import {
   getServiceView,
   type NodeRow,
@@ -8,6 +7,7 @@ import {
   type TaskRow,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
+import { assertMayAdd, assertMayChange, assertMayDelete } from "./invariants.ts";
 import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
 import {

@@ -33,5 +33,8 @@ export function assertMayChange(before: TaskRow, after: TaskRow, node: NodeRow |
 
 /** Throws `BugError` if the planner must not delete a task. */
 export function assertMayDelete(task: TaskRow): void {
-  assert(isTaskTerminal(task) || !shouldTaskRun(task), "a wanted task is not deleted until it ends");
+  assert(
+    isTaskTerminal(task) || !shouldTaskRun(task),
+    "a wanted task is not deleted until it ends",
+  );
 }

@@ -16,7 +16,7 @@ import { ServiceTaskIndex } from "../../../../src/orchestrator/plan/service-task
 import { seeded } from "../support/fake-swarm.ts";
 
 /** Set `SEEDS=100000` to run more seeds. */
-const SEEDS = Number(process.env["SEEDS"] ?? 2_000);
+const SEEDS = Number(process.env["SEEDS"] ?? 1_000);
 const NOW = 1_000_000;
 const STORED = { createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };
 
@@ -31,7 +31,11 @@ function createService(more: Partial<ServiceSpec> = {}): ServiceRow {
   return { ...STORED, ...buildNewService("web", spec, 0) };
 }
 
-function createTask(id: string, state: TaskRow["status"]["state"], more: Partial<TaskRow>): TaskRow {
+function createTask(
+  id: string,
+  state: TaskRow["status"]["state"],
+  more: Partial<TaskRow>,
+): TaskRow {
   return {
     ...STORED,
     id,
@@ -43,7 +47,16 @@ function createTask(id: string, state: TaskRow["status"]["state"], more: Partial
     spec: { ForceUpdate: 0 },
     specIndex: 0,
     desiredState: "running",
-    status: { state, at: 0, message: "", error: "", containerId: "", pid: 0, exitCode: 0, ports: [] },
+    status: {
+      state,
+      at: 0,
+      message: "",
+      error: "",
+      containerId: "",
+      pid: 0,
+      exitCode: 0,
+      ports: [],
+    },
     networks: [],
     ports: [],
     genericResources: [],

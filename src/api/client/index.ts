@@ -26,7 +26,7 @@ export {
   type KvPair,
   type KvReadOptions,
 } from "./kv.ts";
-export { type DistributedLock } from "./lock/distributed-lock.ts";
+export type { DistributedLock } from "./lock/distributed-lock.ts";
 export { Mutex } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { Semaphore } from "./lock/semaphore.ts";

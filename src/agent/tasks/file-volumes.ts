@@ -11,7 +11,7 @@ import {
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment } from "./interfaces.ts";
 import { resolveValueSource, type TaskFields } from "./task-data.ts";
-import type { TaskFileStore } from "./task-files.ts";
+import type { IdOffset, TaskFileStore } from "./task-files.ts";
 
 type FileVolume = Extract<VolumeStorage, { kind: "files" }>;
 
@@ -58,23 +58,30 @@ export class FileVolumeWriter {
     if (volumes.length === 0) return;
     await this.#taskFiles.createDirectory(id, { uid: -1, gid: -1 });
     const directory = await this.#taskFiles.getDirectory(id);
+    const offset = await this.#taskFiles.getIdOffset(work.task);
     const results = await Promise.allSettled(
       volumes.map(async (volume) =>
         this.#files.replaceDirectory(
           getFileVolumePath(directory, volume.name),
-          this.#buildContent(work, volume, fields),
+          this.#buildContent(work, volume, fields, offset),
         ),
       ),
     );
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  #buildContent(work: TaskAssignment, volume: FileVolume, fields: TaskFields): DirectoryContent {
+  #buildContent(
+    work: TaskAssignment,
+    volume: FileVolume,
+    fields: TaskFields,
+    offset: IdOffset,
+  ): DirectoryContent {
     const { spec } = work.task;
     const canSetGroup = this.#files.fixedOwner === undefined;
     // Granting read access is safe: every container of the task belongs to the volume's group, and
     // the parent directory blocks other users on the node.
     const groupMode = canSetGroup ? GROUP_READABLE : WORLD_READABLE;
+    const hasGroup = spec.VolumeGroup !== undefined || offset.gid > 0;
     const addedMode = spec.VolumeGroup === undefined ? 0 : groupMode;
     const files = volume.files.flatMap((source) =>
       resolveValueSource(work, source, fields).map(([key, base64]) => ({
@@ -88,7 +95,8 @@ export class FileVolumeWriter {
       mountPoints: listMountPoints(spec, volume.name).filter(
         (path) => !files.some((file) => file.path.split("/")[0] === path.split("/")[0]),
       ),
-      gid: canSetGroup ? (spec.VolumeGroup ?? -1) : -1,
+      gid: canSetGroup && hasGroup ? (spec.VolumeGroup ?? 0) + offset.gid : -1,
+      ...(canSetGroup && offset.uid > 0 && { uid: offset.uid }),
     };
   }
 }

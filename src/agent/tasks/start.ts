@@ -162,10 +162,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       : connectEngine(scope, options.engine, options);
   const { engine, monitor, orphanCleaner, pulledImages } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
-  const taskFiles = new TaskFileStore(platform.privateFiles, {
-    nodeId,
-    onDisk: `${options.directory}/files`,
-  });
+  const taskFiles = createTaskFileStore(options, monitor);
   const containers =
     docker &&
     new DockerTaskDriver(scope, {
@@ -175,6 +172,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       logger,
       files: taskFiles,
       hostFiles: platform.files,
+      privateFiles: platform.privateFiles,
       pausedList: { files: platform.files, path: `${options.directory}/paused` },
       node,
       sharedNetworks: options.sharedNetworks,
@@ -280,6 +278,21 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       await orphanCleaner?.recordOwner();
     },
   };
+}
+
+function createTaskFileStore(
+  { platform, nodeId, directory }: TaskRunnerOptions,
+  monitor: EngineMonitor | undefined,
+): TaskFileStore {
+  return new TaskFileStore(platform.privateFiles, {
+    nodeId,
+    onDisk: `${directory}/files`,
+    async getIdOffset(task) {
+      if (monitor === undefined || isProcess(task)) return { uid: 0, gid: 0 };
+      await monitor.probed;
+      return monitor.idOffset;
+    },
+  });
 }
 
 /** Creates the client for an engine, and the objects that maintain the engine besides its tasks. */

@@ -1,6 +1,6 @@
 import type { PrivateFileWriter } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { type ContainerSpec, expandPayload } from "../../model/workload/index.ts";
+import { type ContainerSpec, expandPayload, type TaskRow } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import type { ExpandedSpec } from "./expand-spec.ts";
 import type { TaskAssignment } from "./interfaces.ts";
@@ -71,19 +71,30 @@ export interface FileNeedingChown
   readonly bytes: Buffer;
 }
 
+/** The host's IDs for user 0 and group 0 of a task. */
+export interface IdOffset {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+export interface TaskFileStoreOptions {
+  readonly nodeId: string;
+  /** The fallback directory if no tmpfs is available. */
+  readonly onDisk: string;
+  getIdOffset(task: TaskRow): Promise<IdOffset>;
+}
+
 /**
  * Stores the secrets and configs of this node's tasks in one directory per task, on a tmpfs if
  * possible.
  */
 export class TaskFileStore {
+  readonly getIdOffset: TaskFileStoreOptions["getIdOffset"];
   readonly #files: PrivateFileWriter;
   readonly #directory: Promise<string>;
 
-  /** `onDisk` is the fallback directory if no tmpfs is available. */
-  constructor(
-    files: PrivateFileWriter,
-    { nodeId, onDisk }: { readonly nodeId: string; readonly onDisk: string },
-  ) {
+  constructor(files: PrivateFileWriter, { nodeId, onDisk, getIdOffset }: TaskFileStoreOptions) {
+    this.getIdOffset = getIdOffset;
     this.#files = files;
     this.#directory = files
       .createMemoryDirectory(`kvorum-${nodeId}`)
@@ -137,6 +148,7 @@ export class TaskFileStore {
       configs: quotable("config"),
     };
     const directory = await this.getDirectory(directoryId);
+    const offset = await this.getIdOffset(work.task);
     const unowned: FileNeedingChown[] = [];
     for (const payload of payloads) {
       const { kind, id, name, file, content } = payload;
@@ -157,7 +169,9 @@ export class TaskFileStore {
         gid: parseNumericId(payload.gid),
       };
       await this.#files.write(`${directory}/${getFileName(payload)}`, bytes, {
-        ...attributes,
+        mode: attributes.mode,
+        uid: attributes.uid + offset.uid,
+        gid: attributes.gid + offset.gid,
         ...this.fixedOwner,
       });
       if (this.fixedOwner !== undefined) unowned.push({ kind, name, file, bytes, ...attributes });

@@ -99,6 +99,10 @@ function listAutoscalerWarnings({ spec }: HorizontalPodAutoscaler): readonly str
 function listInertValues(object: AnyKubeObject): readonly string[] {
   if (getNestedField(object, "spec.internalTrafficPolicy") === "Local")
     return ["spec.internalTrafficPolicy"];
+  if (object.kind === "PersistentVolume") {
+    const inert = object.spec.nfs === undefined ? "spec.mountOptions" : "spec.nodeAffinity";
+    return isSet(object, [inert]) ? [inert] : [];
+  }
   const pod = findPodSpec(object);
   if (pod === undefined) return [];
   const { hostNetwork, dnsPolicy, volumes = [] } = pod.spec;

@@ -52,14 +52,17 @@ export async function replaceDirectoryAtomically(
       await rm(join(path, name), { recursive: true, force: true });
 }
 
-async function writeVersion(directory: string, { files, gid }: DirectoryContent): Promise<void> {
+async function writeVersion(
+  directory: string,
+  { files, uid = -1, gid }: DirectoryContent,
+): Promise<void> {
   await rm(directory, { recursive: true, force: true });
   await createDirectories(directory, ".", gid);
   for (const { path, base64, mode } of files) {
     const file = join(directory, path);
     await createDirectories(directory, dirname(path), gid);
     await writeFile(file, base64, { encoding: "base64", mode: 0o600 });
-    if (gid !== -1) await chown(file, -1, gid);
+    if (uid !== -1 || gid !== -1) await chown(file, uid, gid);
     await chmod(file, mode);
   }
 }

@@ -258,6 +258,8 @@ export interface DirectoryContent {
    * files are replaced.
    */
   readonly mountPoints: readonly string[];
+  /** The owner of the files. Defaults to the user of this process. */
+  readonly uid?: number;
   readonly gid: number;
 }
 
@@ -273,6 +275,11 @@ export interface PrivateFileWriter {
    * The directory is created with its first file.
    */
   createMemoryDirectory(name: string): Promise<string | undefined>;
+  /**
+   * Gives a group read and write access to everything below a directory. Resolves with false if the
+   * directory does not exist or this is not Linux. Rejects with code `disk`.
+   */
+  shareWithGroup(directory: string, gid: number, signal: AbortSignal): Promise<boolean>;
   /**
    * Ensures that a directory exists and is accessible only to its owner. Rejects with code `disk`.
    */

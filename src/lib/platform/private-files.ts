@@ -13,6 +13,7 @@ import {
 import { dirname, join } from "node:path";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { replaceDirectoryAtomically } from "./atomic-directory.ts";
+import { shareContentsWithGroup } from "./group-sharing.ts";
 import type { DirectoryContent, PrivateFileWriter } from "./host-interfaces.ts";
 
 /** Linux `statfs` types of the in-memory file systems tmpfs and ramfs. */
@@ -80,6 +81,13 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
 
   replaceDirectory(path: string, content: DirectoryContent): Promise<void> {
     return withDiskError(path, () => replaceDirectoryAtomically(path, content));
+  }
+
+  async shareWithGroup(directory: string, gid: number, signal: AbortSignal): Promise<boolean> {
+    const found = await stat(directory).catch(() => undefined);
+    if (found === undefined || process.platform !== "linux") return false;
+    await withDiskError(directory, () => shareContentsWithGroup(directory, gid, signal));
+    return true;
   }
 
   async remove(path: string): Promise<void> {

@@ -7,7 +7,7 @@ import type {
   StringMap,
   Time,
 } from "./meta.ts";
-import type { NodeSelector, ResourceList, ResourceRequirements } from "./pod.ts";
+import type { NfsVolumeSource, NodeSelector, ResourceList, ResourceRequirements } from "./pod.ts";
 
 export interface Namespace extends KubeObject<"Namespace"> {
   readonly spec?: { readonly finalizers?: readonly string[] };
@@ -93,6 +93,8 @@ export interface PersistentVolume extends KubeObject<"PersistentVolume"> {
     readonly volumeMode?: "Filesystem" | "Block";
     readonly hostPath?: { readonly path: string; readonly type?: string };
     readonly local?: { readonly path: string };
+    readonly nfs?: NfsVolumeSource;
+    readonly mountOptions?: readonly string[];
     readonly nodeAffinity?: { readonly required?: NodeSelector };
   };
   readonly status?: {

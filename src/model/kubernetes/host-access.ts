@@ -39,6 +39,8 @@ export function findHostAccessSetting(spec: PodSpec): string | undefined {
     hostPID: spec.hostPID,
     hostIPC: spec.hostIPC,
     hostPath: spec.volumes?.some(({ hostPath }) => hostPath !== undefined),
+    // The node mounts an export from its own address, which the server trusts with any user ID.
+    nfs: spec.volumes?.some(({ nfs }) => nfs !== undefined),
     sysctls: (spec.securityContext?.sysctls?.length ?? 0) > 0,
     privileged: contexts.some(({ privileged }) => privileged),
     "capabilities.add": contexts.some(({ capabilities }) =>

@@ -181,6 +181,7 @@ export interface CommonSecurityContext {
 
 interface PodSecurityContext extends CommonSecurityContext {
   readonly fsGroup?: number;
+  readonly fsGroupChangePolicy?: "Always" | "OnRootMismatch";
   readonly supplementalGroups?: readonly number[];
   readonly supplementalGroupsPolicy?: string;
   readonly sysctls?: readonly { readonly name: string; readonly value: string }[];
@@ -214,10 +215,17 @@ export interface DownwardApiProjection {
 }
 
 /** A volume of a pod. Exactly one source is set. */
+export interface NfsVolumeSource {
+  readonly server: string;
+  readonly path: string;
+  readonly readOnly?: boolean;
+}
+
 export interface Volume {
   readonly name: string;
   readonly emptyDir?: { readonly medium?: string; readonly sizeLimit?: Quantity };
   readonly hostPath?: { readonly path: string; readonly type?: string };
+  readonly nfs?: NfsVolumeSource;
   readonly persistentVolumeClaim?: { readonly claimName: string; readonly readOnly?: boolean };
   readonly configMap?: KeyProjection & { readonly defaultMode: number };
   readonly secret?: Omit<KeyProjection, "name"> & {

@@ -130,7 +130,7 @@ export interface EnvSource {
 
 /**
  * A volume that a task's containers use through mounts of type `task`. Exactly one of `Scratch`,
- * `Files` and `Persistent` is set.
+ * `Files`, `Persistent` and `Nfs` is set.
  */
 export interface TaskVolume {
   readonly Name: string;
@@ -146,6 +146,16 @@ export interface TaskVolume {
    * named `NAME-ORDINAL`.
    */
   readonly Persistent?: { readonly Name: string; readonly PerSlot?: boolean };
+  /** An export that the node mounts for the task. Its files are never deleted. */
+  readonly Nfs?: NfsExport;
+}
+
+/** A directory on an NFS server. */
+export interface NfsExport {
+  readonly Server: string;
+  readonly Path: string;
+  /** Mount options, as in nfs(5). */
+  readonly Options?: readonly string[];
 }
 
 /**
@@ -234,6 +244,11 @@ export interface TaskOptions<Container> {
   readonly Domain?: string;
   /** The group that owns the task's volumes. It is added to the groups of every container. */
   readonly VolumeGroup?: number;
+  /**
+   * When `VolumeGroup` also gets the existing files of persistent volumes: at every start, or only
+   * if it does not own the root directory yet. If absent, existing files keep their group.
+   */
+  readonly VolumeGroupChange?: "always" | "on-root-mismatch";
   readonly PidMode?: "host" | "task";
   readonly IpcMode?: "host";
   /** If this field is `none`, the task has only a loopback interface. */

@@ -30,6 +30,7 @@ export { generateSwarmId, isSwarmId } from "./ids.ts";
 export * from "./instances.ts";
 export type * from "./logs.ts";
 export * from "./network-options.ts";
+export * from "./nfs.ts";
 export * from "./node-labels.ts";
 export type * from "./ownership.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./process-options.ts";

@@ -371,7 +371,12 @@ export interface TaskRow extends Row {
    * The volume objects that the task uses, set when it is scheduled. `name` is the name of a
    * persistent `TaskVolume`, or empty for a volume that the task mounts by its local name.
    */
-  readonly volumes?: readonly { readonly name: string; readonly volumeId: string }[];
+  readonly volumes?: readonly {
+    readonly name: string;
+    readonly volumeId: string;
+    /** The driver options of a shared volume, whose row is not among the node's assignments. */
+    readonly options?: Labels;
+  }[];
   /** If true, the node mounts the slot's own volumes in place of anonymous ones. */
   readonly keepsAnonymousVolumes?: boolean;
 }

@@ -334,6 +334,10 @@ export interface VolumeSpec extends Annotations {
   readonly LocalName?: string;
   /** For a bind mount, the directory on the node. Kvorum never deletes it. */
   readonly HostPath?: string;
+  /** If true, only one task at a time may use the volume. */
+  readonly Exclusive?: boolean;
+  /** If true, the driver's directory holds only this volume, so `VolumeGroup` may change it. */
+  readonly Dedicated?: boolean;
   readonly Driver?: { readonly Name?: string; readonly Options?: Labels };
 }
 

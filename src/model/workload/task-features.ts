@@ -4,7 +4,7 @@ import type { TaskRow } from "./rows.ts";
 import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
 
 /** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
-export const TASK_FEATURE_LEVEL = 1;
+export const TASK_FEATURE_LEVEL = 2;
 
 const LEVEL_1_TASK_FIELDS = [
   "Instance",
@@ -35,6 +35,7 @@ const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
 
 /** Returns the lowest feature level at which an agent applies all options of a task. */
 export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
+  if (spec.Volumes?.some(({ Nfs }) => Nfs !== undefined)) return 2;
   const container = spec.ContainerSpec ?? {};
   const usesLevel1 =
     needsContainerSupervisor(spec) ||

@@ -49,7 +49,8 @@ export function requiresHostPrivileges(
     ({ Target = "" }) => view.networks.get(Target)?.spec.Driver === "host",
   );
   const usesHostVolume = (task.Volumes ?? []).some(
-    ({ Persistent }) => Persistent !== undefined && hasHostVolume(view, Persistent.Name),
+    ({ Persistent, Nfs }) =>
+      Nfs !== undefined || (Persistent !== undefined && hasHostVolume(view, Persistent.Name)),
   );
   return (
     onHostNetwork ||

@@ -2,11 +2,16 @@
 // claim's name and owner, because tasks find it by that name. Otherwise the PersistentVolume owns it.
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { PersistentVolume, PersistentVolumeClaim } from "../../model/kubernetes/index.ts";
-import type { VolumeRow, VolumeSpec } from "../../model/workload/index.ts";
+import {
+  buildNfsDriverOptions,
+  type VolumeRow,
+  type VolumeSpec,
+} from "../../model/workload/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES } from "./topics.ts";
+import { toNfsExport } from "./translate/volumes.ts";
 
 /** Label with the name of the PersistentVolume whose data a row holds. */
 const VOLUME_LABEL = "io.kvorum.persistent-volume";
@@ -22,6 +27,11 @@ export function getProvisionedVolumeName(claimUid: string): string {
 
 /** Returns the driver that mounts a volume, or `undefined` if the engine stores its data. */
 export function getVolumeDriver({ spec }: PersistentVolume): VolumeSpec["Driver"] {
+  if (spec.nfs !== undefined)
+    return {
+      Name: "local",
+      Options: buildNfsDriverOptions(toNfsExport(spec.nfs, spec.mountOptions)),
+    };
   const device = spec.hostPath?.path ?? spec.local?.path;
   if (device === undefined) return undefined;
   return { Name: "local", Options: { type: "none", o: "bind", device } };
@@ -59,16 +69,19 @@ export function buildClaimedSpec(
 ): VolumeSpec {
   const { namespace = "", name, annotations = {} } = claim.metadata;
   const Driver = getVolumeDriver(volume);
+  const { Exclusive: _exclusive, ...kept }: Partial<VolumeSpec> = before ?? {};
   const isOption = ([key]: readonly [string, string]): boolean => key.startsWith(OPTION_PREFIX);
   const labels = Object.entries(buildLabels(volume, before)).filter((label) => !isOption(label));
   const options = Object.entries(annotations).filter(isOption);
   return {
-    ...before,
+    ...kept,
     Name: qualifyName(namespace, name),
     Labels: Object.fromEntries([...labels, ...options]),
     Namespace: namespace,
     Owner: toObjectOwner(claim),
     ...(Driver && { Driver }),
+    ...(claim.spec.accessModes?.includes("ReadWriteOncePod") && { Exclusive: true }),
+    ...(volume.spec.local && { Dedicated: true }),
   };
 }
 

@@ -145,7 +145,7 @@ function* chooseNode(
   volume: PersistentVolume,
 ): Steps<Pick<VolumeRow, "binding"> | undefined> {
   const required = volume.spec.nodeAffinity?.required;
-  if (required === undefined) return {};
+  if (required === undefined || volume.spec.nfs !== undefined) return {};
   const placement = { NodeSelectors: translateNodeSelector(required) };
   for (const [nodeId, node] of pass.view.nodes.entries()) {
     const hostname = node.description?.Hostname ?? node.agentName;

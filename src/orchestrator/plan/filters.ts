@@ -23,6 +23,7 @@ export type SchedulerFilterName =
   | "affinity"
   | "platform"
   | "host-ports"
+  | "exclusive-volume"
   | "max-replicas";
 
 interface Filter {
@@ -83,6 +84,11 @@ const FILTERS: readonly Filter[] = [
     name: "host-ports",
     passes: ({ ports }, needs) => needs.ports.every((port) => !ports.has(port)),
     explain: (count) => `host-mode port already in use on ${nodes(count)}`,
+  },
+  {
+    name: "exclusive-volume",
+    passes: (_host, { busyVolume }) => busyVolume === undefined,
+    explain: () => "another task uses a ReadWriteOncePod volume",
   },
   {
     name: "max-replicas",

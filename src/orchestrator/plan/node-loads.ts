@@ -115,6 +115,8 @@ export class NodeLoadTracker {
   readonly affinities = new AffinityIndex((id) => this.#hosts.get(id)?.node);
   readonly #hosts = new Map<string, CountedHost>();
   readonly #counts: ServiceCounts = new Map();
+  /** For each volume ID, the node ID of each unfinished task that uses it, by task ID. */
+  readonly #volumeUsers = new Map<string, Map<string, string>>();
   #ready = 0;
 
   get size(): number {
@@ -132,6 +134,13 @@ export class NodeLoadTracker {
 
   hosts(): IterableIterator<SchedulerNodeInfo> {
     return this.#hosts.values();
+  }
+
+  /** Reports whether a task other than `taskId` may still use a volume. */
+  isVolumeInUse(volumeId: string, taskId: string): boolean {
+    for (const [user, nodeId] of this.#volumeUsers.get(volumeId) ?? [])
+      if (user !== taskId && this.#hosts.has(nodeId)) return true;
+    return false;
   }
 
   /**
@@ -169,6 +178,13 @@ export class NodeLoadTracker {
     const host = this.#hosts.get(task.nodeId);
     host?.add(task, sign);
     if (host !== undefined || sign < 0) this.affinities.add(task, sign);
+    for (const { volumeId } of task.volumes ?? []) {
+      const users = this.#volumeUsers.get(volumeId) ?? new Map<string, string>();
+      if (sign > 0) users.set(task.id, task.nodeId);
+      else users.delete(task.id);
+      if (users.size > 0) this.#volumeUsers.set(volumeId, users);
+      else this.#volumeUsers.delete(volumeId);
+    }
   }
 }
 

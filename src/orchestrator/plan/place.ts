@@ -1,6 +1,7 @@
 import { BugError } from "../../lib/util/assert.ts";
 import {
   getTaskView,
+  isSharedVolume,
   listPersistentVolumes,
   type NodeRow,
   type TaskRow,
@@ -284,6 +285,8 @@ function bindVolumes(
   const claims = resolveVolumeClaims(task, planState.volumes.find);
   if ("error" in claims) throw new BugError(`Task ${task.id} was placed, but ${claims.error}`);
   return claims.volumes.map(({ name, row }) => {
+    if (isSharedVolume(row.spec))
+      return { name, volumeId: row.id, options: row.spec.Driver?.Options ?? {} };
     planState.volumes.bind(row, toVolumeNodeRef(node.id, node), context.index);
     return { name, volumeId: row.id };
   });

@@ -96,7 +96,8 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
   const awaitsNode =
     fitness.kind === "lost" &&
     draft.findNode(task.nodeId) !== undefined &&
-    (task.volumes !== undefined || requiresLocalVolumeNode(draft.service, task));
+    (task.volumes?.some(({ options }) => options === undefined) === true ||
+      requiresLocalVolumeNode(draft.service, task));
   // The scheduler only relocates tasks that have not started, so the restart policy does not apply
   // to those moves.
   if (by !== "scheduler" && !isRestartAllowed(task, draft.context.now)) {

@@ -1,10 +1,13 @@
 import {
   type GenericResource,
   getTaskView,
+  listPersistentVolumes,
   type PlacementRules,
   type PortConfig,
   type TaskRow,
+  type VolumeRow,
 } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { AffinityTerm } from "./affinity.ts";
 import {
   type CapabilityClusterState,
@@ -33,6 +36,8 @@ export interface TaskRequirements {
   readonly generic: ReadonlyMap<string, number>;
   /** The host-mode ports that must be free on the node, as lookup keys such as `8080/tcp`. */
   readonly ports: readonly string[];
+  /** The name of an exclusive volume that another task uses, if the task needs one. */
+  readonly busyVolume: string | undefined;
   /** Plugins as `Type/Name`. */
   readonly plugins: readonly string[];
 }
@@ -40,7 +45,18 @@ export interface TaskRequirements {
 /** The cluster state against which requirements are evaluated. */
 export type SchedulingClusterState = CapabilityClusterState & {
   readonly nodeLoads: NodeLoadTracker;
+  readonly volumes: { find(name: string): VolumeRow | undefined };
 };
+
+/** Returns the state for evaluating requirements against the store, outside of a plan. */
+export function toSchedulingState(
+  view: Pick<WorkloadStateView, "networks" | "volumes" | "idOf">,
+  nodeLoads: NodeLoadTracker,
+): SchedulingClusterState {
+  const find = (name: string): VolumeRow | undefined =>
+    view.volumes.get(view.idOf("volumes", name) ?? "");
+  return { networks: view.networks, nodeLoads, volumes: { find } };
+}
 
 /** Volume drivers that every engine has built in. */
 const BUILT_IN = new Set(["", "local"]);
@@ -65,11 +81,22 @@ export function getTaskRequirements(
     memoryBytes: reserved?.MemoryBytes ?? 0,
     generic: getReservedAmounts(reserved?.GenericResources ?? []),
     ports: ports.filter(isHostPort).flatMap(listHostPortConflicts),
+    busyVolume: findBusyVolume(task, cluster),
     plugins: [
       ...volumes.filter((name) => !BUILT_IN.has(name)).map((name) => `Volume/${name}`),
       ...(log === "" || log === "none" ? [] : [`Log/${log}`]),
     ],
   };
+}
+
+function findBusyVolume(
+  task: TaskRow,
+  { volumes, nodeLoads }: SchedulingClusterState,
+): string | undefined {
+  return listPersistentVolumes(task).find(({ volumeName }) => {
+    const row = volumes.find(volumeName);
+    return row?.spec.Exclusive === true && nodeLoads.isVolumeInUse(row.id, task.id);
+  })?.volumeName;
 }
 
 function isHostPort({ PublishMode, PublishedPort = 0 }: PortConfig): boolean {

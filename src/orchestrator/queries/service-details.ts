@@ -160,6 +160,7 @@ function resolveMount(
   }
   if (type !== "task") return { type, source };
   const volume = spec.TaskTemplate.Volumes?.find(({ Name }) => Name === source);
+  if (volume?.Nfs) return { type: "volume", source: `${volume.Nfs.Server}:${volume.Nfs.Path}` };
   if (volume?.Persistent === undefined)
     return { type: volume?.Files ? "files" : "scratch", source };
   const nodes = view

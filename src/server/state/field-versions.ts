@@ -29,6 +29,19 @@ function declareRequired(
   return Object.fromEntries(paths.map((path) => [path, [since, "reject"]]));
 }
 
+/** Like `declareRequired`, but with the `keep` policy. */
+function declareKept(
+  since: number,
+  parents: readonly string[],
+  fields: readonly string[],
+): Record<string, FieldVersion> {
+  const paths = Object.keys(declareRequired(since, parents, fields));
+  return Object.fromEntries(paths.map((path) => [path, [since, "keep"]]));
+}
+
+const POD_SPECS = ["", "template.spec.", "jobTemplate.spec.template.spec."].map(
+  (path) => `resources/object.spec.${path}`,
+);
 const SERVICE_SPECS = ["services/spec.", "services/previousSpec.", "services/versions.spec."];
 const TASK_SPECS = [...SERVICE_SPECS.map((path) => `${path}TaskTemplate.`), "tasks/spec."];
 const CONTAINER_SPECS = TASK_SPECS.map((path) => `${path}ContainerSpec.`);
@@ -111,6 +124,9 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   // Tasks
   "tasks/volumes": [3, "reject"],
   "tasks/keepsAnonymousVolumes": [4, "reject"],
+  "tasks/volumes.options": [4, "keep"],
+  ...declareRequired(4, TASK_SPECS, ["Volumes.Nfs"]),
+  ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),
   "tasks/labels": [3, "reject"],
   "tasks/status.ready": [3, "keep"],
   "tasks/status.readyChangedAt": [3, "keep"],
@@ -181,6 +197,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "spec"],
   ),
   ...declareRequired(3, ["volumes/"], ["binding", "removing"]),
+  "volumes/spec.Exclusive": [4, "keep"],
+  "volumes/spec.Dedicated": [4, "keep"],
   ...declareRequired(
     4,
     ["volumes/"],
@@ -189,7 +207,12 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
 
   // Kubernetes objects
   "clusters/kubernetes": [3, "reject"],
-  "resources/object.spec.volumeClaimTemplates.spec.selector": [4, "keep"],
+  ...declareKept(
+    4,
+    ["resources/object.spec."],
+    ["mountOptions", "nfs", "volumeClaimTemplates.spec.selector"],
+  ),
+  ...declareKept(4, POD_SPECS, ["securityContext.fsGroupChangePolicy", "volumes.nfs"]),
   "swarm.write/changes.table=resources": [3, "reject"],
   ...declareRequired(
     3,

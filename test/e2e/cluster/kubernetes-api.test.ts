@@ -132,6 +132,14 @@ describe("Kubernetes API of real servers", { timeout: 300_000 }, () => {
       /hostPID/,
     );
     await hostUser.create(deployments, privileged);
+    const buildNfsUser = (server: string): object => {
+      const volumes = [{ name: "files", nfs: { server, path: "/srv" } }];
+      return buildDeployment("b", buildPodSpec({}, { volumes }), { replicas: 0 });
+    };
+    const refused = await team.send("POST", deployments, buildNfsUser("files.test"));
+    assert.match(String(refused.at("message")), /nfs requires a token with the ACL rule host/);
+    assert.equal((await hostUser.send("POST", deployments, buildNfsUser("a,b"))).status, 422);
+    await hostUser.create(deployments, buildNfsUser("files.test"));
     const pod = { metadata: { name: "p" }, spec: buildPodSpec({}, { hostPID: true }) };
     await hostUser.create("/api/v1/namespaces/shop/pods", pod);
     assert.equal((await team.send("POST", "/api/v1/namespaces/shop/pods/p/exec")).status, 403);

@@ -125,6 +125,7 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   Instance: { Prefix: "a", Suffix: "id" },
   Domain: "a",
   VolumeGroup: 1,
+  VolumeGroupChange: "always",
   PidMode: "task",
   IpcMode: "host",
   NetworkMode: "none",

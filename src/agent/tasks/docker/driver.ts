@@ -55,10 +55,14 @@ import {
 } from "./security-options.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
+import type { VolumePermissionOptions } from "./volume-permissions.ts";
 import { DockerVolumeManager } from "./volumes.ts";
 import { ContainerWatcher } from "./watch.ts";
 
-export interface DockerTaskDriverOptions extends ContainerMountBuilderOptions, ImagePullerOptions {
+export interface DockerTaskDriverOptions
+  extends ContainerMountBuilderOptions,
+    ImagePullerOptions,
+    Pick<VolumePermissionOptions, "privateFiles"> {
   readonly monitor: EngineMonitor;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;

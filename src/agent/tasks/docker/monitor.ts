@@ -9,7 +9,12 @@ import {
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   ENGINE_OUTAGE_THRESHOLD_MS,
@@ -18,6 +23,7 @@ import {
   ENGINE_STARTUP_WAIT_MS,
   NODE_DESCRIPTION_REFRESH_MS,
 } from "../limits.ts";
+import type { IdOffset } from "../task-files.ts";
 
 export interface EngineMonitorOptions {
   /**
@@ -100,6 +106,15 @@ export class EngineMonitor {
     const directory = this.#info?.info["DockerRootDir"];
     const isLocal = this.#client.address.socketPath !== undefined;
     return isLocal && typeof directory === "string" ? directory : undefined;
+  }
+
+  /** The host IDs of a container's root. They are not 0 if the engine has `userns-remap`. */
+  get idOffset(): IdOffset {
+    const { SecurityOptions: options, DockerRootDir: directory } = this.#info?.info ?? {};
+    const isRemapped = isJsonArray(options) && options.includes("name=userns");
+    // The engine reveals the IDs only as the name of its data directory.
+    const [, uid = 0, gid = 0] = (isRemapped && /\/(\d+)\.(\d+)$/.exec(String(directory))) || [];
+    return { uid: Number(uid), gid: Number(gid) };
   }
 
   get outage(): EngineOutage | undefined {

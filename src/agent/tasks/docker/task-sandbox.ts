@@ -1,5 +1,4 @@
 import { isIPv4 } from "node:net";
-import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { stripPrefixLength } from "../../../lib/util/subnet.ts";
 import {
   type ContainerSpec,
@@ -20,11 +19,11 @@ import { getSandboxName } from "./names.ts";
 import type { ContainerNetworkConfig, DockerNetworkManager } from "./networks.ts";
 import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
 import { buildBaseSandboxConfig, ensureSandboxImage } from "./sandboxes.ts";
-import { VOLUMES_DIRECTORY, VolumeFileAccessor } from "./volume-access.ts";
+import { VOLUMES_DIRECTORY } from "./volume-access.ts";
+import { setVolumePermissions, type VolumePermissionOptions } from "./volume-permissions.ts";
 import type { DockerVolumeManager } from "./volumes.ts";
 
-export interface DockerSandboxDriverOptions {
-  readonly engine: DockerClient;
+export interface DockerSandboxDriverOptions extends VolumePermissionOptions {
   readonly nodeId: string;
   readonly networks: DockerNetworkManager;
   readonly volumes: DockerVolumeManager;
@@ -61,8 +60,7 @@ export function needsSandboxContainer(task: TaskRow): boolean {
     (spec.NetworkMode ?? spec.IpcMode ?? spec.PidMode) !== undefined ||
     // The sandbox keeps volumes mounted, and gives the agent access to their files.
     getTaskView(spec).storage.some(
-      (storage) =>
-        (storage.kind === "scratch" || storage.kind === "persistent") && storage.isMounted,
+      (storage) => "isMounted" in storage && storage.isMounted && storage.kind !== "files",
     ) ||
     mounts.some(({ Type, VolumeOptions }) => Type !== "task" && VolumeOptions?.Subpath)
   );
@@ -111,9 +109,7 @@ export class DockerSandboxDriver implements SandboxDriver {
     await wrapDockerErrors(() => engine.request(start), {
       prefix: "starting the sandbox failed: ",
     });
-    const access = new VolumeFileAccessor(engine, name);
-    for (const volume of taskVolumes)
-      await access.setPermissions(volume, work.task.spec.VolumeGroup);
+    await setVolumePermissions(this.#options, work, signal);
     const sandbox = await this.find(work);
     if (sandbox === undefined) throw new TaskError("the sandbox ended right after its start");
     return sandbox;

@@ -47,6 +47,12 @@ export class VolumeFileAccessor {
       await this.#writeDirectory(volume, { ...current, gid, mode });
   }
 
+  /** Reports whether a group has full access to a volume's root directory. */
+  async isSharedWith(volume: string, group: number): Promise<boolean> {
+    const { gid, mode } = await this.#readAttributes(volume);
+    return gid === group && (mode & GROUP_SHARED) === GROUP_SHARED;
+  }
+
   /**
    * Checks that a subpath contains no symbolic link. If `create` is set, creates missing
    * directories with the owner and mode of the volume's root. Otherwise a missing directory is an

@@ -1,6 +1,12 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import type { TaskVolume, VolumeRow } from "../../../model/workload/index.ts";
+import {
+  buildNfsDriverOptions,
+  type Labels,
+  type TaskSpec,
+  type TaskVolume,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import { listMountedVolumes } from "../file-volumes.ts";
 import type { TaskAssignment } from "../interfaces.ts";
@@ -14,21 +20,37 @@ import type { ContainerWatcher } from "./watch.ts";
 /** The body of `POST /volumes/create`. */
 type VolumeSettings = JsonObject & { readonly Name: string };
 
+/** Returns the mounted task volumes that the engine provides. */
+export function listEngineVolumes(spec: TaskSpec): readonly TaskVolume[] {
+  return listMountedVolumes(spec).filter(({ Files }) => Files === undefined);
+}
+
+/** Returns the driver options for a task volume that is an NFS export. */
+export function findNfsOptions(
+  { task }: TaskAssignment,
+  { Name, Nfs }: TaskVolume,
+): Labels | undefined {
+  return Nfs
+    ? buildNfsDriverOptions(Nfs)
+    : task.volumes?.find(({ name }) => name === Name)?.options;
+}
+
 /**
  * Returns the engine's settings for a scratch or persistent task volume. Throws `TaskError` if the
  * volume object has not arrived yet.
  */
-export function getVolumeSettings(
-  { task, assigned }: TaskAssignment,
-  { Name, Scratch, Persistent }: TaskVolume,
-): VolumeSettings {
-  if (Persistent === undefined) {
+export function getVolumeSettings(work: TaskAssignment, volume: TaskVolume): VolumeSettings {
+  const { task, assigned } = work;
+  const { Name, Scratch, Persistent } = volume;
+  // Each task mounts an export as a volume of its own, whose removal only unmounts it.
+  const nfs = findNfsOptions(work, volume);
+  if (Persistent === undefined || nfs !== undefined) {
     const size = Scratch?.SizeBytes ? `,size=${Scratch.SizeBytes}` : "";
     const tmpfs = { type: "tmpfs", device: "tmpfs", o: `mode=0777${size}` };
     return {
       Name: getScratchVolumeName(task, Name),
       Labels: { [LABEL_NODE_ID]: task.nodeId, [LABEL_TASK_ID]: task.id },
-      DriverOpts: Scratch?.InMemory === true ? tmpfs : {},
+      DriverOpts: nfs ?? (Scratch?.InMemory === true ? tmpfs : {}),
     };
   }
   const volumeId = task.volumes?.find(({ name }) => name === Name)?.volumeId;
@@ -60,9 +82,9 @@ export class DockerVolumeManager {
 
   /** Creates the task's volumes that do not exist, and returns the names of all of them. */
   async create(work: TaskAssignment): Promise<readonly string[]> {
-    const settings = listMountedVolumes(work.task.spec)
-      .filter(({ Files }) => Files === undefined)
-      .map((volume) => getVolumeSettings(work, volume));
+    const settings = listEngineVolumes(work.task.spec).map((volume) =>
+      getVolumeSettings(work, volume),
+    );
     for (const body of settings)
       await wrapDockerErrors(() =>
         this.#engine.request({ method: "POST", path: "/volumes/create", body }),

@@ -249,5 +249,12 @@ export const taskVolumeSchema = record<TaskVolume>({
   Files: optional(
     list(record({ Path: stringSchema, Mode: integerInRange(0, 0o777), ...valueSource })),
   ),
+  Nfs: optional(
+    record({
+      Server: nonEmptyStringSchema,
+      Path: nonEmptyStringSchema,
+      Options: optional(list(stringSchema)),
+    }),
+  ),
   Persistent: optional(record({ Name: nonEmptyStringSchema, PerSlot: optionalBooleanSchema })),
 });

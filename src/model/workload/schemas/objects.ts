@@ -66,7 +66,7 @@ const dataFields = {
 export const secretSpecSchema = record<SecretSpec>({ ...dataFields, Driver: namedDriver });
 export const configSpecSchema = record<ConfigSpec>(dataFields);
 
-const volumeSpec = record<Omit<VolumeSpec, "HostPath">>({
+const volumeSpec = record<Omit<VolumeSpec, "HostPath" | "Exclusive" | "Dedicated">>({
   ...annotationFieldSchemas,
   LocalName: optionalStringSchema,
   Driver: optional(driverConfigSchema),

@@ -115,6 +115,7 @@ const taskSpec = record<TaskSpec>({
   ),
   Domain: optionalStringSchema,
   VolumeGroup: optionalUintSchema,
+  VolumeGroupChange: optional(oneOf("always", "on-root-mismatch")),
   PidMode: optional(oneOf("host", "task")),
   IpcMode: optional(oneOf("host")),
   NetworkMode: optional(oneOf("none")),

@@ -1,4 +1,4 @@
-import type { FileSource, TaskVolume } from "../container.ts";
+import type { FileSource, NfsExport, TaskVolume } from "../container.ts";
 import type { Labels, Mount } from "../spec.ts";
 
 /** A place where a task reads or writes files. The kind determines how long its data lives. */
@@ -25,6 +25,7 @@ export type MountStorage = { readonly mount: Mount } & (
 export type VolumeStorage = { readonly name: string; readonly isMounted: boolean } & (
   | { readonly kind: "scratch"; readonly inMemory: boolean; readonly sizeBytes: number | undefined }
   | { readonly kind: "files"; readonly files: readonly FileSource[] }
+  | { readonly kind: "nfs"; readonly source: NfsExport }
   /** With `perSlot`, each replica uses the volume object `VOLUMENAME-ORDINAL`. */
   | { readonly kind: "persistent"; readonly volumeName: string; readonly perSlot: boolean }
 );
@@ -59,11 +60,12 @@ function classifyMount(mount: Mount): MountStorage {
 }
 
 function classifyVolume(
-  { Name: name, Scratch, Files, Persistent }: TaskVolume,
+  { Name: name, Scratch, Files, Persistent, Nfs }: TaskVolume,
   mounts: readonly Mount[],
 ): VolumeStorage {
   const isMounted = mounts.some(({ Type, Source }) => Type === "task" && Source === name);
   if (Files !== undefined) return { kind: "files", name, isMounted, files: Files };
+  if (Nfs !== undefined) return { kind: "nfs", name, isMounted, source: Nfs };
   if (Persistent !== undefined) {
     const { Name: volumeName, PerSlot: perSlot = false } = Persistent;
     return { kind: "persistent", name, isMounted, volumeName, perSlot };

@@ -97,11 +97,11 @@ function checkVolumes({ Volumes = [] }: TaskSpec): void {
     "task volume",
     Volumes.map(({ Name }) => Name),
   );
-  for (const { Name, Scratch, Files, Persistent } of Volumes) {
+  for (const { Name, Scratch, Files, Persistent, Nfs } of Volumes) {
     assertSpecCondition(NAME.test(Name), `invalid task volume name "${Name}"`);
     assertSpecCondition(
-      countDefined(Scratch, Files, Persistent) === 1,
-      `task volume ${Name} needs one of Scratch, Files and Persistent`,
+      countDefined(Scratch, Files, Persistent, Nfs) === 1,
+      `task volume ${Name} needs one of Scratch, Files, Persistent and Nfs`,
     );
     for (const file of Files ?? []) checkFileSource(file);
   }

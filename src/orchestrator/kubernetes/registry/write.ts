@@ -13,6 +13,7 @@ import {
   findHostAccessSetting,
   findPodSpec,
   getApiVersion,
+  type PersistentVolume,
   RESOURCE_KINDS,
 } from "../../../model/kubernetes/index.ts";
 import {
@@ -171,12 +172,15 @@ function rejectHostAccess(
   const spec = findPodSpec(object)?.spec;
   const isEdited = spec !== undefined && !deepEqual(spec, before && findPodSpec(before)?.spec);
   const podSetting = isEdited ? findHostAccessSetting(spec) : undefined;
-  const isHostVolume =
-    object.kind === "PersistentVolume" && (object.spec.hostPath ?? object.spec.local) !== undefined;
-  const setting = isHostVolume ? "a host directory" : podSetting;
+  const setting = object.kind === "PersistentVolume" ? findHostSource(object) : podSetting;
   if (setting !== undefined)
     throw createForbiddenError(
       target,
       `${setting} requires a token with the ACL rule host = "write"`,
     );
+}
+
+function findHostSource({ spec }: PersistentVolume): string | undefined {
+  if (spec.nfs !== undefined) return "nfs";
+  return (spec.hostPath ?? spec.local) === undefined ? undefined : "a host directory";
 }

@@ -76,7 +76,7 @@ export function* translatePod(
   };
   const [main, ...sidecars] = yield* translate(spec.containers);
   const initContainers = yield* translate(spec.initContainers ?? []);
-  const fsGroup = spec.securityContext?.fsGroup;
+  const { fsGroup, fsGroupChangePolicy: policy } = spec.securityContext ?? {};
   const prefix =
     instance.Suffix === "id"
       ? instance.Prefix.slice(0, MAX_GENERATED_PREFIX_LENGTH)
@@ -99,7 +99,10 @@ export function* translatePod(
     ForceUpdate: 0,
     Runtime: "container",
     ...(spec.subdomain && { Domain: `${spec.subdomain}.${pod.namespace}.svc.${CLUSTER_DOMAIN}` }),
-    ...(fsGroup !== undefined && { VolumeGroup: fsGroup }),
+    ...(fsGroup !== undefined && {
+      VolumeGroup: fsGroup,
+      VolumeGroupChange: policy === "OnRootMismatch" ? "on-root-mismatch" : "always",
+    }),
     ...(spec.shareProcessNamespace === true && { PidMode: "task" }),
     ...(spec.hostPID === true && { PidMode: "host" }),
     ...(spec.hostIPC === true && { IpcMode: "host" }),

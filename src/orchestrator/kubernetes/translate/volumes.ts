@@ -1,6 +1,7 @@
 import {
   type DownwardApiProjection,
   type KeyProjection,
+  type NfsVolumeSource,
   type OptionalReference,
   parseQuantity,
   type Volume,
@@ -9,6 +10,7 @@ import {
 import type {
   FileSource,
   Mount,
+  NfsExport,
   SecretOrConfigRef,
   TaskVolume,
 } from "../../../model/workload/index.ts";
@@ -35,8 +37,9 @@ export function toSecretOrConfigRef(
 /** Translates a pod's volumes, except host paths, which become bind mounts. */
 export function translateVolumes(pod: PodContext): readonly TaskVolume[] {
   return (pod.spec.volumes ?? []).flatMap((volume): readonly TaskVolume[] => {
-    const { name, emptyDir, hostPath, persistentVolumeClaim: claim } = volume;
+    const { name, emptyDir, hostPath, nfs, persistentVolumeClaim: claim } = volume;
     if (hostPath !== undefined) return [];
+    if (nfs !== undefined) return [{ Name: name, Nfs: toNfsExport(nfs) }];
     if (claim !== undefined)
       return [{ Name: name, Persistent: { Name: qualifyName(pod.namespace, claim.claimName) } }];
     if (emptyDir === undefined) return [{ Name: name, Files: listFiles(pod, volume) }];
@@ -46,9 +49,18 @@ export function translateVolumes(pod: PodContext): readonly TaskVolume[] {
   });
 }
 
+export function toNfsExport(
+  { server, path, readOnly }: NfsVolumeSource,
+  mountOptions: readonly string[] = [],
+): NfsExport {
+  const Options = [...mountOptions, ...(readOnly === true ? ["ro"] : [])];
+  return { Server: server, Path: path, ...(Options.length > 0 && { Options }) };
+}
+
 export function translateMount(pod: PodContext, mount: VolumeMount): Mount {
   const volume = findVolume(pod.spec.volumes ?? [], mount.name);
-  const isReadOnly = mount.readOnly === true || volume?.persistentVolumeClaim?.readOnly === true;
+  const isReadOnly =
+    mount.readOnly === true || (volume?.persistentVolumeClaim ?? volume?.nfs)?.readOnly === true;
   const subpath = mount.subPathExpr ?? escapeVariables(mount.subPath ?? "");
   const targetPath = mount.mountPath.startsWith("/") ? mount.mountPath : `/${mount.mountPath}`;
   const target = { Target: targetPath, ...(isReadOnly && { ReadOnly: true }) };

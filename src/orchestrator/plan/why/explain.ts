@@ -14,6 +14,7 @@ import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
 import { NodeLoadTracker } from "../node-loads.ts";
 import { needsScheduling } from "../place.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { toSchedulingState } from "../task-requirements.ts";
 import { describeTask } from "./describe-task.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
 import { VolumeBindingExplainer } from "./volume-bindings.ts";
@@ -61,10 +62,7 @@ export function* explainPlacement(
     if (needsScheduling(task) && !remedies.has(key))
       remedies.set(
         key,
-        suggestSchedulingFixes(task, hostsFor(task, nodeLoads), {
-          networks: view.networks,
-          nodeLoads,
-        }),
+        suggestSchedulingFixes(task, hostsFor(task, nodeLoads), toSchedulingState(view, nodeLoads)),
       );
     explained.push(
       explainTask(

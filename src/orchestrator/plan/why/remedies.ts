@@ -113,6 +113,9 @@ const REMEDIES: Readonly<
   "host-ports": ({ needs, hosts, names }) => [
     `Free port ${needs.ports.filter((port) => hosts.some(({ ports }) => ports.has(port))).join(", ")} of ${names}, or add a node`,
   ],
+  "exclusive-volume": ({ needs }) => [
+    `Stop the other task that uses volume ${needs.busyVolume}. For a Deployment, use the Recreate strategy`,
+  ],
   "max-replicas": ({ needs }) => [
     `Allow more than ${needs.placement.MaxReplicas} of its tasks on a node, or add a node`,
   ],

@@ -4,6 +4,7 @@ import type { NodeLoadTracker } from "../node-loads.ts";
 import { needsScheduling } from "../place.ts";
 import { groupBySlot, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { toSchedulingState } from "../task-requirements.ts";
 import { resolveVolumeClaims } from "../volume-objects.ts";
 import {
   findSlotVolumeNode,
@@ -32,7 +33,7 @@ export class VolumeBindingExplainer {
       const remedies = this.#suggestForVolumeObjects(task, nodeLoads);
       if (remedies !== undefined) return remedies;
     }
-    const { services, nodes, networks } = this.#view;
+    const { services, nodes } = this.#view;
     const service = services.get(task.serviceId);
     if (
       service === undefined ||
@@ -55,20 +56,25 @@ export class VolumeBindingExplainer {
     const host = resolveVolumeNode(dataNode, nodeLoads);
     return host === undefined
       ? [release]
-      : [...suggestSchedulingFixes(task, [host], { networks, nodeLoads }), release];
+      : [
+          ...suggestSchedulingFixes(task, [host], toSchedulingState(this.#view, nodeLoads)),
+          release,
+        ];
   }
 
   #suggestForVolumeObjects(
     task: TaskRow,
     nodeLoads: NodeLoadTracker,
   ): readonly string[] | undefined {
-    const { volumes, networks, idOf } = this.#view;
+    const { volumes, idOf } = this.#view;
     const claims = resolveVolumeClaims(task, (name) => volumes.get(idOf("volumes", name) ?? ""));
     if ("error" in claims) return [`Create the volume, or use another one: ${claims.error}`];
     if (claims.dataNode === undefined) return undefined;
     const host = resolveVolumeNode(claims.dataNode, nodeLoads);
     return [
-      ...(host === undefined ? [] : suggestSchedulingFixes(task, [host], { networks, nodeLoads })),
+      ...(host === undefined
+        ? []
+        : suggestSchedulingFixes(task, [host], toSchedulingState(this.#view, nodeLoads))),
       `To start it on another node, without the data on ${claims.dataNode.hostname}, remove its volumes and create them again`,
     ];
   }

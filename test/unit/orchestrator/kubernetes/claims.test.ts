@@ -136,6 +136,33 @@ describe("binding a claim", () => {
     );
   });
 
+  it("lets pods on several nodes share an NFS volume", async () => {
+    await using swarm = await KubeSwarm.start();
+    const nfs = { server: "files.test", path: "/srv", readOnly: true };
+    applyVolume(swarm, "a", { hostPath: undefined, nfs, mountOptions: ["nfsvers=3", "nolock"] });
+    applyClaim(swarm, "one");
+    applyPod(swarm, "first", "one");
+    applyPod(swarm, "second", "one");
+    await swarm.run(600);
+    const tasks = [...swarm.view.tasks.entries()].map(([, task]) => task);
+    assert.deepEqual(tasks.map(({ nodeId }) => nodeId).sort(), ["n1", "n2"]);
+    const options = { type: "nfs", device: ":/srv", o: "addr=files.test,nfsvers=3,nolock,ro" };
+    for (const { volumes } of tasks) assert.deepEqual(volumes?.[0]?.options, options);
+  });
+
+  it("gives a ReadWriteOncePod claim to one pod at a time", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply(CLAIM, "one", { spec: { ...STORAGE, accessModes: ["ReadWriteOncePod"] } });
+    applyPod(swarm, "first", "one");
+    applyPod(swarm, "second", "one");
+    const listRunning = () => swarm.list("Pod").filter(({ status }) => status?.phase === "Running");
+    await swarm.run(600);
+    assert.equal(listRunning().length, 1);
+    swarm.delete("Pod", listRunning()[0]?.metadata.name ?? "");
+    await swarm.run(600, () => assert(listRunning().length <= 1));
+    assert.deepEqual([swarm.names("Pod").length, listRunning().length], [1, 1]);
+  });
+
   it("holds back pods until a node matches the volume's affinity", async () => {
     await using swarm = await KubeSwarm.start();
     const matchExpressions = [{ key: "disk", operator: "Exists" }];

@@ -134,7 +134,7 @@ export class FakeSwarm implements AsyncDisposable {
       Platform: { Architecture: "x86_64", OS: "linux" },
       Resources: { NanoCPUs: 4e9, MemoryBytes: 8 * 2 ** 30 },
       Engine: { EngineVersion: "20.10.24" },
-      FeatureLevel: 1,
+      FeatureLevel: 2,
     };
     const spec = { Labels: {}, Role: "worker", Availability: "active" } as const;
     const status = { state: "unknown", message: "", address: "" } as const;

@@ -2,6 +2,8 @@ import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import { getOwnEntry } from "../../../../lib/util/objects.ts";
 import {
   type ConfigMap,
+  type NfsVolumeSource,
+  type PersistentVolume,
   type PersistentVolumeClaim,
   type PersistentVolumeClaimSpec,
   parseQuantity,
@@ -11,7 +13,7 @@ import {
 import { getNestedField, omitFields } from "../../../../model/kubernetes/schema/index.ts";
 import { MAX_DATA_BYTES } from "../limits.ts";
 import type { FieldErrorCollector } from "./checker.ts";
-import { validateConfigMapKey } from "./names.ts";
+import { validateAbsolutePath, validateConfigMapKey } from "./names.ts";
 
 const REQUIRED_SECRET_KEYS: Readonly<Record<string, readonly string[]>> = {
   "kubernetes.io/dockercfg": [".dockercfg"],
@@ -82,6 +84,27 @@ export function validateClaimSpec(
     .requiredText(getOwnEntry(spec.resources?.requests, "storage"), () =>
       getRequestedBytes(spec) > 0 ? undefined : "must be greater than zero",
     );
+}
+
+export function validatePersistentVolume(
+  { spec }: PersistentVolume,
+  before: PersistentVolume | undefined,
+  check: FieldErrorCollector,
+): void {
+  if (before === undefined) return validateNfs(spec.nfs, check.at("spec.nfs"));
+  for (const name of ["hostPath", "local", "nfs", "volumeMode"] as const)
+    check.at(`spec.${name}`).immutable(spec[name], before.spec[name]);
+}
+
+export function validateNfs(nfs: NfsVolumeSource | undefined, check: FieldErrorCollector): void {
+  if (nfs === undefined) return;
+  // The server becomes part of a list of mount options.
+  check
+    .at("server")
+    .requiredText(nfs.server, (server) =>
+      /^[\w.:-]+$/.test(server) ? undefined : "must be a host name or an IP address",
+    );
+  check.at("path").requiredText(nfs.path, validateAbsolutePath);
 }
 
 function getRequestedBytes({ resources }: PersistentVolumeClaimSpec): number {

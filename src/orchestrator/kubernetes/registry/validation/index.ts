@@ -7,7 +7,12 @@ import {
 import { validateAutoscaler } from "./autoscaling.ts";
 import { FieldErrorCollector } from "./checker.ts";
 import { validateMetadata, validateSchema } from "./common.ts";
-import { validateClaim, validateConfigMap, validateSecret } from "./data.ts";
+import {
+  validateClaim,
+  validateConfigMap,
+  validatePersistentVolume,
+  validateSecret,
+} from "./data.ts";
 import { validateIngress, validateService } from "./networking.ts";
 import { validatePod } from "./pod.ts";
 import {
@@ -47,7 +52,7 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   Ingress: validateIngress,
   IngressClass: withImmutable("spec.controller"),
   Job: validateJob,
-  PersistentVolume: withImmutable("spec.hostPath", "spec.local", "spec.volumeMode"),
+  PersistentVolume: validatePersistentVolume,
   PersistentVolumeClaim: validateClaim,
   Pod: validatePod,
   PodDisruptionBudget: validateDisruptionBudget,

@@ -20,6 +20,7 @@ import {
   validateContainer,
   validateDownwardApiRef,
 } from "./container.ts";
+import { validateNfs } from "./data.ts";
 import {
   validateAbsolutePath,
   validateDnsLabel,
@@ -34,6 +35,7 @@ const VOLUME_SOURCES = [
   "downwardAPI",
   "emptyDir",
   "hostPath",
+  "nfs",
   "persistentVolumeClaim",
   "projected",
   "secret",
@@ -166,6 +168,7 @@ function validateVolume(volume: Volume, check: FieldErrorCollector): void {
       .at(source)
       .forbidden(`Kvorum supports only the volume types ${VOLUME_SOURCES.join(", ")}`);
   check.at("hostPath.path").matches(volume.hostPath?.path, validateAbsolutePath);
+  validateNfs(volume.nfs, check.at("nfs"));
   const { configMap, secret, downwardAPI, projected } = volume;
   for (const name of ["configMap", "secret", "downwardAPI", "projected"] as const)
     check.at(`${name}.defaultMode`).between(volume[name]?.defaultMode, 0, 0o777);

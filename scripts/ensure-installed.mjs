@@ -130,7 +130,7 @@ function sourcesBelow(directory) {
     const path = join(directory, entry.name);
     // Include the directory itself, because its mtime changes when a file in it is deleted.
     if (entry.isDirectory()) return [path, ...sourcesBelow(path)];
-    return entry.name.endsWith(".ts") ? [path] : [];
+    return /\.(tsx?|css)$/.test(entry.name) ? [path] : [];
   });
 }
 

@@ -6,12 +6,12 @@ import { listProjectFiles, readProjectFile } from "./files.ts";
 describe("branches on a discriminated union", () => {
   it("have no catch-all branch, which would hide a new union member", () => {
     const sources = listProjectFiles().filter(
-      (path) => path.startsWith("src/") && path.endsWith(".ts"),
+      (path) => path.startsWith("src/") && /\.tsx?$/.test(path),
     );
     const candidates = sources.filter((path) => /\b(kind|type) === "/.test(readProjectFile(path)));
     assert.deepEqual(
       candidates.flatMap((path) =>
-        findCatchAllBranches(readProjectFile(path)).map((where) => `${path}:${where}`),
+        findCatchAllBranches(readProjectFile(path), path).map((where) => `${path}:${where}`),
       ),
       [],
     );

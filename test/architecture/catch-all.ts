@@ -5,8 +5,8 @@ import ts from "typescript";
  * returns them as "line: subject". A new union member would silently fall into that branch, whereas
  * a `switch` that ends in `unreachable` would fail to compile.
  */
-export function findCatchAllBranches(source: string): readonly string[] {
-  const file = ts.createSourceFile("source.ts", source, ts.ScriptTarget.ES2023, true);
+export function findCatchAllBranches(source: string, path = "source.ts"): readonly string[] {
+  const file = ts.createSourceFile(path, source, ts.ScriptTarget.ES2023, true);
   const found: string[] = [];
   const visit = (node: ts.Node): void => {
     const current = parseBranch(node);

@@ -6,7 +6,7 @@ import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
 import { ALLOWED_IMPORTS } from "./modules.ts";
 
 const files = listProjectFiles();
-const code = files.filter((path) => /\.(ts|mjs)$/.test(path) && !path.endsWith(".golden.ts"));
+const code = files.filter((path) => /\.(tsx?|mjs)$/.test(path) && !path.endsWith(".golden.ts"));
 
 describe("the codebase", () => {
   it("has a README in every module", () => {

@@ -32,3 +32,8 @@ export function parseImports(source: string): readonly string[] {
   );
   return [...found].map((match) => match[1] ?? match[2] ?? match[3] ?? "");
 }
+
+/** Removes the `import type` declarations, which a bundle does not contain, from a source. */
+export function omitTypeImports(source: string): string {
+  return source.replace(/^import type [^;]*;/gm, "");
+}

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { posix } from "node:path";
 import { describe, it } from "node:test";
 import { findCycles } from "./cycles.ts";
-import { listProjectFiles, parseImports, readProjectFile } from "./files.ts";
+import { listProjectFiles, omitTypeImports, parseImports, readProjectFile } from "./files.ts";
 import {
   ALLOWED_IMPORTS,
   BASE_MODULES,
@@ -13,7 +13,7 @@ import {
 } from "./modules.ts";
 
 const sources = listProjectFiles().filter(
-  (path) => path.startsWith("src/") && path.endsWith(".ts"),
+  (path) => path.startsWith("src/") && /\.tsx?$/.test(path),
 );
 
 describe("the module table", () => {
@@ -47,8 +47,15 @@ describe("imports", () => {
     assert.deepEqual(violations, []);
   });
 
+  it("bring no code from other modules or from Node into the UI", () => {
+    const violations = sources
+      .filter((path) => findModule(path) === "ui")
+      .flatMap((path) => findForeignCode(path, readProjectFile(path)));
+    assert.deepEqual(violations, []);
+  });
+
   it("form no cycle between files, even when type-only imports are counted", () => {
-    const files = listProjectFiles().filter((path) => /\.(ts|mjs)$/.test(path));
+    const files = listProjectFiles().filter((path) => /\.(tsx?|mjs)$/.test(path));
     assert.deepEqual(findCycles(new Map(files.map((path) => [path, listLocalImports(path)]))), []);
   });
 });
@@ -57,6 +64,15 @@ describe("the import checks", () => {
   it("detect an import cycle", () => {
     const imports = { a: ["b"], b: ["c", "d"], c: ["a"], d: ["e"], e: [], f: ["f"] };
     assert.deepEqual(findCycles(new Map(Object.entries(imports))), [["a", "b", "c"], ["f"]]);
+  });
+
+  it("let the UI import types from the model, but no values", () => {
+    const check = (source: string) => findForeignCode("src/ui/x.tsx", source).length;
+    assert.equal(check('import type { A } from "../model/index.ts";'), 0);
+    assert.equal(check('import { type A } from "../model/index.ts";'), 1);
+    assert.equal(check('import { a } from "node:os";'), 1);
+    assert.equal(check("const text = Buffer.from(bytes);"), 1);
+    assert.equal(checkImport("src/ui/x.tsx", "../lib/util/json.ts").length, 1);
   });
 
   it("detect an import that the module table forbids", () => {
@@ -68,6 +84,17 @@ describe("the import checks", () => {
     assert.equal(checkImport("src/server/x.ts", "../lib/util/scope.ts").length, 0);
   });
 });
+
+/** Lists the code that a UI file uses from other modules or from Node, whose types it can see. */
+function findForeignCode(path: string, source: string): readonly string[] {
+  const imports = parseImports(omitTypeImports(source)).filter((specifier) =>
+    specifier.startsWith(".")
+      ? findModule(posix.join(posix.dirname(path), specifier)) !== "ui"
+      : specifier.startsWith("node:"),
+  );
+  const globals = source.match(/\b(Buffer|process)\.[a-z]\w*|\bsetImmediate\b/g) ?? [];
+  return [...imports, ...globals].map((used) => `${path} uses ${used}`);
+}
 
 function listLocalImports(path: string): readonly string[] {
   return parseImports(readProjectFile(path))

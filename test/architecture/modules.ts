@@ -185,7 +185,8 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/roles",
     "daemon/lifecycle",
   ],
-  ui: [],
+  // The UI runs in a browser, so it may import only types.
+  ui: ["model"],
 };
 
 /** Modules that perform no I/O. They must not import npm packages or `node:` modules. */

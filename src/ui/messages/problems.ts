@@ -1,3 +1,4 @@
+import type { ProblemCode } from "../../model/index.ts";
 import type { LocalizedMessage } from "./text.ts";
 
 /** The titles of the overview's problems, by their code in the API. */
@@ -39,6 +40,4 @@ export const PROBLEM_MESSAGES = {
   "rollback-paused": { en: "Rollback paused", ru: "Откат приостановлен", zh: "回滚已暂停" },
   "job-failed": { en: "Job failed", ru: "Сбой задания", zh: "作业失败" },
   "workload-invalid": { en: "Invalid workload", ru: "Ошибка в описании", zh: "工作负载无效" },
-} as const satisfies Record<string, LocalizedMessage>;
-
-export type ProblemCode = keyof typeof PROBLEM_MESSAGES;
+} as const satisfies Record<ProblemCode, LocalizedMessage>;

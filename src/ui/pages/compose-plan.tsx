@@ -1,3 +1,4 @@
+import type { AppliedObject, FieldChange } from "../../model/workload/index.ts";
 import { buildServiceHref } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
@@ -29,23 +30,11 @@ interface Diagnostic {
   readonly path: string;
   readonly message: string;
 }
-interface FieldChange {
-  readonly path: string;
-  readonly before: string;
-  readonly after: string;
-}
-interface PlannedObject {
-  readonly kind: keyof typeof KINDS;
-  readonly name: string;
-  readonly action: keyof typeof ACTIONS;
-  readonly warnings: readonly string[];
-  readonly changes?: readonly FieldChange[];
-}
 /** The response to a plan or a deployment. An invalid project has only diagnostics. */
 export interface ComposeResponse {
   readonly project?: string;
   readonly plan?: string;
-  readonly objects?: readonly PlannedObject[];
+  readonly objects?: readonly AppliedObject[];
   readonly diagnostics: readonly Diagnostic[];
 }
 
@@ -100,7 +89,7 @@ export function DiagnosticList({
 
 interface PlanListProps {
   readonly title: string;
-  readonly objects: readonly PlannedObject[];
+  readonly objects: readonly AppliedObject[];
   readonly isDeployed: boolean;
 }
 

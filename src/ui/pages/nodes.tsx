@@ -1,3 +1,4 @@
+import type { EngineNode, NodeSpec } from "../../model/workload/index.ts";
 import { sendJson, useMutation } from "../api.ts";
 import {
   Breadcrumbs,
@@ -26,16 +27,7 @@ interface NodeRow {
   readonly UnhealthyServices: number;
   readonly Leader: boolean;
 }
-interface EngineNode {
-  readonly ID: string;
-  readonly Version: { readonly Index: number };
-  readonly Spec: { readonly Availability: Availability; readonly Role: string };
-  readonly Description?: {
-    readonly Hostname?: string;
-    readonly Resources?: { readonly NanoCPUs: number; readonly MemoryBytes: number };
-  };
-}
-type Availability = "active" | "pause" | "drain";
+type Availability = NodeSpec["Availability"];
 const AVAILABILITY = {
   active: "takesTasks",
   pause: "takesNoNewTasks",

@@ -1,3 +1,8 @@
+import type {
+  EngineNetwork,
+  EngineSecretOrConfig,
+  EngineService,
+} from "../../model/workload/index.ts";
 import { FilterInput, LoadingBoundary, PageTitle, Table } from "../components.tsx";
 import { useLiveQuery } from "../live.ts";
 import { buildHref, useQueryParam } from "../router.ts";
@@ -6,27 +11,12 @@ import { formatTime, t } from "../text.ts";
 import { OrchestratorTabs } from "./tasks.tsx";
 
 const STACK = "com.docker.stack.namespace";
-type Labels = Readonly<Record<string, string>> | null | undefined;
-
-interface Network {
-  readonly Id: string;
-  readonly Name: string;
-  readonly Driver: string;
-  readonly Labels?: Labels;
-  readonly IPAM?: { readonly Config?: readonly { readonly Subnet?: string }[] | null };
-}
-interface File {
-  readonly ID: string;
-  readonly CreatedAt: string;
-  readonly Spec: { readonly Name: string; readonly Labels?: Labels };
-}
-interface EngineService {
-  readonly ID: string;
-  readonly Spec: { readonly Name: string; readonly Labels?: Labels };
-}
 
 export function NetworksPage() {
-  const live = useLiveQuery(["v1/engine/networks"], ([networks]) => networks as readonly Network[]);
+  const live = useLiveQuery(
+    ["v1/engine/networks"],
+    ([networks]) => networks as readonly EngineNetwork[],
+  );
   return (
     <Objects
       at="networks"
@@ -47,7 +37,10 @@ export function NetworksPage() {
 
 /** Lists secrets or configs. Their contents are never shown. */
 export function SecretsOrConfigsPage({ kind }: { readonly kind: "secrets" | "configs" }) {
-  const live = useLiveQuery([`v1/engine/${kind}`], ([files]) => files as readonly File[]);
+  const live = useLiveQuery(
+    [`v1/engine/${kind}`],
+    ([files]) => files as readonly EngineSecretOrConfig[],
+  );
   return (
     <Objects
       at={kind}

@@ -1,5 +1,5 @@
+import type { ProblemCode } from "../../model/index.ts";
 import { StatusBadge } from "../components.tsx";
-import type { ProblemCode } from "../messages/problems.ts";
 import { buildServiceHref } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
 import { t } from "../text.ts";

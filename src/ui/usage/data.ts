@@ -1,31 +1,12 @@
+import type { ResourceUsage } from "../../model/index.ts";
+import type { Resources } from "../../model/workload/index.ts";
 import { type LiveQueryState, useLiveQuery } from "../live.ts";
 
 /** Agents take a sample every five seconds. */
 const SAMPLE_INTERVAL_MS = 5_000;
 
-/** An amount of CPU and memory. An unknown value is `null`, never 0. */
-interface ResourceUsage {
-  readonly cpuCores: number | null;
-  readonly memoryBytes: number | null;
-}
 export type UsageMetricName = keyof ResourceUsage;
 export const USAGE_METRIC_NAMES: readonly UsageMetricName[] = ["cpuCores", "memoryBytes"];
-
-export interface NodeUsage {
-  readonly name: string;
-  readonly capacity: ResourceUsage | null;
-  readonly usage: ResourceUsage | null;
-}
-export interface TaskUsage {
-  readonly id: string;
-  readonly usage: ResourceUsage | null;
-}
-
-/** A reservation or limit in the orchestrator's units. */
-export interface Resources {
-  readonly NanoCPUs?: number;
-  readonly MemoryBytes?: number;
-}
 
 /** Returns a reservation or limit in cores or bytes, or 0 if it is not set. */
 export function getResourceAmount(

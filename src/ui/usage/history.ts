@@ -1,11 +1,7 @@
+import type { TaskUsageColumns, UsageTimeline } from "../../model/index.ts";
+
 /** The samples of a node or service. A column is `null` where a sample is missing. */
-export interface UsageHistory {
-  /** Evenly spaced Unix times in seconds. */
-  readonly timestamps: readonly number[];
-  readonly stepSeconds: number;
-  readonly cpuCores: readonly (number | null)[];
-  readonly memoryBytes: readonly (number | null)[];
-}
+export type UsageHistory = UsageTimeline & TaskUsageColumns;
 
 export interface UsageSeriesSummary {
   /** Undefined if there is no recent sample. */

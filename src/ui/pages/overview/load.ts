@@ -1,5 +1,5 @@
-import { getResourceAmount, type NodeUsage, type UsageMetricName } from "../../usage/data.ts";
-import type { OverviewNode } from "./data.ts";
+import type { NodeUsage, OverviewNode } from "../../../model/index.ts";
+import { getResourceAmount, type UsageMetricName } from "../../usage/data.ts";
 
 /** A node with its latest sample. */
 export interface NodeWithUsage extends OverviewNode {

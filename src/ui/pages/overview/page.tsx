@@ -1,15 +1,11 @@
 import type { ComponentChildren } from "preact";
+import type { ClusterOverview, NodeUsage, OverviewQuorum } from "../../../model/index.ts";
 import { LoadingBoundary, PageTitle, Section, StatusBadge } from "../../components.tsx";
 import { buildHref } from "../../router.ts";
 import { formatNumber, getLanguage, t } from "../../text.ts";
-import {
-  type NodeUsage,
-  USAGE_METRIC_NAMES,
-  type UsageMetricName,
-  useUsagePolling,
-} from "../../usage/data.ts";
+import { USAGE_METRIC_NAMES, type UsageMetricName, useUsagePolling } from "../../usage/data.ts";
 import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
-import { type ClusterOverview, type QuorumStatus, useOverview } from "./data.ts";
+import { useOverview } from "./data.ts";
 import { getClusterLoad, getUtilization, joinNodesWithUsage, type NodeWithUsage } from "./load.ts";
 import { ProblemList } from "./problems.tsx";
 import { RolloutList } from "./rollouts.tsx";
@@ -91,7 +87,7 @@ function Summary({
 function QuorumTile({
   quorum: { Leader, Voters, FailureTolerance },
 }: {
-  readonly quorum: QuorumStatus;
+  readonly quorum: OverviewQuorum;
 }) {
   const hasLeader = Leader !== "";
   const isAtRisk = FailureTolerance === 0 && Voters > 1;

@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
+import type { ClusterOverview, ClusterProblem } from "../../../model/index.ts";
 import { StatusBadge } from "../../components.tsx";
 import { PROBLEM_MESSAGES } from "../../messages/problems.ts";
 import { buildHref, buildServiceHref } from "../../router.ts";
 import { formatElapsed, formatTime, t } from "../../text.ts";
 import { formatMemory } from "../../usage/format.ts";
 import { buildLogsHref } from "../service/logs.tsx";
-import type { ClusterOverview, ClusterProblem } from "./data.ts";
 
 /** The number of problems that are shown until the user expands the list. */
 const COLLAPSED_LENGTH = 10;

@@ -1,7 +1,7 @@
+import type { ClusterOverview, Rollout } from "../../../model/index.ts";
 import { StatusBadge } from "../../components.tsx";
 import { buildServiceHref } from "../../router.ts";
 import { formatElapsed, type MessageKey, t } from "../../text.ts";
-import type { ClusterOverview, Rollout } from "./data.ts";
 
 const STATE_NAMES = {
   updating: "rolloutUpdating",

@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
+import type { OverviewNode, OverviewTaskGroup } from "../../../model/index.ts";
 import { FilterInput, Section, StatusBadge, ToggleGroup } from "../../components.tsx";
 import { buildHref, buildServiceHref, useQueryParam } from "../../router.ts";
 import { type HealthStatus, matchesFilter } from "../../rules.ts";
 import { formatNumber, type MessageKey, t } from "../../text.ts";
 import { getResourceAmount, USAGE_METRIC_NAMES, type UsageMetricName } from "../../usage/data.ts";
 import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
-import type { OverviewNode, TaskGroup } from "./data.ts";
 import { getNodeLoad, getUtilization, type NodeWithUsage } from "./load.ts";
 
 const PAGE_SIZE = 12;
@@ -169,7 +169,7 @@ function Meter({
 }: {
   readonly node: NodeWithUsage;
   readonly metric: UsageMetricName;
-  readonly groups: readonly TaskGroup[];
+  readonly groups: readonly OverviewTaskGroup[];
   readonly colorOf: ColorOf;
 }) {
   const load = getNodeLoad(node, metric);
@@ -222,7 +222,7 @@ function TaskMarks({
   group: { Service, Count, Ready },
   color,
 }: {
-  readonly group: TaskGroup;
+  readonly group: OverviewTaskGroup;
   readonly color: string;
 }) {
   const marks = Math.min(Count, MAX_MARKS);

@@ -1,19 +1,17 @@
 import { useState } from "preact/hooks";
+import type {
+  EngineService,
+  ServiceDetails,
+  ServiceOwner,
+  ServiceSpec,
+  WorkloadExplainResponse,
+} from "../../../model/workload/index.ts";
 import { fetchJson, sendJson, useMutation } from "../../api.ts";
 import { ErrorMessage } from "../../components.tsx";
 import { buildHref, navigate } from "../../router.ts";
 import { t } from "../../text.ts";
-import type { ServiceDetails, ServiceExplanation, ServiceOwner } from "./data.ts";
 
 /** The parts of Docker's service spec that the page edits. The other fields are sent unchanged. */
-interface Spec {
-  readonly Mode: { readonly Replicated?: { readonly Replicas?: number } };
-  readonly TaskTemplate: { readonly ContainerSpec?: { readonly Image?: string } };
-}
-interface EngineService {
-  readonly Version: { readonly Index: number };
-  readonly Spec: Spec;
-}
 
 /** The form fields that the user has edited. Unedited fields show the service's current values. */
 interface Draft {
@@ -34,7 +32,11 @@ export function describeOwner({ FrontEnd, Kind, Name, Namespace }: ServiceOwner)
 }
 
 /** Applies `edit` to the latest spec. The version check rejects a concurrent change. */
-async function updateService(id: string, edit: (spec: Spec) => Spec, query = ""): Promise<void> {
+async function updateService(
+  id: string,
+  edit: (spec: ServiceSpec) => ServiceSpec,
+  query = "",
+): Promise<void> {
   const path = `v1/engine/services/${id}`;
   const { Version, Spec } = (await fetchJson<EngineService>(path)).value;
   await sendJson("POST", `${path}/update?version=${Version.Index}${query}`, edit(Spec));
@@ -47,7 +49,7 @@ export async function rollBackService(
   await updateService(ID, (spec) => spec, `&rollback=${version}`);
 }
 
-function applyDraft(spec: Spec, { replicas, image }: Draft): Spec {
+function applyDraft(spec: ServiceSpec, { replicas, image }: Draft): ServiceSpec {
   const { Mode, TaskTemplate: task } = spec;
   return {
     ...spec,
@@ -67,7 +69,7 @@ export function ServiceActions({
   why,
   details,
 }: {
-  readonly why: ServiceExplanation;
+  readonly why: WorkloadExplainResponse;
   readonly details: ServiceDetails;
 }) {
   const [run, error] = useMutation();

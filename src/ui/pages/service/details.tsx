@@ -1,11 +1,16 @@
+import type {
+  Resources,
+  ServiceDetails,
+  ServiceRoute,
+  ServiceVolume,
+} from "../../../model/workload/index.ts";
 import { useMutation } from "../../api.ts";
 import { ErrorMessage, PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
 import type { HealthStatus } from "../../rules.ts";
 import { formatTime, type MessageKey, t } from "../../text.ts";
-import { getResourceAmount, type Resources, USAGE_METRIC_NAMES } from "../../usage/data.ts";
+import { getResourceAmount, USAGE_METRIC_NAMES } from "../../usage/data.ts";
 import { formatResourceAmount } from "../../usage/format.ts";
 import { describeOwner, isServiceReadOnly, rollBackService } from "./actions.tsx";
-import type { ServiceDetails, ServiceRoute, ServiceVolume } from "./data.ts";
 
 const MODE_NAMES = {
   replicated: "modeReplicated",

@@ -1,10 +1,14 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import type {
+  TaskPlacementExplanation,
+  WorkloadExplainResponse,
+} from "../../../model/workload/index.ts";
 import { ResponseError, sendRequest } from "../../api.ts";
 import { Breadcrumbs, PageTitle, Section } from "../../components.tsx";
 import { sleepUnlessAborted, waitUntilVisible } from "../../live.ts";
 import { buildHref, buildServiceHref, useQueryParam } from "../../router.ts";
 import { formatTime, t } from "../../text.ts";
-import { type ServiceExplanation, type TaskPlacementExplanation, useWorkload } from "./data.ts";
+import { useWorkload } from "./data.ts";
 import { type LogLine, parseLogLines } from "./log-lines.ts";
 
 const MAX_LINES = 200;
@@ -63,7 +67,7 @@ export function TaskLogsPage({ service }: { readonly service: string }) {
 }
 
 /** Shows the merged logs of a service's tasks. They are fetched only while they are expanded. */
-export function ServiceLogs({ why: { id, tasks } }: { readonly why: ServiceExplanation }) {
+export function ServiceLogs({ why: { id, tasks } }: { readonly why: WorkloadExplainResponse }) {
   const [isOpen, setOpen] = useState(false);
   const tail = Math.max(MIN_LINES_PER_TASK, Math.ceil(MAX_LINES / Math.max(1, tasks.length)));
   return (

@@ -1,10 +1,14 @@
+import type { TaskUsage } from "../../../model/index.ts";
+import type {
+  TaskPlacementExplanation,
+  WorkloadExplainResponse,
+} from "../../../model/workload/index.ts";
 import { Section, StatusBadge, Table } from "../../components.tsx";
 import { buildHref } from "../../router.ts";
 import { type HealthStatus, sortUnhealthyFirst } from "../../rules.ts";
 import { t } from "../../text.ts";
-import { type TaskUsage, USAGE_METRIC_NAMES, useUsagePolling } from "../../usage/data.ts";
+import { USAGE_METRIC_NAMES, useUsagePolling } from "../../usage/data.ts";
 import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
-import type { ServiceExplanation, TaskPlacementExplanation } from "./data.ts";
 import { buildLogsHref } from "./logs.tsx";
 
 /** Maximum number of rows in each table. The remaining tasks are listed on the tasks page. */
@@ -31,7 +35,7 @@ export function TaskTables({
   why: { id, name, summary, tasks, omitted },
   runningTasks,
 }: {
-  readonly why: ServiceExplanation;
+  readonly why: WorkloadExplainResponse;
   readonly runningTasks: number;
 }) {
   // The sort is stable, so tasks with the same status stay in slot order.

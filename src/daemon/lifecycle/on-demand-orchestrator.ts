@@ -81,9 +81,9 @@ export function createOnDemandOrchestrator(
       startWhenActive(term);
     },
     activate,
-    async request(request, checkHost) {
+    async request(request, checkHost, openChunks) {
       if (needsNodes(request)) await activate();
-      return (await get()).request(request, checkHost);
+      return (await get()).request(request, checkHost, openChunks);
     },
     async query(method, request) {
       if (method === "Workload.Explain" || method === "Workload.ExplainPort") await activate();

@@ -1,7 +1,7 @@
 /**
  * The responses of the Swarm routes of Docker's Engine API. `api/docker` writes them, and the CLI
  * and the web UI read them. As in Go, an optional field is absent if its value is zero. Times are
- * in RFC 3339 format.
+ * in RFC 3339 format. Some fields that only Docker clients read are not declared.
  */
 
 import type { NetworkIpam, NodeDescription, TaskState, UpdateStatus } from "./rows.ts";
@@ -31,7 +31,10 @@ export interface EngineService extends EngineObjectMeta {
     readonly StartedAt?: string;
     readonly Message?: string;
   };
-  readonly JobStatus?: { readonly JobIteration?: { readonly Index?: number } };
+  readonly JobStatus?: {
+    readonly JobIteration?: { readonly Index?: number };
+    readonly LastExecution?: string;
+  };
   /** Set in a list that was requested with `status=true`. */
   readonly ServiceStatus?: ServiceTaskCounts;
 }
@@ -50,6 +53,7 @@ export interface EngineServiceVersion {
 }
 
 export interface EngineTask extends EngineObjectMeta {
+  readonly Labels: Labels;
   readonly Spec: TaskSpec;
   readonly ServiceID: string;
   readonly Slot?: number;
@@ -98,9 +102,18 @@ export interface EngineNetwork {
   readonly Scope: string;
   readonly Driver: string;
   readonly EnableIPv6: boolean;
-  readonly IPAM: { readonly Config: NetworkIpam["Config"] | null };
+  readonly IPAM: {
+    readonly Driver: string;
+    readonly Options: Labels | null;
+    readonly Config: NetworkIpam["Config"] | null;
+  };
   readonly Internal: boolean;
+  readonly Attachable: boolean;
   readonly Ingress: boolean;
+  readonly ConfigFrom: { readonly Network: string };
+  readonly ConfigOnly: boolean;
+  readonly Containers: object | null;
+  readonly Options: Labels | null;
   readonly Labels: Labels | null;
 }
 
@@ -108,6 +121,10 @@ export interface EngineNetwork {
 export interface EngineSwarm extends EngineObjectMeta {
   readonly Spec: SwarmSpec;
   readonly TLSInfo: EngineTlsInfo;
+  readonly RootRotationInProgress: boolean;
+  readonly DefaultAddrPool: readonly string[];
+  readonly SubnetSize: number;
+  readonly DataPathPort: number;
   readonly JoinTokens: { readonly Worker: string; readonly Manager: string };
 }
 

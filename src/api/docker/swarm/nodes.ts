@@ -1,4 +1,6 @@
 import {
+  type EngineNode,
+  type EngineTlsInfo,
   listMissingCapabilities,
   type NodeRow,
   type NodeSpec,
@@ -63,13 +65,11 @@ export const listNodes: SwarmReadHandler = async (call) => {
   }));
 };
 
-function missingCapabilitiesJson(node: NodeRow): readonly object[] {
+function missingCapabilitiesJson(node: NodeRow): EngineNode["MissingCapabilities"] {
   return listMissingCapabilities(node).map(([Name, { reason }]) => ({ Name, Reason: reason }));
 }
 
-async function getTlsInfo({
-  view: { cluster },
-}: SwarmReadContext): Promise<Readonly<Record<string, string>>> {
+async function getTlsInfo({ view: { cluster } }: SwarmReadContext): Promise<EngineTlsInfo> {
   return cluster === undefined ? {} : serializeTlsInfo(cluster.authority.certificate);
 }
 

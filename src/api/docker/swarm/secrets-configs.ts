@@ -1,6 +1,7 @@
 import type {
   ConfigRow,
   EngineResponse,
+  EngineSecretOrConfig,
   SecretRow,
   SecretSpec,
 } from "../../../model/workload/index.ts";
@@ -123,7 +124,10 @@ function isVisible({ spec }: Row): boolean {
 }
 
 /** Serializes a secret or config. Secret data is never included. */
-function fileJson(kind: DataKind, row: Row): Readonly<Record<string, unknown>> {
+function fileJson(kind: DataKind, row: Row): EngineSecretOrConfig {
   const { Data, ...spec } = selectKnownFields(secretSpecGoSchema, row.spec);
-  return { ...serializeObjectMeta(row), Spec: kind === "config" ? { ...spec, Data } : spec };
+  return {
+    ...serializeObjectMeta(row),
+    Spec: kind === "config" && Data !== undefined ? { ...spec, Data } : spec,
+  };
 }

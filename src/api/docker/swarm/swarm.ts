@@ -1,5 +1,5 @@
 import { formatJoinToken, parseCaInfo } from "../../../lib/pki/index.ts";
-import type { ClusterRow } from "../../../model/workload/index.ts";
+import type { ClusterRow, EngineSwarm, EngineTlsInfo } from "../../../model/workload/index.ts";
 import {
   createBadRequestError,
   getManagerMembership,
@@ -102,7 +102,7 @@ function parseFlag({ query }: SwarmWriteContext, name: string): boolean {
   return value;
 }
 
-async function clusterJson(cluster: ClusterRow): Promise<Readonly<Record<string, unknown>>> {
+async function clusterJson(cluster: ClusterRow): Promise<Omit<EngineSwarm, "JoinTokens">> {
   const { spec, authority: ca, defaultAddressPools, subnetSize, dataPathPort } = cluster;
   return {
     ...serializeObjectMeta(cluster),
@@ -116,9 +116,7 @@ async function clusterJson(cluster: ClusterRow): Promise<Readonly<Record<string,
 }
 
 /** Serializes the CA that all nodes of the cluster trust. */
-export async function serializeTlsInfo(
-  certificate: string,
-): Promise<Readonly<Record<string, string>>> {
+export async function serializeTlsInfo(certificate: string): Promise<EngineTlsInfo> {
   const { subject, publicKey } = await parseCaInfo(certificate);
   return { TrustRoot: certificate, CertIssuerSubject: subject, CertIssuerPublicKey: publicKey };
 }

@@ -1,4 +1,5 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
+import type { EngineObjectMeta } from "../../../../model/workload/index.ts";
 
 interface Versioned {
   readonly id: string;
@@ -13,7 +14,7 @@ export function serializeObjectMeta({
   modifyIndex,
   createdAt,
   updatedAt,
-}: Versioned): Readonly<Record<string, unknown>> {
+}: Versioned): EngineObjectMeta {
   return {
     ID: id,
     Version: { Index: modifyIndex },
@@ -23,20 +24,20 @@ export function serializeObjectMeta({
 }
 
 /** Returns `{ [name]: values }`, or an empty object if the list is empty, like Go's `omitempty`. */
-export function omitEmptyList<T>(
-  name: string,
+export function omitEmptyList<Name extends string, T>(
+  name: Name,
   values: readonly T[],
-): Readonly<Record<string, readonly T[]>> {
-  return values.length === 0 ? {} : { [name]: values };
+): { readonly [K in Name]?: readonly T[] } {
+  return values.length === 0 ? {} : ({ [name]: values } as Record<Name, readonly T[]>);
 }
 
 /** Omits fields with zero values, like Go's `omitempty`. */
-export function omitZeroValues(
-  fields: Readonly<Record<string, string | number | boolean | undefined>>,
-): Readonly<Record<string, unknown>> {
+export function omitZeroValues<T extends Record<string, string | number | boolean | undefined>>(
+  fields: T,
+): { readonly [K in keyof T]?: NonNullable<T[K]> } {
   return Object.fromEntries(
     Object.entries(fields).filter(
       ([, value]) => value !== undefined && value !== "" && value !== 0 && value !== false,
     ),
-  );
+  ) as { [K in keyof T]?: NonNullable<T[K]> };
 }

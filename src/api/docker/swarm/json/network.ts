@@ -1,13 +1,10 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
-import type { NetworkIpam, NetworkRow } from "../../../../model/workload/index.ts";
+import type { EngineNetwork, NetworkIpam, NetworkRow } from "../../../../model/workload/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** Serializes a network for `GET /networks/{id}`. Fields that are not yet allocated are empty. */
-export function serializeNetwork(
-  row: NetworkRow,
-  version: string,
-): Readonly<Record<string, unknown>> {
+export function serializeNetwork(row: NetworkRow, version: string): EngineNetwork {
   const { spec, ipam, driverOptions } = row;
   const allocated = ipam.Config.length > 0 || Object.keys(driverOptions).length > 0;
   // With a driver other than overlay, each engine creates its own network and assigns its own

@@ -1,4 +1,9 @@
-import type { NodeDescription, NodeRow } from "../../../../model/workload/index.ts";
+import type {
+  EngineNode,
+  EngineTlsInfo,
+  NodeDescription,
+  NodeRow,
+} from "../../../../model/workload/index.ts";
 import { getNodeHostname, type ManagerMembership } from "../../../../orchestrator/index.ts";
 import { omitZeroValues, serializeObjectMeta } from "./common.ts";
 
@@ -7,15 +12,12 @@ const MANAGER_PORT = 2377;
 
 interface NodeContext {
   /** The CA that nodes trust. */
-  readonly tls: Readonly<Record<string, string>>;
+  readonly tls: EngineTlsInfo;
   readonly managers: ManagerMembership;
 }
 
 /** Serializes a node for `GET /nodes/{id}`. */
-export function serializeNode(
-  row: NodeRow,
-  { tls, managers }: NodeContext,
-): Readonly<Record<string, unknown>> {
+export function serializeNode(row: NodeRow, { tls, managers }: NodeContext): EngineNode {
   const { spec, description, status } = row;
   return {
     ...serializeObjectMeta(row),
@@ -49,7 +51,7 @@ function dockerDescription({
 function managerJson(
   { agentId, spec, status, managerAddress = "" }: NodeRow,
   managers: ManagerMembership,
-): Readonly<Record<string, unknown>> {
+): Pick<EngineNode, "ManagerStatus"> {
   const member = managers.byAgent.get(agentId);
   // A demoted node is offline while it restarts as a worker. Do not report it as an unreachable
   // manager.

@@ -1,6 +1,8 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 import type {
   ContainerSpec,
+  EngineService,
+  EngineServiceVersion,
   PortConfig,
   ServiceRow,
   ServiceSpec,
@@ -13,7 +15,7 @@ import { endpointSpecGoSchema, serviceSpecGoSchema, taskSpecGoSchema } from "../
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** Serializes a service for `GET /services/{id}`. */
-export function serializeService(row: ServiceRow): Readonly<Record<string, unknown>> {
+export function serializeService(row: ServiceRow): EngineService {
   const { spec, previousSpec, endpoint, updateStatus, job } = row;
   const virtualIps = endpoint.virtualIps.map(({ networkId, address }) =>
     omitZeroValues({ NetworkID: networkId, Addr: address }),
@@ -42,7 +44,7 @@ export function serializeService(row: ServiceRow): Readonly<Record<string, unkno
 /** Serializes previous specs, newest first, with the version numbers used for rollback. */
 export function serializeServiceVersions({
   versions,
-}: ServiceRow): readonly Readonly<Record<string, unknown>>[] {
+}: ServiceRow): readonly EngineServiceVersion[] {
   return versions.map(({ number, at, spec }) => ({
     Number: number,
     ReplacedAt: formatGoJsonTime(at),
@@ -112,7 +114,7 @@ function updateStatusJson({
   startedAt,
   completedAt,
   message,
-}: UpdateStatus): Readonly<Record<string, unknown>> {
+}: UpdateStatus): NonNullable<EngineService["UpdateStatus"]> {
   return {
     State: state,
     StartedAt: formatGoJsonTime(startedAt),

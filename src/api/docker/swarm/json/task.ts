@@ -1,15 +1,12 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
-import type { PortConfig, TaskRow } from "../../../../model/workload/index.ts";
+import type { EngineTask, PortConfig, TaskRow } from "../../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 import { serializeAttachedNetwork } from "./network.ts";
 import { serializePorts, serializeTaskSpec } from "./service.ts";
 
 /** Serializes a task for `GET /tasks/{id}`. */
-export function serializeTask(
-  view: WorkloadStateView,
-  row: TaskRow,
-): Readonly<Record<string, unknown>> {
+export function serializeTask(view: WorkloadStateView, row: TaskRow): EngineTask {
   const { Runtime: _, ...spec } = serializeTaskSpec(row.spec);
   // Docker numbers the slots of a job from 0, and its CLI relies on that numbering when it waits
   // for a job.
@@ -39,7 +36,7 @@ export function serializeTask(
 /** States in which a task has no container status yet. */
 const UNPREPARED = new Set(["new", "allocated", "pending", "assigned", "accepted", "preparing"]);
 
-function statusJson({ status, ports: published }: TaskRow): Readonly<Record<string, unknown>> {
+function statusJson({ status, ports: published }: TaskRow): EngineTask["Status"] {
   const { state, at, message, error, containerId, pid, exitCode } = status;
   // Hide ports that are published only to forward traffic between nodes, because Docker Swarm has
   // no equivalent.

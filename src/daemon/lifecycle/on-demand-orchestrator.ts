@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { EngineRequest } from "../../model/workload/index.ts";
+import type { EngineRequest, WorkloadQueryMethod } from "../../model/workload/index.ts";
 import { bootstrapSwarm, type ClusterOptions } from "../../orchestrator/index.ts";
 import {
   ACTIVATION_TABLES,
@@ -21,6 +21,11 @@ export interface OnDemandOrchestratorOptions {
 
 /** The reads whose answer depends on the nodes. Other reads are correct without any node. */
 const NODE_READS = /^\/(info|nodes|swarm)(\/|$)/;
+const NODE_QUERIES: readonly WorkloadQueryMethod[] = [
+  "Cluster.Inventory",
+  "Workload.Explain",
+  "Workload.ExplainPort",
+];
 
 /**
  * Creates an orchestrator that is loaded only when workloads are active or a request needs it.
@@ -86,7 +91,7 @@ export function createOnDemandOrchestrator(
       return (await get()).request(request, checkHost, openChunks);
     },
     async query(method, request) {
-      if (method === "Workload.Explain" || method === "Workload.ExplainPort") await activate();
+      if (NODE_QUERIES.includes(method)) await activate();
       return (await get()).query(method, request);
     },
     async control(method, request, checkHost) {

@@ -101,6 +101,19 @@ export interface ServiceOnNetwork {
   }[];
 }
 
+/** The objects outside a project that the project can refer to. */
+export interface ClusterInventory {
+  readonly nodes: readonly { readonly id: string; readonly hostname: string }[];
+  /** The names of the networks, without the predefined ones. */
+  readonly networks: readonly string[];
+}
+
+/** The response of `GET /v1/workload/cluster`. */
+export interface AgentClusterInventory extends ClusterInventory {
+  /** Empty if the agent is not a node yet. */
+  readonly localNodeId: string;
+}
+
 const yields = <T>() => declareResponseType<ControlResult<T>>();
 
 /**
@@ -126,6 +139,7 @@ export const QUERY_METHODS = {
     { target: stringSchema, port: nonNegativeIntSchema, nodeId: stringSchema },
     yields<WorkloadExplainResponse>(),
   ),
+  "Cluster.Inventory": defineLeaderQueryMethod({}, yields<ClusterInventory>()),
   "Network.Describe": defineLeaderQueryMethod(
     { target: stringSchema, withSubnets: booleanSchema, withServices: booleanSchema },
     yields<NetworkDetails>(),

@@ -1,11 +1,14 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
 import {
+  type ClusterInventory,
   ControlError,
   type ControlResult,
+  isPredefinedNetwork,
   type WorkloadQuery,
   type WorkloadQueryMethod,
   type WorkloadQueryValue,
 } from "../../model/workload/index.ts";
+import { getNodeHostname } from "../control/index.ts";
 import type { LeaderQuerySources, QueryContext } from "./context.ts";
 import { explainPort, explainWorkload } from "./explain.ts";
 import { describeNetwork } from "./network-details.ts";
@@ -24,6 +27,7 @@ const HANDLERS: {
   "Workload.Explain": explainWorkload,
   "Workload.ExplainPort": explainPort,
   "Network.Describe": describeNetwork,
+  "Cluster.Inventory": listInventory,
 };
 
 /** Answers a query from one view of the store. A rejection is returned as a result. */
@@ -40,4 +44,18 @@ export async function handleQuery<M extends WorkloadQueryMethod>(
     if (!(error instanceof ControlError)) throw error;
     return { error: error.failure };
   }
+}
+
+function* listInventory({ view }: QueryContext): Generator<void, ClusterInventory> {
+  const nodes: ClusterInventory["nodes"][number][] = [];
+  const networks: string[] = [];
+  for (const [id, node] of view.nodes.entries()) {
+    nodes.push({ id, hostname: getNodeHostname(node) });
+    yield;
+  }
+  for (const [, network] of view.networks.entries()) {
+    if (!isPredefinedNetwork(network)) networks.push(network.spec.Name);
+    yield;
+  }
+  return { nodes, networks };
 }

@@ -225,6 +225,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Service.CountReplicas": operatorRead,
   "Workload.Explain": operatorRead,
   "Workload.ExplainPort": operatorRead,
+  "Cluster.Inventory": operatorRead,
   "Network.Describe": operatorRead,
   "Network.List": operatorRead,
   "Swarm.Request": {

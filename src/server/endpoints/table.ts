@@ -156,6 +156,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     requireOrchestrator(deps).query("Workload.Explain", request),
   "Workload.ExplainPort": (deps, request) =>
     requireOrchestrator(deps).query("Workload.ExplainPort", request),
+  "Cluster.Inventory": (deps, request) =>
+    requireOrchestrator(deps).query("Cluster.Inventory", request),
   "Network.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Network.Describe", request),
   "Swarm.Request": (deps, { request, options }) =>

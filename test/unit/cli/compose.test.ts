@@ -159,3 +159,46 @@ describe("a compose file", () => {
     ]);
   });
 });
+
+describe("compose ps", () => {
+  const task = {
+    id: "t1",
+    serviceId: "s1",
+    slot: 1,
+    nodeId: "n1",
+    spec: {},
+    desiredState: "running",
+    status: { state: "running", at: 0 },
+  };
+  const spec = {
+    Name: "shop_web",
+    Labels: {},
+    Namespace: "shop",
+    Owner: { FrontEnd: "compose", Kind: "project", Name: "shop" },
+  };
+  const contents = { services: [{ id: "s1", spec, endpoint: { ports: [] } }], tasks: [task] };
+  const inventory = { nodes: [{ id: "n1", hostname: "one" }], networks: [], localNodeId: "n1" };
+  const engineReads = [
+    { request: "GET /v1/engine/nodes", answer: '[{"ID":"n1","Description":{"Hostname":"one"}}]' },
+    { request: "GET /v1/engine/networks", answer: "[]" },
+    { request: "GET /v1/engine/info", answer: '{"Swarm":{"NodeID":"n1"}}' },
+  ];
+  const request = "GET /v1/workload/cluster";
+
+  for (const [title, script] of Object.entries({
+    "names the nodes without the Engine API": [{ request, answer: JSON.stringify(inventory) }],
+    "names the nodes through the Engine API of an older agent": [
+      { request, status: 404 },
+      ...engineReads,
+    ],
+  }))
+    it(title, async () => {
+      await using agent = await ScriptedAgent.start([
+        { request: "GET /v1/workload/namespace/shop", answer: JSON.stringify(contents) },
+        ...script,
+      ]);
+      const args = ["compose", "ps", "-p", "shop", "--format", "{{.Node}}"];
+      const { out, err } = await kvorum(args, { env: agent.env });
+      assert.deepEqual([out, err, agent.pendingRequests], ["one\n", "", []]);
+    });
+});

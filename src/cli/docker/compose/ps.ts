@@ -6,6 +6,7 @@ import type { DockerCommand } from "../command.ts";
 import { compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
 import { printList } from "../format.ts";
 import { getComposeServiceName, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
+import { readClusterInventory } from "./workload-api.ts";
 
 const LAYOUT = {
   columns: {
@@ -41,7 +42,7 @@ export const composePsCommand: DockerCommand = {
     const wanted = [...flags.strings("status"), ...filter.split("=").slice(1)];
     const { name, contents, services } = await readDeployedProject(call);
     const nodes = new Map(
-      (await api.list("/nodes")).map((node) => [node.ID, node.Description?.Hostname ?? ""]),
+      (await readClusterInventory(api)).nodes.map(({ id, hostname }) => [id, hostname]),
     );
     const newest = new Set(listNewestTasks(contents.tasks));
     const isFull = flags.bool("no-trunc");

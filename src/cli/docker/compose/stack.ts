@@ -54,7 +54,12 @@ export async function deployStack(
   );
   printWarnings(terminal, workload.warnings);
   const deployed = await listDeployedServices(call, workload);
-  await checkExternalNetworks(api, workload);
+  const networks = workload.externalNetworks.length === 0 ? [] : await api.list("/networks");
+  checkExternalNetworks(
+    workload,
+    networks.filter(({ Scope }) => Scope === "swarm").map(({ Name }) => Name),
+    networks.map(({ Name }) => Name),
+  );
   const images = await resolveImages(call, workload, {
     resolve,
     build: "never",

@@ -19,6 +19,7 @@ import { waitForServices } from "./wait.ts";
 import {
   checkExternalNetworks,
   printChanges,
+  readClusterInventory,
   readNamespace,
   sendApplyRequest,
 } from "./workload-api.ts";
@@ -166,7 +167,8 @@ async function deployProject(
   if (workload.services.length === 0)
     throw new BadRequestError("No service is selected; define one, or enable one with --profile");
   const current = await readNamespace(api, project.name);
-  await checkExternalNetworks(api, workload);
+  const { nodes, networks, localNodeId: id } = await readClusterInventory(api);
+  checkExternalNetworks(workload, networks);
   const images = await resolveImages(call, workload, {
     resolve,
     build: flags.bool("build") ? "always" : flags.bool("no-build") ? "never" : "missing",
@@ -183,16 +185,13 @@ async function deployProject(
       ]),
     ),
   });
-  const nodes = await api.list("/nodes");
-  const id = (await api.get("/info")).Swarm.NodeID;
-  const local = nodes.find((node) => node.ID === id);
   const { request, warnings } = planComposeUp(workload, {
     current: {
       ...current,
       services: current.services.filter((row) => isProjectObject(project.name, row)),
     },
     images,
-    localNode: { id, name: local?.Description?.Hostname || id },
+    localNode: { id, name: nodes.find((node) => node.id === id)?.hostname || id },
     nodeCount: nodes.length,
     recreate: flags.bool("force-recreate")
       ? "always"

@@ -6,6 +6,7 @@ import {
 } from "../../../api/compose/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
+  type AgentClusterInventory,
   type ApplyRequest,
   type ApplyResult,
   ControlError,
@@ -68,19 +69,32 @@ export async function sendApplyRequest(
   }
 }
 
-/** Throws a `ComposeError` unless every external network exists in the cluster. */
-export async function checkExternalNetworks(
-  api: EngineApiClient,
+/** Lists the cluster's nodes and networks, and finds the agent's own node. */
+export async function readClusterInventory(api: EngineApiClient): Promise<AgentClusterInventory> {
+  try {
+    const inventory = await callWorkloadApi<AgentClusterInventory>(api, "cluster");
+    if (inventory.localNodeId !== "") return inventory;
+  } catch (error) {
+    if (!(error instanceof WorkloadApiMissingError)) throw error;
+  }
+  // The cluster is too old, or the agent is still becoming a node, which `/info` waits for.
+  const nodes = await api.list("/nodes");
+  return {
+    nodes: nodes.map(({ ID, Description }) => ({ id: ID, hostname: Description?.Hostname ?? "" })),
+    networks: (await api.list("/networks")).map(({ Name }) => Name),
+    localNodeId: (await api.get("/info")).Swarm.NodeID,
+  };
+}
+
+/** Throws a `ComposeError` unless every external network is one of the cluster's networks. */
+export function checkExternalNetworks(
   { externalNetworks }: TranslatedProject,
-): Promise<void> {
-  if (externalNetworks.length === 0) return;
-  const networks = await api.list("/networks");
+  clusterNetworks: readonly string[],
+  localNetworks: readonly string[] = [],
+): void {
   for (const { name, at } of externalNetworks) {
-    const scopes = networks
-      .filter((network) => network.Name === name)
-      .map((network) => network.Scope);
-    if (scopes.includes("swarm")) continue;
-    const reason = scopes.length === 0 ? "does not exist" : "has local scope";
+    if (clusterNetworks.includes(name)) continue;
+    const reason = localNetworks.includes(name) ? "has local scope" : "does not exist";
     throw createComposeError(
       at,
       `the external network ${name} ${reason}; create it first with network create --driver overlay`,

@@ -127,6 +127,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : createAdminOnlyRule()),
   ...buildControlMethodTable(() => createAdminOnlyRule),
   "Workload.List": createAdminOnlyRule,
+  "Cluster.Inventory": createAdminOnlyRule,
   "Service.Describe": createAdminOnlyRule,
   "Service.CountReplicas": createAdminOnlyRule,
   "Workload.Explain": createAdminOnlyRule,

@@ -50,7 +50,7 @@ const ROUTES = {
     PUT /v1/agent/service/register; PUT /v1/agent/check/register;
   `,
   admin: `
-    POST /v1/workload/apply; GET /v1/workload/namespace/*name;
+    POST /v1/workload/apply; GET /v1/workload/namespace/*name; GET /v1/workload/cluster;
     GET /v1/usage/services; GET /v1/usage/tasks; GET /v1/usage/service/*service;
     POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;
@@ -104,7 +104,7 @@ const METHODS = {
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;
     Usage.ServiceHistory; Service.Describe; Service.CountReplicas; Workload.Explain;
-    Workload.ExplainPort;
+    Workload.ExplainPort; Cluster.Inventory;
     Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
   `,
   managers: `

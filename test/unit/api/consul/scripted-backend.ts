@@ -202,6 +202,7 @@ const DEFAULTS: Required<Script> = {
   "Service.CountReplicas": () => ({ value: [] }),
   "Workload.Explain": rejectAsNotFound,
   "Workload.ExplainPort": rejectAsNotFound,
+  "Cluster.Inventory": () => ({ value: { nodes: [], networks: [] } }),
   "Network.Describe": rejectAsNotFound,
   "Network.List": () => ({ value: [], meta: META }),
   "Swarm.Request": () => ({ status: 200, body: [] }),

@@ -136,7 +136,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/snapshot /v1/watch /v1/agent/monitor /v1/agent/journal`),
   "belongs to the web UI or the orchestrator, whose tests cover its size": words(`
     /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
-    /v1/usage/nodes /v1/usage/services /v1/usage/tasks`),
+    /v1/usage/nodes /v1/usage/services /v1/usage/tasks /v1/workload/cluster`),
 };
 
 /** The other read-only RPC methods, by the reason that they are not paged. */
@@ -178,6 +178,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Workload.Explain",
     "Workload.ExplainPort",
     "Network.Describe",
+    "Cluster.Inventory",
     "Usage.Nodes",
     "Usage.Services",
     "Usage.Tasks",

@@ -4,11 +4,13 @@ import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import { type PageStream, prependPages } from "../../../../lib/util/page-stream.ts";
 import { SchemaError } from "../../../../lib/util/schema.ts";
 import {
+  type AgentClusterInventory,
   type ApplyRequest,
   applyRequestSchema,
   ControlError,
   NAMESPACE_TABLES,
   type NamespaceContents,
+  unwrapControlResult,
 } from "../../../../model/workload/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { HTTP_STATUS_BY_ERROR_CODE } from "../../errors.ts";
@@ -45,6 +47,22 @@ export const workloadRoutes: readonly Route[] = [
       if ("value" in result) return jsonResponse(toJson(result.value));
       const { code } = new ControlError(result.error.code, result.error.message);
       return jsonResponse(toJson(result.error), [], HTTP_STATUS_BY_ERROR_CODE[code]);
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/workload/cluster",
+    description: "List the nodes and networks that a project can refer to",
+    parameters: WRITE_PARAMETERS,
+    body: NO_BODY,
+    responses: { 200: "`nodes`, `networks`, and this agent's node ID in `localNodeId`" },
+    async handle(call, context) {
+      const options = parseWriteOptions(call, context);
+      const result = await context.backend.call("Cluster.Inventory", { options });
+      // Read the ID last, because the query may have made this agent a node.
+      const localNodeId = context.agent.swarm?.nodeId ?? "";
+      const inventory: AgentClusterInventory = { ...unwrapControlResult(result), localNodeId };
+      return jsonResponse(toJson(inventory));
     },
   },
   {

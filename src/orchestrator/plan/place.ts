@@ -9,7 +9,7 @@ import {
 import { CandidateNodeQueue } from "./candidates.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";
-import { buildNodeFailurePredicate } from "./failure-history.ts";
+import { buildNodeFailurePredicate, type NodeFailurePredicate } from "./failure-history.ts";
 import {
   explainMissingCapability,
   findFailingFilter,
@@ -55,9 +55,11 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
       else group.push(task);
     }
   }
+  if (groups.size === 0) return;
+  const failures = buildNodeFailurePredicate(draft);
   for (const group of groups.values()) {
-    if (group.some(affectsNextPlacement)) yield* placeOneByOne(draft, group);
-    else yield* placeGroup(draft, group);
+    if (group.some(affectsNextPlacement)) yield* placeOneByOne(draft, group, failures);
+    else yield* placeGroup(draft, group, failures);
   }
 }
 
@@ -69,19 +71,23 @@ function affectsNextPlacement({ spec }: TaskRow): boolean {
   return getTaskView(spec).placement.Affinities.length > 0 || hasPersistentVolumes(spec);
 }
 
-function* placeOneByOne(draft: ServiceDraft, group: readonly TaskRow[]): Generator<void, void> {
+function* placeOneByOne(
+  draft: ServiceDraft,
+  group: readonly TaskRow[],
+  failures: NodeFailurePredicate,
+): Generator<void, void> {
   let placed = 0;
   for (const [position, task] of group.entries()) {
     const isFull =
       placed === MAX_AFFINITY_TASKS_PER_PLAN ||
       draft.planState.volumes.changeCount >= MAX_VOLUME_BINDINGS_PER_PLAN;
     if (isFull) return draft.scheduleReplan(draft.context.now);
-    yield* placeGroup(draft, [task]);
+    yield* placeGroup(draft, [task], failures);
     if (!needsScheduling(draft.task(task) ?? task)) placed += 1;
     // This task could not be placed. The remaining tasks are not tied to specific nodes or volumes,
     // so they will fail for the same reason and can be handled as one group.
     else if (task.slot !== 0 && !hasPersistentVolumes(task.spec) && !isStateful(draft.service))
-      return yield* placeGroup(draft, group.slice(position + 1));
+      return yield* placeGroup(draft, group.slice(position + 1), failures);
   }
 }
 
@@ -126,7 +132,11 @@ export function needsScheduling(task: TaskRow): boolean {
   );
 }
 
-function* placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): Generator<void, void> {
+function* placeGroup(
+  draft: ServiceDraft,
+  group: readonly TaskRow[],
+  failures: NodeFailurePredicate,
+): Generator<void, void> {
   const tasks = group.flatMap((task) => ensureAddresses(draft, task) ?? []);
   const [first] = tasks;
   if (first === undefined) return;
@@ -160,7 +170,7 @@ function* placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): Generator<
       serviceId: needs.serviceId,
       preferences: needs.placement.Preferences,
       order: getNodeRanking(draft.service, needs),
-      failures: buildNodeFailurePredicate(draft),
+      failures,
       isSilent,
       fits,
     };

@@ -410,14 +410,14 @@ export class StateStore implements TableReadContext {
     const before = needsSavePoint(command as Command<TableCommandType>)
       ? this.#tables.save()
       : undefined;
-    const result = tryApply(tx, command);
+    let result: CommandResult = tryApply(tx, command);
     if (tx.hasDeferred) {
       assert(before !== undefined, "a command that defers work has a save point");
-      const deferred = tx.runDeferred();
-      if (runSomeSteps(deferred).done !== true) {
-        const steps = this.#runLong(tx, deferred, { before, result, type: command.type });
-        return this.#continue(steps);
-      }
+      const deferred = tryDeferred(tx, result);
+      const step = runSomeSteps(deferred);
+      if (step.done !== true)
+        return this.#continue(this.#runLong(tx, deferred, { before, type: command.type }));
+      result = step.value;
     }
     this.#advanceTo(index, command.type);
     if (isFailure(result)) {
@@ -435,17 +435,19 @@ export class StateStore implements TableReadContext {
    */
   *#runLong(
     tx: WriteTx,
-    deferred: Steps,
-    { before, result, type }: LongCommand,
-  ): Steps<CommandResults[CommandType]> {
+    deferred: Steps<CommandResult>,
+    { before, type }: LongCommand,
+  ): Steps<CommandResult> {
     const { tables } = tx;
-    for (let isDone = false; !isDone; ) {
+    let step: IteratorResult<number, CommandResult>;
+    do {
       const working = tables.save();
       tables.rollBack(before);
       yield ROWS_PER_APPLY_PART;
       tables.rollBack(working);
-      isDone = runSomeSteps(deferred).done === true;
-    }
+      step = runSomeSteps(deferred);
+    } while (step.done !== true);
+    const result = step.value;
     const after = tables.save();
     tables.rollBack(before);
     if (!isFailure(result)) {
@@ -462,9 +464,10 @@ export class StateStore implements TableReadContext {
   }
 }
 
+type CommandResult = CommandResults[CommandType];
+
 interface LongCommand {
   readonly type: CommandType;
-  readonly result: CommandResults[CommandType];
   /** The tables before the command. */
   readonly before: ReturnType<StateTables["save"]>;
 }
@@ -488,6 +491,17 @@ function tryApply<T extends TableCommandType>(
   }
 }
 
+/** Runs a command's deferred work. Returns `result`, unless that work rejects the command. */
+function* tryDeferred(tx: WriteTx, result: CommandResult): Steps<CommandResult> {
+  try {
+    yield* tx.runDeferred();
+    return result;
+  } catch (error) {
+    if (error instanceof CommandRejectedError) return toRejectedOutcome(error);
+    throw error;
+  }
+}
+
 /** Returns a command's definition, typed by its body and result. */
 function getCommandDefinition<T extends TableCommandType>(
   type: T,
@@ -499,7 +513,7 @@ function getCommandDefinition<T extends TableCommandType>(
 }
 
 /** Returns true for a rejection or a transaction with errors, whose changes must be rolled back. */
-function isFailure(result: CommandResults[CommandType]): boolean {
+function isFailure(result: CommandResult): boolean {
   return "errors" in result ? result.errors.length > 0 : result.kind === "refused";
 }
 

@@ -59,8 +59,8 @@ export class WriteTx {
   /**
    * Queues work whose amount depends on the state, such as releasing a session's locks. It runs in
    * order after the command's `apply` function, as part of the same transaction, and may be spread
-   * over several event-loop ticks. The rest of `apply` must not depend on it, and it cannot reject
-   * the command.
+   * over several event-loop ticks. The rest of `apply` must not depend on it. If it throws
+   * `CommandRejectedError`, the whole command is rolled back.
    */
   defer(steps: Steps): void {
     this.#deferred ??= [];

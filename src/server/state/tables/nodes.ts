@@ -47,17 +47,31 @@ export function ensureNode(tx: WriteTx, input: CatalogNodeInput): void {
   bumpNodeServiceIndexes(tx, node.node);
 }
 
-/** Deletes a node, if it exists, with its services, checks, coordinates and sessions. */
-export function* deleteNode(tx: WriteTx, name: string): Steps {
+/** Returns the node that `ensureNode` would delete because the input renames it, if any. */
+export function findRenamedNode(
+  tables: StateTables,
+  input: CatalogNodeInput,
+): CatalogNode | undefined {
+  const old = findNodeById(tables, input.id);
+  if (old === undefined || old.node === input.node) return undefined;
+  return findNameConflict(tables, input, false) === undefined ? old : undefined;
+}
+
+export function* deleteNodeServicesAndChecks(tx: WriteTx, name: string): Steps {
   const { tables } = tx;
-  const node = findNode(tables, name);
-  if (node === undefined) return;
   const prefix = buildCompoundKeyPrefix(normalizeNameCase(name));
   for (const { id } of tables.services.rows.valuesUnder(prefix)) yield* deleteService(tx, name, id);
   for (const { checkId } of tables.checks.rows.valuesUnder(prefix)) {
     deleteCheck(tx, name, checkId);
     yield 1;
   }
+}
+
+/** Deletes a node, if it exists, with its services, checks, coordinates and sessions. */
+export function* deleteNode(tx: WriteTx, name: string): Steps {
+  const { tables } = tx;
+  if (findNode(tables, name) === undefined) return;
+  yield* deleteNodeServicesAndChecks(tx, name);
   deleteCoordinates(tx, name);
   tables.nodes.remove(normalizeNameCase(name));
   recordChange(tx, name);

@@ -11,6 +11,7 @@ import {
 } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
+import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import {
   findCatalogTombstone,
@@ -19,7 +20,14 @@ import {
 } from "./catalog-tombstones.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./checks.ts";
 import { normalizeNameCase } from "./keys.ts";
-import { deleteNode, ensureNode, findNode, isSameCatalogNode } from "./nodes.ts";
+import {
+  deleteNode,
+  deleteNodeServicesAndChecks,
+  ensureNode,
+  findNode,
+  findRenamedNode,
+  isSameCatalogNode,
+} from "./nodes.ts";
 import { deleteService, ensureService, findService } from "./services.ts";
 
 interface CatalogTarget {
@@ -87,13 +95,35 @@ interface SyncBody {
  * Registers a node with an optional service and checks. Unchanged data advances no index. Throws
  * `CommandRejectedError`.
  */
-function applyRegister(
-  tx: WriteTx,
-  { node, skipNodeUpdate, service, checks }: CatalogRegistration,
-): void {
+function applyRegister(tx: WriteTx, registration: CatalogRegistration): void {
+  const { node, skipNodeUpdate } = registration;
   const old = findNode(tx.tables, node.node);
-  if (old === undefined || (!skipNodeUpdate && !isSameCatalogNode(old, node)))
-    withErrorContext("failed inserting node: ", "", () => ensureNode(tx, node));
+  if (old !== undefined && (skipNodeUpdate || isSameCatalogNode(old, node)))
+    return registerServiceAndChecks(tx, registration);
+  const renamed = findRenamedNode(tx.tables, node);
+  if (renamed === undefined) registerWithNode(tx, registration);
+  else tx.defer(registerRenamedNode(tx, registration, renamed.node));
+}
+
+/** Deletes the many rows that the previous name can have in steps, before it renames the node. */
+function* registerRenamedNode(
+  tx: WriteTx,
+  registration: CatalogRegistration,
+  previousName: string,
+): Steps {
+  yield* deleteNodeServicesAndChecks(tx, previousName);
+  registerWithNode(tx, registration);
+}
+
+function registerWithNode(tx: WriteTx, registration: CatalogRegistration): void {
+  withErrorContext("failed inserting node: ", "", () => ensureNode(tx, registration.node));
+  registerServiceAndChecks(tx, registration);
+}
+
+function registerServiceAndChecks(
+  tx: WriteTx,
+  { node, service, checks }: CatalogRegistration,
+): void {
   if (service !== undefined)
     withErrorContext("failed inserting service: ", "", () =>
       ensureService(tx, { ...V8_SPREAD_WORKAROUND, ...service, node: node.node }),

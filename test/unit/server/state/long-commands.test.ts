@@ -40,6 +40,13 @@ const FAIL_CHECK = {
   service: undefined,
   checks: [check("alive", { status: "critical" })],
 };
+/** Returns a registration that gives this name to a node with a fixed ID. */
+const register = (name: string): Command<"catalog.register">["body"] => ({
+  node: { ...node(name), id: "11111111-2222-3333-4444-555555555555" },
+  skipNodeUpdate: false,
+  service: undefined,
+  checks: [],
+});
 const BOUNDED = "its work is proportional to its body";
 const TESTED_ELSEWHERE = "it has its own test below";
 
@@ -130,6 +137,28 @@ describe("a command that changes many rows", () => {
     );
     assert.equal(harness.store.stateHash(), hash);
     assert.equal(harness.events.length, events);
+  });
+
+  it("renames a node in parts, with the result of a transaction that renames it at once", () => {
+    const [inParts, atOnce] = [createStore(), createStore()];
+    for (const harness of [inParts, atOnce]) harness.run("catalog.register", register("n1"));
+    const { parts } = applyInParts(inParts, { type: "catalog.register", body: register("n2") });
+    atOnce.run("txn", {
+      ops: [{ kind: "node", verb: "set", index: 0, node: register("n2").node }],
+    });
+    assert.ok(parts >= 2, `${parts} parts`);
+    assert.equal(inParts.store.tables.services.rows.size, 0);
+    assert.equal(inParts.store.stateHash(), atOnce.store.stateHash());
+  });
+
+  it("is rolled back when a registration that renames a node is rejected", () => {
+    const harness = createStore();
+    harness.run("catalog.register", register("n1"));
+    const hash = harness.store.stateHash();
+    const body = { ...register("n2"), checks: [check("of another node")] };
+    const { result } = applyInParts(harness, { type: "catalog.register", body });
+    assert.match(JSON.stringify(result), /"refused".*does not match node/);
+    assert.equal(harness.store.stateHash(), hash);
   });
 
   it("is abandoned when a snapshot replaces the state", async () => {

@@ -1,3 +1,4 @@
+import { getSharedBudget, type TickBudget } from "../lib/platform/index.ts";
 import { markActivity } from "../lib/util/activity.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { MaybeAsync } from "../lib/util/maybe-async.ts";
@@ -227,6 +228,16 @@ interface DispatcherDeps {
   readonly executions: PreparedQueryExecutor;
 }
 
+/** The short writes of the store, for which large reads and controllers pause. */
+const URGENT_METHODS: ReadonlySet<MethodName> = new Set([
+  "KV.Apply",
+  "Txn.Apply",
+  "Session.Create",
+  "Session.Destroy",
+  "Catalog.Register",
+  "Catalog.Deregister",
+]);
+
 /** Routes each call to a local handler, the leader or another datacenter. */
 class Dispatcher {
   readonly #datacenters: DatacenterRouter | undefined;
@@ -236,6 +247,7 @@ class Dispatcher {
   readonly #snapshots: SnapshotEndpoint;
   readonly #admit: ServerOptions["admit"];
   readonly #executions: PreparedQueryExecutor;
+  readonly #longWork: TickBudget;
 
   constructor(options: DispatcherDeps) {
     this.#datacenters = options.datacenters;
@@ -245,6 +257,7 @@ class Dispatcher {
     this.#snapshots = options.snapshots;
     this.#admit = options.admit;
     this.#executions = options.executions;
+    this.#longWork = getSharedBudget(options.leaderDeps.context.platform.clock);
   }
 
   /**
@@ -295,12 +308,18 @@ class Dispatcher {
         method,
         request as MethodRequest<typeof method>,
       )) as MethodResponse<M>;
-    return this.#callLeader(
-      method as LeaderMethodName,
-      request as MethodRequest<LeaderMethodName>,
-      onCancel,
-      forwarded,
-    ) as Promise<MethodResponse<M>>;
+    const isUrgent = URGENT_METHODS.has(method);
+    if (isUrgent) this.#longWork.beginUrgentRequest();
+    try {
+      return (await this.#callLeader(
+        method as LeaderMethodName,
+        request as MethodRequest<LeaderMethodName>,
+        onCancel,
+        forwarded,
+      )) as MethodResponse<M>;
+    } finally {
+      if (isUrgent) this.#longWork.endUrgentRequest();
+    }
   }
 
   /** Tries to serve a read without a promise. Returns `undefined` if it must go through `#call`. */

@@ -1,4 +1,9 @@
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Logger,
+  sleepUnlessAborted,
+  waitForTimeSlice,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { LogIndex } from "../../lib/util/ids.ts";
@@ -211,9 +216,9 @@ export class Snapshotter {
       await sink.write(chunk);
       if (clock.now() - sliceStart < APPLY_TIME_SLICE_MS) continue;
       const grown = this.#bytes - bytesAtStart + (appliedIndex() - index) * ENTRY_OVERHEAD_BYTES;
-      await (this.#awaited || grown >= cutoffBytes || isUrgent()
-        ? yieldToEventLoop(clock)
-        : sleepUnlessAborted(clock, SNAPSHOT_THROTTLE_MS));
+      if (isUrgent()) await yieldToEventLoop(clock);
+      else if (this.#awaited || grown >= cutoffBytes) await waitForTimeSlice(clock);
+      else await sleepUnlessAborted(clock, SNAPSHOT_THROTTLE_MS);
       sliceStart = clock.now();
     }
     return sizeBytes;

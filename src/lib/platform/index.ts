@@ -69,7 +69,7 @@ export {
   startStandbyServer,
   stopStandbyServer,
 } from "./standby-server.ts";
-export { TickBudget, TimeSlicer } from "./time-slicer.ts";
+export { getSharedBudget, TickBudget, TimeSlicer, waitForTimeSlice } from "./time-slicer.ts";
 export {
   getCertificateValidity,
   TlsContext,

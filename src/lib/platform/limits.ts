@@ -142,6 +142,15 @@ export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;
 
 /** Maximum time that long work runs per event-loop tick. Requests and heartbeats wait meanwhile. */
 export const TIME_SLICE_MS = 5;
+/**
+ * While clients' writes are in progress, long work pauses for this multiple of the time that it has
+ * used, within these bounds. It therefore keeps about a third of the time under constant writes.
+ */
+export const HOLD_FACTOR = 2;
+export const MIN_HOLD_MS = 2;
+export const MAX_HOLD_MS = 30;
+/** Longest pause of long work while V8 marks the heap. Marking takes about a second per GiB. */
+export const MAX_MARKING_PAUSE_MS = 2_000;
 
 /** Time that a client has to accept one chunk of a streamed response before it is disconnected. */
 export const STREAM_WRITE_TIMEOUT_MS = 60_000;

@@ -1,11 +1,14 @@
+import { realClock } from "./clock.ts";
 import type { EventLoopLagMonitor, EventLoopStall, Histogram, Metrics } from "./interfaces.ts";
 import {
   EVENT_LOOP_PROBE_INTERVAL_MS,
   EVENT_LOOP_STALL_THRESHOLD_MS,
   LONGEST_STALL_WINDOW_MS,
+  MAX_MARKING_PAUSE_MS,
 } from "./limits.ts";
 import { getDelayUntilNextPeriodMs } from "./period-delay.ts";
 import { TickSampler } from "./tick-sampler.ts";
+import { getSharedBudget } from "./time-slicer.ts";
 
 /** The metric suffix and the description of each part of a stall. */
 const STALL_PARTS = [
@@ -23,15 +26,26 @@ function subscribeToStalls(listener: (stall: EventLoopStall) => void): Disposabl
   stallListeners.add(listener);
   sampler ??= new TickSampler((stall) => {
     for (const notify of stallListeners) notify(stall);
-  });
+  }, pauseWhileMarking);
   return {
     [Symbol.dispose]() {
       stallListeners.delete(listener);
       if (stallListeners.size > 0) return;
       sampler?.[Symbol.dispose]();
       sampler = undefined;
+      pauseWhileMarking(false);
     },
   };
+}
+
+/**
+ * Pauses long work while V8 marks the heap. Each 64 KiB and each buffer that the main thread then
+ * allocates costs it up to 5 ms of marking, so one page of a list would stall it for 100 ms.
+ */
+function pauseWhileMarking(isMarking: boolean): void {
+  const longWork = getSharedBudget(realClock);
+  if (isMarking) longWork.pause(MAX_MARKING_PAUSE_MS);
+  else longWork.unpause();
 }
 
 /**

@@ -3,7 +3,7 @@ import type { PageStream } from "../util/page-stream.ts";
 import type { Clock } from "./interfaces.ts";
 import { waitForTimeSlice } from "./time-slicer.ts";
 
-type SchedulerClock = Pick<Clock, "now" | "soon">;
+type SchedulerClock = Pick<Clock, "now" | "soon" | "after">;
 
 /**
  * Runs a few milliseconds of work in a later event-loop turn, within the time slice that all long

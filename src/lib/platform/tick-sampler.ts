@@ -1,5 +1,10 @@
 import { closeSync, openSync, readSync } from "node:fs";
-import { PerformanceObserver, performance } from "node:perf_hooks";
+import {
+  constants,
+  type PerformanceEntry,
+  PerformanceObserver,
+  performance,
+} from "node:perf_hooks";
 import {
   type ActivityKind,
   getCurrentActivity,
@@ -61,14 +66,21 @@ export class TickSampler implements Disposable {
   #intervalStart = 0;
   #samplesInInterval = 0;
 
-  constructor(report: (stall: EventLoopStall) => void) {
+  /** `onMarking` is called when V8 starts or finishes marking the heap for a full collection. */
+  constructor(report: (stall: EventLoopStall) => void, onMarking: (isMarking: boolean) => void) {
     this.#report = report;
     this.#gcObserver = new PerformanceObserver((list) => {
       const neededFrom = this.#unreported[0]?.start ?? this.#sampledAt;
-      const pauses = list
-        .getEntries()
-        .map(({ startTime, duration }) => ({ start: startTime, end: startTime + duration }));
+      const entries = list.getEntries();
+      const pauses = entries.map(({ startTime, duration }) => ({
+        start: startTime,
+        end: startTime + duration,
+      }));
       this.#gcPauses = [...this.#gcPauses, ...pauses].filter(({ end }) => end > neededFrom);
+      for (const kind of entries.map(getGcKind)) {
+        if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) onMarking(true);
+        else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) onMarking(false);
+      }
     });
     this.#gcObserver.observe({ entryTypes: ["gc"] });
     setActivityEndListener((kind, name) => {
@@ -178,6 +190,10 @@ export class TickSampler implements Disposable {
     const workMs = Math.min(cpuMs, totalMs - gcMs);
     this.#report({ totalMs, workMs, gcMs, offCpuMs: totalMs - gcMs - workMs, cause, causeMs });
   }
+}
+
+function getGcKind(entry: PerformanceEntry): number {
+  return (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail.kind;
 }
 
 /** Returns the total time that the event loop has waited for events. */

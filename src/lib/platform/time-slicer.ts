@@ -1,12 +1,18 @@
 import { type Activity, getCurrentActivity, markActivity } from "../util/activity.ts";
 import type { Clock } from "./interfaces.ts";
-import { MAX_RESUMED_JOBS_PER_TICK, TIME_SLICE_MS } from "./limits.ts";
+import {
+  HOLD_FACTOR,
+  MAX_HOLD_MS,
+  MAX_RESUMED_JOBS_PER_TICK,
+  MIN_HOLD_MS,
+  TIME_SLICE_MS,
+} from "./limits.ts";
 
-type SlicerClock = Pick<Clock, "now" | "soon">;
+type SlicerClock = Pick<Clock, "now" | "soon" | "after">;
 
 /**
  * The time that a group of jobs may use together in one event-loop tick. Deferred jobs resume in
- * FIFO order, and at least one of them resumes in each tick.
+ * FIFO order, and at least one of them resumes in each tick, unless they are held.
  */
 export class TickBudget {
   readonly #clock: SlicerClock;
@@ -16,6 +22,14 @@ export class TickBudget {
   #scheduledResumes = 0;
   /** Number of waiting jobs that were deferred before this tick, and so may resume in it. */
   #resumable = 0;
+  #urgentRequests = 0;
+  /** When the job that is running now was resumed. */
+  #resumedAt: number | undefined;
+  /** Time that deferred jobs have used since they were last held. */
+  #usedMs = 0;
+  /** Set while the deferred jobs are held. */
+  #holdTimer: Disposable | undefined;
+  #isPaused = false;
 
   constructor(clock: SlicerClock, budgetMs: number) {
     this.#clock = clock;
@@ -37,40 +51,88 @@ export class TickBudget {
     this.#scheduleResumes();
   }
 
+  /**
+   * Holds the deferred jobs until every urgent request has ended, but at most `HOLD_FACTOR` times
+   * as long as they have run. A write needs several ticks, and each would otherwise add a slice.
+   */
+  beginUrgentRequest(): void {
+    this.#urgentRequests += 1;
+  }
+
+  endUrgentRequest(): void {
+    this.#urgentRequests -= 1;
+    if (this.#urgentRequests === 0 && this.#holdTimer !== undefined && !this.#isPaused)
+      this.#endHold();
+  }
+
+  /** Holds the deferred jobs until `unpause` is called, but at most for `maxMs`. */
+  pause(maxMs: number): void {
+    this.#isPaused = true;
+    this.#resumable = 0;
+    this.#holdTimer?.[Symbol.dispose]();
+    this.#holdTimer = this.#clock.after(maxMs, this.#endHold);
+  }
+
+  unpause(): void {
+    if (this.#isPaused) this.#endHold();
+  }
+
   readonly #startTick = (): void => {
     this.#startedAt = undefined;
-    const run = this.#waiting.shift();
+    this.#resumable = 0;
+    if (this.#waiting.length === 0 || this.#holdTimer !== undefined) return;
+    const holdMs = Math.min(this.#usedMs * HOLD_FACTOR, MAX_HOLD_MS);
+    if (this.#urgentRequests > 0 && holdMs >= MIN_HOLD_MS) {
+      this.#usedMs = 0;
+      this.#holdTimer = this.#clock.after(holdMs, this.#endHold);
+      return;
+    }
     this.#resumable = this.#waiting.length;
-    if (run === undefined) return;
-    this.hasTime();
-    run();
+    this.#resumeNext();
+  };
+
+  readonly #endHold = (): void => {
+    this.#holdTimer?.[Symbol.dispose]();
+    this.#holdTimer = undefined;
+    this.#isPaused = false;
+    this.hasTime(); // ensures that the next tick is scheduled
+    this.#scheduleResumes();
   };
 
   /**
    * Gives each waiting job a callback of its own. A job that awaits a promise then runs before the
-   * next callback checks the time that is left.
+   * next callback measures it and checks the time that is left.
    */
   #scheduleResumes(): void {
-    while (this.#scheduledResumes < Math.min(this.#waiting.length - 1, MAX_RESUMED_JOBS_PER_TICK)) {
+    if (this.#holdTimer !== undefined) return;
+    while (this.#scheduledResumes < Math.min(this.#waiting.length, MAX_RESUMED_JOBS_PER_TICK)) {
       this.#scheduledResumes += 1;
-      this.#clock.soon(this.#resumeIfTimeLeft);
+      this.#clock.soon(this.#continueTick);
     }
   }
 
-  readonly #resumeIfTimeLeft = (): void => {
+  readonly #continueTick = (): void => {
     this.#scheduledResumes -= 1;
-    if (this.#resumable > 0 && this.hasTime()) {
-      this.#resumable -= 1;
-      this.#waiting.shift()?.();
-    }
+    if (this.#resumedAt !== undefined) this.#usedMs += this.#clock.now() - this.#resumedAt;
+    this.#resumedAt = undefined;
+    if (this.#resumable > 0 && this.hasTime()) this.#resumeNext();
     this.#scheduleResumes();
   };
+
+  #resumeNext(): void {
+    const run = this.#waiting.shift();
+    this.#resumable -= 1;
+    this.#resumedAt = this.#clock.now();
+    this.hasTime(this.#resumedAt); // starts the budget of this tick
+    run?.();
+  }
 }
 
 /** The budget of each clock. A process has one clock, and each simulated node has its own. */
 const sharedBudgets = new WeakMap<SlicerClock, TickBudget>();
 
-function getSharedBudget(clock: SlicerClock): TickBudget {
+/** Returns the budget that all long work of a process shares. */
+export function getSharedBudget(clock: SlicerClock): TickBudget {
   const budget = sharedBudgets.get(clock) ?? new TickBudget(clock, TIME_SLICE_MS);
   sharedBudgets.set(clock, budget);
   return budget;

@@ -1,4 +1,9 @@
-import { type Clock, DiskSpaceGuard, MAX_LOG_COMPACTION_BYTES } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  DiskSpaceGuard,
+  MAX_LOG_COMPACTION_BYTES,
+  waitForTimeSlice,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -240,7 +245,7 @@ export async function abortAbandonedRestore(context: ServerContext): Promise<voi
 async function* chunksWithYield(snapshot: StateSnapshot, clock: Clock): AsyncGenerator<Uint8Array> {
   for (const chunk of snapshot.chunks()) {
     yield chunk;
-    await new Promise<void>((resolve) => clock.soon(resolve));
+    await waitForTimeSlice(clock);
   }
 }
 

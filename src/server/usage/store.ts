@@ -26,7 +26,7 @@ const MAX_ENDED_TASK_HISTORIES = 10_000;
 const NODE_EXPIRY_CHECK_INTERVAL_MS = 60_000;
 
 export interface UsageStoreOptions {
-  readonly clock: Pick<Clock, "now" | "wall" | "soon">;
+  readonly clock: Pick<Clock, "now" | "wall" | "soon" | "after">;
   readonly view: () => WorkloadStateView;
   readonly members: () => readonly Pick<Member, "id" | "name" | "status">[];
 }

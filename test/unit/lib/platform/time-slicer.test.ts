@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type MonotonicMs, TickBudget, TimeSlicer } from "../../../../src/lib/platform/index.ts";
-import { TIME_SLICE_MS } from "../../../../src/lib/platform/limits.ts";
+import {
+  getSharedBudget,
+  type MonotonicMs,
+  TickBudget,
+  TimeSlicer,
+  waitForTimeSlice,
+} from "../../../../src/lib/platform/index.ts";
+import { HOLD_FACTOR, TIME_SLICE_MS } from "../../../../src/lib/platform/limits.ts";
 import { getCurrentActivity, markActivity } from "../../../../src/lib/util/activity.ts";
 
 /** An event loop in which time passes only through `work`. */
@@ -11,6 +17,12 @@ class SteppedLoop {
   #done: string[] = [];
   readonly now = (): MonotonicMs => this.#nowMs as MonotonicMs;
   readonly soon = (run: () => void): void => void this.#callbacks.push(run);
+  readonly #timers = new Set<{ readonly dueMs: number; readonly run: () => void }>();
+  readonly after = (ms: number, run: () => void): Disposable => {
+    const timer = { dueMs: this.#nowMs + ms, run };
+    this.#timers.add(timer);
+    return { [Symbol.dispose]: () => void this.#timers.delete(timer) };
+  };
 
   work(name: string, ms: number): void {
     this.#nowMs += ms;
@@ -20,7 +32,8 @@ class SteppedLoop {
   /** Runs until nothing is scheduled, and returns the work of each tick. */
   async run(): Promise<string[][]> {
     const ticks = [this.#done.splice(0)];
-    while (this.#callbacks.length > 0) {
+    while (this.#callbacks.length > 0 || this.#timers.size > 0) {
+      if (this.#callbacks.length === 0) this.#fireNextTimer();
       for (const callback of this.#callbacks.splice(0)) {
         callback();
         await new Promise(process.nextTick);
@@ -28,6 +41,14 @@ class SteppedLoop {
       ticks.push(this.#done.splice(0));
     }
     return ticks.filter((tick) => tick.length > 0);
+  }
+
+  #fireNextTimer(): void {
+    const [timer] = [...this.#timers].sort((a, b) => a.dueMs - b.dueMs);
+    assert(timer !== undefined);
+    this.#timers.delete(timer);
+    this.#nowMs = Math.max(this.#nowMs, timer.dueMs);
+    timer.run();
   }
 }
 
@@ -65,6 +86,53 @@ describe("TimeSlicer", () => {
     markActivity("route", "/other");
     await loop.run();
     assert.deepEqual(await resumed, { kind: "job", name: "sliced" });
+  });
+});
+
+describe("the shared budget", () => {
+  /** Runs a job of `slices` whole slices, and returns the time at which each one started. */
+  async function runJob(loop: SteppedLoop, slices: number): Promise<number[]> {
+    const startedAt: number[] = [];
+    const work = async (): Promise<void> => {
+      for (let slice = 0; slice < slices; slice++) {
+        await waitForTimeSlice(loop);
+        startedAt.push(loop.now());
+        loop.work("job", TIME_SLICE_MS);
+      }
+    };
+    await Promise.all([work(), loop.run()]);
+    return startedAt;
+  }
+
+  it("holds long work until an urgent request ends", async () => {
+    const loop = new SteppedLoop();
+    const budget = getSharedBudget(loop);
+    budget.beginUrgentRequest();
+    loop.after(TIME_SLICE_MS + 1, () => budget.endUrgentRequest());
+    assert.deepEqual(await runJob(loop, 3), [0, TIME_SLICE_MS + 1, 2 * TIME_SLICE_MS + 1]);
+  });
+
+  it("leaves long work its share of the time while urgent requests never end", async () => {
+    const loop = new SteppedLoop();
+    getSharedBudget(loop).beginUrgentRequest();
+    const periodMs = TIME_SLICE_MS * (1 + HOLD_FACTOR);
+    assert.deepEqual(await runJob(loop, 3), [0, periodMs, 2 * periodMs]);
+  });
+
+  it("stays paused when an urgent request ends, until it is unpaused", async () => {
+    const loop = new SteppedLoop();
+    const budget = getSharedBudget(loop);
+    budget.pause(1_000);
+    budget.beginUrgentRequest();
+    loop.after(10, () => budget.endUrgentRequest());
+    loop.after(100, () => budget.unpause());
+    assert.deepEqual(await runJob(loop, 2), [100, 100 + TIME_SLICE_MS]);
+  });
+
+  it("ends a pause at its limit", async () => {
+    const loop = new SteppedLoop();
+    getSharedBudget(loop).pause(1_000);
+    assert.deepEqual(await runJob(loop, 1), [1_000]);
   });
 });
 

@@ -3,6 +3,7 @@ import {
   type RandomSource,
   sleepUnlessAborted,
   TimeSlicer,
+  waitForTimeSlice,
 } from "../lib/platform/index.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
@@ -169,6 +170,7 @@ export class ControllerManager {
     let written = 0;
     try {
       for (const { changes, isAtomic } of batches) {
+        if (written > 0) await waitForTimeSlice(this.#context.platform.clock);
         // Do not write after the term has ended: if this server was re-elected meanwhile, Raft
         // would accept the outdated plan.
         if (signal.aborted) return;

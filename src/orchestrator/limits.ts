@@ -5,7 +5,7 @@ export const MAX_PLAN_CHANGES = 500;
  * write, but few enough to apply in one tick.
  */
 export const MAX_ENTRY_CHANGES = 512;
-export const MAX_ENTRY_SPEC_BYTES = 1024 * 1024;
+export const MAX_ENTRY_SPEC_BYTES = 256 * 1024;
 /**
  * Number of tasks per batch that get fully random IDs, which are easy to tell apart. The IDs of the
  * remaining tasks share a prefix of `TASK_ID_BATCH_PREFIX_LENGTH` characters and still have 113

@@ -1,3 +1,4 @@
+import { waitForTimeSlice } from "../../lib/platform/index.ts";
 import { isQuotaError } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import type { BatchWriteConflict } from "../../model/index.ts";
@@ -21,6 +22,7 @@ export async function commitChanges(
   const conflicts = new Set<BatchWriteConflict["why"]>();
   let error: unknown;
   for (const piece of splitChanges(changes)) {
+    await waitForTimeSlice(context.platform.clock);
     // If this server was re-elected meanwhile, Raft would accept the outdated changes.
     if (signal.aborted) break;
     try {

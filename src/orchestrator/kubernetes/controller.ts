@@ -12,7 +12,7 @@ import { type CommitResult, commitChanges } from "./commit.ts";
 import {
   COOLDOWN_FACTOR,
   MAX_BATCH_DURATION_MS,
-  MAX_CHANGES_PER_WRITE,
+  MAX_CHANGES_PER_BATCH,
   MAX_COOLDOWN_MS,
   MAX_PASSES_PER_BATCH,
   MAX_RETRY_DELAY_MS,
@@ -116,7 +116,7 @@ export class KubernetesController {
     const { clock } = this.#context.platform;
     const deadline = clock.now() + MAX_BATCH_DURATION_MS;
     for (let count = 0; count < MAX_PASSES_PER_BATCH; count++) {
-      if (batch.size >= MAX_CHANGES_PER_WRITE || clock.now() >= deadline) return;
+      if (batch.size >= MAX_CHANGES_PER_BATCH || clock.now() >= deadline) return;
       const id = this.#queue.dequeue();
       if (id === undefined) return;
       const result = yield* this.#runPass(batch, id);

@@ -1,8 +1,11 @@
-/** Maximum number of changes in one write. A batch with more changes takes several writes. */
-export const MAX_CHANGES_PER_WRITE = 200;
-/** A write is sent once its changes have this estimated size in memory. */
-export const MAX_BYTES_PER_WRITE = 512 * 1024;
-/** A batch is committed once it has this many passes, or once they have taken this long. */
+/**
+ * Maximum number and estimated size in memory of the changes in one write. A client's write can
+ * queue behind one such write, so it must take only a few milliseconds to encode and to apply.
+ */
+export const MAX_CHANGES_PER_WRITE = 32;
+export const MAX_BYTES_PER_WRITE = 128 * 1024;
+/** A batch is committed once it has this many changes or passes, or has taken this long. */
+export const MAX_CHANGES_PER_BATCH = 200;
 export const MAX_PASSES_PER_BATCH = 500;
 export const MAX_BATCH_DURATION_MS = 50;
 /** An owner with very many dependents spreads its changes over about this many passes. */

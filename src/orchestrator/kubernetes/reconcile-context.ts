@@ -18,7 +18,7 @@ import {
   type WorkloadRows,
 } from "../../model/workload/index.ts";
 import type { ChangeBatch } from "./change-batch.ts";
-import { MAX_CHANGES_PER_WRITE, MAX_PASSES_PER_OWNER } from "./limits.ts";
+import { MAX_CHANGES_PER_BATCH, MAX_PASSES_PER_OWNER } from "./limits.ts";
 import { ObjectEditor } from "./object-editor.ts";
 import { findController } from "./objects.ts";
 import type { OwnedTable } from "./owned-rows.ts";
@@ -197,7 +197,7 @@ export class ReconcileContext extends ObjectEditor {
    * cost of all passes together is linear.
    */
   deferIfFull(total = 0): boolean {
-    const limit = Math.max(MAX_CHANGES_PER_WRITE, total / MAX_PASSES_PER_OWNER);
+    const limit = Math.max(MAX_CHANGES_PER_BATCH, total / MAX_PASSES_PER_OWNER);
     const isFull = this.batch.size - this.#initialSize >= limit;
     if (isFull) this.scheduleAt(0);
     return isFull;

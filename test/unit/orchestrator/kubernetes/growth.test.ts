@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   MAX_BYTES_PER_WRITE,
-  MAX_CHANGES_PER_WRITE,
+  MAX_CHANGES_PER_BATCH,
 } from "../../../../src/orchestrator/kubernetes/limits.ts";
 import { type Cost, CostMeter } from "./cost-meter.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
@@ -11,7 +11,7 @@ import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 const APPS = Number(process.env["APPS"] ?? 10);
 const SCALE = 10;
 /** The largest step reads the stored version of each change in a batch. */
-const MAX_READS_PER_STEP = MAX_CHANGES_PER_WRITE + 50;
+const MAX_READS_PER_STEP = MAX_CHANGES_PER_BATCH + 50;
 
 function applyDeployment(swarm: KubeSwarm, app: string, image = "web:1", replicas = 1): void {
   const template = { ...buildTemplate(image), metadata: { labels: { app, all: "yes" } } };

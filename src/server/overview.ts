@@ -1,3 +1,5 @@
+import { TimeSlicer } from "../lib/platform/index.ts";
+import { compareStrings, sortInSteps } from "../lib/util/sort-steps.ts";
 import type {
   Check,
   ClusterOverview,
@@ -16,6 +18,7 @@ import {
 } from "./limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "./orchestrator-service.ts";
 import { describeQuotaUsage } from "./quota/messages.ts";
+import { type IndexedResult, PageScan, type StateStore } from "./state/index.ts";
 
 const NO_WORKLOADS: WorkloadSummary = {
   problems: [],
@@ -48,11 +51,20 @@ export async function readClusterOverview(
   const { rollouts, services, runningTasks, ...scheduled } = summary ?? NO_WORKLOADS;
 
   const Quorum = getQuorum(context, canRead);
-  const failing = listFailingChecks(context, canRead);
-  const agents = listAgentNodes(context, scheduled.nodes, failing).filter(({ Name }) =>
-    canRead("node", Name),
+  const slices = new TimeSlicer(platform.clock);
+  const view = context.state.freeze();
+  const failing = await slices.drive(listFailingChecks(view, canRead));
+  const agents = await slices.drive(
+    listAgentNodes(context, view, { scheduled: scheduled.nodes, failing, canRead }),
   );
-  const nodes = [...scheduled.nodes, ...agents].sort((a, b) => (a.Name < b.Name ? -1 : 1));
+  const nodes = await slices.drive(
+    sortInSteps([...scheduled.nodes, ...agents], (a, b) => compareStrings(a.Name, b.Name)),
+  );
+  // Omit the failing checks of tasks, because the orchestrator already reports those failures in
+  // more detail.
+  const checkProblems = await slices.drive(
+    groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
+  );
   const isSelected = ({ Service }: { readonly Service: string }): boolean =>
     service === "" || Service.toLowerCase() === service.toLowerCase();
   const problems = [
@@ -62,16 +74,15 @@ export async function readClusterOverview(
       : []),
     ...agents.filter(isDown).map(({ Name }) => buildNodeProblem("node-down", Name)),
     ...scheduled.problems,
-    // Omit the failing checks of tasks, because the orchestrator already reports those failures in
-    // more detail.
-    ...groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
+    ...checkProblems,
   ].filter(isSelected);
+  const sortedProblems = await slices.drive(sortInSteps(problems, compareProblems));
   const selectedRollouts = rollouts.filter(isSelected);
   return {
     Now: Math.round(platform.clock.wall()),
     Quorum,
     Orchestrated: summary !== undefined,
-    Problems: problems.sort(compareProblems).slice(0, MAX_OVERVIEW_ITEMS).map(shortenMessage),
+    Problems: sortedProblems.slice(0, MAX_OVERVIEW_ITEMS).map(shortenMessage),
     Rollouts: selectedRollouts.slice(0, MAX_OVERVIEW_ITEMS),
     Nodes: service === "" ? limitNodes(nodes) : [],
     Totals: {
@@ -150,66 +161,101 @@ function isDown({ Status }: OverviewNode): boolean {
   return Status === "down";
 }
 
-/** Returns the failing checks that the token may read, critical ones first. */
-function listFailingChecks({ state }: ServerContext, canRead: CanRead): readonly Check[] {
-  return ["critical", "warning"]
-    .flatMap((status) => state.health.state(status, {}).value)
-    .filter(
-      ({ node, serviceName }) =>
-        canRead("node", node) && (serviceName === "" || canRead("service", serviceName)),
-    );
+/** Visits each row of a list, and yields after each page. */
+function* visitRows<Row>(
+  read: (scan: PageScan) => IndexedResult<readonly Row[]>,
+  visit: (row: Row) => void,
+): Generator<void> {
+  for (let from: string | undefined = ""; from !== undefined; ) {
+    const scan = PageScan.page(from);
+    scan.measuresRows = false;
+    for (const row of read(scan).value) visit(row);
+    from = scan.next;
+    yield;
+  }
 }
 
-/** Returns the catalog nodes that are not managed by the orchestrator. */
-function listAgentNodes(
-  { state, raft }: ServerContext,
-  scheduled: readonly OverviewNode[],
-  failing: readonly Check[],
-): readonly OverviewNode[] {
+/** Returns the failing checks that the token may read, critical ones first. */
+function* listFailingChecks(view: StateStore, canRead: CanRead): Generator<void, readonly Check[]> {
+  const checks: Check[] = [];
+  const addIfReadable = (check: Check): void => {
+    const { node, serviceName } = check;
+    if (canRead("node", node) && (serviceName === "" || canRead("service", serviceName)))
+      checks.push(check);
+  };
+  for (const status of ["critical", "warning"])
+    yield* visitRows((scan) => view.health.state(status, {}, undefined, scan), addIfReadable);
+  return checks;
+}
+
+interface AgentNodeQuery {
+  readonly scheduled: readonly OverviewNode[];
+  readonly failing: readonly Check[];
+  readonly canRead: CanRead;
+}
+
+/** Returns the readable catalog nodes that are not managed by the orchestrator. */
+function* listAgentNodes(
+  { raft }: ServerContext,
+  view: StateStore,
+  { scheduled, failing, canRead }: AgentNodeQuery,
+): Generator<void, readonly OverviewNode[]> {
   const known = new Set(scheduled.map(({ Name }) => Name));
   const servers = new Set(raft.status().configuration.servers.map(({ name }) => name));
   const down = new Set(
-    failing.flatMap(({ checkId, node }) => (checkId === NODE_HEALTH_CHECK_ID ? node : [])),
+    failing.filter(({ checkId }) => checkId === NODE_HEALTH_CHECK_ID).map(({ node }) => node),
   );
-  return state.catalog
-    .nodes({})
-    .value.filter(({ node }) => !known.has(node))
-    .map(({ node }) => ({
-      Name: node,
-      ID: "",
-      Server: servers.has(node),
-      Status: down.has(node) ? "down" : "ready",
-      Capacity: NO_RESOURCES,
-      Reserved: NO_RESOURCES,
-      TaskCount: 0,
-      Tasks: [],
-    }));
+  const nodes: OverviewNode[] = [];
+  yield* visitRows(
+    (scan) => view.catalog.nodes({}, undefined, scan),
+    ({ node }) => {
+      if (known.has(node) || !canRead("node", node)) return;
+      nodes.push({
+        Name: node,
+        ID: "",
+        Server: servers.has(node),
+        Status: down.has(node) ? "down" : "ready",
+        Capacity: NO_RESOURCES,
+        Reserved: NO_RESOURCES,
+        TaskCount: 0,
+        Tasks: [],
+      });
+    },
+  );
+  return nodes;
 }
 
 /** Returns one problem per service or node with failing checks. Skips nodes that are down. */
-function groupFailingChecks(
+function* groupFailingChecks(
   checks: readonly Check[],
   nodes: readonly OverviewNode[],
   { omitsTasks }: { readonly omitsTasks: boolean },
-): readonly ClusterProblem[] {
+): Generator<void, readonly ClusterProblem[]> {
   const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
-  const groups = new Map<string, { readonly first: Check; count: number }>();
+  const groups = new Map<string, ClusterProblem>();
   for (const check of checks) {
+    yield;
     if (down.has(check.node) || (omitsTasks && check.name === TASK_CHECK_NAME)) continue;
     const key = check.serviceName === "" ? `node ${check.node}` : `service ${check.serviceName}`;
-    const group = groups.get(key) ?? { first: check, count: 0 };
-    group.count += 1;
-    groups.set(key, group);
+    const group = groups.get(key);
+    groups.set(
+      key,
+      group === undefined ? buildCheckProblem(check) : { ...group, Count: group.Count + 1 },
+    );
   }
-  return Array.from(groups.values(), ({ first, count }) => ({
+  return [...groups.values()];
+}
+
+function buildCheckProblem(check: Check): ClusterProblem {
+  return {
     Code: "check-failing",
-    Severity: first.status === "critical" ? "critical" : "warning",
-    Service: first.serviceName,
-    Node: first.node,
-    Message: first.output.trim() || first.notes,
-    Count: count,
-    Check: first.name,
-  }));
+    Severity: check.status === "critical" ? "critical" : "warning",
+    Service: check.serviceName,
+    Node: check.node,
+    Message: check.output.trim() || check.notes,
+    Count: 1,
+    Check: check.name,
+  };
 }
 
 /**

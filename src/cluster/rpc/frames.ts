@@ -40,10 +40,16 @@ const partHeaderBytes = 5;
 
 /** Encodes a frame into a single buffer. */
 export function encodeFrame(kind: number, body: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafe(headerBytes + body.byteLength);
-  frame.writeUInt32BE(body.byteLength + 1, 0);
-  frame[4] = kind;
+  const frame = allocateFrame(kind, body.byteLength);
   frame.set(body, headerBytes);
+  return frame;
+}
+
+/** Returns a frame with its header. The caller must fill in the body. */
+function allocateFrame(kind: number, bodyBytes: number): Buffer {
+  const frame = Buffer.allocUnsafe(headerBytes + bodyBytes);
+  frame.writeUInt32BE(bodyBytes + 1, 0);
+  frame[4] = kind;
   return frame;
 }
 
@@ -72,19 +78,19 @@ export function encodeFragmentFrame(part: {
   readonly last: boolean;
   readonly bytes: Uint8Array;
 }): Buffer {
-  const body = Buffer.allocUnsafe(partHeaderBytes + part.bytes.byteLength);
-  body.writeUInt32BE(part.id, 0);
-  body[4] = part.last ? 1 : 0;
-  body.set(part.bytes, partHeaderBytes);
-  return encodeFrame(FRAME_KIND.part, body);
+  const frame = allocateFrame(FRAME_KIND.part, partHeaderBytes + part.bytes.byteLength);
+  frame.writeUInt32BE(part.id, headerBytes);
+  frame[headerBytes + 4] = part.last ? 1 : 0;
+  frame.set(part.bytes, headerBytes + partHeaderBytes);
+  return frame;
 }
 
 /** Encodes a stream data frame: the stream ID followed by raw bytes. */
 export function encodeDataFrame(kind: number, id: number, bytes: Uint8Array): Buffer {
-  const body = Buffer.allocUnsafe(4 + bytes.byteLength);
-  body.writeUInt32BE(id, 0);
-  body.set(bytes, 4);
-  return encodeFrame(kind, body);
+  const frame = allocateFrame(kind, 4 + bytes.byteLength);
+  frame.writeUInt32BE(id, headerBytes);
+  frame.set(bytes, headerBytes + 4);
+  return frame;
 }
 
 /**

@@ -64,8 +64,8 @@ describe("A leader that steps down while its planner is loading the tasks", () =
     let slices = 0;
     while (await runSlice()) slices++;
     await ended;
-    // One callback resumes the planner, and one more ends the time slice that it resumed in.
-    assert.deepEqual({ slices, index: swarm.view.index }, { slices: 2, index });
+    // One callback resumes the planner, one measures it, and one more ends the time slice.
+    assert.deepEqual({ slices, index: swarm.view.index }, { slices: 3, index });
   });
 
   it("accepts reports and schedules tasks when it is elected again", async () => {

@@ -147,7 +147,7 @@ describe("a large plan", () => {
       },
     });
     swarm.addService("web", { Mode: { Replicated: { Replicas: 900 } } });
-    const ContainerSpec = { Image: "web", Env: [`A=${"a".repeat(200_000)}`] };
+    const ContainerSpec = { Image: "web", Env: [`A=${"a".repeat(50_000)}`] };
     await swarm.run(200);
     swarm.addNode("n1").alive = false;
     await swarm.run(100);

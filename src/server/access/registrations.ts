@@ -1,13 +1,5 @@
-import type { CatalogNode, CatalogRegistration, ServiceInstance } from "../../model/index.ts";
+import type { CatalogNode, CatalogRegistration } from "../../model/index.ts";
 import { type AuthorizationContext, requirePermission } from "./authorization.ts";
-
-/** Returns the node's current registration, or `undefined` if the node does not exist. */
-function getRegisteredNode(
-  { state }: AuthorizationContext,
-  node: string,
-): { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined {
-  return state.catalog.nodeServices(node).value;
-}
 
 /**
  * Authorizes a catalog registration. Node write access is not required if the node is unchanged, so
@@ -17,11 +9,11 @@ export function authorizeRegistration(
   requester: AuthorizationContext,
   { node, skipNodeUpdate, service, checks }: CatalogRegistration,
 ): void {
-  const { authorizer } = requester;
-  const existing = getRegisteredNode(requester, node.node);
+  const { authorizer, state } = requester;
+  const existing = state.catalog.findNodeByNameOrId(node.node);
   const getServiceName = (id: string): string | undefined =>
-    existing?.services.find((instance) => instance.id === id)?.service;
-  if (existing === undefined || (!skipNodeUpdate && hasNodeChanged(existing.node, node)))
+    state.catalog.findInstance(node.node, id)?.service;
+  if (existing === undefined || (!skipNodeUpdate && hasNodeChanged(existing, node)))
     requirePermission(authorizer.allows("node", node.node, "write"));
   const requireServiceWrite = (name: string, id: string): void =>
     requirePermission(
@@ -72,12 +64,9 @@ export function authorizeDeregistration(
 ): void {
   const { authorizer, state } = requester;
   if (authorizer.allows("node", node, "write")) return;
-  const check =
-    checkId === ""
-      ? undefined
-      : state.health.node(node).value.find((each) => each.checkId === checkId);
+  const check = checkId === "" ? undefined : state.health.findCheck(node, checkId);
   const owner = serviceId === "" ? (check?.serviceId ?? "") : serviceId;
-  const service = getRegisteredNode(requester, node)?.services.find(({ id }) => id === owner);
+  const service = state.catalog.findInstance(node, owner);
   requirePermission(
     service !== undefined && authorizer.allows("service", service.service, "write"),
   );

@@ -105,10 +105,7 @@ function checkServiceWrite(
   { authorizer, state }: AuthorizationContext,
   instance: Pick<ServiceInstance, "node" | "id" | "service">,
 ): void {
-  const instanceId = (instance.id || instance.service).toLowerCase();
-  const replaced = state.catalog
-    .nodeServices(instance.node)
-    .value?.services.find(({ id }) => id.toLowerCase() === instanceId);
+  const replaced = state.catalog.findInstance(instance.node, instance.id || instance.service);
   for (const { service } of [instance, replaced ?? instance])
     requirePermission(authorizer.allows("service", service, "write"));
 }
@@ -122,9 +119,7 @@ function checkCheckWrite(
   check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">,
 ): void {
   const { authorizer, state } = requester;
-  const replaced = state.health
-    .node(check.node)
-    .value.find(({ checkId }) => checkId.toLowerCase() === check.checkId.toLowerCase());
+  const replaced = state.health.findCheck(check.node, check.checkId);
   for (const each of [check, replaced ?? check])
     requirePermission(
       each.serviceId === ""
@@ -137,10 +132,7 @@ function getCheckServiceName(
   { state }: AuthorizationContext,
   check: { readonly node: string; readonly serviceId: string; readonly serviceName: string },
 ): string {
-  const found = state.catalog
-    .nodeServices(check.node)
-    .value?.services.find(({ id }) => id === check.serviceId);
-  return found?.service ?? check.serviceName;
+  return state.catalog.findInstance(check.node, check.serviceId)?.service ?? check.serviceName;
 }
 
 function canReadResult(requester: AuthorizationContext, result: TxnResult): boolean {

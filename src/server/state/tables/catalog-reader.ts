@@ -10,6 +10,7 @@ import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeIndex } from "./node-index.ts";
 import { findNode, findNodeById } from "./nodes.ts";
 import { getServiceIndex, getServiceInstancesIndex, getServiceListIndex } from "./service-index.ts";
+import { findService } from "./services.ts";
 import type { StateTables } from "./tables.ts";
 
 export type NodeMetaFilter = Readonly<Record<string, string>>;
@@ -130,6 +131,17 @@ export class CatalogReader {
     );
   }
 
+  findNodeByNameOrId(nameOrId: string): CatalogNode | undefined {
+    const { tables } = this.#source;
+    return findNode(tables, nameOrId) ?? findNodeById(tables, nameOrId);
+  }
+
+  /** Returns one instance of the node with this name or ID. Names and IDs ignore case. */
+  findInstance(nodeNameOrId: string, id: string): ServiceInstance | undefined {
+    const node = this.findNodeByNameOrId(nodeNameOrId);
+    return node && findService(this.#source.tables, node.node, id);
+  }
+
   /**
    * Returns a node and its services, by node name or ID. An unknown node has index 1, as in Consul.
    */
@@ -141,7 +153,7 @@ export class CatalogReader {
     { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
   > {
     const { tables } = this.#source;
-    const node = findNode(tables, nameOrId) ?? findNodeById(tables, nameOrId);
+    const node = this.findNodeByNameOrId(nameOrId);
     watchTopics(
       this.#source,
       watch,

@@ -11,7 +11,7 @@ import {
   type ServiceQuery,
   type ServiceRange,
 } from "./catalog-reader.ts";
-import { getCheckStatusIndex } from "./checks.ts";
+import { findCheck, getCheckStatusIndex } from "./checks.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeChecksIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
@@ -26,6 +26,11 @@ export class HealthReader {
 
   constructor(from: TableReadContext) {
     this.#source = from;
+  }
+
+  /** Returns one check of a node. Names and IDs ignore case. */
+  findCheck(node: string, checkId: string): Check | undefined {
+    return findCheck(this.#source.tables, node, checkId);
   }
 
   node(node: string, watch?: WatchSet, scan?: PageScan): IndexedResult<readonly Check[]> {

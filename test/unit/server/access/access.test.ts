@@ -346,6 +346,26 @@ describe("server ACL enforcement", () => {
     await assert.rejects(register("10.0.0.2"), denied);
   });
 
+  it("denies replacing another service's instance through an ID that differs in case", async () => {
+    const fixture = new Fixture();
+    const register = (id: string, name: string) => {
+      const defaults = { weights: { passing: 1, warning: 1 }, enableTagOverride: false };
+      const service = { ...SERVICE, ...defaults, proxy: undefined, connect: undefined };
+      return { ...REGISTRATION, service: { ...service, id, service: name }, checks: [] };
+    };
+    fixture.apply("catalog.register", register("db-1", "db"));
+    fixture.policy("p", 'service "web" { policy = "write" }');
+    fixture.token("secret", { policies: [{ id: "p" }] });
+    const call = (id: string): Promise<unknown> =>
+      fixture.access.call(
+        "Catalog.Register",
+        { registration: register(id, "web"), options: { ...WRITE, token: "secret" } },
+        () => undefined,
+      );
+    await call("web-1");
+    await assert.rejects(call("DB-1"), denied);
+  });
+
   it("lets a node identity register the node's tasks, and marks the token as orphaned when the node is removed", async () => {
     const fixture = new Fixture();
     const task = {

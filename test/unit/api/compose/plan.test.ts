@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planComposeUp } from "../../../../src/api/compose/index.ts";
+import type { ServiceRow } from "../../../../src/model/workload/index.ts";
 import { app, getContainer, getSpec, getWarnings, readCompose, readStack } from "./support.ts";
 
 const EMPTY = {
@@ -94,6 +95,17 @@ describe("planComposeUp", () => {
       request.services?.map(({ TaskTemplate }) => TaskTemplate.Volumes?.[0]?.Persistent?.Name),
       ["shop_v", "shop_v"],
     );
+  });
+
+  it("accepts any spelling of the cache label, but keeps a service that it pinned unchanged", async () => {
+    const labels = "deploy: { labels: { kvorum.volumes: Cache } }";
+    const workload = await readCompose(`${app("volumes: ['v:/a']", labels)}volumes: { v: }`);
+    const [created] = planComposeUp(workload, CLUSTER).request.services ?? [];
+    assert.ok(created !== undefined && created.TaskTemplate.Volumes === undefined);
+    const Volumes = [{ Name: "volume-0", Persistent: { Name: "shop_v" } }];
+    const spec = { ...created, TaskTemplate: { ...created.TaskTemplate, Volumes } };
+    const current = { ...EMPTY, services: [{ id: "s1", spec } as unknown as ServiceRow] };
+    assert.deepEqual(planComposeUp(workload, { current }).request.services, [spec]);
   });
 
   it("keeps the driver of an existing volume, with a warning", async () => {

@@ -29,7 +29,7 @@ export interface RoutedRequest {
 }
 
 /** The context of a read that only calls query methods, and can therefore run on any agent. */
-export interface SwarmQueryContext extends RoutedRequest {
+interface SwarmQueryContext extends RoutedRequest {
   /** Queries the leader. Throws `ControlError` if it rejects the request. */
   readonly ask: <M extends WorkloadQueryMethod>(
     method: M,

@@ -116,6 +116,7 @@ describe("the files of tasks on an engine with userns-remap", { timeout: 600_000
     assert.match(await until("the task has logged", readLog, WAIT_MS), /^daemon:/);
     const volume = { secret: { secretName: "key", defaultMode: 0o400 } };
     await Promise.all([
+      runPod(api, "scratch", "touch /v/f", { emptyDir: {} }, { runAsUser: 1000 }),
       runPod(api, "root", "cat /v/key", volume),
       runPod(api, "member", "cat /v/key", volume, { runAsUser: 1000, fsGroup: 2000 }),
     ]);
@@ -146,6 +147,7 @@ describe("the files of tasks on an engine with userns-remap", { timeout: 600_000
   });
 
   hostTest("include an NFS volume of the engine for as long as the pod exists", async (on, api) => {
+    const volumes = await on.engine("volume", "ls", "-q");
     // The host runs no NFS server, so the mount itself fails.
     await createPod(api, "nfs", "true", { nfs: { server: on.address, path: "/srv" } });
     const message = new RegExp(`mount :/srv.*addr=${on.address},nfsvers=4\\.1`);
@@ -163,7 +165,7 @@ describe("the files of tasks on an engine with userns-remap", { timeout: 600_000
     await api.send("DELETE", `${CORE}/pods/nfs`);
     await until(
       "the volume is gone",
-      async () => !(await on.engine("volume", "ls", "-q")).includes("-v"),
+      async () => (await on.engine("volume", "ls", "-q")) === volumes,
       WAIT_MS,
     );
   });

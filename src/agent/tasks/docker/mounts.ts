@@ -1,4 +1,3 @@
-import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { CURRENT_VERSION_LINK, type FileSystem } from "../../../lib/platform/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import {
@@ -18,7 +17,7 @@ import {
 import { getObjectField } from "./container-state.ts";
 import { getSandboxName } from "./names.ts";
 import { type PausedContainersFile, type SubpathBindMount, SubpathGuard } from "./subpath-guard.ts";
-import { VolumeFileAccessor } from "./volume-access.ts";
+import { VolumeFileAccessor, type VolumeFileAccessorOptions } from "./volume-access.ts";
 import { getVolumeSettings } from "./volumes.ts";
 
 /** The Engine API versions that introduced mount options. Older engines ignore them. */
@@ -27,8 +26,7 @@ const SINCE = {
   subpath: "1.45",
 } as const;
 
-export interface ContainerMountBuilderOptions {
-  readonly engine: DockerClient;
+export interface ContainerMountBuilderOptions extends VolumeFileAccessorOptions {
   readonly files: TaskFileStore;
   readonly hostFiles: Pick<FileSystem, "size">;
   readonly pausedList: PausedContainersFile;
@@ -104,7 +102,7 @@ export class ContainerMountBuilder {
     if (volumes.length === 0 || (await engine.supports(SINCE.subpath))) return void (await start());
     const emulated = volumes.filter((mount) => getSubpath(mount) !== "");
     const subpaths = await Promise.all(emulated.map((mount) => this.#locate(mount)));
-    const access = new VolumeFileAccessor(engine, getSandboxName(work.task));
+    const access = new VolumeFileAccessor(this.#options, getSandboxName(work.task));
     await this.guard.run(subpaths, async () => {
       for (const mount of emulated)
         await access.checkSubpath(mount.Source ?? "", getSubpath(mount), false);
@@ -121,7 +119,7 @@ export class ContainerMountBuilder {
     if (subpath === "") return volumeMount;
     const isNative = await engine.supports(SINCE.subpath);
     if (mount.Type === "task" || !isNative) {
-      const access = new VolumeFileAccessor(engine, getSandboxName(work.task));
+      const access = new VolumeFileAccessor(this.#options, getSandboxName(work.task));
       await access.checkSubpath(volumeMount.Source ?? "", subpath, mount.Type === "task");
     }
     if (isNative) return volumeMount;

@@ -4,6 +4,7 @@ import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { TaskError } from "../errors.ts";
+import type { IdOffset } from "../task-files.ts";
 
 /** The directory under which a sandbox mounts the task's volumes, each by its name. */
 export const VOLUMES_DIRECTORY = "/volumes";
@@ -18,6 +19,11 @@ const WORLD_WRITABLE = 0o777;
  */
 const GROUP_SHARED = 0o2070;
 
+export interface VolumeFileAccessorOptions {
+  readonly engine: DockerClient;
+  readonly monitor: { readonly idOffset: IdOffset };
+}
+
 interface Attributes {
   readonly uid: number;
   readonly gid: number;
@@ -30,9 +36,11 @@ interface Attributes {
  */
 export class VolumeFileAccessor {
   readonly #engine: DockerClient;
+  readonly #idOffset: IdOffset;
   readonly #sandbox: string;
 
-  constructor(engine: DockerClient, sandbox: string) {
+  constructor({ engine, monitor }: VolumeFileAccessorOptions, sandbox: string) {
+    this.#idOffset = monitor.idOffset;
     this.#engine = engine;
     this.#sandbox = sandbox;
   }
@@ -90,7 +98,13 @@ export class VolumeFileAccessor {
     try {
       for await (const { header } of archive) {
         const { uid = 0, gid = 0, mode = 0 } = header;
-        return { uid, gid, mode: mode & 0o7777 };
+        // With `userns-remap`, the engine writes the host's IDs to archives, but reads a container's.
+        const offset = this.#idOffset;
+        return {
+          uid: toContainerId(uid, offset.uid),
+          gid: toContainerId(gid, offset.gid),
+          mode: mode & 0o7777,
+        };
       }
       throw new TaskError(`cannot inspect ${path}: the engine returned an empty archive`);
     } finally {
@@ -114,4 +128,8 @@ export class VolumeFileAccessor {
     const query = new URLSearchParams({ path: `${VOLUMES_DIRECTORY}/${path}` });
     return `/containers/${this.#sandbox}/archive?${query}`;
   }
+}
+
+function toContainerId(id: number, offset: number): number {
+  return id >= offset ? id - offset : id;
 }

@@ -29,7 +29,7 @@ export async function setVolumePermissions(
   signal: AbortSignal,
 ): Promise<void> {
   const { VolumeGroup: group, VolumeGroupChange: policy } = work.task.spec;
-  const access = new VolumeFileAccessor(options.engine, getSandboxName(work.task));
+  const access = new VolumeFileAccessor(options, getSandboxName(work.task));
   for (const volume of listEngineVolumes(work.task.spec)) {
     // The permissions of an export are the server's, which usually denies root any change.
     if (findNfsOptions(work, volume) !== undefined) continue;

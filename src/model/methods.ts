@@ -102,6 +102,7 @@ import type {
   ServiceRow,
   TaskRow,
 } from "./workload/rows.ts";
+import { volumeInventorySchema } from "./workload/schemas/objects.ts";
 import { STREAM_METHODS } from "./workload/streams.ts";
 import type { RoutingTableUpdate } from "./workload/traffic.ts";
 
@@ -147,6 +148,8 @@ const nodeReport = record<NodeReport>({
   stopping: optional(booleanSchema),
   images: optional(list(stringSchema)),
   removedVolumes: optional(list(stringSchema)),
+  inventory: optional(volumeInventorySchema),
+  volumeSizes: optional(list(record({ localName: stringSchema, bytes: finiteNumberSchema }))),
   // The schema accepts any string as the task state, because the handler validates it.
   statuses: list(
     record({

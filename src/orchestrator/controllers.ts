@@ -7,12 +7,17 @@ import {
 } from "../lib/platform/index.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import { generateSwarmId, type WorkloadChange } from "../model/workload/index.ts";
+import {
+  generateSwarmId,
+  VOLUME_TRACKING_LOG_VERSION,
+  type WorkloadChange,
+} from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { spawnOnWallClock } from "./clock-restart.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import {
+  LOG_VERSION_POLL_INTERVAL_MS,
   MAX_PLAN_CHANGES,
   MAX_RANDOM_TASK_IDS_PER_BATCH,
   PLANNER_RETRY_DELAY_MS,
@@ -59,6 +64,7 @@ export class ControllerManager {
         new Set([...this.#context.unresponsiveServers(), ...nodePlanner.absentAgents]);
       const planner = new Planner({
         newId: () => this.#ids.next(),
+        newVolumeId: () => generateSwarmId(platform.random),
         nextRun: getNextRunTime,
         silentAgents,
       });
@@ -75,7 +81,12 @@ export class ControllerManager {
           wake.call();
         }
         await wake.sleep(
-          Math.min(planner.due - platform.clock.wall(), nodePlanner.due - platform.clock.now()),
+          Math.min(
+            planner.due - platform.clock.wall(),
+            nodePlanner.due - platform.clock.now(),
+            // Raising the log version changes no table, so it does not wake this loop.
+            planner.tracksVolumes ? Number.POSITIVE_INFINITY : LOG_VERSION_POLL_INTERVAL_MS,
+          ),
         );
       }
     });
@@ -149,6 +160,11 @@ export class ControllerManager {
     // Write node and network changes first, so that services are planned against the updated state.
     if (changes.length > 0) return changes;
     const now = clock.wall();
+    const volumeChanges = yield* planner.volumes(
+      now,
+      this.#context.logVersion() >= VOLUME_TRACKING_LOG_VERSION,
+    );
+    if (volumeChanges.length > 0) return volumeChanges;
     const growthPausedUntil = now + Math.max(0, this.#growthResumesAt - clock.now());
     this.#ids.beginBatch();
     while (changes.length < MAX_PLAN_CHANGES) {

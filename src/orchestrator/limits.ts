@@ -78,3 +78,6 @@ export const ROUTING_ACK_TIMEOUT_MS = 2_000;
  * gets a full snapshot.
  */
 export const MAX_RETAINED_ROUTING_CHANGES = 20_000;
+
+/** How often the planner checks whether the last server of an older version has been upgraded. */
+export const LOG_VERSION_POLL_INTERVAL_MS = 2_000;

@@ -17,6 +17,7 @@ import type { WorkloadSummaryCache } from "./overview/cache.ts";
 import type { LeaderQuerySources } from "./queries/context.ts";
 import { handleQuery } from "./queries/handlers.ts";
 import { ServiceTaskCounter } from "./queries/task-counts.ts";
+import { VolumeSizeCache } from "./queries/volumes.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing-publisher.ts";
@@ -56,7 +57,14 @@ export function createOrchestrator(
   const logs = new TaskLogBroker(context.platform.clock);
   const relay = new StreamRelay(context.platform);
   const traffic = new RoutingTablePublisher(context);
-  const sources = { context, ports: traffic, autoscaler, taskCounts: new ServiceTaskCounter() };
+  const volumeSizes = new VolumeSizeCache();
+  const sources = {
+    context,
+    ports: traffic,
+    autoscaler,
+    volumeSizes,
+    taskCounts: new ServiceTaskCounter(),
+  };
   let summaries: WorkloadSummaryCache | undefined;
   /**
    * The latest leadership term in which this server became ready. The server is ready once it has
@@ -132,7 +140,9 @@ export function createOrchestrator(
     // tasks that are not in its store yet.
     report: onceReady(async (report) => {
       await deleteRemovedVolumes(context, report);
-      const result = await reports.submit(report);
+      volumeSizes.record(context.view(), report);
+      const { known } = await reports.submit(report);
+      const result = { known, ...(known && report.inventory && { hasInventory: true }) };
       if (report.images === undefined || !result.known) return result;
       const search = findUnusedImages(context.view(), report.images);
       return {

@@ -133,6 +133,7 @@ export class StatusReportBatcher {
       const {
         tunnelKey = node.tunnelKey,
         issuer = node.issuer,
+        inventory = node.inventory,
         leaving = false,
         stopping = false,
       } = waiting.report;
@@ -140,6 +141,7 @@ export class StatusReportBatcher {
         waiting.report.description === undefined &&
         tunnelKey === node.tunnelKey &&
         issuer === node.issuer &&
+        deepEqual(inventory, node.inventory) &&
         !leaving &&
         !stopping
       )
@@ -147,6 +149,7 @@ export class StatusReportBatcher {
       const keys = {
         ...(tunnelKey === undefined ? {} : { tunnelKey }),
         ...(issuer === undefined ? {} : { issuer }),
+        ...(inventory === undefined ? {} : { inventory }),
       };
       return [
         {

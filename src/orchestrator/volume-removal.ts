@@ -3,27 +3,49 @@ import { diffTrees } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import type { NodeReport, VolumeRow, WorkloadChange } from "../model/workload/index.ts";
+import {
+  isRemovedFromNode,
+  type NodeReport,
+  type VolumeRow,
+  type WorkloadChange,
+} from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { MAX_ENTRY_CHANGES, PLANNER_RETRY_DELAY_MS } from "./limits.ts";
+import { omitStoreMetadata } from "./plan/index.ts";
 
-/** Deletes the rows of the volumes whose data a node has removed. */
+/** Records that a node has deleted its data of some volumes. */
 export async function deleteRemovedVolumes(
   context: OrchestratorContext,
   { nodeId, removedVolumes = [] }: NodeReport,
 ): Promise<void> {
   if (removedVolumes.length === 0) return;
-  const { volumes } = context.view();
+  const view = context.view();
   const removed = removedVolumes
-    .flatMap((id) => volumes.get(id) ?? [])
-    .filter(({ removing, binding }) => removing === true && binding?.nodeId === nodeId);
+    .flatMap((id) => view.volumes.get(id) ?? [])
+    .filter((row) => isRemovedFromNode(row, nodeId))
+    .flatMap((row) => planRemoval(view, row, nodeId) ?? []);
   // Conflicts need no retry here. The node receives the changed row and reports the removal again.
   for (let at = 0; at < removed.length; at += MAX_ENTRY_CHANGES) {
     const batch = removed.slice(at, at + MAX_ENTRY_CHANGES);
-    await context.write(batch.map(toDeletion), { atomic: false });
+    await context.write(batch, { atomic: false });
   }
+}
+
+/** Drops a node's stale copy, or the row once no other node has a copy left to delete. */
+function planRemoval(
+  { nodes }: WorkloadStateView,
+  row: VolumeRow,
+  nodeId: string,
+): WorkloadChange | undefined {
+  const { staleCopies = [], ...rest } = omitStoreMetadata(row);
+  const others = staleCopies.filter((copy) => copy.nodeId !== nodeId);
+  if (others.length < staleCopies.length) {
+    const put = others.length === 0 ? rest : { ...rest, staleCopies: others };
+    return { table: "volumes", seen: row.modifyIndex, put };
+  }
+  return others.some((copy) => nodes.get(copy.nodeId) !== undefined) ? undefined : toDeletion(row);
 }
 
 /**

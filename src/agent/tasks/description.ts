@@ -116,6 +116,7 @@ export class NodeDescriber {
     return {
       ...base,
       FeatureLevel: TASK_FEATURE_LEVEL,
+      ...((info !== undefined || outage?.isLost === false) && { ReportsVolumes: true }),
       Engine: {
         ...base.Engine,
         Plugins: [...(base.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])],

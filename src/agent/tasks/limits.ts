@@ -154,3 +154,13 @@ export const MAX_PULLED_IMAGES = 2000;
 export const LOG_ROTATION = { "max-size": "10m", "max-file": "5" } as const;
 /** How long the agent trusts what it has found out about the engine's default log options. */
 export const LOG_DEFAULTS_TTL_MS = 10 * 60_000;
+
+/** The delay between a volume event and the next listing, which covers a burst of events. */
+export const VOLUME_SCAN_DEBOUNCE_MS = 100;
+/** How often volumes are listed and measured if no event arrives. */
+export const VOLUME_SCAN_INTERVAL_MS = 60_000;
+export const VOLUME_SCAN_RETRY_MS = 3_000;
+/** Measuring volumes takes at most one part in this many of the engine's time. */
+export const VOLUME_SIZE_PAUSE_FACTOR = 50;
+/** Enough for the engine to visit tens of millions of files. */
+export const VOLUME_SIZE_TIMEOUT_MS = 600_000;

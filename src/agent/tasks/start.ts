@@ -29,6 +29,7 @@ import { EngineMonitor } from "./docker/monitor.ts";
 import { getDockerContainerName } from "./docker/names.ts";
 import { OrphanedContainerCleaner } from "./docker/orphan-cleaner.ts";
 import { PulledImageStore } from "./docker/pulled-images.ts";
+import { VolumeInventoryReporter } from "./docker/volume-inventory.ts";
 import { TaskError } from "./errors.ts";
 import { FileVolumeWriter } from "./file-volumes.ts";
 import { createHostProbe, type HostProbe, HostShutdownTracker } from "./host-shutdown.ts";
@@ -160,7 +161,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     options.engine === undefined || engineError !== undefined
       ? undefined
       : connectEngine(scope, options.engine, options);
-  const { engine, monitor, orphanCleaner, pulledImages } = docker ?? {};
+  const { engine, monitor, orphanCleaner, pulledImages, inventory } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = createTaskFileStore(options, monitor);
   const containers =
@@ -224,6 +225,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     port,
     registrations,
     reporter,
+    inventory,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
     ...createTaskServices(options, { taskFiles, containers, getDriver }),
@@ -301,6 +303,7 @@ function connectEngine(
   address: string,
   { platform, logger, directory, port, nodeId }: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
+  readonly inventory: VolumeInventoryReporter;
   readonly pulledImages: PulledImageStore;
 } {
   const { clock, files } = platform;
@@ -312,6 +315,7 @@ function connectEngine(
     engine,
     monitor: new EngineMonitor(scope, { engine, clock, logger }),
     orphanCleaner: new OrphanedContainerCleaner({ engine, logger, nodeId, owner, platform }),
+    inventory: new VolumeInventoryReporter(scope, { engine, nodeId, port, files, clock, logger }),
     pulledImages: new PulledImageStore({ engine, logger, files, directory, findUnused }),
   };
 }
@@ -358,6 +362,7 @@ function createTaskServices(
     },
     volumeRemover: new VolumeRemover({
       logger,
+      nodeId,
       removeData: async (volume) => drivers.containers?.removeVolume(volume),
       report: (id) => port.report({ nodeId, statuses: [], removedVolumes: [id] }),
     }),

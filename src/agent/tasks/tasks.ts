@@ -13,6 +13,7 @@ import {
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import { TaskController, type TaskControllerOptions } from "./controller.ts";
+import type { VolumeInventoryReporter } from "./docker/volume-inventory.ts";
 import { isTransient } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
 import type {
@@ -52,6 +53,8 @@ export interface TaskManagerOptions {
   readonly records: Pick<TaskRecordStore, "prune">;
   readonly outcomes: Pick<TaskOutcomeLog, keyof TaskOutcomeLog>;
   readonly host: Pick<HostShutdownTracker, keyof HostShutdownTracker>;
+  /** Absent if the node has no engine. */
+  readonly inventory?: Pick<VolumeInventoryReporter, "follow"> | undefined;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
 }
 
@@ -199,7 +202,7 @@ export class TaskManager {
    * the previous assignments, if known.
    */
   #applyAssignments(
-    { tasks, secrets, configs, networks, volumes = [] }: NodeAssignments,
+    { tasks, secrets, configs, networks, volumes = [], searchedPaths = [] }: NodeAssignments,
     delta: NodeAssignments["delta"],
   ): void {
     const assigned = { secrets, configs, networks, volumes };
@@ -213,6 +216,7 @@ export class TaskManager {
       this.#usedNetworks = getTaskDependencyIds(tasks).networks;
     this.#keepNetworks();
     this.#volumes = volumes;
+    this.#options.inventory?.follow({ volumes, searchedPaths });
     this.#removeVolumes();
   }
 

@@ -1,11 +1,12 @@
 import type { Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { VolumeRow } from "../../model/workload/index.ts";
+import { isRemovedFromNode, type VolumeRow } from "../../model/workload/index.ts";
 import { isTransient } from "./errors.ts";
 
 export interface VolumeRemoverOptions {
   readonly logger: Logger;
+  readonly nodeId: string;
   /** Deletes a volume's data. A volume that does not exist is not an error. */
   removeData(volume: VolumeRow): Promise<void>;
   /**
@@ -15,7 +16,7 @@ export interface VolumeRemoverOptions {
   report(volumeId: string): Promise<unknown>;
 }
 
-/** Deletes the data of this node's volumes that are marked `removing`. */
+/** Deletes the data of this node's volumes and stale copies that are marked `removing`. */
 export class VolumeRemover {
   readonly #options: VolumeRemoverOptions;
   readonly #inProgress = new Set<string>();
@@ -27,7 +28,11 @@ export class VolumeRemover {
   /** Starts removing the marked volumes that are not in use. The next call retries failures. */
   sweep(volumes: readonly VolumeRow[], isInUse: (volumeId: string) => boolean): void {
     for (const volume of volumes)
-      if (volume.removing === true && !this.#inProgress.has(volume.id) && !isInUse(volume.id))
+      if (
+        isRemovedFromNode(volume, this.#options.nodeId) &&
+        !this.#inProgress.has(volume.id) &&
+        !isInUse(volume.id)
+      )
         void this.#remove(volume);
   }
 

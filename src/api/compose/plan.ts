@@ -1,9 +1,11 @@
 // Turns a translated project and the state of a cluster into one `ApplyRequest`. Performs no I/O.
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
+  ANONYMOUS_VOLUMES_LABEL,
   type ApplyRequest,
   type ControlFailure,
   getServiceView,
+  isMountExempt,
   type NamespaceContents,
   type ObjectOwner,
   type ObjectRemovalRequest,
@@ -58,6 +60,8 @@ export interface ComposeUpOptions {
    * update an existing service even if it has changed.
    */
   readonly recreate?: "always" | "changed" | "never";
+  /** If set, the services get new anonymous volumes. The value must differ from earlier ones. */
+  readonly volumeRenewal?: string | undefined;
   readonly removesOrphans?: boolean;
   readonly isSuspended?: boolean;
 }
@@ -91,6 +95,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
     );
     const TaskTemplate: TaskSpec = {
       ...spec.TaskTemplate,
+      ...withAnonymousVolumes(spec.TaskTemplate, row, options),
       ...buildLocalPlacement(workload, translated, options, diagnostics),
       ...omitEmpty({
         Volumes: own.map(({ Name }, index) => ({ Name: `volume-${index}`, Persistent: { Name } })),
@@ -185,11 +190,11 @@ function listVolumes(
   // Earlier releases missed spellings such as `Cache`. Unpinning such a service would restart it.
   const label = spec.Labels[SERVICE_OPTION_LABELS.volumes];
   const staysPinned = label !== options.volumes && row?.spec.TaskTemplate.Volumes !== undefined;
-  if (isGlobal || (options.volumes === "cache" && !staysPinned)) return [];
-  const mounts = (spec.TaskTemplate.ContainerSpec?.Mounts ?? []).filter(
+  if (isGlobal) return [];
+  const mounts = (spec.TaskTemplate.ContainerSpec?.Mounts ?? [])
+    .filter((mount) => isLocalVolume(mount) && (staysPinned || !isMountExempt(spec.Labels, mount)))
     // Skip external volumes, which do not have the project label.
-    (mount) => isLocalVolume(mount) && mount.VolumeOptions?.Labels?.[STACK_NAMESPACE_LABEL],
-  );
+    .filter((mount) => mount.VolumeOptions?.Labels?.[STACK_NAMESPACE_LABEL]);
   const bySource = new Map(mounts.map((mount) => [mount.Source ?? "", mount]));
   return [...bySource].map(([name, { VolumeOptions }]) => ({
     Name: name,
@@ -216,6 +221,20 @@ function keepExistingVolume(
     `the volume ${volume.Name} keeps its earlier driver and options; delete it with down -v to change them`,
   );
   return existing;
+}
+
+/** Keeps the label that selects a service's anonymous volumes, or changes it to renew them. */
+function withAnonymousVolumes(
+  { ContainerSpec: main = {} }: TaskSpec,
+  row: ServiceRow | undefined,
+  { volumeRenewal }: ComposeUpOptions,
+): Pick<TaskSpec, "ContainerSpec"> {
+  const stored = row?.spec.TaskTemplate.ContainerSpec?.Labels?.[ANONYMOUS_VOLUMES_LABEL];
+  const value = volumeRenewal ?? stored;
+  if (value === undefined) return {};
+  return {
+    ContainerSpec: { ...main, Labels: { ...main.Labels, [ANONYMOUS_VOLUMES_LABEL]: value } },
+  };
 }
 
 /** Pins a service to the local node if its image or mounted files exist only there. */
@@ -323,13 +342,18 @@ export function planComposeDown(
       name,
       current,
       options.removesVolumes ? ["volume"] : [],
-      ({ spec }) => isWhole || volumesOfRemoved.includes(spec.Name),
+      ({ spec, service = "" }) =>
+        isWhole ||
+        volumesOfRemoved.includes(spec.Name) ||
+        options.services?.includes(service) === true,
     ),
   ];
   return { namespace: name, owner: getProjectOwner(name), remove };
 }
 
 interface OwnedRow {
+  /** See `VolumeRow.service`. */
+  readonly service?: string;
   readonly id: string;
   readonly spec: { readonly Name: string; readonly Owner?: ObjectOwner };
 }

@@ -31,7 +31,7 @@ the old task keeps running there until the node reconnects.
     const { released } = await api.request<VolumeReleaseResponse>("POST", path, { query });
     for (const { slot: slotName, from, to } of released)
       terminal.print(
-        to === "" ? `${slotName} released from ${from}` : `${slotName} bound to ${to}`,
+        to === "" ? `${slotName} released${from && ` from ${from}`}` : `${slotName} bound to ${to}`,
       );
     return 0;
   },

@@ -23,6 +23,7 @@ export interface OnDemandOrchestratorOptions {
 const NODE_READS = /^\/(info|nodes|swarm)(\/|$)/;
 const NODE_QUERIES: readonly WorkloadQueryMethod[] = [
   "Cluster.Inventory",
+  "Volume.List",
   "Workload.Explain",
   "Workload.ExplainPort",
 ];

@@ -8,6 +8,7 @@ import type {
   SecretRow,
   TaskRow,
   TaskStatus,
+  VolumeInventory,
   VolumeRow,
 } from "./rows.ts";
 
@@ -58,10 +59,12 @@ export interface NodeAssignments {
   readonly configs: readonly ConfigRow[];
   readonly networks: readonly NetworkRow[];
   /**
-   * All volumes that are bound to the node. The list is complete even in a partial response, and
+   * All volumes that are bound to the node or have a stale copy on it. The list is complete even in a partial response, and
    * absent if the node has no volumes.
    */
   readonly volumes?: readonly VolumeRow[];
+  /** The `searchedPaths` of all services. Like `volumes`, the list is always complete. */
+  readonly searchedPaths?: readonly string[];
   /**
    * A changes-only response omits unchanged rows from the other lists. This field holds the ID and
    * `modifyIndex` of each omitted row.
@@ -146,6 +149,10 @@ export interface NodeReport {
   readonly removedVolumes?: readonly string[] | undefined;
   /** References of images that the node would remove if no service needed them. */
   readonly images?: readonly string[] | undefined;
+  readonly inventory?: VolumeInventory | undefined;
+  readonly volumeSizes?:
+    | readonly { readonly localName: string; readonly bytes: number }[]
+    | undefined;
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
 }
 
@@ -154,6 +161,8 @@ export interface NodeReportResult {
   readonly known: boolean;
   /** The reported `images` that no version of any service has. Older leaders omit this field. */
   readonly unusedImages?: readonly string[];
+  /** True if the reported inventory is stored. Older leaders ignore it. */
+  readonly hasInventory?: boolean;
 }
 
 /**

@@ -28,6 +28,7 @@ import {
 } from "./schemas/objects.ts";
 import { labelSelectorSchema, serviceSpecSchema } from "./schemas/service.ts";
 import type { ServiceSpec } from "./spec.ts";
+import type { VolumeChange } from "./volumes.ts";
 
 export interface CreatedObject {
   readonly id: string;
@@ -95,6 +96,20 @@ export const CONTROL_METHODS = {
    * Starts rebalancing the tasks of the services in `targets`. An empty list selects all services.
    */
   "Service.Rebalance": defineWriteMethod({ targets: list(stringSchema) }, yields<RebalancePlan>()),
+  /**
+   * Makes a node's copy of each volume the live one. With `empty`, the node must have no data. A
+   * claim can adopt the engine volume named `from`.
+   */
+  "Volume.Adopt": defineWriteMethod(
+    {
+      targets: list(stringSchema),
+      node: optionalStringSchema,
+      from: optionalStringSchema,
+      empty: optional(booleanSchema),
+    },
+    yields<readonly VolumeChange[]>(),
+  ),
+  "Volume.Remove": defineWriteMethod({ target: stringSchema }, yields<VolumeChange>()),
   "Node.Update": defineWriteMethod(
     { target: stringSchema, version: uint64NumberSchema, spec: nodeSpecSchema },
     yields<void>(),

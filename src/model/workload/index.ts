@@ -52,6 +52,11 @@ export * from "./tmpfs-options.ts";
 export type * from "./traffic.ts";
 export * from "./view/container.ts";
 export * from "./view/service.ts";
-export type { MountStorage, TaskStorage, VolumeStorage } from "./view/storage.ts";
+export {
+  isNodeLocalDriver,
+  type MountStorage,
+  type TaskStorage,
+  type VolumeStorage,
+} from "./view/storage.ts";
 export * from "./view/task.ts";
 export * from "./volumes.ts";

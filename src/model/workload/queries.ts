@@ -12,6 +12,7 @@ import type { WorkloadExplainResponse } from "./explanation.ts";
 import type { OwnershipMetadata } from "./ownership.ts";
 import type { NetworkRow, UpdateStatus } from "./rows.ts";
 import type { Resources } from "./spec.ts";
+import type { VolumeList } from "./volumes.ts";
 
 /**
  * Describes a Docker, Compose or Kubernetes service in one format. It is also the response of
@@ -140,6 +141,7 @@ export const QUERY_METHODS = {
     yields<WorkloadExplainResponse>(),
   ),
   "Cluster.Inventory": defineLeaderQueryMethod({}, yields<ClusterInventory>()),
+  "Volume.List": defineLeaderQueryMethod({}, yields<VolumeList>()),
   "Network.Describe": defineLeaderQueryMethod(
     { target: stringSchema, withSubnets: booleanSchema, withServices: booleanSchema },
     yields<NetworkDetails>(),

@@ -227,7 +227,7 @@ export interface ServiceRow extends Row {
   /** For a Compose service, the paths at which its image has declared volumes. */
   readonly imageVolumes?: readonly string[];
   /** The directories that every node looks for while a replica with bind mounts has no node. */
-  readonly searchedPaths?: readonly string[];
+  readonly searchedPaths?: readonly string[] | undefined;
   /** The autoscaler's latest change, written together with the new replica count. */
   readonly lastAutoscale?: AutoscaleRecord;
 }
@@ -595,9 +595,11 @@ export interface VolumeInventory {
   readonly volumes: readonly EngineVolume[];
   /** True if the node may hold volumes that the list omits. */
   readonly isPartial?: boolean;
-  /** For each path in `ServiceRow.searchedPaths`, whether the node has data there. */
-  readonly paths?: Readonly<Record<string, boolean>>;
+  /** For each path in `ServiceRow.searchedPaths`, what the node has there. */
+  readonly paths?: Readonly<Record<string, PathState>>;
 }
+
+export type PathState = "absent" | "empty" | "data";
 
 /** Maps each table to its row type. */
 export interface WorkloadRows {

@@ -2,7 +2,8 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import { expandContainerSpec } from "./expand.ts";
 import type { NodeRow, ServiceRow, TaskRow } from "./rows.ts";
 import { getServiceOptions } from "./service-options.ts";
-import type { Mount, TaskSpec } from "./spec.ts";
+import type { Mount, TaskSpec, VolumeSpec } from "./spec.ts";
+import { getServiceView } from "./view/service.ts";
 import { getTaskView } from "./view/task.ts";
 
 /**
@@ -31,9 +32,8 @@ const NO_STORAGE: readonly SlotStorage[] = [];
 
 /** Reports whether a service keeps its bind mounts and anonymous volumes, as Compose does. */
 export function hasComposeStorage({ spec }: Pick<ServiceRow, "spec">): boolean {
-  const { Owner, Mode, Labels } = spec;
-  const isGlobal = Mode.Global !== undefined || Mode.GlobalJob !== undefined;
-  return Owner?.FrontEnd === "compose" && !isGlobal && !optsOutOfVolumes(Labels);
+  const isCompose = spec.Owner?.FrontEnd === "compose";
+  return isCompose && !getServiceView(spec).isGlobal && !optsOutOfVolumes(spec.Labels);
 }
 
 function optsOutOfVolumes(labels: ServiceRow["spec"]["Labels"]): boolean {
@@ -58,6 +58,18 @@ export function listSlotStorage(
   task: StorageTask,
   node?: NodeRow,
 ): readonly SlotStorage[] {
+  return listSlotStorageTemplates(service, task).map((one) =>
+    one.kind === "named" && one.localName.includes("{{")
+      ? { ...one, localName: expandName(one.localName, service, task, node) }
+      : one,
+  );
+}
+
+/** Like `listSlotStorage`, but does not expand the templates in names. */
+export function listSlotStorageTemplates(
+  service: StorageService,
+  task: StorageTask,
+): readonly SlotStorage[] {
   const { storage } = getTaskView(task.spec);
   const { Name, Labels } = service.spec;
   if (storage.length === 0 && service.imageVolumes === undefined) return NO_STORAGE;
@@ -71,7 +83,7 @@ export function listSlotStorage(
     if (!("mount" in one) || isMountExempt(Labels, one.mount)) return [];
     const { mount } = one;
     if (one.kind === "local" && !objectNames.includes(one.name))
-      return [{ kind: "named", localName: expandName(one.name, service, task, node), mount }];
+      return [{ kind: "named", localName: one.name, mount }];
     if (!isCompose) return [];
     if (one.kind === "anonymous") return [{ ...toAnonymous(mount.Target ?? ""), mount }];
     if (one.kind !== "writable-bind") return [];
@@ -82,6 +94,24 @@ export function listSlotStorage(
     .filter((Target) => !isMountExempt(Labels, { Target }))
     .map(toAnonymous);
   return [...new Map([...mounted, ...declared].map((one) => [one.localName, one])).values()];
+}
+
+/** Returns the spec of the row that records a slot's volume or directory. */
+export function buildSlotVolumeSpec(
+  id: string,
+  { kind, localName, mount }: SlotStorage,
+  { Namespace, Owner }: Pick<ServiceRow["spec"], "Namespace" | "Owner"> = {},
+): VolumeSpec {
+  const { Labels = {}, DriverConfig } = mount?.VolumeOptions ?? {};
+  // A project does not own its external volumes, so `down --volumes` leaves them alone.
+  const isOwned = kind !== "named" && Owner !== undefined && Namespace !== undefined;
+  return {
+    Name: `${localName}@${id}`,
+    Labels,
+    ...(kind === "bind" ? { HostPath: localName } : { LocalName: localName }),
+    ...(DriverConfig && { Driver: DriverConfig }),
+    ...(isOwned && { Namespace, Owner }),
+  };
 }
 
 /** Returns the paths among an image's volumes at which the main container mounts nothing. */
@@ -118,7 +148,6 @@ function expandName(
   { slot, serviceId = "" }: StorageTask,
   node: NodeRow | undefined,
 ): string {
-  if (!name.includes("{{")) return name;
   const { Hostname = "", Platform } = node?.description ?? {};
   const context = {
     service: { id: serviceId, name: spec.Name, labels: spec.Labels },

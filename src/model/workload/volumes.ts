@@ -5,6 +5,51 @@ import type { Labels } from "./spec.ts";
 /** The log version from which every volume has a row, and nodes report their volumes. */
 export const VOLUME_TRACKING_LOG_VERSION = 4;
 
+/** Maximum volumes in a node's inventory, which is part of its row. About 200 KB at most. */
+export const MAX_REPORTED_VOLUMES = 1_000;
+/** Maximum length of a label's value in an inventory. A claim's qualified name is the longest. */
+export const MAX_VOLUME_LABEL_LENGTH = 320;
+
+/** One copy of a volume's data, as `volume ls` shows it. */
+export interface VolumeDetails {
+  /** Empty for an unmanaged volume. A stale copy has the ID of its volume. */
+  readonly id: string;
+  readonly name: string;
+  readonly localName: string;
+  readonly nodeId: string;
+  readonly node: string;
+  readonly state:
+    | "in-use"
+    | "unused"
+    | "unbound"
+    | "held"
+    | "unreachable"
+    | "missing"
+    | "stale"
+    | "unmanaged"
+    | "removing";
+  readonly owner: string;
+  readonly services: readonly string[];
+  readonly generation: number;
+  readonly sizeBytes?: number;
+  /** What the volume is held for. */
+  readonly hold?: string;
+  readonly spec?: VolumeRow["spec"];
+  readonly createdAt?: number;
+}
+
+export interface VolumeList {
+  readonly volumes: readonly VolumeDetails[];
+  /** The names of the nodes that may hold more volumes. */
+  readonly incompleteNodes: readonly string[];
+}
+
+/** A volume that a request has changed, and the host name of the node that the change concerns. */
+export interface VolumeChange {
+  readonly name: string;
+  readonly node: string;
+}
+
 /** The labels with which Kvorum creates a volume in a node's engine. */
 export const ENGINE_VOLUME_LABELS = {
   id: "io.kvorum.volume.id",
@@ -94,4 +139,14 @@ export function findVolumes(volumes: FrozenTree<VolumeRow>, text: string): reado
     return text === name || text === `${name}@${row.binding?.hostname}`;
   });
   return named.length > 0 || text === "" ? named : rows.filter(({ id }) => id.startsWith(text));
+}
+
+/** Reports whether a node must delete the data that it has of a volume. */
+export function isRemovedFromNode(
+  { binding, removing, staleCopies }: VolumeRow,
+  nodeId: string,
+): boolean {
+  const stale = staleCopies?.find((copy) => copy.nodeId === nodeId);
+  if (stale !== undefined) return removing === true || stale.removing === true;
+  return removing === true && binding?.nodeId === nodeId;
 }

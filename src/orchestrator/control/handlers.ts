@@ -28,6 +28,8 @@ import {
 } from "./services/requests.ts";
 import { deleteService } from "./services/write.ts";
 import { type HostPermissionCheck, runTransaction, type Transaction } from "./transaction.ts";
+import { adoptVolumes } from "./volumes/adopt.ts";
+import { removeVolume } from "./volumes/remove.ts";
 
 const HANDLERS: {
   readonly [M in ControlMethod]: (
@@ -44,6 +46,8 @@ const HANDLERS: {
   "Service.Promote": promoteUpdate,
   "Service.Release": releaseSlotVolumeBindings,
   "Service.Rebalance": startRebalance,
+  "Volume.Adopt": adoptVolumes,
+  "Volume.Remove": removeVolume,
   "Node.Update": updateNode,
   "Node.Remove": removeNode,
   "Secret.Create": (tx, { spec }) => ({

@@ -1,4 +1,5 @@
 import { isPrivilegedCapability } from "../../lib/util/capabilities.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   type ContainerSpec,
   isProcessImage,
@@ -25,8 +26,13 @@ export function grantsHostPrivileges(
   switch (change.table) {
     case "services":
       return requiresHostPrivileges(states.view, change.put.spec);
-    case "volumes":
-      return change.put.removing !== true && exposesHostPath(change.put.spec.Driver);
+    case "volumes": {
+      const { id, spec, binding, removing } = change.put;
+      const old = base.volumes.get(id);
+      const isSame = deepEqual(old?.spec, spec) && old?.binding?.nodeId === binding?.nodeId;
+      const isOnHost = spec.HostPath !== undefined || exposesHostPath(spec.Driver);
+      return removing !== true && !isSame && isOnHost;
+    }
     // Promoting a node grants host privileges, because a manager holds the CA key and can schedule
     // any task.
     case "nodes":

@@ -36,3 +36,9 @@ export const MAX_RETAINED_VOLUME_BINDINGS = 1_000;
 export const MAX_APPLY_OBJECTS = 1_000;
 /** Maximum length of a value in the field changes of a dry run. Longer values are truncated. */
 export const MAX_DIFF_VALUE_LENGTH = 300;
+
+/**
+ * Maximum volume rows that change in the transaction that removes a service. The others keep
+ * requiring their data.
+ */
+export const MAX_VOLUMES_RELEASED_WITH_SERVICE = 300;

@@ -38,6 +38,7 @@ export interface PlanContext {
   /** Describes the dependency that a service waits for, if any. */
   findUnmetDependency(service: ServiceRow): string | undefined;
   newId(): string;
+  newVolumeId(): string;
   /**
    * Returns a scheduled job's first run time after `after`, or `undefined` if there is none or the
    * schedule is invalid.

@@ -30,6 +30,7 @@ export {
   shouldTaskRun,
 } from "./states.ts";
 export { omitStoreMetadata } from "./store-metadata.ts";
-export { findSlotVolumeNode, isStateful, listLocalVolumes, toVolumeNodeRef } from "./volumes.ts";
+export { isAbsentFromNode } from "./volume-inventories.ts";
+export { findSlotVolumeNode, hasPersistentVolumes, isStateful, usesVolumes } from "./volumes.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPortRouting } from "./why/port.ts";

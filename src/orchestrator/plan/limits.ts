@@ -106,3 +106,6 @@ export const DEFAULT_RESTART_GRACE_MS = 30_000;
 /** Swarm's default heartbeat period, and the number of periods after which a node is down. */
 export const DEFAULT_HEARTBEAT_MS = 5_000;
 export const MAX_MISSED_HEARTBEATS = 3;
+
+/** Maximum number of image volumes that a service records. Images declare one or two. */
+export const MAX_IMAGE_VOLUMES = 32;

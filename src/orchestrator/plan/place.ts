@@ -1,10 +1,9 @@
-import { BugError } from "../../lib/util/assert.ts";
 import {
   getTaskView,
-  isSharedVolume,
-  listPersistentVolumes,
+  hasComposeStorage,
   type NodeRow,
   type TaskRow,
+  type VolumeNodeRef,
 } from "../../model/workload/index.ts";
 import { CandidateNodeQueue } from "./candidates.ts";
 import type { ServiceDraft } from "./draft.ts";
@@ -17,25 +16,18 @@ import {
   type SchedulerFilterName,
 } from "./filters.ts";
 import { claimGenericResources } from "./generic-resources.ts";
-import { MAX_AFFINITY_TASKS_PER_PLAN, MAX_VOLUME_BINDINGS_PER_PLAN } from "./limits.ts";
+import { MAX_AFFINITY_TASKS_PER_PLAN } from "./limits.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
+import { getSlotKey } from "./service-tasks.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getNodeRanking } from "./strategy.ts";
 import { getTaskRequirements, type TaskRequirements } from "./task-requirements.ts";
-import {
-  describeVolumeNodeConflict,
-  isSameMachine,
-  resolveVolumeClaims,
-  type VolumeNodeRef,
-} from "./volume-objects.ts";
-import {
-  getTaskVolumeNode,
-  hasPersistentVolumes,
-  isStateful,
-  listLocalVolumes,
-  resolveVolumeNode,
-  toVolumeNodeRef,
-} from "./volumes.ts";
+import { type DataLocation, listTaskVolumeNames, locateTaskData } from "./volume-placement.ts";
+import { attachVolumes } from "./volume-records.ts";
+import { hasPersistentVolumes, isStateful, resolveVolumeNode, usesVolumes } from "./volumes.ts";
+
+const UNUSABLE_COPIES =
+  "every suitable node has a stale, held or missing copy of its volumes; see kvorum volume ls";
 
 /**
  * Assigns a node to each unscheduled task, yielding after each one. Tasks with the same spec are
@@ -58,7 +50,8 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
   if (groups.size === 0) return;
   const failures = buildNodeFailurePredicate(draft);
   for (const group of groups.values()) {
-    if (group.some(affectsNextPlacement)) yield* placeOneByOne(draft, group, failures);
+    if (group.some((task) => affectsNextPlacement(draft, task)))
+      yield* placeOneByOne(draft, group, failures);
     else yield* placeGroup(draft, group, failures);
   }
 }
@@ -67,8 +60,10 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
  * Reports whether placing one task can change which nodes are eligible for the service's other
  * tasks.
  */
-function affectsNextPlacement({ spec }: TaskRow): boolean {
-  return getTaskView(spec).placement.Affinities.length > 0 || hasPersistentVolumes(spec);
+function affectsNextPlacement({ service }: ServiceDraft, { spec }: TaskRow): boolean {
+  const sharesData =
+    hasPersistentVolumes(spec) || (hasComposeStorage(service) && isStateful(service));
+  return sharesData || getTaskView(spec).placement.Affinities.length > 0;
 }
 
 function* placeOneByOne(
@@ -78,9 +73,7 @@ function* placeOneByOne(
 ): Generator<void, void> {
   let placed = 0;
   for (const [position, task] of group.entries()) {
-    const isFull =
-      placed === MAX_AFFINITY_TASKS_PER_PLAN ||
-      draft.planState.volumes.changeCount >= MAX_VOLUME_BINDINGS_PER_PLAN;
+    const isFull = placed === MAX_AFFINITY_TASKS_PER_PLAN || draft.planState.volumes.isFull;
     if (isFull) return draft.scheduleReplan(draft.context.now);
     yield* placeGroup(draft, [task], failures);
     if (!needsScheduling(draft.task(task) ?? task)) placed += 1;
@@ -100,28 +93,14 @@ function awaitsDependency(draft: ServiceDraft, task: TaskRow): boolean {
  * task would not unblock it.
  */
 export function isPendingTaskBlocked(draft: ServiceDraft, task: TaskRow): boolean {
-  return awaitsDependency(draft, task) || "error" in findRequiredNode(draft, task);
+  return awaitsDependency(draft, task) || locateData(draft, task).kind === "blocked";
 }
 
-/** Returns the node that holds a task's volumes, if any, or the reason why no node can run it. */
-function findRequiredNode(
-  draft: ServiceDraft,
-  task: TaskRow,
-): { readonly dataNode: VolumeNodeRef | undefined } | { readonly error: string } {
-  const own =
-    task.nodeId === ""
-      ? getTaskVolumeNode(draft, task)
-      : toVolumeNodeRef(task.nodeId, draft.findNode(task.nodeId));
-  const claims = resolveVolumeClaims(task, draft.planState.volumes.find);
-  if ("error" in claims) return claims;
-  if (own === undefined || claims.dataNode === undefined || isSameMachine(own, claims.dataNode))
-    return { dataNode: own ?? claims.dataNode };
-  return {
-    error:
-      task.nodeId === ""
-        ? describeVolumeNodeConflict(own, claims.dataNode)
-        : `its volumes are on node ${claims.dataNode.hostname}`,
-  };
+function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {
+  const { service, planState, context } = draft;
+  const { volumes, nodeLoads } = planState;
+  const slot = draft.slot(getSlotKey(task));
+  return locateTaskData({ service, slot, volumes, nodeLoads, now: context.now }, task);
 }
 
 export function needsScheduling(task: TaskRow): boolean {
@@ -146,17 +125,26 @@ function* placeGroup(
   const failed: TaskRow[] = [];
   // Global tasks already have a node, so only check that they fit.
   const free: TaskRow[] = [];
+  /** The nodes on which the free tasks would mount stale, held or missing data. */
+  const excluded = new Set<string>();
   for (const task of tasks) {
     yield;
-    const required = findRequiredNode(draft, task);
-    if ("error" in required) {
-      markPending(draft, task, {}, required.error);
+    if (draft.planState.volumes.isFull && usesVolumes(draft.service, task)) {
+      draft.scheduleReplan(draft.context.now);
+      continue;
+    }
+    const data = locateData(draft, task);
+    if (data.kind === "blocked") {
+      markPending(draft, task, {}, data.error);
+      if (data.until !== undefined) draft.scheduleReplan(data.until);
       continue;
     }
     if (task.nodeId === "") {
-      const { dataNode } = required;
-      if (dataNode === undefined) free.push(task);
-      else placeBound(draft, task, dataNode, { ...needs, isPinned: true });
+      if (data.kind === "node") placeBound(draft, task, data.node, { ...needs, isPinned: true });
+      else {
+        free.push(task);
+        for (const nodeId of data.excluded) excluded.add(nodeId);
+      }
       continue;
     }
     const host = nodeLoads.host(task.nodeId);
@@ -172,14 +160,20 @@ function* placeGroup(
       order: getNodeRanking(draft.service, needs),
       failures,
       isSilent,
-      fits,
+      fits: (host: SchedulerNodeInfo) => !excluded.has(host.node.id) && fits(host),
     };
     const candidates = new CandidateNodeQueue(nodeLoads.hosts(), options);
     for (const task of free) {
+      if (draft.planState.volumes.isFull && usesVolumes(draft.service, task)) {
+        draft.scheduleReplan(draft.context.now);
+        break;
+      }
       const placed = candidates.place(task.slot, (host) =>
         assign(draft, task, { host, needs, candidates: candidates.count }),
       );
-      if (!placed) failed.push(task);
+      if (!placed && excluded.size > 0 && [...nodeLoads.hosts()].some(fits))
+        markPending(draft, task, {}, UNUSABLE_COPIES);
+      else if (!placed) failed.push(task);
       yield;
     }
   }
@@ -197,10 +191,7 @@ function placeBound(
   const excluded = countNodesExcludedByFilter(host === undefined ? [] : [host], needs);
   if (host !== undefined && Object.keys(excluded).length === 0)
     return assign(draft, task, { host, needs, candidates: 1 });
-  const volumes = [
-    ...listLocalVolumes(task.spec),
-    ...listPersistentVolumes(task).map(({ volumeName }) => volumeName),
-  ];
+  const volumes = listTaskVolumeNames(draft.service, task);
   const subject =
     volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
   const binding = `${subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
@@ -269,7 +260,7 @@ function assign(
   const cause = task.reason ?? { by: "scheduler", message: "" };
   draft.put({
     ...task,
-    ...(hasPersistentVolumes(task.spec) && { volumes: bindVolumes(draft, task, host.node) }),
+    ...attachVolumes(draft, task, host.node),
     nodeId: host.node.id,
     genericResources: needs.generic.size === 0 ? [] : claimGenericResources(host, needs),
     status: {
@@ -280,25 +271,6 @@ function assign(
       error: "",
     },
     reason: { kind: "placed", at: now, index, by: cause.by, message: cause.message, candidates },
-  });
-}
-
-/**
- * Binds a task's volumes to the task's node, and returns the volume names and IDs to store with the
- * task.
- */
-function bindVolumes(
-  { planState, context }: ServiceDraft,
-  task: TaskRow,
-  node: NodeRow,
-): NonNullable<TaskRow["volumes"]> {
-  const claims = resolveVolumeClaims(task, planState.volumes.find);
-  if ("error" in claims) throw new BugError(`Task ${task.id} was placed, but ${claims.error}`);
-  return claims.volumes.map(({ name, row }) => {
-    if (isSharedVolume(row.spec))
-      return { name, volumeId: row.id, options: row.spec.Driver?.Options ?? {} };
-    planState.volumes.bind(row, toVolumeNodeRef(node.id, node), context.index);
-    return { name, volumeId: row.id };
   });
 }
 

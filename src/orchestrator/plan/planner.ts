@@ -34,9 +34,10 @@ import { getSlotKey, ServiceTaskIndex } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 import { isUpdating } from "./update-status.ts";
-import { hasPersistentVolumes, mayHaveMounts, requiresLocalVolumeNode } from "./volumes.ts";
+import { planVolumeUpkeep } from "./volume-upkeep.ts";
+import { usesVolumes } from "./volumes.ts";
 
-type PlannerOptions = Pick<PlanContext, "newId" | "nextRun" | "silentAgents">;
+type PlannerOptions = Pick<PlanContext, "newId" | "newVolumeId" | "nextRun" | "silentAgents">;
 
 /**
  * Computes the changes needed to reach the desired state, one service at a time. It diffs
@@ -79,6 +80,8 @@ export class Planner {
   readonly #options: PlannerOptions;
   /** Whether some networks may need subnet allocation. */
   #newNetworks = false;
+  /** Whether some volumes may have lost their node or their data. */
+  #needsUpkeep = false;
   #view: WorkloadStateView | undefined;
 
   constructor(options: PlannerOptions) {
@@ -101,12 +104,14 @@ export class Planner {
     const changed = new Set<string>();
     /** The groups of services to replan. Each is queued once, however many changes affect it. */
     const woken = new Set<ReadonlySet<string>>();
-    for (const { key, after } of diffTrees(
+    for (const { key, before: old, after } of diffTrees(
       before?.volumes ?? new CowTree<VolumeRow>().freeze(),
       view.volumes,
     )) {
       this.#planState.volumes.put(key, after);
       woken.add(this.#awaitingVolume);
+      if (affectsRunningTasks(old, after)) this.#recheckTasks(old?.binding?.nodeId);
+      this.#needsUpkeep ||= after?.data === "removable" || old?.hold !== undefined;
       yield;
     }
     for (const { key, after } of diffTrees(
@@ -124,6 +129,8 @@ export class Planner {
     )) {
       if (after === undefined) this.#planState.nodeLoads.deleteNode(key);
       else this.#planState.putNode(after);
+      this.#planState.volumes.inventories.put(key, after);
+      this.#needsUpkeep = true;
       for (const task of view.tasksOfNode(key)) {
         this.#tasks.get(task.serviceId)?.markDirty(task);
         this.#queue.add(task.serviceId);
@@ -181,6 +188,15 @@ export class Planner {
     if (changed.size > 0) this.#queueDependents(view, changed);
   }
 
+  /** Replans the services on a node, because a volume that their tasks may use has changed. */
+  #recheckTasks(nodeId: string | undefined): void {
+    if (nodeId === undefined) return;
+    for (const task of this.#view?.tasksOfNode(nodeId) ?? []) {
+      this.#planState.volumes.checkedTasks.delete(task);
+      this.#queue.add(task.serviceId);
+    }
+  }
+
   #queueDependents(view: WorkloadStateView, changed: ReadonlySet<string>): void {
     for (const id of this.#dependents) {
       const service = view.services.get(id);
@@ -201,21 +217,17 @@ export class Planner {
     if (before.status.state === after.status.state) return this.#awaitingStart.has(after.serviceId);
     if (isTaskTerminal(after) || (after.desiredState === "ready" && after.status.state === "ready"))
       return true;
-    if (isRunning(after) && this.#needsBinding(after)) return true;
+    if (isRunning(after) && this.#mayNeedRecording(after)) return true;
     if (!isRunning(after) || !this.#awaitingStart.has(after.serviceId)) return false;
     if (!this.#awaitingFailover.has(after.serviceId)) return true;
     this.#failedOver.add(after.serviceId);
     return false;
   }
 
-  #needsBinding(task: TaskRow): boolean {
-    if (!mayHaveMounts(task.spec)) return false;
+  /** Reports whether the start of a task may bind its slot or add a volume's row. */
+  #mayNeedRecording(task: TaskRow): boolean {
     const service = this.#view?.services.get(task.serviceId);
-    return (
-      service !== undefined &&
-      requiresLocalVolumeNode(service, task) &&
-      service.volumeBindings?.[task.slot]?.nodeId !== task.nodeId
-    );
+    return service !== undefined && usesVolumes(service, task);
   }
 
   #indexTask(before: TaskRow | undefined, after: TaskRow | undefined): void {
@@ -226,6 +238,10 @@ export class Planner {
     if (after !== undefined) tasks.put(after);
     if (tasks.slots.size === 0) this.#tasks.delete(serviceId);
     else this.#tasks.set(serviceId, tasks);
+  }
+
+  get tracksVolumes(): boolean {
+    return this.#planState.volumes.isTracking;
   }
 
   get addresses(): NetworkAllocator {
@@ -252,6 +268,24 @@ export class Planner {
         { table: "networks" as const, seen: row.modifyIndex, put: omitStoreMetadata(allocated) },
       ];
     });
+  }
+
+  /**
+   * Returns the changes that follow volumes to the nodes that replace theirs. Call this before
+   * planning services. `isTracking` says whether the servers support a row for every volume.
+   */
+  *volumes(now: number, isTracking: boolean): Generator<void, readonly WorkloadChange[]> {
+    const { volumes } = this.#planState;
+    const view = this.#view;
+    if (view === undefined || !isTracking) return [];
+    for (const [id] of volumes.isTracking ? [] : view.services.entries()) {
+      this.#queue.add(id);
+      yield;
+    }
+    volumes.isTracking = true;
+    if (!this.#needsUpkeep) return [];
+    this.#needsUpkeep = !(yield* planVolumeUpkeep(this.#planState, { now, index: view.index }));
+    return volumes.takeChanges();
   }
 
   /**
@@ -317,8 +351,8 @@ export class Planner {
     const pending = slots.flatMap((slot) => slot.filter(needsScheduling));
     setMembership(this.#waiting, service.id, pending.length > 0);
     setMembership(this.#awaitingCapacity, service.id, pending.some(mayFitWhenTaskEnds));
-    const usesVolumes = pending.some(({ spec }) => hasPersistentVolumes(spec));
-    setMembership(this.#awaitingVolume, service.id, usesVolumes);
+    const awaitsVolume = pending.some((task) => usesVolumes(service, task));
+    setMembership(this.#awaitingVolume, service.id, awaitsVolume);
     const hasAffinities = draft.view.task.placement.Affinities.length > 0;
     setMembership(
       this.#awaitingNeighbor,
@@ -346,6 +380,8 @@ export class Planner {
         this.#planState.networks.put(id, this.#view?.networks.get(id));
       } else if (change.table === "volumes") {
         this.#planState.volumes.put(id, this.#view?.volumes.get(id));
+        this.#recheckTasks("put" in change ? change.put.binding?.nodeId : undefined);
+        this.#needsUpkeep = true;
       } else if (change.table === "services") {
         this.#queue.add(id);
         this.#planState.putService(id, this.#view?.services.get(id));
@@ -364,6 +400,10 @@ export class Planner {
 function mayFitWhenTaskEnds({ status, reason }: TaskRow): boolean {
   const filters = Object.keys(reason?.excluded ?? {});
   return status.state !== "pending" || filters.length === 0 || !filters.every(isNodePropertyFilter);
+}
+
+function affectsRunningTasks(before: VolumeRow | undefined, after: VolumeRow | undefined): boolean {
+  return after?.hold !== undefined || after?.binding?.index !== before?.binding?.index;
 }
 
 function isBalanced({ spec, rebalanceAt }: ServiceRow): boolean {

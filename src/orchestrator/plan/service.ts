@@ -15,6 +15,7 @@ import { planScheduledJobRun } from "./schedule.ts";
 import { planSurgeRollingUpdate, stopTasksForRecreate } from "./surge-update.ts";
 import { planUpdate } from "./update.ts";
 import { getCurrentStrategy } from "./update-config.ts";
+import { recordImageVolumes, recordSearchedPaths, recordVolumes } from "./volume-records.ts";
 import { recordVolumeBindings } from "./volumes.ts";
 
 /**
@@ -23,7 +24,9 @@ import { recordVolumeBindings } from "./volumes.ts";
  */
 export function* planService(draft: ServiceDraft): Generator<void, void> {
   const { isJob, isSuspended } = draft.view;
+  recordImageVolumes(draft);
   const hasNewBindings = recordVolumeBindings(draft);
+  const hasNewVolumes = recordVolumes(draft);
   planEndpoint(draft);
   if (isSuspended)
     stopTasksInSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });
@@ -34,9 +37,10 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
     yield* placeTasks(draft);
     planTaskHandover(draft);
   }
+  recordSearchedPaths(draft);
   // Do not delete old tasks until new volume bindings are stored. If the write conflicts, the
   // bindings must be derived from those tasks again.
-  if (!hasNewBindings) reapTasks(draft);
+  if (!hasNewBindings && !hasNewVolumes) reapTasks(draft);
 }
 
 function planJobTasks(draft: ServiceDraft): void {

@@ -1,14 +1,15 @@
 import {
+  getVolumeLocalName,
+  isSameMachine,
   listPersistentVolumes,
   type TaskRow,
-  type VolumeBinding,
+  type VolumeNodeRef,
   type VolumeRow,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
+import { MAX_VOLUME_BINDINGS_PER_PLAN } from "./limits.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
-
-/** The node that holds the data of a slot or a volume object. */
-export type VolumeNodeRef = Pick<VolumeBinding, "nodeId" | "agentId" | "hostname">;
+import { InventoryIndex } from "./volume-inventories.ts";
 
 /** The volume objects that a task uses, or the reason why it cannot use them yet. */
 export type VolumeClaims =
@@ -39,62 +40,122 @@ export function resolveVolumeClaims(
   return { volumes, dataNode };
 }
 
-/**
- * Reports whether two bindings refer to the same machine. A machine that rejoined the cluster has a
- * new node ID.
- */
-export function isSameMachine(a: VolumeNodeRef, b: VolumeNodeRef): boolean {
-  return a.nodeId === b.nodeId || (a.agentId !== "" && a.agentId === b.agentId);
-}
-
 export function describeVolumeNodeConflict(a: VolumeNodeRef, b: VolumeNodeRef): string {
   return `its volumes are on different nodes: ${a.hostname} and ${b.hostname}`;
 }
 
-/** Tracks the volume objects by name, including bindings that are planned but not yet written. */
+/** Identifies a machine, even after it has rejoined the cluster as a new node. */
+export function getMachineKey({ nodeId, agentId }: VolumeNodeRef): string {
+  return agentId || nodeId;
+}
+
+/** A machine on which a volume has its data, or a stale copy of it. */
+export interface VolumePlace {
+  readonly row: VolumeRow;
+  readonly node: VolumeNodeRef;
+  readonly isStale: boolean;
+}
+
+/** Tracks the volume objects, including changes that are planned but not yet written. */
 export class VolumeRegistry {
+  readonly inventories = new InventoryIndex();
+  /** Whether all servers support `VOLUME_TRACKING_LOG_VERSION`. */
+  isTracking = false;
+  /** The task rows whose volumes are known to be recorded, and usable on the task's node. */
+  readonly checkedTasks = new WeakSet<TaskRow>();
   readonly #names = new Map<string, string>();
   readonly #rows = new Map<string, VolumeRow>();
+  /** The places by local name, and then by machine key. */
+  readonly #places = new Map<string, Map<string, VolumePlace>>();
   /** IDs of the volumes that the current batch writes. */
   readonly #planned = new Set<string>();
-  #changes: WorkloadChange[] = [];
+  /** The changes that `takeChanges` has not returned yet, by volume ID. */
+  readonly #changes = new Map<string, WorkloadChange>();
 
   readonly find = (name: string): VolumeRow | undefined =>
     this.#rows.get(this.#names.get(name.toLowerCase()) ?? "");
 
-  /** The number of changes that `takeChanges` would return. */
-  get changeCount(): number {
-    return this.#changes.length;
+  /** Whether the next `takeChanges` returns as many changes as one log entry should have. */
+  get isFull(): boolean {
+    return this.#changes.size >= MAX_VOLUME_BINDINGS_PER_PLAN;
+  }
+
+  get(id: string): VolumeRow | undefined {
+    return this.#rows.get(id);
+  }
+
+  rows(): Iterable<VolumeRow> {
+    return this.#rows.values();
+  }
+
+  findPlace(localName: string, node: VolumeNodeRef): VolumePlace | undefined {
+    return this.#places.get(localName)?.get(getMachineKey(node));
+  }
+
+  listPlaces(localName: string): readonly VolumePlace[] {
+    return [...(this.#places.get(localName)?.values() ?? [])];
   }
 
   /** Records the stored version of a volume. */
   put(id: string, row: VolumeRow | undefined): void {
-    const oldName = this.#rows.get(id)?.spec.Name.toLowerCase() ?? "";
-    if (this.#names.get(oldName) === id) this.#names.delete(oldName);
     this.#planned.delete(id);
-    this.#rows.delete(id);
-    if (row === undefined) return;
-    this.#rows.set(id, row);
-    this.#names.set(row.spec.Name.toLowerCase(), id);
+    this.#index(id, row);
   }
 
   /**
-   * Binds a volume to the node of a new task. The row is written even if the binding is unchanged,
-   * so that the assignment conflicts with a concurrent removal of the volume.
+   * Plans a write of a row, which is new if its `modifyIndex` is 0. Returns false, and does nothing,
+   * if the plan of another service in this batch writes the row.
    */
-  bind(row: VolumeRow, node: VolumeNodeRef, index: number): void {
-    if (this.#planned.has(row.id)) return;
-    const isBound = row.binding?.nodeId === node.nodeId;
-    const bound = isBound ? row : { ...row, binding: { ...node, index } };
-    this.#rows.set(row.id, bound);
-    this.#planned.add(row.id);
-    this.#changes.push({ table: "volumes", seen: row.modifyIndex, put: omitStoreMetadata(bound) });
+  write(row: VolumeRow): boolean {
+    const change = { seen: row.modifyIndex, put: omitStoreMetadata(row) };
+    return this.#plan(row.id, row, { table: "volumes", ...change });
+  }
+
+  /** Plans the deletion of a row, without its data. See `write` for the result. */
+  delete({ id, modifyIndex }: VolumeRow): boolean {
+    return this.#plan(id, undefined, { table: "volumes", seen: modifyIndex, delete: id });
   }
 
   /** Returns the changes since the last call. They must be written atomically with their tasks. */
   takeChanges(): readonly WorkloadChange[] {
-    const changes = this.#changes;
-    this.#changes = [];
+    const changes = [...this.#changes.values()];
+    this.#changes.clear();
     return changes;
   }
+
+  #plan(id: string, row: VolumeRow | undefined, change: WorkloadChange): boolean {
+    if (this.#planned.has(id) && !this.#changes.has(id)) return false;
+    this.#planned.add(id);
+    this.#changes.set(id, change);
+    this.#index(id, row);
+    return true;
+  }
+
+  #index(id: string, row: VolumeRow | undefined): void {
+    const old = this.#rows.get(id);
+    if (old !== undefined) this.#unindex(old);
+    if (row === undefined) return;
+    this.#rows.set(id, row);
+    this.#names.set(row.spec.Name.toLowerCase(), id);
+    const localName = getVolumeLocalName(row);
+    for (const place of listPlacesOf(row)) {
+      const places = this.#places.get(localName) ?? new Map<string, VolumePlace>();
+      this.#places.set(localName, places.set(getMachineKey(place.node), place));
+    }
+  }
+
+  #unindex(row: VolumeRow): void {
+    this.#rows.delete(row.id);
+    const name = row.spec.Name.toLowerCase();
+    if (this.#names.get(name) === row.id) this.#names.delete(name);
+    const places = this.#places.get(getVolumeLocalName(row));
+    for (const { node } of listPlacesOf(row))
+      if (places?.get(getMachineKey(node))?.row.id === row.id) places.delete(getMachineKey(node));
+    if (places?.size === 0) this.#places.delete(getVolumeLocalName(row));
+  }
+}
+
+function listPlacesOf(row: VolumeRow): readonly VolumePlace[] {
+  const stale = (row.staleCopies ?? []).map((node) => ({ row, node, isStale: true }));
+  return row.binding?.nodeId ? [...stale, { row, node: row.binding, isStale: false }] : stale;
 }

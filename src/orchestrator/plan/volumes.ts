@@ -1,63 +1,47 @@
+// Binds the slots of a service to the nodes that hold their data.
 import {
-  getServiceOptions,
-  listContainers,
-  type Mount,
-  type NodeRow,
+  getServiceView,
+  getTaskView,
+  listSlotStorageTemplates,
   type ServiceRow,
+  type StorageService,
   type TaskRow,
   type TaskSpec,
+  toVolumeNodeRef,
   type VolumeBinding,
+  type VolumeNodeRef,
 } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getPresumedRunningDeadline, hasTaskEverStarted } from "./liveness.ts";
 import type { NodeLoadTracker, NodeLookup, SchedulerNodeInfo } from "./node-loads.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { shouldTaskRun } from "./states.ts";
-import type { VolumeNodeRef } from "./volume-objects.ts";
 
-/** File system types with which the `local` driver stores no data on the node. */
-const NON_LOCAL_TYPE = /^(nfs4?|cifs|smb3|smbfs|ceph|glusterfs|lustre|tmpfs|ramfs)$/;
-/** Matches a volume name template that creates a new volume for every task. */
-const PER_TASK_NAME = /\{\{[^}]*\.Task\.(ID|Name)\b/;
-
-/** Returns the names of the volumes whose data stays on the node when a task ends. */
-export function listLocalVolumes(spec: TaskSpec): readonly string[] {
-  const mounts = listContainers(spec).flatMap(({ Mounts = [] }) => Mounts);
-  return mounts.filter(isLocalVolume).map(({ Source = "" }) => Source);
+/** Reports whether a task refers to declared volumes; see volume-objects.ts. */
+export function hasPersistentVolumes(spec: TaskSpec): boolean {
+  return getTaskView(spec).storage.some(({ kind }) => kind === "persistent");
 }
 
-/** Reports cheaply whether a task may have mounts. Most tasks have none. */
-export function mayHaveMounts({ ContainerSpec, InitContainers, Sidecars }: TaskSpec): boolean {
-  return (ContainerSpec?.Mounts ?? InitContainers ?? Sidecars) !== undefined;
-}
-
-/** Reports whether a task uses volume objects; see volume-objects.ts. */
-export function hasPersistentVolumes({ Volumes }: TaskSpec): boolean {
-  return Volumes?.some(({ Persistent }) => Persistent !== undefined) === true;
-}
-
-function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): boolean {
-  if (Type !== "volume" || Source === "" || PER_TASK_NAME.test(Source)) return false;
-  const { Name = "", Options = {} } = VolumeOptions?.DriverConfig ?? {};
-  return (Name === "" || Name === "local") && !NON_LOCAL_TYPE.test(Options["type"] ?? "");
+/** Reports whether a task uses any volume or directory that has, or will get, a row. */
+export function usesVolumes(
+  service: StorageService,
+  task: Pick<TaskRow, "slot" | "spec">,
+): boolean {
+  return hasPersistentVolumes(task.spec) || listSlotStorageTemplates(service, task).length > 0;
 }
 
 /** Reports whether a task must run on the node that holds its slot's data. */
 export function requiresLocalVolumeNode(
-  service: Pick<ServiceRow, "spec">,
+  service: StorageService,
   task: Pick<TaskRow, "slot" | "spec">,
 ): boolean {
   // Global tasks are already tied to their node.
-  if (task.slot === 0 || !mayHaveMounts(task.spec)) return false;
-  return (
-    getServiceOptions(service.spec.Labels).volumes !== "cache" &&
-    listLocalVolumes(task.spec).length > 0
-  );
+  return task.slot !== 0 && listSlotStorageTemplates(service, task).length > 0;
 }
 
-/** Returns whether the service's current spec has local volumes that bind its tasks to nodes. */
-export function isStateful(service: Pick<ServiceRow, "spec">): boolean {
-  return requiresLocalVolumeNode(service, { slot: 1, spec: service.spec.TaskTemplate });
+/** Returns whether the service's current spec has local data that binds its slots to nodes. */
+export function isStateful(service: StorageService): boolean {
+  return requiresLocalVolumeNode(service, { slot: 1, spec: getServiceView(service.spec).taskSpec });
 }
 
 /**
@@ -73,7 +57,7 @@ function deriveBinding(
 ): VolumeBinding | undefined {
   const stored = service.volumeBindings?.[number];
   const started = slot.filter(
-    (task) => hasTaskEverStarted(task) && listLocalVolumes(task.spec).length > 0,
+    (task) => hasTaskEverStarted(task) && requiresLocalVolumeNode(service, task),
   );
   const writer =
     started.find(shouldTaskRun) ??
@@ -81,14 +65,6 @@ function deriveBinding(
   if (writer === undefined || writer.nodeId === stored?.nodeId) return stored;
   const index = Math.max(stored?.index ?? 0, ...started.map(({ createIndex }) => createIndex));
   return { ...toVolumeNodeRef(writer.nodeId, findNode(writer.nodeId)), index };
-}
-
-export function toVolumeNodeRef(nodeId: string, node: NodeRow | undefined): VolumeNodeRef {
-  return {
-    nodeId,
-    agentId: node?.agentId ?? "",
-    hostname: node?.description?.Hostname || node?.agentName || nodeId,
-  };
 }
 
 /**
@@ -114,18 +90,6 @@ export function findSlotVolumeNode(
     );
   });
   return first && toVolumeNodeRef(first.nodeId, findNode(first.nodeId));
-}
-
-/**
- * Returns the node that holds a task's local volume data, or `undefined` if the task may run on any
- * node.
- */
-export function getTaskVolumeNode(draft: ServiceDraft, task: TaskRow): VolumeNodeRef | undefined {
-  if (!requiresLocalVolumeNode(draft.service, task)) return undefined;
-  return findSlotVolumeNode(draft.service, task.slot, draft.slot(task.slot), {
-    findNode: draft.findNode,
-    now: draft.context.now,
-  });
 }
 
 /**

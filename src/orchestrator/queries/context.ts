@@ -2,6 +2,7 @@ import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { Autoscaler } from "../autoscale/autoscaler.ts";
 import type { ServiceTaskCounter } from "./task-counts.ts";
+import type { VolumeSizeCache } from "./volumes.ts";
 
 /** The store, and the state that exists only in the leader's memory. */
 export interface LeaderQuerySources {
@@ -14,6 +15,7 @@ export interface LeaderQuerySources {
     getPortError(nodeId: string, port: string): string;
   };
   readonly autoscaler?: Pick<Autoscaler, "explain">;
+  readonly volumeSizes?: VolumeSizeCache;
   readonly taskCounts: ServiceTaskCounter;
 }
 

@@ -14,6 +14,7 @@ import { explainPort, explainWorkload } from "./explain.ts";
 import { describeNetwork } from "./network-details.ts";
 import { describeService } from "./service-details.ts";
 import { countReplicas } from "./task-counts.ts";
+import { listVolumes } from "./volumes.ts";
 
 /** Each handler yields regularly, so that it can run in time slices. */
 const HANDLERS: {
@@ -26,6 +27,7 @@ const HANDLERS: {
   "Service.CountReplicas": ({ view, taskCounts }) => countReplicas(view, taskCounts),
   "Workload.Explain": explainWorkload,
   "Workload.ExplainPort": explainPort,
+  "Volume.List": listVolumes,
   "Network.Describe": describeNetwork,
   "Cluster.Inventory": listInventory,
 };

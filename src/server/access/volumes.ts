@@ -1,6 +1,11 @@
 import type { Authorizer } from "../../model/acl/index.ts";
-import { isEngineManagedVolume, type VolumeRow } from "../../model/workload/index.ts";
-import { requirePermission } from "./authorization.ts";
+import {
+  type ControlResult,
+  isEngineManagedVolume,
+  type VolumeList,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 import { canRunHostAccessPods } from "./resources.ts";
 
 /**
@@ -27,4 +32,16 @@ export function checkVolumeDataAccess(authorizer: Authorizer, row: VolumeRow | u
   requirePermission(canAccessVolume(authorizer, row?.spec, "write"));
   if (row !== undefined && !isEngineManagedVolume(row))
     requirePermission(canRunHostAccessPods(authorizer));
+}
+
+/** Hides the volumes that a token may not read. Unmanaged ones need the `operator` rule. */
+export function filterVolumeList(
+  { authorizer }: AuthorizationContext,
+  result: ControlResult<VolumeList>,
+): ControlResult<VolumeList> {
+  if ("error" in result || authorizer.allowsGlobal("operator", "read")) return result;
+  const volumes = result.value.volumes.filter(({ spec }) =>
+    canAccessVolume(authorizer, spec, "read"),
+  );
+  return { value: { volumes, incompleteNodes: [] } };
 }

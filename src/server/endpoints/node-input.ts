@@ -1,5 +1,9 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { NodeAdmissionRequest, NodeReport } from "../../model/workload/index.ts";
+import {
+  MAX_REPORTED_VOLUMES,
+  type NodeAdmissionRequest,
+  type NodeReport,
+} from "../../model/workload/index.ts";
 
 // Validates input from nodes. This matters because a node's address and tunnel key are written to
 // the WireGuard configuration of its peers.
@@ -13,10 +17,13 @@ const TUNNEL_KEY = /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/;
 const ADDRESS = /^[\w.:%[\]-]{0,300}$/;
 
 /**
- * Returns the report, or throws an error with code `bad-request` if its tunnel key is malformed.
+ * Returns the report, or throws an error with code `bad-request` if its tunnel key is malformed
+ * or it lists too many volumes.
  */
 export function validateNodeReport(report: NodeReport): NodeReport {
-  const { nodeId, tunnelKey = "" } = report;
+  const { nodeId, tunnelKey = "", inventory, volumeSizes = [] } = report;
+  if (Math.max(inventory?.volumes.length ?? 0, volumeSizes.length) > MAX_REPORTED_VOLUMES)
+    throw new BadRequestError(`Node ${nodeId} reported more than ${MAX_REPORTED_VOLUMES} volumes`);
   if (tunnelKey === "" || TUNNEL_KEY.test(tunnelKey)) return report;
   throw new BadRequestError(`Invalid tunnel key for node ${nodeId}: expected 32 bytes in base64`);
 }

@@ -28,6 +28,7 @@ import {
   type StateSnapshot,
 } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
+import { describeRestoreLosses } from "./restore-losses.ts";
 import { checkSnapshotRestorable } from "./restore-version.ts";
 
 /** Saves and restores snapshots of the entire state. */
@@ -128,12 +129,17 @@ export class SnapshotEndpoint {
       index: archive.header.index,
       bytes: archive.header.sizeBytes,
     });
+    const { services, volumes } = this.#context.state.workloads.view();
     await this.#replicate(id, converter?.convert(archive.chunks()) ?? archive.chunks(), tokenId);
     await this.#duties.started;
     logger.info("Snapshot restored", { id: archive.header.id });
-    for (const warning of converter?.warnings ?? [])
-      logger.warn(warning, { id: archive.header.id });
-    return converter && { warnings: converter.warnings };
+    const losses = describeRestoreLosses(
+      { services, volumes },
+      this.#context.state.workloads.view(),
+    );
+    const warnings = [...(converter?.warnings ?? []), ...losses];
+    for (const warning of warnings) logger.warn(warning, { id: archive.header.id });
+    return converter === undefined && losses.length === 0 ? undefined : { warnings };
   }
 
   /**

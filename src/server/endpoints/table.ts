@@ -158,6 +158,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     requireOrchestrator(deps).query("Workload.ExplainPort", request),
   "Cluster.Inventory": (deps, request) =>
     requireOrchestrator(deps).query("Cluster.Inventory", request),
+  "Volume.List": (deps, request) => requireOrchestrator(deps).query("Volume.List", request),
   "Network.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Network.Describe", request),
   "Swarm.Request": (deps, { request, options }) =>

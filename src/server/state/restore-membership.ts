@@ -1,6 +1,12 @@
 import type { CowTree } from "../../lib/util/cow-tree.ts";
 import { type AclTokenRow, MANAGEMENT_POLICY_ID, type ObjectRow } from "../../model/index.ts";
-import { type ClusterRow, type NodeRow, TASK_STATES } from "../../model/workload/index.ts";
+import {
+  type ClusterRow,
+  getVolumeLocalName,
+  type NodeRow,
+  TASK_STATES,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
 import type { Steps } from "./steps.ts";
 import type { StateTables } from "./tables/tables.ts";
@@ -31,6 +37,8 @@ export function* preserveMembershipOnRestore(transfer: PreserveMembershipOptions
   yield* keepNodes(transfer);
   yield* keepTokens(transfer);
   yield* detachAbsentNodes(transfer);
+  yield* keepVolumeLocations(transfer);
+  yield* dropFinishedRemovals(transfer);
 }
 
 /** Reports whether replacing the whole state would invalidate a node's certificate or token. */
@@ -150,6 +158,58 @@ function* detachAbsentNodes(transfer: PreserveMembershipOptions): Steps {
     yield 1;
     const containers = network.containers?.filter(({ nodeId }) => isMember(nodeId));
     putRow(transfer, "networks", containers === undefined ? network : { ...network, containers });
+  }
+}
+
+/**
+ * Keeps the location of each volume that has changed nodes since the backup, because a restore does
+ * not move the data back. Only rows of log version 4 have a generation.
+ */
+function* keepVolumeLocations(transfer: PreserveMembershipOptions): Steps {
+  // A volume that was forgotten and then adopted has a new ID, but the same name on its old node.
+  const moved = new Map<string, VolumeRow>();
+  for (const row of listRows(transfer.current, "volumes")) {
+    yield 1;
+    for (const { agentId } of row.staleCopies ?? [])
+      moved.set(`${agentId} ${getVolumeLocalName(row)}`, row);
+  }
+  for (const backup of listRows(transfer.restored, "volumes")) {
+    yield 1;
+    const place = `${backup.binding?.agentId} ${getVolumeLocalName(backup)}`;
+    const current = transfer.current.objects.rows.volumes.get(backup.id) ?? moved.get(place);
+    if (current?.binding === undefined || backup.removing === true) continue;
+    const { binding, generation = 0, staleCopies = [], updatedAt: since } = current;
+    if (generation === 0 || (current.id === backup.id && generation < (backup.generation ?? 0)))
+      continue;
+    // The backup's slots find the volume through this entry, even if the copy has been deleted.
+    const { nodeId = "", agentId = "", hostname = "" } = backup.binding ?? {};
+    const isListed =
+      nodeId === "" || [binding, ...staleCopies].some((one) => one.agentId === agentId);
+    const copies = isListed ? staleCopies : [...staleCopies, { nodeId, agentId, hostname, since }];
+    const spec = {
+      ...backup.spec,
+      ...(current.spec.LocalName && { LocalName: current.spec.LocalName }),
+    };
+    putRow(transfer, "volumes", {
+      ...backup,
+      spec,
+      binding,
+      generation,
+      staleCopies: copies,
+      data: "required",
+    });
+  }
+}
+
+/**
+ * Drops the backup's requests to delete data, unless they are still pending. A newer volume may have
+ * the same name by now. Only rows of log version 4 have `data`.
+ */
+function* dropFinishedRemovals({ current, restored }: PreserveMembershipOptions): Steps {
+  for (const { id, removing, data } of listRows(restored, "volumes")) {
+    yield 1;
+    if (removing === true && data !== undefined && !current.objects.rows.volumes.get(id)?.removing)
+      restored.objects.remove("volumes", id);
   }
 }
 

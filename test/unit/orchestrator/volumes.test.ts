@@ -300,14 +300,21 @@ describe("a service that is removed and created again", () => {
     );
   });
 
-  it("returns a warning if the new constraints exclude the node that holds the volume", async () => {
+  it("waits, with a warning, if the new constraints exclude the node that holds the volume", async () => {
     await using swarm = await startDatabase();
     const { running, warnings } = await recreate(
       swarm,
       template("db:2", { Placement: { Constraints: ["node.id==n3"] } }),
     );
-    assert.equal(running, "1@n3");
+    assert.equal(running, "");
     assert.match(warnings, /left volume data on nodes that cannot run this one: n1/);
+    assert.match(
+      await remedies(swarm, "db"),
+      /without the data on n1, run: kvorum service release/,
+    );
+    await swarm.requestOk("POST /services/db/release");
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.running(swarm.view.idOf("services", "db") ?? ""), ["1@n3"]);
   });
 });
 

@@ -34,6 +34,7 @@ import { CONTAINER_STOP_TIMEOUT_MARGIN_MS, KILLED_EXIT_CODE } from "../limits.ts
 import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
+import { VolumeDataGuard } from "./data-guard.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import { ContainerCommandRunner } from "./exec.ts";
 import { ImagePuller, type ImagePullerOptions } from "./images.ts";
@@ -55,6 +56,7 @@ import {
 } from "./security-options.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
+import type { VolumeInventoryReporter } from "./volume-inventory.ts";
 import type { VolumePermissionOptions } from "./volume-permissions.ts";
 import { DockerVolumeManager } from "./volumes.ts";
 import { ContainerWatcher } from "./watch.ts";
@@ -64,6 +66,7 @@ export interface DockerTaskDriverOptions
     ImagePullerOptions,
     Pick<VolumePermissionOptions, "privateFiles"> {
   readonly monitor: EngineMonitor;
+  readonly inventory: Pick<VolumeInventoryReporter, "refresh">;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
@@ -83,6 +86,7 @@ export class DockerTaskDriver implements TaskDriver {
   readonly #logConfig: LogConfigBuilder;
   readonly #networks: DockerNetworkManager;
   readonly #volumes: DockerVolumeManager;
+  readonly #guard: VolumeDataGuard;
   readonly #mounts: ContainerMountBuilder;
   readonly #commands: ContainerCommandRunner;
   /** Names of newly created containers, which are known not to have started yet. */
@@ -97,7 +101,8 @@ export class DockerTaskDriver implements TaskDriver {
     this.#images = new ImagePuller(options);
     this.#logConfig = new LogConfigBuilder(options);
     this.#networks = new DockerNetworkManager(scope, options);
-    this.#volumes = new DockerVolumeManager(engine, this.#watch, options.nodeId);
+    this.#guard = new VolumeDataGuard(engine, options.inventory);
+    this.#volumes = new DockerVolumeManager({ ...options, watch: this.#watch, guard: this.#guard });
     this.#mounts = new ContainerMountBuilder(options);
     this.#commands = new ContainerCommandRunner(engine);
     this.sandboxes = new DockerSandboxDriver({
@@ -130,7 +135,7 @@ export class DockerTaskDriver implements TaskDriver {
     const pull = { ...spec, image: spec.Image ?? "", auth: findRegistryAuth(work, spec) };
     const pullError = await this.#images.pullFor(task, pull, signal);
     try {
-      await this.#create(work, await this.#withUser(spec), signal);
+      await this.#create(work, await this.#guard.prepare(work, await this.#withUser(spec)), signal);
     } catch (error) {
       if (pullError === undefined || !isDockerErrorWithStatus(error, 404)) throw error;
       throw new TaskError(`${getErrorMessage(error)}; it cannot be pulled: ${pullError.message}`, {

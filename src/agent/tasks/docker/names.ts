@@ -1,4 +1,4 @@
-import { buildTaskName, type TaskRow, type VolumeRow } from "../../../model/workload/index.ts";
+import { buildTaskName, type TaskRow } from "../../../model/workload/index.ts";
 import type { ContainerAttemptId } from "../interfaces.ts";
 
 /** Returns a container's name. It ends with the task ID, which `findTaskId` relies on. */
@@ -18,10 +18,6 @@ export function getSandboxName(task: TaskRow): string {
 
 export function getScratchVolumeName({ id }: TaskRow, volume: string): string {
   return `kvorum-${id}-${volume}`;
-}
-
-export function getPersistentVolumeName({ id, spec }: VolumeRow): string {
-  return spec.LocalName || `kvorum-${id}`;
 }
 
 function insertName(task: TaskRow, name: string): string {

@@ -1,7 +1,9 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import {
+  buildEngineVolumeLabels,
   buildNfsDriverOptions,
+  getVolumeLocalName,
   type Labels,
   type TaskSpec,
   type TaskVolume,
@@ -12,9 +14,11 @@ import { listMountedVolumes } from "../file-volumes.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { LABEL_NODE_ID, LABEL_TASK_ID } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
+import type { VolumeDataGuard } from "./data-guard.ts";
 import { wrapDockerErrors } from "./errors.ts";
-import { getPersistentVolumeName, getScratchVolumeName } from "./names.ts";
+import { getScratchVolumeName } from "./names.ts";
 import { removeContainer } from "./operations.ts";
+import type { VolumeInventoryReporter } from "./volume-inventory.ts";
 import type { ContainerWatcher } from "./watch.ts";
 
 /** The body of `POST /volumes/create`. */
@@ -59,29 +63,36 @@ export function getVolumeSettings(work: TaskAssignment, volume: TaskVolume): Vol
     throw new TaskError(`volume ${JSON.stringify(Persistent.Name)} is not bound to this node`, {
       isWaitingForData: true,
     });
-  const { Driver, Labels } = row.spec;
+  const { Driver } = row.spec;
   return {
-    Name: getPersistentVolumeName(row),
-    Labels,
+    Name: getVolumeLocalName(row),
+    Labels: buildEngineVolumeLabels(row),
     Driver: Driver?.Name || "local",
     DriverOpts: Driver?.Options ?? {},
   };
 }
 
+interface DockerVolumeManagerOptions {
+  readonly engine: DockerClient;
+  readonly watch: ContainerWatcher;
+  readonly guard: VolumeDataGuard;
+  readonly inventory: Pick<VolumeInventoryReporter, "refresh">;
+  readonly nodeId: string;
+}
+
 /** Manages the Docker volumes that back the scratch and persistent volumes of tasks. */
 export class DockerVolumeManager {
+  readonly #options: DockerVolumeManagerOptions;
   readonly #engine: DockerClient;
-  readonly #watch: ContainerWatcher;
-  readonly #nodeId: string;
 
-  constructor(engine: DockerClient, watch: ContainerWatcher, nodeId: string) {
-    this.#engine = engine;
-    this.#watch = watch;
-    this.#nodeId = nodeId;
+  constructor(options: DockerVolumeManagerOptions) {
+    this.#options = options;
+    this.#engine = options.engine;
   }
 
   /** Creates the task's volumes that do not exist, and returns the names of all of them. */
   async create(work: TaskAssignment): Promise<readonly string[]> {
+    await this.#options.guard.checkVolumes(work);
     const settings = listEngineVolumes(work.task.spec).map((volume) =>
       getVolumeSettings(work, volume),
     );
@@ -108,13 +119,15 @@ export class DockerVolumeManager {
    * Rejects if any other container uses the volume.
    */
   async removePersistent(volume: VolumeRow): Promise<void> {
-    const name = getPersistentVolumeName(volume);
-    for (const { Id, State, Mounts } of await this.#watch.all(LABEL_TASK_ID)) {
+    const name = getVolumeLocalName(volume);
+    for (const { Id, State, Mounts } of await this.#options.watch.all(LABEL_TASK_ID)) {
       const mounts = isJsonArray(Mounts) ? Mounts.filter(isJsonObject) : [];
       if (State !== "running" && State !== "paused" && mounts.some(({ Name }) => Name === name))
         await removeContainer(this.#engine, String(Id));
     }
     await this.#remove(name);
+    // Once the row is gone, a new volume of this name would adopt the one in the old inventory.
+    await this.#options.inventory.refresh();
   }
 
   async #remove(name: string): Promise<void> {
@@ -123,7 +136,7 @@ export class DockerVolumeManager {
   }
 
   async #listScratch(label: string): Promise<readonly JsonObject[]> {
-    const filters = JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#nodeId}`, label] });
+    const filters = JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#options.nodeId}`, label] });
     const call = { method: "GET", path: `/volumes?filters=${encodeURIComponent(filters)}` };
     // A Docker socket proxy may forbid the volumes API. Treat a 403 response as an empty list.
     const listed = await wrapDockerErrors(() => this.#engine.object(call), {

@@ -41,7 +41,7 @@ export const snapshotRoutes: readonly Route[] = [
       description: "A snapshot archive from GET /v1/snapshot, of Kvorum or Consul",
     },
     responses: {
-      200: "The snapshot was restored. For a Consul snapshot, `Warnings` lists the skipped records",
+      200: "The snapshot was restored. `Warnings` lists any stopped workloads, forgotten volumes and skipped Consul records",
       500: "The archive is corrupt or is not a snapshot; the state is unchanged",
     },
     async handle(call, context) {

@@ -6,6 +6,7 @@ import {
   STACK_IMAGE_LABEL,
   translateProject,
 } from "../../../api/compose/index.ts";
+import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ApplyRequest, NamespaceContents } from "../../../model/workload/index.ts";
 import type { FlagSet } from "../../flags.ts";
@@ -193,6 +194,7 @@ async function deployProject(
     images,
     localNode: { id, name: nodes.find((node) => node.id === id)?.hostname || id },
     nodeCount: nodes.length,
+    volumeRenewal: flags.bool("renew-anon-volumes") ? realClock.wall().toString(36) : undefined,
     recreate: flags.bool("force-recreate")
       ? "always"
       : flags.bool("no-recreate")

@@ -130,6 +130,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Cluster.Inventory": createAdminOnlyRule,
   "Service.Describe": createAdminOnlyRule,
   "Service.CountReplicas": createAdminOnlyRule,
+  "Volume.List": createAdminOnlyRule,
   "Workload.Explain": createAdminOnlyRule,
   "Workload.ExplainPort": createAdminOnlyRule,
   // A worker's Engine API lists networks, and looks them up to attach containers.

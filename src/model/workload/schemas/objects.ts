@@ -2,6 +2,7 @@ import {
   booleanSchema,
   dictionary,
   list,
+  nonNegativeIntSchema,
   oneOf,
   optional,
   record,
@@ -9,7 +10,7 @@ import {
 } from "../../../lib/util/schema.ts";
 import { type ApplyRequest, OBJECT_KINDS } from "../apply.ts";
 import type { RouteSpec } from "../routing.ts";
-import type { NetworkIpam, NetworkSpec } from "../rows.ts";
+import type { EngineVolume, NetworkIpam, NetworkSpec, VolumeInventory } from "../rows.ts";
 import type { ConfigSpec, Labels, SecretSpec, VolumeSpec } from "../spec.ts";
 import {
   annotationFieldSchemas,
@@ -70,6 +71,24 @@ const volumeSpec = record<Omit<VolumeSpec, "HostPath" | "Exclusive" | "Dedicated
   ...annotationFieldSchemas,
   LocalName: optionalStringSchema,
   Driver: optional(driverConfigSchema),
+});
+
+export const volumeInventorySchema = record<VolumeInventory>({
+  volumes: list(
+    record<EngineVolume>({
+      localName: stringSchema,
+      id: optionalStringSchema,
+      name: optionalStringSchema,
+      owner: optionalStringSchema,
+      generation: optional(nonNegativeIntSchema),
+      service: optionalStringSchema,
+      slot: optional(nonNegativeIntSchema),
+      target: optionalStringSchema,
+      isEmpty: optionalBooleanSchema,
+    }),
+  ),
+  isPartial: optionalBooleanSchema,
+  paths: optional(dictionary(oneOf("absent", "empty", "data"))),
 });
 
 const routeSpec = record<RouteSpec>({

@@ -55,8 +55,13 @@ function classifyMount(mount: Mount): MountStorage {
   const { Name, Options = {} } = VolumeOptions?.DriverConfig ?? {};
   const volume = { name: Source, driver: Name || "local", driverOptions: Options, mount };
   if (PER_TASK_NAME.test(Source)) return { kind: "per-task", ...volume };
-  const isLocal = volume.driver === "local" && !NON_LOCAL_TYPE.test(Options["type"] ?? "");
+  const isLocal = isNodeLocalDriver(volume.driver, Options["type"] ?? "");
   return { kind: isLocal ? "local" : "non-local", ...volume };
+}
+
+/** Reports whether a driver, with this `type` option, keeps a volume's data on the node. */
+export function isNodeLocalDriver(driver: string, type: string): boolean {
+  return driver === "local" && !NON_LOCAL_TYPE.test(type);
 }
 
 function classifyVolume(

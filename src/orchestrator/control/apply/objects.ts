@@ -89,7 +89,7 @@ export function applyVolume(
   if (stored === undefined) return insert(tx, "volumes", spec);
   if (stored.removing === true)
     throw createPreconditionError(
-      `volume ${spec.Name} is being removed: try again when it is gone`,
+      `volume ${spec.Name} is being removed: try again when node ${stored.binding?.hostname} has deleted it, or has been removed`,
     );
   assertSpecCondition(
     spec.LocalName === stored.spec.LocalName && deepEqual(spec.Driver, stored.spec.Driver),

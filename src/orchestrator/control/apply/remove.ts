@@ -3,19 +3,17 @@ import type {
   ObjectKind,
   ObjectOwner,
   ObjectRemovalRequest,
-  VolumeRow,
   WorkloadRows,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { omitStoreMetadata } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { deleteNetwork, getNetworkInUseMessage } from "../networks/remove.ts";
 import { checkOwner } from "../ownership.ts";
-import { findByName, listRows } from "../references.ts";
+import { findByName } from "../references.ts";
 import { describeSecretOrConfigUsage } from "../secrets-configs.ts";
-import { usesVolume } from "../services/dependencies.ts";
 import { deleteService } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";
+import { deleteVolume, describeVolumeUse } from "../volumes/remove.ts";
 
 interface Remover<Row> {
   /**
@@ -57,21 +55,4 @@ export function removeObject<Kind extends ObjectKind>(
   }
   if (ifUnused !== true) throw createPreconditionError(use);
   return { kind, name, id: row.id, action: "unchanged", warnings: [use] };
-}
-
-function describeVolumeUse(
-  view: WorkloadStateView,
-  { spec: { Name } }: VolumeRow,
-): string | undefined {
-  const user = listRows(view.services).find(({ spec }) => usesVolume(spec.TaskTemplate, Name));
-  return user && `volume ${Name} is in use by service ${user.spec.Name}`;
-}
-
-/**
- * Deletes a volume. If the volume is bound to a node, it is only marked for removal, and its row
- * remains until the node has deleted the data.
- */
-function deleteVolume(tx: Transaction, row: VolumeRow): void {
-  if (row.binding === undefined) tx.remove("volumes", row.id);
-  else tx.put("volumes", { ...omitStoreMetadata(row), removing: true });
 }

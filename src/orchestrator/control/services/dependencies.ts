@@ -90,7 +90,7 @@ export function listKeyValueReferences(task: TaskSpec): readonly SecretOrConfigR
 }
 
 /** Reports whether a task mounts the volume object with this name. */
-export function usesVolume({ Volumes = [] }: TaskSpec, name: string): boolean {
+function usesVolume({ Volumes = [] }: TaskSpec, name: string): boolean {
   return Volumes.some(
     ({ Persistent }) =>
       Persistent?.Name.toLowerCase() ===

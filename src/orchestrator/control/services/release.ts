@@ -2,26 +2,32 @@ import {
   ControlError,
   type ControlRequest,
   isTaskNodeUnreachable,
+  listPersistentVolumes,
   type NodeRow,
   type ServiceRow,
   type TaskRow,
+  toVolumeNodeRef,
+  VOLUME_TRACKING_LOG_VERSION,
   type VolumeBinding,
   type VolumeReleaseResponse,
+  type VolumeRow,
 } from "../../../model/workload/index.ts";
+import { createUpgradeRequiredError } from "../../../server/state/index.ts";
 import {
   findSlotVolumeNode,
   groupBySlot,
   isRunning,
-  isStateful,
   needsScheduling,
   omitStoreMetadata,
   shouldTaskRun,
-  toVolumeNodeRef,
+  usesVolumes,
 } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { checkOwner } from "../ownership.ts";
-import { findNode, findService } from "../references.ts";
+import { findByName, findNode, findService } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
+import { detachVolume, rebindVolumes } from "../volumes/rebind.ts";
+import { checkVolumeIsIdle } from "../volumes/references.ts";
 
 const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
 
@@ -36,21 +42,28 @@ export function releaseSlotVolumeBindings(
   const { view, now } = tx;
   const service = findService(view, request.target);
   checkOwner("service", service.spec);
-  const { Name, Mode } = service.spec;
-  if (Mode.Global !== undefined || Mode.GlobalJob !== undefined || !isStateful(service)) {
+  const { Name, Mode, TaskTemplate: spec } = service.spec;
+  const isGlobal = Mode.Global !== undefined || Mode.GlobalJob !== undefined;
+  if (isGlobal || !usesVolumes(service, { slot: 1, spec })) {
     throw createPreconditionError(`service ${Name} has no slots that are bound to nodes`);
   }
   const target = request.node === undefined ? undefined : findNode(view, request.node);
   const slots = groupBySlot(view.tasksOfService(service.id));
   const bindings: Record<string, VolumeBinding> = { ...service.volumeBindings };
+  const volumes = new Map<string, VolumeRow>();
   const released: VolumeReleaseResponse["released"][number][] = [];
   for (const number of selectSlots(tx, request.slot, service, slots)) {
     const slot = slots.get(number) ?? [];
-    const from = findSlotVolumeNode(service, number, slot, {
-      findNode: (id) => view.nodes.get(id),
-      now,
-    });
-    if (from === undefined && target === undefined) continue;
+    const declared = listPersistentVolumes({ slot: number, spec }).flatMap(
+      ({ volumeName }) => findByName(view, "volume", volumeName) ?? [],
+    );
+    const from =
+      declared.find(({ binding }) => binding !== undefined)?.binding ??
+      findSlotVolumeNode(service, number, slot, { findNode: (id) => view.nodes.get(id), now });
+    // An unbound slot can be waiting for data that the planner has found.
+    const isWaiting = slot.some(needsScheduling) && service.volumeBindings?.[number] === undefined;
+    if (from === undefined && target === undefined && !isWaiting) continue;
+    for (const row of declared) volumes.set(row.id, row);
     bindings[number] = { ...describeDestination(target), index: view.index };
     // Stop the slot's tasks, so that the planner creates a new one that is not bound to the old
     // node.
@@ -75,7 +88,23 @@ export function releaseSlotVolumeBindings(
   if (released.length === 0) throw nothingToRelease(request.slot, Name);
   const put = { ...omitStoreMetadata(service), volumeBindings: bindings };
   tx.put("services", put);
+  releaseDeclaredVolumes(tx, [...volumes.values()], target);
   return { released };
+}
+
+/** Releases a project's volumes along with the slots, because they pin the same tasks. */
+function releaseDeclaredVolumes(
+  tx: Transaction,
+  rows: readonly VolumeRow[],
+  node: NodeRow | undefined,
+): void {
+  if (rows.length === 0) return;
+  if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
+    throw createUpgradeRequiredError("service release for a project's volumes");
+  for (const row of rows) checkVolumeIsIdle(row, tx.now);
+  const moving = rows.filter(({ binding }) => binding?.nodeId !== node?.id);
+  if (node !== undefined) rebindVolumes(tx, moving, node);
+  else for (const row of moving) tx.put("volumes", detachVolume(tx, row));
 }
 
 function describeDestination(node: NodeRow | undefined): Omit<VolumeBinding, "index"> {
@@ -103,7 +132,9 @@ function selectSlots(
       .sort((a, b) => a - b);
   const slot = slots.get(number) ?? [];
   const name = `${service.spec.Name}.${number}`;
-  if (slot.length === 0 && service.volumeBindings?.[number] === undefined)
+  const replicas = service.spec.Mode.Replicated?.Replicas ?? 0;
+  const isWanted = number >= 1 && number <= replicas;
+  if (slot.length === 0 && !isWanted && service.volumeBindings?.[number] === undefined)
     throw new ControlError("slot-not-found", `slot ${name} not found`);
   if (!isBlocked(slot) && slot.some((task) => shouldTaskRun(task) && isRunning(task))) {
     throw createPreconditionError(

@@ -1,27 +1,25 @@
-import type {
-  RetainedVolumeBindings,
-  ServiceRow,
-  ServiceSpec,
-  VolumeBinding,
+import {
+  listSlotStorageTemplates,
+  type RetainedVolumeBindings,
+  type ServiceRow,
+  type ServiceSpec,
+  type VolumeBinding,
+  type VolumeInventory,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import {
-  compileConstraints,
-  isStateful,
-  listLocalVolumes,
-  omitStoreMetadata,
-} from "../../plan/index.ts";
+import { compileConstraints, isStateful, omitStoreMetadata } from "../../plan/index.ts";
 import { MAX_RETAINED_VOLUME_BINDINGS } from "../limits.ts";
 import type { Transaction } from "../transaction.ts";
 
 /** Saves a removed service's volume bindings, so that a recreated service can find its data. */
 export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void {
   const { cluster } = tx.view;
-  if (cluster === undefined || service.volumeBindings === undefined || !isStateful(service)) return;
-  const { Name, TaskTemplate } = service.spec;
+  if (cluster === undefined || service.volumeBindings === undefined) return;
+  if (listNamedVolumes(service.spec).length === 0) return;
+  const { Name } = service.spec;
   const newest = {
     serviceName: Name,
-    volumes: listLocalVolumes(TaskTemplate),
+    volumes: listNamedVolumes(service.spec),
     bindings: service.volumeBindings,
   };
   const retainedBindings: RetainedVolumeBindings[] = [];
@@ -50,16 +48,17 @@ export function inheritVolumeBindings(
   const retained = view.cluster?.retainedBindings?.find(
     ({ serviceName }) => serviceName === spec.Name,
   );
-  const sharesVolume = listLocalVolumes(spec.TaskTemplate).some((name) =>
-    retained?.volumes.includes(name),
-  );
+  const sharesVolume = listNamedVolumes(spec).some((name) => retained?.volumes.includes(name));
   if (retained === undefined || !sharesVolume || !isStateful({ spec }))
     return { row: {}, warnings: [] };
   const meetsConstraints = compileConstraints(spec.TaskTemplate.Placement?.Constraints);
   const volumeBindings: Record<string, VolumeBinding> = {};
+  const names = listNamedVolumes(spec);
   const skipped = new Set<string>();
   for (const [slot, binding] of Object.entries(retained.bindings)) {
     const node = view.nodes.get(binding.nodeId);
+    // If the data has since left the node, the planner looks for it.
+    if (node?.inventory !== undefined && !mayHoldAny(node.inventory, names)) continue;
     const isEligible =
       node?.status.state === "ready" &&
       node.spec.Availability === "active" &&
@@ -67,9 +66,20 @@ export function inheritVolumeBindings(
     if (isEligible) volumeBindings[slot] = binding;
     else if (binding.nodeId !== "") skipped.add(binding.hostname);
   }
-  const warning = `An earlier service ${spec.Name} left volume data on nodes that cannot run this one: ${[...skipped].join(", ")}. The affected replicas start without that data`;
+  const warning = `An earlier service ${spec.Name} left volume data on nodes that cannot run this one: ${[...skipped].join(", ")}. The affected replicas wait for that data, unless its node was removed`;
   return {
     row: Object.keys(volumeBindings).length === 0 ? {} : { volumeBindings },
     warnings: skipped.size === 0 ? [] : [warning],
   };
+}
+
+function listNamedVolumes(spec: ServiceSpec): readonly string[] {
+  return listSlotStorageTemplates({ spec }, { slot: 1, spec: spec.TaskTemplate }).flatMap(
+    ({ kind, localName }) => (kind === "named" ? [localName] : []),
+  );
+}
+
+function mayHoldAny({ volumes, isPartial }: VolumeInventory, names: readonly string[]): boolean {
+  if (isPartial === true || names.some((name) => name.includes("{{"))) return true;
+  return volumes.some(({ localName }) => names.includes(localName));
 }

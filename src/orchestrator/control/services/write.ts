@@ -10,6 +10,7 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { buildNewService, omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
 import { checkOwner } from "../ownership.ts";
 import type { Transaction } from "../transaction.ts";
+import { releaseServiceVolumes } from "../volumes/remove.ts";
 import { checkAutoscaling } from "./autoscaling.ts";
 import { checkServiceSpec } from "./checks.ts";
 import {
@@ -92,6 +93,7 @@ export function applyServiceUpdate(
 export function deleteService(tx: Transaction, row: ServiceRow): void {
   checkOwner("service", row.spec);
   retainVolumeBindings(tx, row);
+  releaseServiceVolumes(tx, row);
   tx.remove("services", row.id);
 }
 

@@ -1,3 +1,4 @@
+import type { RowInput } from "../../../model/index.ts";
 import {
   formatVolumeReference,
   isSameMachine,
@@ -5,7 +6,7 @@ import {
   toVolumeNodeRef,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
-import { omitStoreMetadata } from "../../plan/index.ts";
+import { evictTask, isAbsentFromNode, isRunning, omitStoreMetadata } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
@@ -14,10 +15,10 @@ import { listBoundSlots, listVolumeTasks } from "./references.ts";
 /**
  * Binds volumes, and the slots that mount them, to a node that has their data. Each volume's
  * generation increases by one, and its data on the previous node becomes a stale copy. Throws if a
- * task uses one of the volumes.
+ * task is running with one of the volumes on a node that is up.
  */
 export function rebindVolumes(tx: Transaction, rows: readonly VolumeRow[], node: NodeRow): void {
-  const { view, now } = tx;
+  const { view } = tx;
   const binding = { ...toVolumeNodeRef(node.id, node), index: view.index };
   for (const service of listRows(view.services)) {
     const slots = rows.flatMap((row) => listBoundSlots(view, service, row));
@@ -27,18 +28,8 @@ export function rebindVolumes(tx: Transaction, rows: readonly VolumeRow[], node:
     tx.put("services", { ...omitStoreMetadata(service), volumeBindings });
   }
   for (const row of rows) {
-    const [user] = listVolumeTasks(view, row);
-    if (user !== undefined && view.nodes.get(user.nodeId)?.status.state === "ready")
-      throw createPreconditionError(
-        `volume ${formatVolumeReference(row)} is in use by service ${user.serviceName}`,
-      );
-    const { staleCopies = [], ...rest } = omitStoreMetadata(row);
-    const { nodeId = "", agentId = "", hostname = "" } = row.binding ?? {};
-    const previous = nodeId === "" ? [] : [{ nodeId, agentId, hostname, since: now }];
-    const copies = [
-      ...staleCopies.filter((copy) => view.nodes.get(copy.nodeId) !== undefined),
-      ...previous,
-    ].filter((copy) => !isSameMachine(copy, binding));
+    const { staleCopies = [], ...rest } = detachVolume(tx, row);
+    const copies = staleCopies.filter((copy) => !isSameMachine(copy, binding));
     tx.put("volumes", {
       ...rest,
       binding,
@@ -47,4 +38,28 @@ export function rebindVolumes(tx: Transaction, rows: readonly VolumeRow[], node:
       ...(copies.length > 0 && { staleCopies: copies }),
     });
   }
+}
+
+/**
+ * Stops the tasks that wait for a volume's data or are out of reach, and returns the row without a
+ * node. Any data on that node becomes a stale copy, except for a bind mount's directory.
+ */
+export function detachVolume(tx: Transaction, row: VolumeRow): RowInput<VolumeRow> {
+  const { view, now } = tx;
+  const node = view.nodes.get(row.binding?.nodeId ?? "");
+  const isMissing = node !== undefined && isAbsentFromNode(row, node);
+  for (const task of listVolumeTasks(view, row)) {
+    if (node?.status.state === "ready" && !isMissing && isRunning(task))
+      throw createPreconditionError(
+        `volume ${formatVolumeReference(row)} is in use by service ${task.serviceName}; stop it first, or use kvorum volume move`,
+      );
+    tx.put("tasks", omitStoreMetadata(evictTask(task, now)));
+  }
+  const { binding, data: _data, staleCopies = [], ...rest } = omitStoreMetadata(row);
+  const copies = staleCopies.filter(({ nodeId }) => view.nodes.get(nodeId) !== undefined);
+  if (binding?.nodeId && !isMissing && row.spec.HostPath === undefined) {
+    const { nodeId, agentId, hostname } = binding;
+    copies.push({ nodeId, agentId, hostname, since: now });
+  }
+  return copies.length === 0 ? rest : { ...rest, staleCopies: copies };
 }

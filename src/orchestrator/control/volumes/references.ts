@@ -1,17 +1,20 @@
 import {
   findVolumes,
   formatVolumeReference,
+  getServiceView,
   getVolumeLocalName,
   isSameMachine,
-  listPersistentVolumes,
+  isVolumeHeld,
   listSlotStorage,
+  type NodeRow,
   type ServiceRow,
   type TaskRow,
+  toVolumeNodeRef,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isTaskScheduled, isTaskTerminal } from "../../plan/index.ts";
-import { createBadRequestError, createNotFoundError } from "../errors.ts";
+import { isTaskScheduled, isTaskTerminal, usesVolumes } from "../../plan/index.ts";
+import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { listRows } from "../references.ts";
 
 /** Resolves a user's reference to a volume. Throws if there is no match or more than one. */
@@ -61,16 +64,73 @@ export function listVolumeServices(view: WorkloadStateView, row: VolumeRow): rea
   return listRows(view.services).filter(
     (service) =>
       running.has(service.id) ||
-      refersToVolumeObject(service, row) ||
+      listDeclaredVolumes(view, service).some(({ id }) => id === row.id) ||
       listBoundSlots(view, service, row).length > 0,
   );
 }
 
-function refersToVolumeObject({ spec }: ServiceRow, row: VolumeRow): boolean {
-  if (spec.TaskTemplate.Volumes === undefined) return false;
-  const name = row.spec.Name.toLowerCase();
-  const slot = Number(/-(\d+)$/.exec(name)?.[1] ?? 0) + 1;
-  return listPersistentVolumes({ slot, spec: spec.TaskTemplate }).some(
-    ({ volumeName }) => volumeName.toLowerCase() === name,
+/** Like `listVolumeServices`, but for all volumes at once. The keys are volume IDs. */
+export function indexVolumeServices(
+  view: WorkloadStateView,
+): ReadonlyMap<string, readonly ServiceRow[]> {
+  const byPlace = new Map(
+    listRows(view.volumes).map((row) => [`${row.binding?.nodeId} ${getVolumeLocalName(row)}`, row]),
   );
+  const users = new Map<string, ServiceRow[]>();
+  for (const service of listRows(view.services)) {
+    const spec = service.spec.TaskTemplate;
+    if (!usesVolumes(service, { slot: 1, spec })) continue;
+    const slots = [
+      ...Object.entries(service.volumeBindings ?? {}).map(([slot, { nodeId }]) => ({
+        slot: Number(slot),
+        nodeId,
+        spec,
+        serviceId: service.id,
+      })),
+      ...view.tasksOfService(service.id).filter((task) => !isTaskTerminal(task)),
+    ];
+    const mounted = slots.flatMap((task) =>
+      listSlotStorage(service, task, view.nodes.get(task.nodeId)).flatMap(
+        ({ localName }) => byPlace.get(`${task.nodeId} ${localName}`) ?? [],
+      ),
+    );
+    for (const { id } of new Set([...mounted, ...listDeclaredVolumes(view, service)]))
+      users.set(id, [...(users.get(id) ?? []), service]);
+  }
+  return users;
+}
+
+function listDeclaredVolumes(view: WorkloadStateView, { spec }: ServiceRow): readonly VolumeRow[] {
+  return getServiceView(spec).task.storage.flatMap((storage) => {
+    if (storage.kind !== "persistent") return [];
+    const { volumeName, perSlot } = storage;
+    if (!perSlot) return view.volumes.get(view.idOf("volumes", volumeName) ?? "") ?? [];
+    return view
+      .volumesWithPrefix(volumeName)
+      .filter((row) => /^-\d+$/.test(row.spec.Name.slice(volumeName.length)));
+  });
+}
+
+/** Returns the volume whose data, or stale copy, has this name on a node. */
+export function findVolumeOnNode(
+  view: WorkloadStateView,
+  localName: string,
+  node: NodeRow,
+): VolumeRow | undefined {
+  const ref = toVolumeNodeRef(node.id, node);
+  return listRows(view.volumes).find(
+    (row) =>
+      getVolumeLocalName(row) === localName &&
+      [row.binding ?? [], row.staleCopies ?? []].flat().some((place) => isSameMachine(place, ref)),
+  );
+}
+
+/** Throws if a volume is being removed, or is held by another operation. */
+export function checkVolumeIsIdle(row: VolumeRow, now: number): void {
+  const subject = `volume ${formatVolumeReference(row)}`;
+  if (row.removing === true) throw createPreconditionError(`${subject} is being removed`);
+  if (isVolumeHeld(row, now))
+    throw createPreconditionError(
+      `${subject} is held for ${row.hold?.reason}; try again afterwards`,
+    );
 }

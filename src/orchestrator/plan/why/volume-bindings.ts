@@ -1,88 +1,121 @@
-import { isTaskNodeUnreachable, type TaskRow } from "../../../model/workload/index.ts";
+import {
+  formatVolumeReference,
+  getVolumeLocalName,
+  isTaskNodeUnreachable,
+  listPersistentVolumes,
+  listSlotStorage,
+  type ServiceRow,
+  type TaskRow,
+  type VolumeNodeRef,
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
 import type { NodeLoadTracker } from "../node-loads.ts";
 import { needsScheduling } from "../place.ts";
-import { groupBySlot, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
+import { getSlotKey, groupBySlot, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { toSchedulingState } from "../task-requirements.ts";
-import { resolveVolumeClaims } from "../volume-objects.ts";
-import {
-  findSlotVolumeNode,
-  hasPersistentVolumes,
-  requiresLocalVolumeNode,
-  resolveVolumeNode,
-} from "../volumes.ts";
+import { VolumeRegistry } from "../volume-objects.ts";
+import { locateTaskData } from "../volume-placement.ts";
+import { requiresLocalVolumeNode, resolveVolumeNode, usesVolumes } from "../volumes.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
 
-/**
- * Generates explanations for tasks that are waiting for the node on which their volumes are stored.
- */
+/** Suggests remedies for tasks that wait for their data. Each says if it gives up that data. */
 export class VolumeBindingExplainer {
   readonly #view: WorkloadStateView;
   readonly #now: number;
   readonly #slotsByService = new Map<string, ReadonlyMap<SlotKey, SlotTaskList>>();
+  #registry: VolumeRegistry | undefined;
 
   constructor(view: WorkloadStateView, now: number) {
     this.#view = view;
     this.#now = now;
   }
 
-  /** Returns how to unblock a task, or `undefined` if it is not waiting for a bound node. */
+  /** Returns how to unblock a task, or `undefined` if it is not waiting for its data. */
   remediesFor(task: TaskRow, nodeLoads: NodeLoadTracker): readonly string[] | undefined {
-    if (needsScheduling(task) && hasPersistentVolumes(task.spec)) {
-      const remedies = this.#suggestForVolumeObjects(task, nodeLoads);
-      if (remedies !== undefined) return remedies;
-    }
     const { services, nodes } = this.#view;
     const service = services.get(task.serviceId);
-    if (
-      service === undefined ||
-      !shouldTaskRun(task) ||
-      isTaskTerminal(task) ||
-      !requiresLocalVolumeNode(service, task)
-    )
-      return undefined;
-    if (!needsScheduling(task) && !isTaskNodeUnreachable(task, nodes.get(task.nodeId)))
-      return undefined;
+    if (service === undefined || !shouldTaskRun(task) || isTaskTerminal(task)) return undefined;
+    if (!needsScheduling(task)) {
+      const node = nodes.get(task.nodeId);
+      if (!isTaskNodeUnreachable(task, node) || !requiresLocalVolumeNode(service, task))
+        return undefined;
+      return [suggestRelease(service, task, node?.description?.Hostname ?? task.nodeId)];
+    }
+    if (!usesVolumes(service, task)) return undefined;
+    const volumes = this.#getRegistry();
     const slot = this.#getSlot(task);
-    const dataNode = findSlotVolumeNode(service, task.slot, slot, {
-      findNode: (id) => nodes.get(id),
-      now: this.#now,
-    });
-    if (dataNode === undefined) return undefined;
-    const command = `kvorum service release ${service.spec.Name}.${task.slot}`;
-    const release = `To start it on another node, without the data on ${dataNode.hostname}, run: ${command}`;
-    if (!needsScheduling(task)) return [release];
-    const host = resolveVolumeNode(dataNode, nodeLoads);
-    return host === undefined
-      ? [release]
-      : [
-          ...suggestSchedulingFixes(task, [host], toSchedulingState(this.#view, nodeLoads)),
-          release,
-        ];
-  }
-
-  #suggestForVolumeObjects(
-    task: TaskRow,
-    nodeLoads: NodeLoadTracker,
-  ): readonly string[] | undefined {
-    const { volumes, idOf } = this.#view;
-    const claims = resolveVolumeClaims(task, (name) => volumes.get(idOf("volumes", name) ?? ""));
-    if ("error" in claims) return [`Create the volume, or use another one: ${claims.error}`];
-    if (claims.dataNode === undefined) return undefined;
-    const host = resolveVolumeNode(claims.dataNode, nodeLoads);
+    const data = locateTaskData({ service, slot, volumes, nodeLoads, now: this.#now }, task);
+    if (data.kind === "blocked") return data.remedies;
+    if (data.kind === "none" || task.slot === 0) return undefined;
+    const host = resolveVolumeNode(data.node, nodeLoads);
     return [
       ...(host === undefined
         ? []
         : suggestSchedulingFixes(task, [host], toSchedulingState(this.#view, nodeLoads))),
-      `To start it on another node, without the data on ${claims.dataNode.hostname}, remove its volumes and create them again`,
+      ...this.#suggestOtherNode(service, task, data.node, host?.node.status.state === "ready"),
     ];
   }
 
-  #getSlot({ serviceId, slot }: TaskRow): SlotTaskList {
+  #suggestOtherNode(
+    service: ServiceRow,
+    task: TaskRow,
+    node: VolumeNodeRef,
+    isReachable: boolean,
+  ): readonly string[] {
+    const volumes = this.#getRegistry();
+    const declared = listPersistentVolumes(task).flatMap(
+      (one) => volumes.find(one.volumeName) ?? [],
+    );
+    const mounted = listSlotStorage(service, task).flatMap(
+      ({ localName }) => volumes.findPlace(localName, node)?.row ?? [],
+    );
+    const rows = [...declared, ...mounted].filter(({ binding }) => binding !== undefined);
+    const names = rows.map(formatVolumeReference).join(" ");
+    const remedies: string[] = [];
+    if (isReachable && rows[0] !== undefined && rows.every(({ spec }) => !spec.HostPath))
+      remedies.push(
+        `To move its data, run: kvorum volume move ${formatVolumeReference(rows[0])} NODE`,
+      );
+    if (!isReachable && rows[0] !== undefined) {
+      const copies = volumes.inventories
+        .list("localName", getVolumeLocalName(rows[0]))
+        .filter(({ nodeId }) => nodeId !== node.nodeId)
+        .slice(0, MAX_NODES_IN_EXPLANATION)
+        .map(({ nodeId }) => this.#view.nodes.get(nodeId)?.description?.Hostname ?? nodeId);
+      const where =
+        copies.length === 0 ? "" : ` (a volume of that name is on ${copies.join(", ")})`;
+      remedies.push(
+        `If another node has its data${where}, run: kvorum volume adopt --node NODE ${names}`,
+      );
+    }
+    if (declared.length === 0) return [...remedies, suggestRelease(service, task, node.hostname)];
+    const all = [...new Set([...declared, ...mounted].map(formatVolumeReference))].join(" ");
+    return [
+      ...remedies,
+      `To start it with empty volumes, without the data on ${node.hostname}, run: kvorum volume adopt --empty --node NODE ${all}`,
+    ];
+  }
+
+  #getRegistry(): VolumeRegistry {
+    if (this.#registry !== undefined) return this.#registry;
+    this.#registry = new VolumeRegistry();
+    this.#registry.isTracking = true;
+    for (const [id, row] of this.#view.volumes.entries()) this.#registry.put(id, row);
+    for (const [id, node] of this.#view.nodes.entries()) this.#registry.inventories.put(id, node);
+    return this.#registry;
+  }
+
+  #getSlot(task: TaskRow): SlotTaskList {
+    const { serviceId } = task;
     const slots =
       this.#slotsByService.get(serviceId) ?? groupBySlot(this.#view.tasksOfService(serviceId));
     this.#slotsByService.set(serviceId, slots);
-    return slots.get(slot) ?? [];
+    return slots.get(getSlotKey(task)) ?? [];
   }
+}
+
+function suggestRelease({ spec }: ServiceRow, { slot }: TaskRow, hostname: string): string {
+  return `To start it on another node, without the data on ${hostname}, run: kvorum service release ${spec.Name}.${slot}`;
 }

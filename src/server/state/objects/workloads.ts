@@ -4,6 +4,7 @@ import type {
   NodeRow,
   TaskRow,
   TaskState,
+  VolumeRow,
   WorkloadRows,
   WorkloadTable,
 } from "../../../model/workload/index.ts";
@@ -37,10 +38,12 @@ export const WORKLOAD_TABLE_DEFINITIONS: {
   },
   services: {
     ...byName,
-    groups: ({ spec, endpoint }) =>
-      [...(spec.EndpointSpec?.Ports ?? []), ...(endpoint?.ports ?? [])].flatMap(
+    groups: ({ spec, endpoint, searchedPaths }) => [
+      ...[...(spec.EndpointSpec?.Ports ?? []), ...(endpoint?.ports ?? [])].flatMap(
         ({ PublishedPort }) => (PublishedPort ? [["port", String(PublishedPort)] as const] : []),
       ),
+      ...(searchedPaths ? [["search", "paths"] as const] : []),
+    ],
     toJournalEvents: listServiceEvents,
   },
   tasks: {
@@ -61,12 +64,17 @@ export const WORKLOAD_TABLE_DEFINITIONS: {
   configs: byName,
   volumes: {
     ...byName,
-    groups: ({ binding }) => (binding?.nodeId ? [["node", binding.nodeId]] : []),
+    groups: (row) => listVolumeNodeIds(row).map((nodeId) => ["node", nodeId] as const),
   },
   endpoints: byName,
   routes: byName,
   resources: RESOURCE_TABLE,
 };
+
+/** Returns the IDs of the nodes whose assignments include a volume. */
+export function listVolumeNodeIds({ binding, staleCopies = [] }: VolumeRow): readonly string[] {
+  return [...new Set([binding, ...staleCopies].flatMap((place) => place?.nodeId || []))];
+}
 
 function validateTask(value: unknown, path: string): void {
   const row = expectObject(value, path);

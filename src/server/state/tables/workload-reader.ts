@@ -187,7 +187,16 @@ export class WorkloadReader {
       "node",
       nodeId,
     );
-    const volumes = bound.length === 0 ? {} : { volumes: bound };
+    const searchedPaths = listRowsByIndexGroup(
+      { rows: objects.rows.services, groups: objects.groups },
+      "services",
+      "search",
+      "paths",
+    ).flatMap((service) => service.searchedPaths ?? []);
+    const volumes = {
+      ...(bound.length > 0 && { volumes: bound }),
+      ...(searchedPaths.length > 0 && { searchedPaths: [...new Set(searchedPaths)].sort() }),
+    };
     const changed = held === undefined ? undefined : objects.history.changedSince(nodeId, since);
     if (changed === undefined) {
       const tasks = listRowsByIndexGroup(taskTables(objects), "tasks", "node", nodeId).filter(

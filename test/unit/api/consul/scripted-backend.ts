@@ -200,6 +200,7 @@ const DEFAULTS: Required<Script> = {
   }),
   "Service.Describe": rejectAsNotFound,
   "Service.CountReplicas": () => ({ value: [] }),
+  "Volume.List": () => ({ value: { volumes: [], incompleteNodes: [] } }),
   "Workload.Explain": rejectAsNotFound,
   "Workload.ExplainPort": rejectAsNotFound,
   "Cluster.Inventory": () => ({ value: { nodes: [], networks: [] } }),

@@ -89,6 +89,7 @@ function createDraft(
     silentAgents: () => new Set(),
     findUnmetDependency: () => unmetDependency,
     newId: () => `new${ids++}`,
+    newVolumeId: () => "volume",
     nextRun: () => NOW,
   };
   return new ServiceDraft(context, state, service, index);

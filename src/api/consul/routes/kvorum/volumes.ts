@@ -1,4 +1,5 @@
 import type { Route } from "../../route.ts";
+import { volumeObjectRoutes } from "./volume-objects.ts";
 
 /** Routes for the volumes of all front ends. */
-export const volumeRoutes: readonly Route[] = [];
+export const volumeRoutes: readonly Route[] = [...volumeObjectRoutes];

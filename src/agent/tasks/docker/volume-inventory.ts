@@ -1,0 +1,290 @@
+import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
+import {
+  type Clock,
+  type FileSystem,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import type { Scope } from "../../../lib/util/scope.ts";
+import {
+  ENGINE_VOLUME_LABELS,
+  type EngineVolume,
+  getVolumeLocalName,
+  isNodeLocalDriver,
+  MAX_REPORTED_VOLUMES,
+  MAX_VOLUME_LABEL_LENGTH,
+  type NodeAssignments,
+  type PathState,
+  type VolumeInventory,
+} from "../../../model/workload/index.ts";
+import type { TaskDispatcherClient } from "../interfaces.ts";
+import { LABEL_TASK_ID } from "../labels.ts";
+import {
+  VOLUME_SCAN_DEBOUNCE_MS,
+  VOLUME_SCAN_INTERVAL_MS,
+  VOLUME_SCAN_RETRY_MS,
+  VOLUME_SIZE_PAUSE_FACTOR,
+  VOLUME_SIZE_TIMEOUT_MS,
+} from "../limits.ts";
+import { getObjectField } from "./container-state.ts";
+import { wrapDockerErrors } from "./errors.ts";
+
+export interface VolumeInventoryOptions {
+  readonly engine: DockerClient;
+  readonly nodeId: string;
+  readonly port: Pick<TaskDispatcherClient, "report">;
+  readonly files: Pick<FileSystem, "size" | "list">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Omits a volume from the inventory, such as an unfinished copy. */
+  readonly isHidden?: ((localName: string) => boolean) | undefined;
+}
+
+/** The name that Docker gives to an anonymous volume. */
+const ANONYMOUS_NAME = /^[0-9a-f]{64}$/;
+
+/**
+ * Tells the leader which volumes this node's engine holds, whenever they change, and their sizes
+ * from time to time.
+ */
+export class VolumeInventoryReporter {
+  readonly #options: VolumeInventoryOptions;
+  readonly #signal: AbortSignal;
+  #assignedNames: ReadonlySet<string> = new Set();
+  #searchedPaths: readonly string[] = [];
+  /** The volumes in which files have been seen. They are not listed again. */
+  #withFiles = new Set<string>();
+  #scanned: Pick<VolumeInventory, "volumes" | "isPartial"> | undefined;
+  /** The inventory that the leader has confirmed. */
+  #stored: VolumeInventory | undefined;
+  #running: Promise<void> = Promise.resolve();
+  #queued: Promise<void> | undefined;
+  #timer: Disposable | undefined;
+  #timerDueAt = Number.POSITIVE_INFINITY;
+  #measureAt = 0;
+
+  constructor(scope: Scope, options: VolumeInventoryOptions) {
+    const { engine, clock } = options;
+    this.#options = options;
+    this.#signal = scope.signal;
+    scope.defer(() => this.#timer?.[Symbol.dispose]());
+    scope.spawn("volume events", (signal) =>
+      followDockerEvents(engine, {
+        clock,
+        signal,
+        filters: { type: ["volume"] },
+        onEvent: () => this.#refreshWithin(VOLUME_SCAN_DEBOUNCE_MS),
+        onConnected: () => this.#refreshWithin(0),
+        onLost: () => undefined,
+      }),
+    );
+    scope.spawn("volume sizes", (signal) => this.#measureSizes(signal));
+    this.#refreshWithin(0);
+  }
+
+  /** Takes note of the node's volume objects, and of the directories that the leader asks about. */
+  follow({
+    volumes = [],
+    searchedPaths = [],
+  }: Pick<NodeAssignments, "volumes" | "searchedPaths">): void {
+    const names = new Set(volumes.map(getVolumeLocalName));
+    const isNewAnonymous = (name: string): boolean =>
+      ANONYMOUS_NAME.test(name) && !this.#assignedNames.has(name);
+    if ([...names].some(isNewAnonymous) || !deepEqual(searchedPaths, this.#searchedPaths))
+      this.#refreshWithin(0);
+    this.#assignedNames = names;
+    this.#searchedPaths = searchedPaths;
+  }
+
+  /**
+   * Lists the volumes again, and resolves once the leader has the result or the attempt has failed.
+   * A failed attempt is repeated in the background.
+   */
+  refresh(): Promise<void> {
+    this.#queued ??= this.#running.then(() => {
+      this.#queued = undefined;
+      this.#running = this.#report();
+      return this.#running;
+    });
+    return this.#queued;
+  }
+
+  #refreshWithin(ms: number): void {
+    const { clock } = this.#options;
+    if (this.#signal.aborted || this.#timerDueAt <= clock.now() + ms) return;
+    this.#timer?.[Symbol.dispose]();
+    this.#timerDueAt = clock.now() + ms;
+    this.#timer = clock.after(ms, () => {
+      this.#timerDueAt = Number.POSITIVE_INFINITY;
+      void this.refresh();
+    });
+  }
+
+  async #report(): Promise<void> {
+    const { port, nodeId } = this.#options;
+    if (this.#signal.aborted) return;
+    // While the engine is unavailable, its volumes stay as they were.
+    const isScanned = await this.#attempt(async () => {
+      this.#scanned = await this.#scan();
+    });
+    const scanned = this.#scanned;
+    const isSent = await this.#attempt(async () => {
+      if (scanned === undefined) return;
+      const inventory = { ...scanned, ...(await this.#searchPaths()) };
+      if (deepEqual(inventory, this.#stored)) return;
+      if (!deepEqual(inventory.volumes, this.#stored?.volumes)) this.#measureAt = 0;
+      this.#stored = undefined;
+      const { hasInventory } = await port.report({ nodeId, statuses: [], inventory });
+      if (hasInventory === true) this.#stored = inventory;
+    });
+    // A node without an engine learns of one through the event stream.
+    const mustRetry = scanned !== undefined && !(isScanned && isSent && this.#stored);
+    this.#refreshWithin(mustRetry ? VOLUME_SCAN_RETRY_MS : VOLUME_SCAN_INTERVAL_MS);
+  }
+
+  async #attempt(step: () => Promise<void>): Promise<boolean> {
+    try {
+      await step();
+      return true;
+    } catch (error) {
+      crashOnBug(error);
+      this.#options.logger.debug("Failed to report the volumes of this node; retrying", {
+        error: getErrorMessage(error),
+      });
+      return false;
+    }
+  }
+
+  async #scan(): Promise<Pick<VolumeInventory, "volumes" | "isPartial">> {
+    const listed = await this.#listVolumes("/volumes");
+    if (listed === undefined) return { volumes: [], isPartial: true };
+    const isAssigned = (volume: JsonObject): boolean => this.#assignedNames.has(getName(volume));
+    const all = listed
+      .filter((volume) => isAssigned(volume) || !ANONYMOUS_NAME.test(getName(volume)))
+      .filter((volume) => holdsLastingData(volume) && !this.#options.isHidden?.(getName(volume)))
+      .sort((a, b) => Number(isAssigned(b)) - Number(isAssigned(a)) || compareNames(a, b));
+    const kept = all.slice(0, MAX_REPORTED_VOLUMES).sort(compareNames);
+    const empty = await this.#listEmpty(kept);
+    return {
+      volumes: kept.map((volume) => toEngineVolume(volume, empty.has(getName(volume)))),
+      ...(all.length > kept.length && { isPartial: true }),
+    };
+  }
+
+  /** Returns the names of the volumes that have no container and, as far as the agent can see, no files. */
+  async #listEmpty(volumes: readonly JsonObject[]): Promise<ReadonlySet<string>> {
+    const identify = (volume: JsonObject): string => `${getName(volume)} ${volume["CreatedAt"]}`;
+    const known = this.#withFiles;
+    this.#withFiles = new Set(volumes.map(identify).filter((key) => known.has(key)));
+    const unknown = volumes.filter((volume) => !known.has(identify(volume)) && !hasOptions(volume));
+    const empty = new Set<string>();
+    if (unknown.length === 0) return empty;
+    const filters = encodeURIComponent(JSON.stringify({ dangling: ["true"] }));
+    const unused = new Set((await this.#listVolumes(`/volumes?filters=${filters}`))?.map(getName));
+    for (const volume of unknown.filter((one) => unused.has(getName(one)))) {
+      const state = await this.#inspectPath(String(volume["Mountpoint"]));
+      if (state === "empty") empty.add(getName(volume));
+      else this.#withFiles.add(identify(volume));
+    }
+    return empty;
+  }
+
+  /** Returns `undefined` if a socket proxy forbids the request. */
+  async #listVolumes(path: string, timeoutMs?: number): Promise<readonly JsonObject[] | undefined> {
+    const call = { method: "GET", path, signal: this.#signal, ...(timeoutMs && { timeoutMs }) };
+    const response = await wrapDockerErrors(() => this.#options.engine.object(call), {
+      ignoredStatuses: [403, 404, 501],
+    });
+    const volumes = response?.["Volumes"];
+    return response && (isJsonArray(volumes) ? volumes.filter(isJsonObject) : []);
+  }
+
+  async #searchPaths(): Promise<Pick<VolumeInventory, "paths">> {
+    const paths: Record<string, PathState> = {};
+    for (const path of this.#searchedPaths) paths[path] = await this.#inspectPath(path);
+    return Object.keys(paths).length === 0 ? {} : { paths };
+  }
+
+  /** A file, and a directory that the agent may not read, both count as data. */
+  async #inspectPath(path: string): Promise<PathState> {
+    const { files } = this.#options;
+    try {
+      if ((await files.size(path)) === undefined) return "absent";
+      return (await files.list(path)).length === 0 ? "empty" : "data";
+    } catch (error) {
+      crashOnBug(error);
+      return "data";
+    }
+  }
+
+  /** The engine visits every file to measure a volume, so the pauses grow with the time it takes. */
+  async #measureSizes(signal: AbortSignal): Promise<void> {
+    const { clock, port, nodeId } = this.#options;
+    for (let pauseMs = 0; !signal.aborted; ) {
+      await sleepUnlessAborted(clock, Math.max(VOLUME_SCAN_RETRY_MS, pauseMs), signal);
+      pauseMs = 0;
+      const names = new Set(this.#stored?.volumes.map(({ localName }) => localName));
+      const startedAt = clock.now();
+      if (signal.aborted || names.size === 0 || startedAt < this.#measureAt) continue;
+      this.#measureAt = startedAt + VOLUME_SCAN_INTERVAL_MS;
+      await this.#attempt(async () => {
+        const measured = await this.#listVolumes("/system/df?type=volume", VOLUME_SIZE_TIMEOUT_MS);
+        const volumeSizes = (measured ?? [])
+          .map((one) => ({
+            localName: getName(one),
+            bytes: Number(getObjectField(one, "UsageData")["Size"]),
+          }))
+          .filter(({ localName, bytes }) => names.has(localName) && bytes >= 0);
+        await port.report({ nodeId, statuses: [], volumeSizes });
+      });
+      pauseMs = (clock.now() - startedAt) * VOLUME_SIZE_PAUSE_FACTOR;
+    }
+  }
+}
+
+function getName(volume: JsonObject): string {
+  return String(volume["Name"]);
+}
+
+function compareNames(a: JsonObject, b: JsonObject): number {
+  return getName(a) < getName(b) ? -1 : 1;
+}
+
+function hasOptions(volume: JsonObject): boolean {
+  return Object.keys(getObjectField(volume, "Options")).length > 0;
+}
+
+/** Reports whether a volume keeps data on this node beyond the end of a task. */
+function holdsLastingData(volume: JsonObject): boolean {
+  const type = String(getObjectField(volume, "Options")["type"] ?? "");
+  const isScratch = getObjectField(volume, "Labels")[LABEL_TASK_ID] !== undefined;
+  return isNodeLocalDriver(String(volume["Driver"]), type) && !isScratch;
+}
+
+function toEngineVolume(volume: JsonObject, isEmpty: boolean): EngineVolume {
+  const labels = getObjectField(volume, "Labels");
+  const read = (key: string): string => String(labels[key] ?? "").slice(0, MAX_VOLUME_LABEL_LENGTH);
+  const readNumber = (key: string): number => Number(/^\d{1,9}$/.exec(read(key))?.[0] ?? 0);
+  const project = read("com.docker.compose.project");
+  const stack = read("com.docker.stack.namespace");
+  const fields = {
+    id: read(ENGINE_VOLUME_LABELS.id),
+    // A claim finds its data by this name, and must never get a host directory that way.
+    name: hasOptions(volume) ? "" : read(ENGINE_VOLUME_LABELS.name),
+    owner:
+      read(ENGINE_VOLUME_LABELS.owner) ||
+      (project && `project ${project}`) ||
+      (stack && `stack ${stack}`),
+    generation: readNumber(ENGINE_VOLUME_LABELS.generation),
+    service: read(ENGINE_VOLUME_LABELS.service),
+    slot: readNumber(ENGINE_VOLUME_LABELS.slot),
+    target: read(ENGINE_VOLUME_LABELS.target),
+    isEmpty,
+  };
+  const present = Object.entries(fields).filter(([, value]) => Boolean(value));
+  return { localName: getName(volume), ...Object.fromEntries(present) };
+}

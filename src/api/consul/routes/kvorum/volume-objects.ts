@@ -1,0 +1,87 @@
+import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
+import { unwrapControlResult, type VolumeList } from "../../../../model/workload/index.ts";
+
+import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { jsonResponse } from "../../route-response.ts";
+
+const VOLUME = pathParam("name", "The volume's name, `NAME@NODE`, ID or ID prefix");
+
+/** Routes that list, adopt and delete volumes. */
+export const volumeObjectRoutes: readonly Route[] = [
+  {
+    method: "GET",
+    path: "/v1/volumes",
+    description: "List the volumes of all nodes, with stale copies and unmanaged volumes",
+    parameters: WRITE_PARAMETERS,
+    body: NO_BODY,
+    responses: { 200: "`volumes`, and the `incompleteNodes` that may hold more" },
+    handle: async (call, context) => jsonResponse(JSON.stringify(await listVolumes(call, context))),
+  },
+  {
+    method: "GET",
+    path: "/v1/volume/info/*name",
+    description: "Read a volume and its stale copies",
+    parameters: [VOLUME, ...WRITE_PARAMETERS],
+    body: NO_BODY,
+    responses: { 200: "A list with one entry for each copy", 404: "No volume matches" },
+    async handle(call, context) {
+      const { volumes } = await listVolumes(call, context);
+      const named = volumes.filter(({ name, localName, node }) =>
+        [name, localName, `${name}@${node}`, `${localName}@${node}`].includes(call.name),
+      );
+      const found = named.length > 0 ? named : volumes.filter(({ id }) => id.startsWith(call.name));
+      if (found.length === 0 || call.name === "")
+        throw new KvorumError("not-found", `volume ${call.name} not found`);
+      return jsonResponse(JSON.stringify(found));
+    },
+  },
+  {
+    method: "POST",
+    path: "/v1/volume/adopt",
+    description: "Choose the node whose copy of some volumes is live",
+    parameters: [
+      queryParam("name", "text", "A volume, or a directory that a service waits for. Repeatable"),
+      queryParam("node", "text", "The node. Optional if only one has the volume"),
+      queryParam("from", "text", "For a claim, the name of the engine's volume to adopt"),
+      queryParam("empty", "presence", "Start without the data"),
+      ...WRITE_PARAMETERS,
+    ],
+    body: NO_BODY,
+    responses: { 200: "The `name` and `node` of each volume", 409: "Nothing was changed" },
+    async handle(call, context) {
+      const targets = call.query.all("name");
+      if (targets.length === 0) throw new BadRequestError('Missing "name": the volume to adopt');
+      const result = await context.backend.call("Volume.Adopt", {
+        targets,
+        node: call.query.get("node") || undefined,
+        from: call.query.get("from") || undefined,
+        empty: call.query.has("empty"),
+        options: parseWriteOptions(call, context),
+      });
+      return jsonResponse(JSON.stringify(unwrapControlResult(result)));
+    },
+  },
+  {
+    method: "DELETE",
+    path: "/v1/volume/info/*name",
+    description: "Delete a volume with its data, or the stale copy `NAME@NODE`",
+    parameters: [VOLUME, ...WRITE_PARAMETERS],
+    body: NO_BODY,
+    responses: {
+      200: "The `name` and `node`. The node deletes the data afterwards",
+      409: "The volume is in use",
+    },
+    async handle(call, context) {
+      const options = parseWriteOptions(call, context);
+      const result = await context.backend.call("Volume.Remove", { target: call.name, options });
+      return jsonResponse(JSON.stringify(unwrapControlResult(result)));
+    },
+  },
+];
+
+async function listVolumes(call: HttpApiRequest, context: RouteContext): Promise<VolumeList> {
+  const options = parseWriteOptions(call, context);
+  return unwrapControlResult(await context.backend.call("Volume.List", { options }));
+}

@@ -1,0 +1,200 @@
+// The commands that list, adopt and delete volumes.
+import { type CallOptions, StatusError } from "../../api/client/index.ts";
+import type { VolumeChange, VolumeDetails, VolumeList } from "../../model/workload/index.ts";
+import { failCommand, reportCommandError } from "../command-helpers.ts";
+import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
+import { compareNaturally, truncateId } from "../docker/display.ts";
+import { LIST_FLAGS, type ListRow, printList } from "../docker/format.ts";
+import { formatBinaryBytes } from "../docker/pretty/values.ts";
+import { FlagError } from "../flags.ts";
+
+const FILTERS: Readonly<Record<string, (volume: VolumeDetails, value: string) => boolean>> = {
+  name: ({ name }, value) => name.includes(value),
+  node: ({ node, nodeId }, value) => node === value || nodeId === value,
+  state: ({ state }, value) => state === value,
+  service: ({ services }, value) => services.includes(value),
+};
+
+export const volumeListCommand: DockerCommand = {
+  usage: "volume ls [OPTIONS]",
+  help: `List the volumes of all nodes
+
+Filter by name, node, service or state. Sizes are up to a few minutes old. The states are:
+
+    in-use        a service refers to the volume
+    unused        no service does; the data is kept
+    unbound       the volume has no node yet
+    held          its tasks are stopped for a move, an import or a backup
+    unreachable   its node is down
+    missing       its node was removed, or does not have the data
+    stale         a copy that a move or an adoption left behind; no task mounts it
+    unmanaged     only the node's Docker Engine knows it; a workload that mounts it adopts it
+    removing      its node is deleting the data`,
+  flags: LIST_FLAGS,
+  minArgs: 0,
+  maxArgs: 0,
+  run: (call) =>
+    withErrorReport(call, async () => {
+      const filters = call.flags.strings("filter").map(parseFilter);
+      const { volumes, incompleteNodes } = await request<VolumeList>(call, "GET", "/v1/volumes");
+      // As in Docker, filters of one kind are alternatives.
+      const shown = volumes
+        .filter((volume) =>
+          filters.every(({ key }) => filters.some((one) => one.key === key && one.matches(volume))),
+        )
+        .sort((a, b) => compareNaturally(a.name, b.name) || compareNaturally(a.node, b.node));
+      printList(call, shown.map(toListRow), {
+        columns: {
+          ID: "ID",
+          Name: "NAME",
+          Node: "NODE",
+          Size: "SIZE",
+          State: "STATE",
+          Owner: "OWNER",
+        },
+        hidden: { LocalName: "LOCAL NAME", Services: "SERVICES", Reference: "REFERENCE" },
+        quiet: "Reference",
+      });
+      if (incompleteNodes.length > 0)
+        call.terminal.error(
+          `Warning: these nodes have not reported all of their volumes: ${incompleteNodes.join(", ")}`,
+        );
+    }),
+};
+
+export const volumeInspectCommand: DockerCommand = {
+  usage: "volume inspect VOLUME [VOLUME...]",
+  help: "Display each copy of one or more volumes as JSON",
+  flags: [],
+  minArgs: 1,
+  run: (call) =>
+    withErrorReport(call, async () => {
+      const found: VolumeDetails[] = [];
+      for (const name of call.args)
+        found.push(...(await request<VolumeDetails[]>(call, "GET", getVolumePath(name))));
+      call.terminal.write(`${JSON.stringify(found, undefined, 4)}\n`);
+    }),
+};
+
+export const volumeAdoptCommand: DockerCommand = {
+  usage: "volume adopt [OPTIONS] VOLUME [VOLUME...]",
+  help: `Choose the node whose copy of a volume is live
+
+A workload adopts its data by itself if exactly one node has it. Use this command when several
+nodes do, after copying data by hand, or when the data is gone. It copies and deletes nothing: the
+data on the previous node stays as a stale copy. If that node is only unreachable, its task keeps
+running until the node reconnects.
+
+    $ kvorum volume adopt --node h2 shop_data           use the data on h2
+    $ kvorum volume adopt --node h2 /srv/notes          the same for a bind mount
+    $ kvorum volume adopt --from old_db default/data    give a Docker volume to a new claim
+    $ kvorum volume adopt --empty --node h3 shop_data   start again without the data`,
+  flags: [
+    {
+      name: "node",
+      kind: "string",
+      value: "node",
+      help: "The node, unless only one has the volume",
+    },
+    {
+      name: "from",
+      kind: "string",
+      value: "name",
+      help: "For a claim, the Docker volume that has its data",
+    },
+    { name: "empty", kind: "bool", help: "Let the workload start with an empty volume" },
+  ],
+  minArgs: 1,
+  run: (call) =>
+    withErrorReport(call, async () => {
+      const { flags, args, terminal } = call;
+      const query = {
+        name: args,
+        node: flags.string("node") || undefined,
+        from: flags.string("from") || undefined,
+        empty: flags.bool("empty"),
+      };
+      const adopted = await request<VolumeChange[]>(call, "POST", "/v1/volume/adopt", { query });
+      for (const { name, node } of adopted)
+        terminal.print(`${name} ${flags.bool("empty") ? "starts empty" : "is now"} on ${node}`);
+    }),
+};
+
+export const volumeRemoveCommand: DockerCommand = {
+  usage: "volume rm VOLUME [VOLUME...]",
+  help: `Delete volumes with their data
+
+No service may refer to the volume. Its stale copies are deleted with it; NAME@NODE deletes only the
+stale copy on that node. A node that is down deletes the data when it returns. The directory of a
+bind mount is never deleted.`,
+  flags: [],
+  minArgs: 1,
+  async run(call) {
+    let code = 0;
+    for (const name of call.args) {
+      const failure = await withErrorReport(call, async () => {
+        await request<VolumeChange>(call, "DELETE", getVolumePath(name));
+        call.terminal.print(name);
+      });
+      code ||= failure;
+    }
+    return code;
+  },
+};
+
+function parseFilter(text: string) {
+  const [key = "", value] = text.split(/=(.*)/s);
+  const filter = Object.hasOwn(FILTERS, key) ? FILTERS[key] : undefined;
+  if (filter === undefined || value === undefined)
+    throw new FlagError(`invalid filter "${text}": expected name=, node=, service= or state=`);
+  return { key, matches: (volume: VolumeDetails): boolean => filter(volume, value) };
+}
+
+function toListRow(volume: VolumeDetails): ListRow {
+  const { id, name, node, sizeBytes, state, owner, localName, services } = volume;
+  return {
+    ID: truncateId(id),
+    Name: name,
+    Node: node,
+    Size: sizeBytes === undefined ? "-" : formatBinaryBytes(sizeBytes),
+    State: state,
+    Owner: owner,
+    LocalName: localName,
+    Services: services.join(","),
+    // An ID would refer to the live copy of a stale one.
+    Reference: node === "" ? name : `${state === "unmanaged" ? localName : name}@${node}`,
+  };
+}
+
+function getVolumePath(name: string): string {
+  return `/v1/volume/info/${encodeURIComponent(name)}`;
+}
+
+async function request<T>(
+  { api }: DockerCommandContext,
+  method: string,
+  path: string,
+  options?: CallOptions,
+): Promise<T> {
+  const { body } = await api.client.ask(method, path, options);
+  return JSON.parse(body.toString("utf8")) as T;
+}
+
+async function withErrorReport(
+  call: DockerCommandContext,
+  run: () => Promise<void>,
+): Promise<number> {
+  if (call.flags.string("engine-api") !== "")
+    throw new FlagError("volume commands need the agent's HTTP API; omit --engine-api");
+  try {
+    await run();
+    return 0;
+  } catch (error) {
+    if (!(error instanceof StatusError)) return reportCommandError(error, "Error", call.terminal);
+    const isUnknownRoute = error.status === 404 && !error.body.includes("volume ");
+    const message = isUnknownRoute
+      ? "this needs a current agent and leader; upgrade them"
+      : error.body;
+    return failCommand(call.terminal, `Error: ${message.trim()}`);
+  }
+}

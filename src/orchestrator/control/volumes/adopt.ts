@@ -1,0 +1,176 @@
+import {
+  buildSlotVolumeSpec,
+  type ControlRequest,
+  findVolumes,
+  formatVolumeReference,
+  generateSwarmId,
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  isEngineManagedVolume,
+  isSameMachine,
+  listSlotStorage,
+  type NodeRow,
+  toVolumeNodeRef,
+  VOLUME_TRACKING_LOG_VERSION,
+  type VolumeChange,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import { needsScheduling, omitStoreMetadata } from "../../plan/index.ts";
+import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
+import { findNode, getNodeHostname, listRows } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
+import { rebindVolumes } from "./rebind.ts";
+import { checkVolumeIsIdle, findVolume, findVolumeOnNode } from "./references.ts";
+
+type AdoptRequest = ControlRequest<"Volume.Adopt">;
+
+/** Chooses the node whose copy of each volume is live. No data is copied or deleted. */
+export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly VolumeChange[] {
+  if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
+    throw createUpgradeRequiredError("volume adopt");
+  if (request.from !== undefined && (request.targets.length !== 1 || request.empty === true))
+    throw createBadRequestError("--from needs exactly one volume, and excludes --empty");
+  return request.targets.map((target) => adoptVolume(tx, target, request));
+}
+
+function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): VolumeChange {
+  const matches = findVolumes(tx.view.volumes, target);
+  const node = chooseNode(tx.view, target, matches, request);
+  const onNode = matches.find(({ binding }) => binding?.nodeId === node.id);
+  const isDeclared = matches.some(({ service }) => service === undefined);
+  // Slots that have no node yet are choosing among copies. They do not move another slot's volume.
+  const isChoice = !isDeclared && bindWaitingSlots(tx, target, node);
+  const row =
+    onNode ??
+    (isChoice || matches.length === 0 ? buildRow(tx, target, node) : findVolume(tx.view, target));
+  const from = request.empty === true ? undefined : (request.from ?? findClaimCopy(row, node));
+  const adopted = from === undefined ? row : withLocalName(row, from);
+  checkVolumeIsIdle(row, tx.now);
+  checkCopy(adopted, node, request.empty === true);
+  const other = findVolumeOnNode(tx.view, getVolumeLocalName(adopted), node);
+  if (other !== undefined && other.id !== row.id) {
+    if (other.service === undefined || other.binding?.nodeId !== node.id || other.staleCopies)
+      throw createPreconditionError(
+        `${getVolumeLocalName(adopted)} on ${getNodeHostname(node)} belongs to volume ${formatVolumeReference(other)}`,
+      );
+    checkVolumeIsIdle(other, tx.now);
+    tx.remove("volumes", other.id);
+  }
+  if (row.binding?.nodeId && (row.binding.nodeId !== node.id || adopted !== row))
+    rebindVolumes(tx, [adopted], node);
+  else {
+    const binding = row.binding?.nodeId ? row.binding : { ...toRef(node), index: tx.view.index };
+    tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
+  }
+  const { data: _data, ...bound } = omitStoreMetadata(tx.view.volumes.get(row.id) ?? adopted);
+  // Docker may delete a volume that no workload has claimed yet.
+  const data = row.service === "" && !isChoice ? "removable" : "required";
+  tx.put("volumes", request.empty === true ? bound : { ...bound, data });
+  return { name: getVolumeDisplayName(adopted), node: getNodeHostname(node) };
+}
+
+/** Returns the requested node, or else the only one that the request can mean. */
+function chooseNode(
+  view: WorkloadStateView,
+  target: string,
+  [row, ...others]: readonly VolumeRow[],
+  { node, from, empty }: AdoptRequest,
+): NodeRow {
+  if (node !== undefined) return findNode(view, node);
+  const current = others.length === 0 ? view.nodes.get(row?.binding?.nodeId ?? "") : undefined;
+  if (empty === true && current !== undefined) return current;
+  const localName = from ?? (row === undefined ? target : getVolumeLocalName(row));
+  const holders = listRows(view.nodes).filter(({ inventory }) =>
+    inventory?.volumes.some((volume) => volume.localName === localName),
+  );
+  const [only] = holders;
+  if (only !== undefined && holders.length === 1 && empty !== true) return only;
+  if (row === undefined && only === undefined)
+    throw createNotFoundError(`no node has reported a volume ${target}`);
+  const names = holders.slice(0, 10).map(getNodeHostname).sort().join(", ");
+  throw createBadRequestError(
+    `choose the node of volume ${target} with --node${names && `; it exists on ${names}`}`,
+  );
+}
+
+/** Binds one waiting slot of each service that mounts a name. Returns whether there was any. */
+function bindWaitingSlots(tx: Transaction, localName: string, node: NodeRow): boolean {
+  const { view } = tx;
+  const binding = { ...toRef(node), index: view.index };
+  let hasBound = false;
+  for (const service of listRows(view.services)) {
+    const slots = view
+      .tasksOfService(service.id)
+      .filter((task) => needsScheduling(task) && task.slot > 0)
+      .filter(({ slot }) => !service.volumeBindings?.[slot]?.nodeId)
+      .filter((task) =>
+        listSlotStorage(service, task, node).some((one) => one.localName === localName),
+      )
+      .map(({ slot }) => slot);
+    if (slots.length === 0) continue;
+    const volumeBindings = { ...service.volumeBindings, [Math.min(...slots)]: binding };
+    tx.put("services", { ...omitStoreMetadata(service), volumeBindings });
+    hasBound = true;
+  }
+  if (hasBound || !localName.startsWith("/") || findVolumes(view.volumes, localName).length > 0)
+    return hasBound;
+  throw createNotFoundError(`no service is waiting for the directory ${localName}`);
+}
+
+/** Builds the row of data that has none. It gets its owner when a task starts with it. */
+function buildRow(tx: Transaction, localName: string, node: NodeRow): VolumeRow {
+  if (!/^(\/.*|[a-zA-Z0-9][\w.-]*)$/.test(localName))
+    throw createNotFoundError(`volume ${localName} not found`);
+  const id = generateSwarmId(tx.context.platform.random);
+  const kind = localName.startsWith("/") ? "bind" : "named";
+  const { generation } = node.inventory?.volumes.find((one) => one.localName === localName) ?? {};
+  const metadata = { createIndex: 0, modifyIndex: 0, createdAt: 0, updatedAt: 0 };
+  const spec = buildSlotVolumeSpec(id, { kind, localName });
+  return { ...metadata, id, spec, service: "", ...(generation && { generation }) };
+}
+
+/** Returns the name of the engine volume that an earlier claim of this name has left on a node. */
+function findClaimCopy({ spec, binding }: VolumeRow, node: NodeRow): string | undefined {
+  if (spec.LocalName !== undefined || binding !== undefined) return undefined;
+  const copies = node.inventory?.volumes.filter(({ name }) => name === spec.Name) ?? [];
+  const names = copies.map(({ localName }) => localName);
+  if (names.length <= 1) return names[0];
+  throw createBadRequestError(`choose the data of ${spec.Name} with --from: ${names.join(", ")}`);
+}
+
+function withLocalName(row: VolumeRow, LocalName: string): VolumeRow {
+  if (row.spec.Owner?.FrontEnd !== "kubernetes" || !isEngineManagedVolume(row))
+    throw createBadRequestError(
+      `only a claim can adopt a volume of another name; mount ${LocalName} by its name instead`,
+    );
+  if (row.data !== undefined || row.staleCopies !== undefined)
+    throw createPreconditionError(
+      `volume ${row.spec.Name} already has data; adopt ${LocalName} before the claim's first pod starts`,
+    );
+  const { binding: _binding, ...unbound } = row;
+  return { ...unbound, spec: { ...row.spec, LocalName } };
+}
+
+/** Checks that a node has the volume's data, or none if the volume is to start empty. */
+function checkCopy(row: VolumeRow, node: NodeRow, isEmpty: boolean): void {
+  const localName = getVolumeLocalName(row);
+  const subject = `volume ${localName} on ${getNodeHostname(node)}`;
+  if (row.staleCopies?.some((copy) => copy.removing && isSameMachine(copy, toRef(node))))
+    throw createPreconditionError(`${subject} is being removed`);
+  const { inventory } = node;
+  if (inventory === undefined || !isEngineManagedVolume(row)) return;
+  const copy = inventory.volumes.find((volume) => volume.localName === localName);
+  if (isEmpty && copy !== undefined && copy.isEmpty !== true)
+    throw createPreconditionError(`${subject} has data; omit --empty to use it`);
+  // Nodes do not report Docker's anonymous volumes.
+  const isListed = inventory.isPartial !== true && !/^[0-9a-f]{64}$/.test(localName);
+  if (!isEmpty && copy === undefined && isListed)
+    throw createPreconditionError(
+      `there is no ${subject}; copy it there first, or use --empty to start without the data`,
+    );
+}
+
+function toRef(node: NodeRow) {
+  return toVolumeNodeRef(node.id, node);
+}

@@ -1,0 +1,138 @@
+import { buildResourceId } from "../../../model/index.ts";
+import {
+  type ControlRequest,
+  findVolumes,
+  formatVolumeReference,
+  getVolumeDisplayName,
+  type ServiceRow,
+  toVolumeNodeRef,
+  VOLUME_TRACKING_LOG_VERSION,
+  type VolumeChange,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { isAbsentFromNode, omitStoreMetadata, usesVolumes } from "../../plan/index.ts";
+import { createPreconditionError } from "../errors.ts";
+import { MAX_VOLUMES_RELEASED_WITH_SERVICE } from "../limits.ts";
+import { getNodeHostname, listRows } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
+import {
+  checkVolumeIsIdle,
+  findVolume,
+  indexVolumeServices,
+  listVolumeServices,
+} from "./references.ts";
+
+/** Deletes a volume with all its data, or the one stale copy that `NAME@NODE` refers to. */
+export function removeVolume(
+  tx: Transaction,
+  { target }: ControlRequest<"Volume.Remove">,
+): VolumeChange {
+  const { view } = tx;
+  if (findVolumes(view.volumes, target).length === 0) {
+    const removed = removeStaleCopy(tx, target);
+    if (removed !== undefined) return removed;
+    rejectUnmanaged(view, target);
+  }
+  const row = findVolume(view, target);
+  const { Owner, Namespace } = row.spec;
+  if (Owner?.FrontEnd === "kubernetes" && row.removing !== true) {
+    const id = buildResourceId("PersistentVolume", "", Owner.Name);
+    const command = Namespace ? `pvc --namespace ${Namespace}` : "pv";
+    if (Owner.Kind !== "PersistentVolume" || view.resources.get(id) !== undefined)
+      throw createPreconditionError(
+        `volume ${row.spec.Name} belongs to a ${Owner.Kind}; first run: kubectl delete ${command} ${Owner.Name}`,
+      );
+  }
+  const use = describeVolumeUse(view, row);
+  if (use !== undefined) throw createPreconditionError(use);
+  deleteVolume(tx, row);
+  return { name: getVolumeDisplayName(row), node: row.binding?.hostname ?? "" };
+}
+
+function removeStaleCopy(tx: Transaction, target: string): VolumeChange | undefined {
+  for (const row of listRows(tx.view.volumes)) {
+    const name = getVolumeDisplayName(row);
+    const stale = row.staleCopies?.find(
+      ({ nodeId, hostname }) => target === `${name}@${hostname}` && tx.view.nodes.get(nodeId),
+    );
+    if (stale === undefined) continue;
+    const node = tx.view.nodes.get(row.binding?.nodeId ?? "");
+    if (row.binding !== undefined && (node === undefined || isAbsentFromNode(row, node)))
+      throw createPreconditionError(
+        `${target} may be the only copy, because ${row.binding.hostname} does not have the data; use it with kvorum volume adopt, or remove the whole volume`,
+      );
+    const staleCopies =
+      row.staleCopies?.map((copy) => (copy === stale ? { ...copy, removing: true } : copy)) ?? [];
+    tx.put("volumes", { ...omitStoreMetadata(row), staleCopies });
+    return { name, node: stale.hostname };
+  }
+  return undefined;
+}
+
+/** Containers that Kvorum does not manage may still need a volume that has no row. */
+function rejectUnmanaged(view: WorkloadStateView, target: string): void {
+  for (const node of listRows(view.nodes)) {
+    const hostname = getNodeHostname(node);
+    const { localName } =
+      node.inventory?.volumes.find(({ localName }) =>
+        [localName, `${localName}@${hostname}`].includes(target),
+      ) ?? {};
+    if (localName !== undefined)
+      throw createPreconditionError(
+        `volume ${localName} on ${hostname} is unmanaged; to delete its data, run on that node: docker volume rm ${localName}`,
+      );
+  }
+}
+
+/** Returns the reason why a volume cannot be deleted, or `undefined` if no service uses it. */
+export function describeVolumeUse(view: WorkloadStateView, row: VolumeRow): string | undefined {
+  const [user] = listVolumeServices(view, row);
+  return user && `volume ${formatVolumeReference(row)} is in use by service ${user.spec.Name}`;
+}
+
+/**
+ * Deletes a volume. If a node has its data, the row is only marked for removal, and remains until
+ * the node has deleted the data. A bind mount's directory is never deleted.
+ */
+export function deleteVolume(tx: Transaction, row: VolumeRow): void {
+  if (row.removing === true) return;
+  checkVolumeIsIdle(row, tx.now);
+  const [stale] = row.staleCopies ?? [];
+  // An unbound volume can have stale copies, and its row must wait for one of their nodes.
+  const binding =
+    row.binding ??
+    (stale && {
+      ...toVolumeNodeRef(stale.nodeId, tx.view.nodes.get(stale.nodeId)),
+      index: tx.view.index,
+    });
+  if (binding === undefined || row.spec.HostPath !== undefined) tx.remove("volumes", row.id);
+  else tx.put("volumes", { ...omitStoreMetadata(row), binding, removing: true });
+}
+
+/**
+ * Lets users delete, through Docker, the volumes that only this service uses. Call this before the
+ * service is removed. The rows of its directories are dropped, because the nodes are asked again.
+ */
+export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): void {
+  const isTracking = tx.context.logVersion() >= VOLUME_TRACKING_LOG_VERSION;
+  if (!isTracking || !usesVolumes(service, { slot: 1, spec: service.spec.TaskTemplate })) return;
+  const users = indexVolumeServices(tx.view);
+  const released = listRows(tx.view.volumes).filter((row) => {
+    const services = users.get(row.id) ?? [];
+    const isOwn = services.length > 0 || row.service === service.spec.Name;
+    const isIdle = row.binding !== undefined && row.removing !== true && row.hold === undefined;
+    return isOwn && isIdle && services.every(({ id }) => id === service.id);
+  });
+  for (const row of released.slice(0, MAX_VOLUMES_RELEASED_WITH_SERVICE)) {
+    if (row.spec.HostPath !== undefined) tx.remove("volumes", row.id);
+    // Data that is already missing was not deleted on purpose.
+    else if (!isMissing(tx.view, row))
+      tx.put("volumes", { ...omitStoreMetadata(row), data: "removable" });
+  }
+}
+
+function isMissing(view: WorkloadStateView, row: VolumeRow): boolean {
+  const node = view.nodes.get(row.binding?.nodeId ?? "");
+  return row.data === "required" && (node === undefined || isAbsentFromNode(row, node));
+}

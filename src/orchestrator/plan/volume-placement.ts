@@ -1,0 +1,321 @@
+// Decides on which nodes a task finds its data.
+import {
+  formatVolumeReference,
+  getServiceView,
+  getTaskView,
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  isEngineManagedVolume,
+  isSameMachine,
+  isVolumeHeld,
+  listPersistentVolumes,
+  listSlotStorage,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+  toVolumeNodeRef,
+  type VolumeNodeRef,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import { compilePlacement, type NodePredicate } from "./constraint-match.ts";
+import { MAX_NODES_IN_EXPLANATION } from "./limits.ts";
+import { isAbsentFromNode } from "./volume-inventories.ts";
+import {
+  describeVolumeNodeConflict,
+  resolveVolumeClaims,
+  type VolumePlace,
+} from "./volume-objects.ts";
+import {
+  countReplicas,
+  type DataHolder,
+  listAdoptableCopies,
+  listSilentNodes,
+  listSlotHolders,
+  type VolumeContext,
+} from "./volume-search.ts";
+import {
+  findSlotVolumeNode,
+  requiresLocalVolumeNode,
+  resolveVolumeNode,
+  usesVolumes,
+} from "./volumes.ts";
+
+export type DataLocation =
+  /** The task has no data yet. It may run on any node whose ID is not in `excluded`. */
+  | { readonly kind: "none"; readonly excluded: ReadonlySet<string> }
+  | { readonly kind: "node"; readonly node: VolumeNodeRef }
+  | DataObstacle;
+
+export interface DataObstacle {
+  readonly kind: "blocked";
+  readonly error: string;
+  readonly remedies: readonly string[];
+  /** The Unix time in milliseconds at which the obstacle disappears by itself. */
+  readonly until?: number | undefined;
+}
+
+/** One volume or directory of a task, and the nodes that have data for it. */
+interface Finding {
+  readonly name: string;
+  readonly holders: readonly DataHolder[];
+}
+
+const ANYWHERE: DataLocation = { kind: "none", excluded: new Set() };
+
+/** Returns the node that holds a task's data, if any, or the reason why no node can run the task. */
+export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocation {
+  const { service, volumes, nodeLoads } = context;
+  if (!usesVolumes(service, task)) return ANYWHERE;
+  const claims = resolveVolumeClaims(task, volumes.find);
+  if ("error" in claims)
+    return block(claims.error, `Create the volume, or use another one: ${claims.error}`);
+  const rows = claims.volumes.map(({ row }) => row);
+  const held = rows.find((row) => isVolumeHeld(row, context.now));
+  if (held !== undefined) return describeHold(held);
+  const own =
+    task.nodeId === ""
+      ? findSlotNode(context, task)
+      : toVolumeNodeRef(task.nodeId, nodeLoads.host(task.nodeId)?.node);
+  const { dataNode } = claims;
+  if (own !== undefined && dataNode !== undefined && !isSameMachine(own, dataNode))
+    return block(
+      task.nodeId === ""
+        ? describeVolumeNodeConflict(own, dataNode)
+        : `its volumes are on node ${dataNode.hostname}`,
+      "Bring the volumes to one node with: kvorum volume move",
+    );
+  const bound = own ?? dataNode;
+  if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };
+  const found = searchData(context, task, { rows, bound, hasSlotNode: own !== undefined });
+  if (found !== undefined && "kind" in found) return found;
+  if (found === undefined) return { kind: "none", excluded: listBlockedNodes(context, task, rows) };
+  const node = resolveVolumeNode(found, nodeLoads)?.node;
+  return (node && findObstacle(context, task, rows, node)) ?? { kind: "node", node: found };
+}
+
+/** Lists the names of the volumes and directories that tie a task to a node. */
+export function listTaskVolumeNames(service: ServiceRow, task: TaskRow): readonly string[] {
+  return [
+    ...listSlotStorage(service, task).map(({ localName }) => localName),
+    ...listPersistentVolumes(task).map(({ volumeName }) => volumeName),
+  ];
+}
+
+/** Returns the node of a task's slot. The slot follows its data if that is now on another node. */
+function findSlotNode(context: VolumeContext, task: TaskRow): VolumeNodeRef | undefined {
+  const { service, slot, volumes, nodeLoads, now } = context;
+  if (!requiresLocalVolumeNode(service, task)) return undefined;
+  const findNode = (id: string): NodeRow | undefined => nodeLoads.host(id)?.node;
+  const bound = findSlotVolumeNode(service, task.slot, slot, { findNode, now });
+  if (bound === undefined || !volumes.isTracking) return bound;
+  const node = resolveVolumeNode(bound, nodeLoads)?.node;
+  const places = listSlotStorage(service, task, node).flatMap(
+    ({ localName }) => volumes.findPlace(localName, bound) ?? [],
+  );
+  if (places.some(({ isStale }) => !isStale)) return bound;
+  if (places[0] !== undefined) return places[0].row.binding ?? bound;
+  const heir = node ? undefined : findHeir(context, task, bound.hostname);
+  return heir === undefined ? bound : toVolumeNodeRef(heir.id, heir);
+}
+
+/** Returns the node that has the name of a slot's removed node, if it also has the slot's volumes. */
+function findHeir(
+  { service, volumes, nodeLoads }: VolumeContext,
+  task: TaskRow,
+  hostname: string,
+): NodeRow | undefined {
+  return [...nodeLoads.hosts()]
+    .map(({ node }) => node)
+    .filter((node) => node.description?.Hostname === hostname)
+    .find((node) =>
+      listSlotStorage(service, task, node).some(
+        ({ localName }) =>
+          volumes.findPlace(localName, toVolumeNodeRef(node.id, node)) ??
+          volumes.inventories.get(node.id, localName),
+      ),
+    );
+}
+
+/**
+ * Looks for the data of a task's unbound volumes. Returns the node on which the task must run, or
+ * `undefined` if it has no data anywhere.
+ */
+function searchData(
+  context: VolumeContext,
+  task: TaskRow,
+  known: {
+    readonly rows: readonly VolumeRow[];
+    readonly bound: VolumeNodeRef | undefined;
+    readonly hasSlotNode: boolean;
+  },
+): VolumeNodeRef | DataObstacle | undefined {
+  const { service } = context;
+  const unbound = known.rows.filter((row) => !row.binding?.nodeId && isEngineManagedVolume(row));
+  // A user who releases a slot has chosen to start without its data.
+  const isReleased = service.volumeBindings?.[task.slot] !== undefined;
+  const storage = known.hasSlotNode || isReleased ? [] : listSlotStorage(service, task);
+  if (unbound.length + storage.length === 0) return known.bound;
+  const isEligible = compilePlacement(getTaskView(task.spec).placement);
+  const findings: readonly Finding[] = [
+    ...unbound.map((row) => ({ name: row.spec.Name, holders: listAdoptableCopies(context, row) })),
+    ...storage.map((one) => ({
+      name: one.localName,
+      holders: listSlotHolders(context, task, one, isEligible),
+    })),
+  ];
+  const found = findings.filter(({ holders }) => holders.length > 0);
+  const paths = storage.flatMap(({ kind, localName }) => (kind === "bind" ? [localName] : []));
+  // A node that is down may not answer for a long time, so it matters only if no other has data.
+  const isFound = found.length > 0 || known.bound !== undefined;
+  const silent = listSilentNodes(context, paths).filter(
+    (node) => node.status.state !== "down" || (!isFound && isEligible(node)),
+  );
+  if (silent.length > 0) return describeSilence(silent, findings);
+  return found.length === 0 ? known.bound : chooseHolder(context, found, known.bound, isEligible);
+}
+
+/** Returns the one node that has all the data, or asks the user to choose. */
+function chooseHolder(
+  { service }: VolumeContext,
+  found: readonly Finding[],
+  bound: VolumeNodeRef | undefined,
+  isEligible: NodePredicate,
+): VolumeNodeRef | DataObstacle {
+  const [{ name, holders } = { name: "", holders: [] }] = found;
+  const lacks = (node: VolumeNodeRef): Finding | undefined =>
+    found.find((one) => !one.holders.some((holder) => isSameMachine(toRef(holder), node)));
+  const complete = holders.filter((holder) => lacks(toRef(holder)) === undefined);
+  const first = complete[0] ?? holders[0];
+  const expected = bound ?? (first && toRef(first));
+  const elsewhere = expected && lacks(expected);
+  if (expected !== undefined && elsewhere !== undefined)
+    return block(
+      `its data is on different nodes: ${elsewhere.name} is on ${listHostnames(elsewhere.holders)}, and the rest on ${expected.hostname}`,
+      "Bring the volumes to one node with: kvorum volume move",
+      `To start it without the data of ${elsewhere.name}, run: kvorum volume adopt --empty --node ${expected.hostname} ${elsewhere.name}`,
+    );
+  if (bound !== undefined) return bound;
+  const eligible = preferHolders(complete, ({ node }) => isEligible(node));
+  const candidates = preferHolders(eligible, ({ row }) => row !== undefined);
+  const [chosen] = preferHolders(candidates, ({ node }) => node.status.state === "ready");
+  // No choice is needed if every copy gets a replica, or if other services use them all.
+  const unboundSlots = countReplicas(service) - Object.keys(service.volumeBindings ?? {}).length;
+  const hasOneVolume = getServiceView(service.spec).task.storage.some(
+    ({ kind }) => kind === "persistent",
+  );
+  const mayShare = !hasOneVolume && candidates.every(({ reported }) => !reported?.generation);
+  const isClear =
+    candidates.length === 1 ||
+    (mayShare && candidates.length <= unboundSlots) ||
+    (!hasOneVolume && candidates.every(({ row }) => row !== undefined && row.data !== "removable"));
+  if (chosen !== undefined && isClear) return toRef(chosen);
+  return block(
+    `several nodes have data for ${name}: ${listHostnames(candidates)}`,
+    `Choose one with a placement constraint, or with: kvorum volume adopt --node NODE ${name}`,
+  );
+}
+
+/** Returns the holders that match, or all of them if none does. */
+function preferHolders(
+  holders: readonly DataHolder[],
+  matches: (holder: DataHolder) => boolean,
+): readonly DataHolder[] {
+  const matching = holders.filter(matches);
+  return matching.length > 0 ? matching : holders;
+}
+
+/** Returns the IDs of the nodes on which a task without data would mount the wrong data. */
+function listBlockedNodes(
+  context: VolumeContext,
+  task: TaskRow,
+  rows: readonly VolumeRow[],
+): ReadonlySet<string> {
+  const names = [
+    ...rows.map(getVolumeLocalName),
+    ...listSlotStorage(context.service, task).map(({ localName }) => localName),
+  ];
+  const blocked = new Set<string>();
+  for (const place of names.flatMap((name) => context.volumes.listPlaces(name))) {
+    const node = resolveVolumeNode(place.node, context.nodeLoads)?.node;
+    if (node !== undefined && checkPlace(place, node, context.now)) blocked.add(node.id);
+  }
+  // A user who has created an empty directory, perhaps with an owner, means it to be used.
+  const isEligible = compilePlacement(getTaskView(task.spec).placement);
+  for (const path of names.filter((name) => name.startsWith("/"))) {
+    const hosts = [...context.nodeLoads.hosts()].filter(
+      ({ available, node }) => available && isEligible(node),
+    );
+    const hasPath = (node: NodeRow): boolean => node.inventory?.paths?.[path] === "empty";
+    if (!hosts.some(({ node }) => hasPath(node) && !blocked.has(node.id))) continue;
+    for (const { node } of hosts) if (!hasPath(node)) blocked.add(node.id);
+  }
+  return blocked;
+}
+
+function findObstacle(
+  { service, volumes, now }: VolumeContext,
+  task: TaskRow,
+  rows: readonly VolumeRow[],
+  node: NodeRow,
+): DataObstacle | undefined {
+  const names = [
+    ...rows.map(getVolumeLocalName),
+    ...listSlotStorage(service, task, node).map(({ localName }) => localName),
+  ];
+  for (const name of names) {
+    const place = volumes.findPlace(name, toVolumeNodeRef(node.id, node));
+    const obstacle = place && checkPlace(place, node, now);
+    if (obstacle !== undefined) return obstacle;
+  }
+  return undefined;
+}
+
+/** Returns the reason why no task may mount a volume on a node, if there is one. */
+function checkPlace(place: VolumePlace, node: NodeRow, now: number): DataObstacle | undefined {
+  const { row, isStale } = place;
+  const name = getVolumeDisplayName(row);
+  const { hostname } = place.node;
+  if (isStale)
+    return block(
+      `node ${hostname} has only a stale copy of volume ${name}, which is now on ${row.binding?.hostname}`,
+      `To delete the stale copy and its data, run: kvorum volume rm ${name}@${hostname}`,
+    );
+  if (row.removing === true) return block(`volume ${name} is being removed`);
+  if (isVolumeHeld(row, now)) return describeHold(row);
+  if (row.data !== "required" || !isAbsentFromNode(row, node)) return undefined;
+  const reference = formatVolumeReference(row);
+  return block(
+    `the data of volume ${name} is missing on node ${hostname}`,
+    "Bring the data back with kvorum volume restore or kvorum volume import",
+    `If another node has the data, run: kvorum volume adopt --node NODE ${reference}`,
+    `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${reference}`,
+  );
+}
+
+function describeHold(row: VolumeRow): DataObstacle {
+  const error = `volume ${getVolumeDisplayName(row)} is held for ${row.hold?.reason}`;
+  return { ...block(error, "The task starts when that has ended"), until: row.hold?.until };
+}
+
+function describeSilence(nodes: readonly NodeRow[], findings: readonly Finding[]): DataObstacle {
+  const name = findings[0]?.name ?? "";
+  return block(
+    `waiting for ${listHostnames(nodes.map((node) => ({ node })))} to report whether it has data for ${name}`,
+    "Start the node's agent and Docker Engine, remove the node, or exclude it with a constraint",
+    `To start without waiting, and without any data that the node has, run: kvorum volume adopt --empty --node NODE ${name}`,
+  );
+}
+
+function block(error: string, ...remedies: readonly string[]): DataObstacle {
+  return { kind: "blocked", error, remedies };
+}
+
+function toRef({ node }: DataHolder): VolumeNodeRef {
+  return toVolumeNodeRef(node.id, node);
+}
+
+function listHostnames(holders: readonly DataHolder[]): string {
+  const names = holders.map((holder) => toRef(holder).hostname).sort();
+  const more = names.length - MAX_NODES_IN_EXPLANATION;
+  return `${names.slice(0, MAX_NODES_IN_EXPLANATION).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+}

@@ -1,0 +1,115 @@
+import {
+  describeVolumeOwner,
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  isVolumeHeld,
+  type NodeReport,
+  type NodeRow,
+  type VolumeDetails,
+  type VolumeList,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { getNodeHostname, indexVolumeServices, listRows } from "../control/index.ts";
+import { isAbsentFromNode } from "../plan/index.ts";
+
+/** The sizes that the nodes have last reported. They are not replicated. */
+export class VolumeSizeCache {
+  readonly #byNode = new Map<string, ReadonlyMap<string, number>>();
+
+  record({ nodes }: WorkloadStateView, { nodeId, volumeSizes }: NodeReport): void {
+    if (volumeSizes === undefined || nodes.get(nodeId) === undefined) return;
+    if (!this.#byNode.has(nodeId))
+      for (const id of this.#byNode.keys())
+        if (nodes.get(id) === undefined) this.#byNode.delete(id);
+    this.#byNode.set(
+      nodeId,
+      new Map(volumeSizes.map(({ localName, bytes }) => [localName, bytes])),
+    );
+  }
+
+  get(nodeId: string, localName: string): number | undefined {
+    return this.#byNode.get(nodeId)?.get(localName);
+  }
+}
+
+interface VolumeQueryContext {
+  readonly view: WorkloadStateView;
+  readonly now: number;
+  readonly volumeSizes?: VolumeSizeCache;
+}
+
+/** Lists every volume, every stale copy, and the volumes that only a node's engine knows. */
+export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeList> {
+  const { view, now, volumeSizes } = call;
+  const users = indexVolumeServices(view);
+  const volumes: VolumeDetails[] = [];
+  for (const [, row] of view.volumes.entries()) {
+    const localName = getVolumeLocalName(row);
+    const services = (users.get(row.id) ?? []).map(({ spec }) => spec.Name);
+    const common = {
+      id: row.id,
+      name: getVolumeDisplayName(row),
+      localName,
+      owner: describeVolumeOwner(row),
+      spec: row.spec,
+      generation: row.generation ?? 0,
+      createdAt: row.createdAt,
+    };
+    const describePlace = ({ nodeId = "", hostname = "" } = {}) => {
+      const sizeBytes = volumeSizes?.get(nodeId, localName);
+      return { nodeId, node: hostname, ...(sizeBytes !== undefined && { sizeBytes }) };
+    };
+    const node = view.nodes.get(row.binding?.nodeId ?? "");
+    const state = getState(row, node, services.length > 0, now);
+    const hold = state === "held" && { hold: row.hold?.reason ?? "" };
+    volumes.push({ ...common, ...describePlace(row.binding), state, services, ...hold });
+    for (const copy of row.staleCopies ?? []) {
+      if (view.nodes.get(copy.nodeId) === undefined) continue;
+      const copyState = copy.removing || row.removing ? "removing" : "stale";
+      volumes.push({ ...common, ...describePlace(copy), state: copyState, services: [] });
+    }
+    yield;
+  }
+  const managed = new Set(volumes.map(({ nodeId, localName }) => `${nodeId} ${localName}`));
+  const nodes = listRows(view.nodes);
+  for (const node of nodes) {
+    for (const { localName, name, owner = "", generation = 0 } of node.inventory?.volumes ?? []) {
+      if (managed.has(`${node.id} ${localName}`)) continue;
+      const sizeBytes = volumeSizes?.get(node.id, localName);
+      volumes.push({
+        id: "",
+        name: name ?? localName,
+        localName,
+        owner,
+        generation,
+        nodeId: node.id,
+        node: getNodeHostname(node),
+        ...(sizeBytes !== undefined && { sizeBytes }),
+        state: "unmanaged",
+        services: [],
+      });
+    }
+    yield;
+  }
+  const isIncomplete = ({ inventory, description }: NodeRow): boolean =>
+    inventory === undefined
+      ? description?.MissingCapabilities?.containers === undefined
+      : inventory.isPartial === true;
+  return { volumes, incompleteNodes: nodes.filter(isIncomplete).map(getNodeHostname) };
+}
+
+function getState(
+  row: VolumeRow,
+  node: NodeRow | undefined,
+  isUsed: boolean,
+  now: number,
+): VolumeDetails["state"] {
+  if (row.removing === true) return "removing";
+  if (isVolumeHeld(row, now)) return "held";
+  if (!row.binding?.nodeId) return "unbound";
+  if (node === undefined || (row.data === "required" && isAbsentFromNode(row, node)))
+    return "missing";
+  if (node.status.state === "down") return "unreachable";
+  return isUsed ? "in-use" : "unused";
+}

@@ -1,0 +1,44 @@
+import { getVolumeDisplayName, type ServiceRow } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
+
+/** Maximum number of names in one warning. */
+const MAX_NAMES = 50;
+
+/** Describes the workloads that a restore has stopped and the volumes that it has forgotten. */
+export function describeRestoreLosses(
+  before: Pick<WorkloadStateView, "services" | "volumes">,
+  after: WorkloadStateView,
+): readonly string[] {
+  const stopped: string[] = [];
+  for (const [id, service] of before.services.entries()) {
+    const restored = after.services.get(id);
+    const was = service.spec.Mode.Replicated?.Replicas ?? 0;
+    const is = restored?.spec.Mode.Replicated?.Replicas ?? 0;
+    if (restored === undefined) stopped.push(describeWorkload(service));
+    else if (is < was) stopped.push(`${describeWorkload(service)} (from ${was} replicas to ${is})`);
+  }
+  const forgotten: string[] = [];
+  for (const [id, row] of before.volumes.entries()) {
+    const { binding, removing } = row;
+    if (binding === undefined || removing === true || after.volumes.get(id)?.binding) continue;
+    forgotten.push(`${getVolumeDisplayName(row)} on ${binding.hostname}`);
+  }
+  return [
+    ...formatWarning("Stopping workloads that are not in the snapshot", stopped, ""),
+    ...formatWarning(
+      "Forgetting volumes that are not in the snapshot",
+      forgotten,
+      ". Their data stays on the nodes, and a workload that is deployed again adopts it",
+    ),
+  ];
+}
+
+function describeWorkload({ spec: { Name, Namespace, Owner } }: ServiceRow): string {
+  return Owner?.FrontEnd === "kubernetes" ? `${Owner.Kind} ${Namespace}/${Owner.Name}` : Name;
+}
+
+function formatWarning(title: string, names: readonly string[], advice: string): readonly string[] {
+  if (names.length === 0) return [];
+  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : "";
+  return [`${title}: ${names.toSorted().slice(0, MAX_NAMES).join(", ")}${more}${advice}`];
+}

@@ -34,11 +34,12 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
     request: async (request) => {
       const response = await forwardToLeader(node, { backend: backend(), request, token });
-      // A malformed write is rejected before it reaches the leader, which normally checks
+      // A malformed request is rejected before it reaches the leader, which normally checks
       // permissions. Check them here so that an unauthorized caller gets a permission error rather
       // than a validation error.
       if (request.method !== "GET" && response.status >= 400)
         await node.agent.access?.checkSwarm(token, "change");
+      else if (response.status === 400) await node.agent.access?.checkSwarm(token, "events");
       if (isUnlockKeyRequest(request)) await node.syncUnlockKey();
       return response;
     },

@@ -29,6 +29,13 @@ export interface ResourceDeleteOptions {
   readonly resourceVersion?: string;
 }
 
+/** What the token of a write may do beyond the object's namespace. */
+export interface ObjectWritePrivileges {
+  /** Permits pods with host access, and any port on the nodes. */
+  readonly allowsHost: boolean;
+  readonly isOperator: boolean;
+}
+
 /** The result of a write. `index` is the object's new `resourceVersion`. */
 export type ResourceWriteResult =
   | { readonly kind: "stored" | "deleted"; readonly object: AnyKubeObject; readonly index: number }

@@ -12,6 +12,7 @@ import {
   toRouteSpec,
 } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
+import { IngressIsolation } from "./ingress-isolation.ts";
 
 interface RouteSource {
   readonly createIndex: number;
@@ -79,22 +80,28 @@ export class IngressResolver {
       sources.push(row);
       yield;
     }
-    // Sort by age. The first of several identical rules wins, so a new route cannot take over an
-    // existing route's traffic.
+    // Sort by age, because the first of several identical rules wins.
     const specs = [...sources, ...this.#labeled.values()]
       .sort((a, b) => a.createIndex - b.createIndex)
       .map(({ spec }) => spec);
     const routes: IngressRoute[] = [];
     const certificates: IngressCertificate[] = [];
+    const isolation = new IngressIsolation();
     this.#references.clear();
     for (const spec of specs) {
       for (const rule of spec.Rules) {
-        routes.push(resolveRule(view, rule));
+        const route = resolveRule(view, rule);
+        routes.push(route);
+        isolation.add(spec, route);
         this.#references.add(getReferenceKey(rule.Backend.Kind, rule.Backend.Name));
       }
+      yield;
+    }
+    for (const barrier of isolation.listBarriers()) routes.push(barrier);
+    for (const spec of specs) {
       for (const { Secret } of spec.Tls ?? [])
         this.#references.add(getReferenceKey("secret", Secret));
-      certificates.push(...listCertificates(view, spec));
+      certificates.push(...listCertificates(view, spec, isolation));
       yield;
     }
     const ingress = { routes, certificates };
@@ -139,13 +146,14 @@ function resolveBackend(
 
 function listCertificates(
   view: WorkloadStateView,
-  { Tls = [] }: RouteSpec,
+  spec: RouteSpec,
+  isolation: IngressIsolation,
 ): readonly IngressCertificate[] {
-  return Tls.flatMap(({ Hosts, Secret }) => {
+  return (spec.Tls ?? []).flatMap(({ Hosts, Secret }) => {
     const secret = view.secrets.get(view.idOf("secrets", Secret) ?? "");
     const pair = secret && readKeyPair(secret.spec);
-    const hosts = Hosts.length === 0 ? [""] : Hosts.map((host) => host.toLowerCase());
-    return pair === undefined ? [] : [{ name: Secret, hosts, ...pair }];
+    const hosts = isolation.listCertificateHosts(spec, Hosts);
+    return pair === undefined || hosts.length === 0 ? [] : [{ name: Secret, hosts, ...pair }];
   });
 }
 

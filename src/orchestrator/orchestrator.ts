@@ -126,9 +126,9 @@ export function createOrchestrator(
       autoscaler.start(term);
     },
     control,
-    async writeObject(request, allowsHost) {
+    async writeObject(request, privileges) {
       const { writeObject } = await import("./kubernetes/registry/index.ts");
-      return writeObject(context, request, allowsHost);
+      return writeObject(context, request, privileges);
     },
     async deleteObject(request) {
       const { deleteObject } = await import("./kubernetes/registry/index.ts");

@@ -4,6 +4,7 @@ import type { Scope } from "../lib/util/scope.ts";
 import type {
   ClusterProblem,
   MethodRequest,
+  ObjectWritePrivileges,
   OverviewNode,
   ResourceWriteResult,
   Rollout,
@@ -71,10 +72,10 @@ export interface OrchestratorService {
     request: ControlRequest<M>,
     checkHost?: () => void,
   ): Promise<ControlResult<ControlResponseValue<M>>>;
-  /** Validates and stores a Kubernetes object. `allowsHost` permits pods with host access. */
+  /** Validates and stores a Kubernetes object. */
   writeObject(
     request: MethodRequest<"Kubernetes.Write">,
-    allowsHost: boolean,
+    privileges: ObjectWritePrivileges,
   ): Promise<ResourceWriteResult>;
   deleteObject(request: MethodRequest<"Kubernetes.Delete">): Promise<ResourceWriteResult>;
   readonly query: WorkloadQueryClient;

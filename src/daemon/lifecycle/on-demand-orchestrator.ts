@@ -99,7 +99,7 @@ export function createOnDemandOrchestrator(
       await activate();
       return (await get()).control(method, request, checkHost);
     },
-    writeObject: async (request, allowsHost) => (await load()).writeObject(request, allowsHost),
+    writeObject: async (request, privileges) => (await load()).writeObject(request, privileges),
     deleteObject: async (request) => (await load()).deleteObject(request),
     summarize: async () =>
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,

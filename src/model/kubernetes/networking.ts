@@ -5,6 +5,12 @@ import type { Protocol } from "./pod.ts";
 /** The range of cluster IPs. */
 export const SERVICE_SUBNET = "10.96.0.0/16";
 
+/**
+ * An annotation of a Namespace that only operators can change. It lists the route hosts that the
+ * namespace holds in any case, separated by commas. `*` stands for rules without a host.
+ */
+export const NAMESPACE_HOSTS_ANNOTATION = "kvorum.io/hosts";
+
 export interface LoadBalancerStatus {
   readonly loadBalancer?: {
     readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[];

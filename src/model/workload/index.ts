@@ -36,6 +36,7 @@ export type * from "./ownership.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./process-options.ts";
 export * from "./queries.ts";
 export * from "./query-calls.ts";
+export * from "./route-hosts.ts";
 export * from "./route-label.ts";
 export * from "./routing.ts";
 export * from "./rows.ts";

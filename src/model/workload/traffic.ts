@@ -65,6 +65,8 @@ export interface IngressRoute {
    * route's backend does not exist.
    */
   readonly backend?: { readonly id: string; readonly port: number };
+  /** Treats matching requests as having no route, so that no less specific route gets them. */
+  readonly isUnrouted?: boolean;
 }
 
 export interface IngressCertificate {

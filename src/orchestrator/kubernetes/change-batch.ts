@@ -3,6 +3,7 @@ import { buildResourceDeleteChange, buildResourcePutChange } from "../../model/i
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import type { WorkloadChange } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { HostOwners } from "./host-owners.ts";
 import { MultiMap } from "./multi-map.ts";
 import { listIndexKeys } from "./topics.ts";
 
@@ -24,6 +25,8 @@ export class ChangeBatch {
   readonly now: number;
   readonly jumpedAt: number | undefined;
   readonly random: RandomSource;
+  /** The hosts that staged routes claim for the first time. */
+  readonly hosts = new HostOwners();
   /** Staged objects by row ID. `undefined` marks a deletion. */
   readonly #objects = new Map<string, AnyKubeObject | undefined>();
   /** Maps index keys to the IDs of staged objects. */

@@ -1,5 +1,6 @@
 import type { Ingress, IngressBackend } from "../../model/kubernetes/index.ts";
 import type { RouteRule, RouteSpec } from "../../model/workload/index.ts";
+import { claimHosts } from "./ingress-hosts.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { getEndpointName } from "./services.ts";
@@ -10,7 +11,8 @@ import { getEndpointName } from "./services.ts";
  */
 export function reconcileIngress(pass: ReconcileContext): void {
   const ingress = pass.get("Ingress", pass.name);
-  pass.syncRow("routes", ingress && translateIngress(pass.namespace, ingress));
+  const spec = ingress && translateIngress(pass.namespace, ingress);
+  pass.syncRow("routes", ingress && spec && claimHosts(pass, ingress, spec));
   if (ingress !== undefined) pass.put({ ...ingress, status: pass.getLoadBalancerStatus() });
 }
 

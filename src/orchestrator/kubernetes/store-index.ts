@@ -9,6 +9,7 @@ import {
 import type { AnyKubeObject, LoadBalancerStatus } from "../../model/kubernetes/index.ts";
 import type { NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { HostIndex } from "./host-index.ts";
 import { MultiMap } from "./multi-map.ts";
 import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";
 import { getEventExpiry, isTerminating, NAMESPACED_KINDS } from "./objects.ts";
@@ -34,6 +35,7 @@ const TIME_DIGITS = 16;
 export class StoreIndex {
   /** Maps index keys to row IDs. */
   readonly members = new MultiMap();
+  readonly hosts = new HostIndex((host) => this.#listener.fire(TOPICS.host(host)));
   loadBalancerStatus: LoadBalancerStatus = { loadBalancer: { ingress: [] } };
   #nodeNames: ReadonlyMap<string, string> = new Map();
   #nodeIds: ReadonlyMap<string, string> = new Map();
@@ -54,12 +56,14 @@ export class StoreIndex {
     yield* this.#updateNodes(previous, view);
     for (const { key, before, after } of diffRows(previous?.resources, view.resources)) {
       this.#updateObject(view, key, before, after);
+      this.hosts.updateObject(before, after);
       // A new leader queues every object anyway.
       if (previous !== undefined && isNamespaceEnding(after) && !isNamespaceEnding(before))
         yield* this.#enqueueContents(view, after?.object.metadata.name ?? "");
       yield;
     }
     yield* this.#updateOwnedRows(previous, view);
+    yield* this.hosts.update(previous, view);
     if (previous === undefined) return;
     if ((previous.routes.size === 0) !== (view.routes.size === 0))
       this.#listener.fire(TOPICS.ingressProxy);

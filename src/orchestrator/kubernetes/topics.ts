@@ -53,6 +53,8 @@ export const TOPICS = {
   nodeStates: "node-states",
   nodeLabels: "node-labels",
   loadBalancerStatus: "load-balancer-status",
+  /** The set of tenants that hold a route host, or a name below it if it is a wildcard. */
+  host: (host: string): string => `host:${host}`,
   /** Whether any route exists. */
   ingressProxy: "ingress-proxy",
 };

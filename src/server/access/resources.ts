@@ -1,5 +1,5 @@
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { ResourceRow, ResourceTarget } from "../../model/index.ts";
+import type { ObjectWritePrivileges, ResourceRow, ResourceTarget } from "../../model/index.ts";
 import { type Kind, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
 import {
   type AuthorizationContext,
@@ -44,6 +44,13 @@ export function canRunHostAccessPods(authorizer: Authorizer): boolean {
     authorizer.allowsGlobal("host", "write") &&
     (authorizer.hasHostRule || authorizer.allowsGlobal("operator", "write"))
   );
+}
+
+export function getObjectWritePrivileges(authorizer: Authorizer): ObjectWritePrivileges {
+  return {
+    allowsHost: canRunHostAccessPods(authorizer),
+    isOperator: authorizer.allowsGlobal("operator", "write"),
+  };
 }
 
 function isVisible(authorizer: Authorizer, row: ResourceRow | undefined): boolean {

@@ -7,7 +7,7 @@ import {
   TASK_STREAM_REQUEST_EVENT,
 } from "../../model/index.ts";
 import { buildControlMethodTable, type ControlMethod } from "../../model/workload/index.ts";
-import { canRunHostAccessPods } from "../access/resources.ts";
+import { getObjectWritePrivileges } from "../access/resources.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import { watchRetainedMemory } from "../large-reads.ts";
@@ -220,7 +220,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Kubernetes.Write": (deps, request) =>
     requireOrchestrator(deps).writeObject(
       request,
-      canRunHostAccessPods(deps.context.access.tokens.authorizer(request.options.token)),
+      getObjectWritePrivileges(deps.context.access.tokens.authorizer(request.options.token)),
     ),
   "Kubernetes.Delete": (deps, request) => requireOrchestrator(deps).deleteObject(request),
   "Operator.RaftConfiguration": ({ context }) => getRaftConfiguration(context),

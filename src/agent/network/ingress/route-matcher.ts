@@ -36,7 +36,7 @@ export class RouteMatcher {
     const path = queryStart < 0 ? target : target.slice(0, queryStart);
     for (const pattern of patterns) {
       const route = this.#byHost.get(pattern)?.find((one) => matchesPath(one, path));
-      if (route !== undefined) return route;
+      if (route !== undefined) return route.isUnrouted === true ? undefined : route;
     }
     return patterns.map((pattern) => this.#defaults.get(pattern)).find(Boolean);
   }

@@ -128,7 +128,7 @@ function withNodePorts(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
 }
 
 /** Reports whether another service, of Kubernetes or Swarm, opens a port on the nodes. */
-function isPortOpen({ id, view }: Allocation, port: number): boolean {
+export function isPortOpen({ id, view }: Pick<Allocation, "id" | "view">, port: number): boolean {
   return (
     view.resourcesOfPort(port).some((row) => row.id !== id) || view.servicesOfPort(port).length > 0
   );

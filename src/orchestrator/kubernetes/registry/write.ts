@@ -4,16 +4,14 @@ import {
   buildResourcePutChange,
   getResource,
   type MethodRequest,
+  type ObjectWritePrivileges,
   type ResourceRow,
   type ResourceTarget,
   type ResourceWriteResult,
 } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
-  findHostAccessSetting,
-  findPodSpec,
   getApiVersion,
-  type PersistentVolume,
   RESOURCE_KINDS,
 } from "../../../model/kubernetes/index.ts";
 import {
@@ -42,6 +40,7 @@ import {
   prepareStatusUpdate,
   prepareUpdate,
 } from "./prepare.ts";
+import { findMissingPrivilege } from "./privileges.ts";
 import { validateObject } from "./validation/index.ts";
 
 type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
@@ -53,10 +52,10 @@ type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
 export function writeObject(
   context: RegistryContext,
   request: WriteRequest,
-  allowsHost: boolean,
+  privileges: ObjectWritePrivileges,
 ): Promise<ResourceWriteResult> {
   return planAndCommitWrite(context, request, (view) =>
-    planWrite(context, view, request, allowsHost),
+    planWrite(context, view, request, privileges),
   );
 }
 
@@ -64,7 +63,7 @@ function planWrite(
   context: RegistryContext,
   view: WorkloadStateView,
   request: WriteRequest,
-  allowsHost: boolean,
+  privileges: ObjectWritePrivileges,
 ): WritePlan {
   const { target, seen } = request;
   const input = decodeInput(request.object, target);
@@ -81,7 +80,8 @@ function planWrite(
       : prepared;
   const errors = validateObject(allocated, before);
   if (errors.length > 0) throw createInvalidObjectError(target, errors);
-  if (!allowsHost) rejectHostAccess(target, allocated, before);
+  const denial = findMissingPrivilege(view, allocated, before, privileges);
+  if (denial !== undefined) throw createForbiddenError(target, denial);
   return planUpdate(bumpGenerationIfSpecChanged(allocated, before), seen, row);
 }
 
@@ -158,29 +158,4 @@ function checkNamespace({ resources }: WorkloadStateView, target: ResourceTarget
       target,
       `unable to create new content in namespace ${name} because it is being terminated`,
     );
-}
-
-/**
- * Rejects a pod spec with host access if the spec is new or has changed. Scaling an existing
- * workload that has host access is allowed.
- */
-function rejectHostAccess(
-  target: ResourceTarget,
-  object: AnyKubeObject,
-  before: AnyKubeObject | undefined,
-): void {
-  const spec = findPodSpec(object)?.spec;
-  const isEdited = spec !== undefined && !deepEqual(spec, before && findPodSpec(before)?.spec);
-  const podSetting = isEdited ? findHostAccessSetting(spec) : undefined;
-  const setting = object.kind === "PersistentVolume" ? findHostSource(object) : podSetting;
-  if (setting !== undefined)
-    throw createForbiddenError(
-      target,
-      `${setting} requires a token with the ACL rule host = "write"`,
-    );
-}
-
-function findHostSource({ spec }: PersistentVolume): string | undefined {
-  if (spec.nfs !== undefined) return "nfs";
-  return (spec.hostPath ?? spec.local) === undefined ? undefined : "a host directory";
 }

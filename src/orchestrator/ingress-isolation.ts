@@ -1,0 +1,87 @@
+import {
+  findCoveringWildcard,
+  getRouteTenant,
+  type IngressRoute,
+  listRouteHosts,
+  OPERATOR_TENANT,
+  type RouteSpec,
+} from "../model/workload/index.ts";
+
+/** The stored rules for one host. */
+interface HostRules {
+  readonly tenants: Set<string>;
+  /** The oldest default route of each tenant. */
+  readonly defaults: Map<string, IngressRoute>;
+  coversAllPaths: boolean;
+}
+
+/**
+ * Keeps each tenant's fallback rules and certificates away from other tenants' hosts. A tenant owns
+ * the hosts of its stored rules, because the Ingress controller stores no rule for a foreign host.
+ */
+export class IngressIsolation {
+  readonly #hosts = new Map<string, HostRules>();
+  /** Maps each wildcard to the host names below it that have rules. */
+  readonly #covered = new Map<string, string[]>();
+
+  /** Records a rule of `spec`. All rules must be added, oldest first, before any other call. */
+  add(spec: RouteSpec, route: IngressRoute): void {
+    const tenant = getRouteTenant(spec);
+    const rules = this.#hosts.get(route.host) ?? this.#addHost(route.host);
+    rules.tenants.add(tenant);
+    if (route.match === "default" && !rules.defaults.has(tenant)) rules.defaults.set(tenant, route);
+    rules.coversAllPaths ||= route.match === "prefix" && route.path === "/";
+  }
+
+  /**
+   * Returns a last route for each host whose unmatched paths would otherwise reach another
+   * namespace's wildcard, rule without a host, or default backend.
+   */
+  listBarriers(): readonly IngressRoute[] {
+    const anyHost = this.#hosts.get("");
+    return [...this.#hosts].flatMap(([host, { tenants, defaults, coversAllPaths }]) => {
+      if (host === "" || coversAllPaths) return [];
+      const next = this.#findWildcardRules(host) ?? anyHost;
+      const isForeign = (tenant: string) => tenant !== OPERATOR_TENANT && !tenants.has(tenant);
+      if (![...(next?.tenants ?? [])].some(isForeign)) return [];
+      const fallback = [...defaults, ...(anyHost?.defaults ?? [])].find(([of]) => !isForeign(of));
+      return { ...(fallback?.[1] ?? { isUnrouted: true }), host, path: "/", match: "prefix" };
+    });
+  }
+
+  /**
+   * Returns the server names for which a certificate of `spec` is served. A namespace's certificate
+   * without hosts stands for the hosts of the route's own rules.
+   */
+  listCertificateHosts(spec: RouteSpec, requested: readonly string[]): readonly string[] {
+    const tenant = getRouteTenant(spec);
+    const hosts = requested.map((host) => host.toLowerCase());
+    if (tenant === OPERATOR_TENANT) return hosts.length === 0 ? [""] : hosts;
+    if (hosts.length === 0) return listRouteHosts(spec);
+    const isOwn = (host: string): boolean => {
+      const rules = this.#hosts.get(host) ?? this.#findWildcardRules(host) ?? this.#hosts.get("");
+      return rules?.tenants.has(tenant) ?? false;
+    };
+    return hosts.flatMap((host) => {
+      // Namespaces often hold copies of one wildcard certificate. Each serves its own hosts.
+      const covered = this.#hosts.has(host) && isOwn(host) ? [] : (this.#covered.get(host) ?? []);
+      return isOwn(host) && covered.every(isOwn) ? [host] : covered.filter(isOwn);
+    });
+  }
+
+  #findWildcardRules(host: string): HostRules | undefined {
+    const wildcard = findCoveringWildcard(host);
+    return wildcard === undefined ? undefined : this.#hosts.get(wildcard);
+  }
+
+  #addHost(host: string): HostRules {
+    const rules = { tenants: new Set<string>(), defaults: new Map(), coversAllPaths: false };
+    this.#hosts.set(host, rules);
+    const wildcard = findCoveringWildcard(host);
+    if (wildcard === undefined) return rules;
+    const siblings = this.#covered.get(wildcard) ?? [];
+    siblings.push(host);
+    this.#covered.set(wildcard, siblings);
+    return rules;
+  }
+}

@@ -1,0 +1,81 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { getResourceId, type ObjectWritePrivileges } from "../../../model/index.ts";
+import {
+  type AnyKubeObject,
+  findHostAccessSetting,
+  findPodSpec,
+  listContainers,
+  NAMESPACE_HOSTS_ANNOTATION,
+} from "../../../model/kubernetes/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { isPortOpen } from "./allocate.ts";
+import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
+
+const HOST_RULE = 'a token with the ACL rule host = "write"';
+
+/**
+ * Returns why a write needs more than access to its namespace, or `undefined` if it is allowed. Only
+ * changes count, so a tenant can still scale or label an object that an operator has created.
+ */
+export function findMissingPrivilege(
+  view: WorkloadStateView,
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+  { allowsHost, isOperator }: ObjectWritePrivileges,
+): string | undefined {
+  const setting = allowsHost ? undefined : findNewHostAccess(object, before);
+  if (setting !== undefined) return `${setting} requires ${HOST_RULE}`;
+  if (isOperator) return undefined;
+  if (getAssignedHosts(object) !== getAssignedHosts(before))
+    return `changing ${NAMESPACE_HOSTS_ANNOTATION} requires a token with the ACL rule operator = "write"`;
+  return allowsHost ? undefined : findNewNodePort(view, object, before);
+}
+
+function findNewHostAccess(
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): string | undefined {
+  if (object.kind === "PersistentVolume") {
+    const { nfs, hostPath, local } = object.spec;
+    if (nfs !== undefined) return "nfs";
+    return (hostPath ?? local) === undefined ? undefined : "a host directory";
+  }
+  const spec = findPodSpec(object)?.spec;
+  const isEdited = spec !== undefined && !deepEqual(spec, before && findPodSpec(before)?.spec);
+  return isEdited ? findHostAccessSetting(spec) : undefined;
+}
+
+function getAssignedHosts(object: AnyKubeObject | undefined): string | undefined {
+  if (object?.kind !== "Namespace") return undefined;
+  return object.metadata.annotations?.[NAMESPACE_HOSTS_ANNOTATION];
+}
+
+/** Returns why a tenant may not open a port that the object adds, if there is such a port. */
+function findNewNodePort(
+  view: WorkloadStateView,
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): string | undefined {
+  const held = new Set(listChosenPorts(before).map(({ port, protocol }) => `${port}/${protocol}`));
+  for (const { port, protocol } of listChosenPorts(object)) {
+    if (held.has(`${port}/${protocol}`)) continue;
+    if (object.kind !== "Service") return `hostPort ${port} requires ${HOST_RULE}`;
+    if (port < FIRST_NODE_PORT || port > LAST_NODE_PORT)
+      return `load balancer port ${port} requires ${HOST_RULE}; use a port from ${FIRST_NODE_PORT} to ${LAST_NODE_PORT}, the type NodePort or an Ingress`;
+    if (isPortOpen({ id: getResourceId(object), view }, port))
+      return `load balancer port ${port} is already allocated`;
+  }
+  return undefined;
+}
+
+/** Lists the ports that an object opens on the nodes, except allocated node ports. */
+function listChosenPorts(
+  object: AnyKubeObject | undefined,
+): readonly { readonly port: number; readonly protocol: string }[] {
+  if (object?.kind === "Service")
+    return object.spec.type === "LoadBalancer" ? (object.spec.ports ?? []) : [];
+  const spec = object && findPodSpec(object)?.spec;
+  return (spec === undefined ? [] : listContainers(spec))
+    .flatMap(({ ports = [] }) => ports)
+    .flatMap(({ hostPort, protocol }) => (hostPort ? { port: hostPort, protocol } : []));
+}

@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { RouteMatcher } from "../../../../src/agent/network/ingress/route-matcher.ts";
+import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { KubeSwarm } from "./support.ts";
+
+const backend = { service: { name: "web", port: { number: 80 } } };
+const rule = (host: string, path = "/") => ({
+  ...(host && { host }),
+  http: { paths: [{ path, pathType: "Prefix", backend }] },
+});
+const tls = (...hosts: readonly string[]) => [{ hosts, secretName: "tls" }];
+const toPem = (type: string): string =>
+  Buffer.from(`-----BEGIN ${type}-----\nAA\n-----END ${type}-----`).toString("base64");
+
+async function startTenants(): Promise<KubeSwarm> {
+  const swarm = await KubeSwarm.start();
+  for (const name of ["shop", "other"]) {
+    swarm.namespace = name;
+    swarm.apply("Namespace", name, {});
+    swarm.apply("Service", "web", { spec: { ports: [{ port: 80 }] } });
+    const data = { "tls.crt": toPem("CERTIFICATE"), "tls.key": toPem("PRIVATE KEY") };
+    swarm.apply("Secret", "tls", { data });
+  }
+  await swarm.run(200);
+  return swarm;
+}
+
+async function applyIngress(swarm: KubeSwarm, namespace: string, spec: object): Promise<void> {
+  swarm.namespace = namespace;
+  swarm.apply("Ingress", "web", { spec });
+  await swarm.run(200);
+}
+
+function resolve({ view }: KubeSwarm) {
+  const resolver = new IngressResolver();
+  for (const _ of resolver.applyView(undefined, view));
+  return resolver.ingress;
+}
+
+/** Returns the namespace or Swarm service that receives a request. */
+function findReceiver(swarm: KubeSwarm, host: string, path = "/"): string | undefined {
+  const id = new RouteMatcher(resolve(swarm).routes).find(host, path)?.backend?.id ?? "";
+  return swarm.view.endpoints.get(id)?.spec.Namespace ?? swarm.view.services.get(id)?.spec.Name;
+}
+
+const listCertificates = (swarm: KubeSwarm) =>
+  resolve(swarm).certificates.map(({ name, hosts }) => `${name} ${hosts.join()}`);
+const listEvents = (swarm: KubeSwarm) =>
+  swarm.list("Event").map(({ metadata, reason }) => `${metadata.namespace} ${reason}`);
+
+describe("owners of route hosts", () => {
+  it("keeps a host and its certificate from an older Ingress of another namespace until it is free", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "other", { rules: [rule("other.test")] });
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test")], tls: tls("shop.test") });
+    const rules = [rule("shop.test"), rule("shop.test", "/login"), rule("other.test")];
+    await applyIngress(swarm, "other", { rules, tls: tls("shop.test") });
+    swarm.restartControllers();
+    await swarm.run(200);
+    assert.equal(findReceiver(swarm, "SHOP.test", "/login"), "shop");
+    assert.equal(findReceiver(swarm, "other.test"), "other");
+    assert.deepEqual(listCertificates(swarm), ["shop.tls shop.test"]);
+    assert.deepEqual(listEvents(swarm), ["other HostInUse"]);
+    await applyIngress(swarm, "shop", { rules: [rule("new.test")] });
+    assert.equal(findReceiver(swarm, "shop.test"), "other");
+  });
+
+  it("gives a host to one of two namespaces that claim it at once", async () => {
+    await using swarm = await startTenants();
+    swarm.apply("Ingress", "web", { spec: { rules: [rule("a.test")] } });
+    await applyIngress(swarm, "shop", { rules: [rule("a.test", "/login")] });
+    assert.equal(resolve(swarm).routes.length, 1);
+  });
+
+  it("refuses a name below a foreign wildcard, and a wildcard above a foreign name", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("*.a.test"), rule("www.b.test", "/app")] });
+    await applyIngress(swarm, "other", { rules: [rule("www.a.test"), rule("*.b.test")] });
+    assert.equal(findReceiver(swarm, "www.a.test"), "shop");
+    assert.equal(findReceiver(swarm, "www.b.test", "/login"), undefined);
+    assert.deepEqual(listEvents(swarm), ["other HostInUse", "other HostInUse"]);
+  });
+
+  it("keeps a host's other paths from foreign rules without a host and default backends", async () => {
+    await using swarm = await startTenants();
+    const fallbacks = { rules: [rule("", "/login")], defaultBackend: backend };
+    await applyIngress(swarm, "other", fallbacks);
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test", "/app")] });
+    const listReceivers = () =>
+      ["/app", "/login", "/x"].map((path) => findReceiver(swarm, "shop.test", path));
+    assert.deepEqual(listReceivers(), ["shop", undefined, undefined]);
+    const rules = [rule("shop.test", "/app")];
+    await applyIngress(swarm, "shop", { rules, defaultBackend: backend });
+    assert.deepEqual(listReceivers(), ["shop", "shop", "shop"]);
+    assert.equal(findReceiver(swarm, "unlisted.test"), "other");
+  });
+
+  it("serves a wildcard certificate, or one without hosts, only for its namespace's hosts", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "other", { rules: [rule("other.test")], tls: tls("*.test") });
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test")], tls: tls() });
+    assert.deepEqual(listCertificates(swarm), ["other.tls other.test", "shop.tls shop.test"]);
+  });
+
+  it("keeps Ingresses off the host of a route label in any letter case", async () => {
+    await using swarm = await startTenants();
+    swarm.addService("blog", { Labels: { "kvorum.route": "Blog.TEST:80" } });
+    await applyIngress(swarm, "other", { rules: [rule("blog.test", "/login")] });
+    assert.equal(findReceiver(swarm, "blog.test", "/login"), "blog");
+    assert.deepEqual(listEvents(swarm), ["other HostInUse"]);
+  });
+
+  it("reserves and shares the hosts that an operator assigns", async () => {
+    await using swarm = await startTenants();
+    const annotations = { "kvorum.io/hosts": "a.test, Shop.test" };
+    swarm.apply("Namespace", "shop", {}, { annotations });
+    await applyIngress(swarm, "other", { rules: [rule("shop.test", "/api")] });
+    assert.equal(findReceiver(swarm, "shop.test", "/api"), undefined);
+    swarm.apply("Namespace", "other", {}, { annotations });
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test")] });
+    assert.equal(findReceiver(swarm, "shop.test", "/api"), "other");
+    assert.equal(findReceiver(swarm, "shop.test"), "shop");
+  });
+
+  it("keeps serving a host that an earlier release let two namespaces share, with a warning", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test")] });
+    await applyIngress(swarm, "other", { rules: [rule("other.test", "/api")] });
+    const row = swarm.view.routes.get(swarm.view.idOf("routes", "other.web") ?? "");
+    assert(row !== undefined);
+    const Rules = row.spec.Rules.map((each) => ({ ...each, Host: "shop.test" }));
+    const put = { ...omitStoreMetadata(row), spec: { ...row.spec, Rules } };
+    swarm.write([{ table: "routes", seen: undefined, put }]);
+    await applyIngress(swarm, "other", { rules: [rule("shop.test", "/api")] });
+    assert.equal(findReceiver(swarm, "shop.test", "/api"), "other");
+    assert.deepEqual(listEvents(swarm), ["other HostShared", "shop HostShared"]);
+  });
+});

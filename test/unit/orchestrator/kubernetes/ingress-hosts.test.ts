@@ -61,7 +61,7 @@ describe("owners of route hosts", () => {
     await swarm.run(200);
     assert.equal(findReceiver(swarm, "SHOP.test", "/login"), "shop");
     assert.equal(findReceiver(swarm, "other.test"), "other");
-    assert.deepEqual(listCertificates(swarm), ["shop.tls shop.test"]);
+    assert.deepEqual(listCertificates(swarm), ["shop/tls shop.test"]);
     assert.deepEqual(listEvents(swarm), ["other HostInUse"]);
     await applyIngress(swarm, "shop", { rules: [rule("new.test")] });
     assert.equal(findReceiver(swarm, "shop.test"), "other");
@@ -101,7 +101,7 @@ describe("owners of route hosts", () => {
     await using swarm = await startTenants();
     await applyIngress(swarm, "other", { rules: [rule("other.test")], tls: tls("*.test") });
     await applyIngress(swarm, "shop", { rules: [rule("shop.test")], tls: tls() });
-    assert.deepEqual(listCertificates(swarm), ["other.tls other.test", "shop.tls shop.test"]);
+    assert.deepEqual(listCertificates(swarm), ["other/tls other.test", "shop/tls shop.test"]);
   });
 
   it("keeps Ingresses off the host of a route label in any letter case", async () => {
@@ -128,7 +128,7 @@ describe("owners of route hosts", () => {
     await using swarm = await startTenants();
     await applyIngress(swarm, "shop", { rules: [rule("shop.test")] });
     await applyIngress(swarm, "other", { rules: [rule("other.test", "/api")] });
-    const row = swarm.view.routes.get(swarm.view.idOf("routes", "other.web") ?? "");
+    const row = swarm.view.routes.get(swarm.view.idOf("routes", "other/web") ?? "");
     assert(row !== undefined);
     const Rules = row.spec.Rules.map((each) => ({ ...each, Host: "shop.test" }));
     const put = { ...omitStoreMetadata(row), spec: { ...row.spec, Rules } };

@@ -105,6 +105,7 @@ import type {
 import { volumeInventorySchema } from "./workload/schemas/objects.ts";
 import { STREAM_METHODS } from "./workload/streams.ts";
 import type { RoutingTableUpdate } from "./workload/traffic.ts";
+import { TRANSFER_METHODS } from "./workload/volume-transfers.ts";
 
 /** A server that does not report its status within this time is considered unhealthy. */
 const STATUS_TIMEOUT_MS = 1_500;
@@ -183,6 +184,7 @@ const logChunk = record<TaskLogChunk>({
 export const RPC_METHODS = {
   ...RESOURCE_METHODS,
   ...STREAM_METHODS,
+  ...TRANSFER_METHODS,
   ...USAGE_METHODS,
   "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, declareResponseType<boolean>()),
   "KV.Get": defineReadMethod({ key: byteStringSchema }, declareResponseType<KvEntry | undefined>()),

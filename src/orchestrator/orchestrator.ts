@@ -23,6 +23,7 @@ import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing-publisher.ts";
 import { StreamRelay } from "./streams/relay.ts";
 import { resolveStreamTarget } from "./streams/target.ts";
+import { VolumeTransferManager } from "./transfers/manager.ts";
 import { findUnusedImages } from "./unused-images.ts";
 import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
@@ -56,6 +57,7 @@ export function createOrchestrator(
   const reports = new StatusReportBatcher(context);
   const logs = new TaskLogBroker(context.platform.clock);
   const relay = new StreamRelay(context.platform);
+  const transfers = new VolumeTransferManager(context);
   const traffic = new RoutingTablePublisher(context);
   const volumeSizes = new VolumeSizeCache();
   const sources = {
@@ -105,6 +107,12 @@ export function createOrchestrator(
       keepAlive: (key) => relay.keepAlive(key),
       close: (key) => relay.close(key),
     },
+    transfers: {
+      "Transfer.Start": onceReady(({ request }) => requests.run(() => transfers.start(request))),
+      "Transfer.Get": onceReady(async ({ volume }) => transfers.get(volume)),
+      "Transfer.Cancel": onceReady((request) => transfers.cancel(request)),
+      "Transfer.Sync": onceReady(async (request) => transfers.sync(request)),
+    },
     attach: onceReady((request) => attachments.attach(request)),
     nameAttached: onceReady((request) => attachments.name(request)),
     detach: onceReady((request) => attachments.detach(request)),
@@ -122,6 +130,7 @@ export function createOrchestrator(
       watchCaRotation(context, term);
       deleteOrphanedVolumes(context, term);
       controllers.start(term);
+      transfers.run(term);
       startKubernetesControllers(context, term);
       autoscaler.start(term);
     },

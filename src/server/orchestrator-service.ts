@@ -4,6 +4,7 @@ import type { Scope } from "../lib/util/scope.ts";
 import type {
   ClusterProblem,
   MethodRequest,
+  MethodResponse,
   ObjectWritePrivileges,
   OverviewNode,
   ResourceWriteResult,
@@ -30,6 +31,7 @@ import type {
   StreamSendResult,
   TaskLogChunk,
   TaskReport,
+  TRANSFER_METHODS,
   WorkloadChange,
   WorkloadQueryClient,
   WorkloadTable,
@@ -100,6 +102,7 @@ export interface OrchestratorService {
     readonly waitMs: number;
   }): Promise<readonly TaskLogChunk[]>;
   readonly streams: StreamService;
+  readonly transfers: TransferService;
   /** Allocates a network address for a standalone container. */
   attach(request: {
     readonly nodeId: string;
@@ -143,6 +146,13 @@ export interface WorkloadSummary {
   readonly services: number;
   readonly runningTasks: number;
 }
+
+/** Moves, exports and imports volumes. */
+export type TransferService = {
+  readonly [M in keyof typeof TRANSFER_METHODS]: (
+    request: MethodRequest<M>,
+  ) => Promise<MethodResponse<M>>;
+};
 
 /** Relays streams between clients and tasks. See `STREAM_METHODS`. */
 interface StreamService {

@@ -3,6 +3,7 @@ export type {
   TaskInstance,
   TaskRegistrar,
 } from "./interfaces.ts";
+export { LABEL_TASK_ID } from "./labels.ts";
 export {
   startTaskRunner,
   type TaskOutput,

@@ -97,6 +97,8 @@ export interface TaskRunnerOptions {
    * available.
    */
   readonly directory: string;
+  /** Omits a volume from the node's inventory. */
+  readonly isVolumeHidden?: ((localName: string) => boolean) | undefined;
   /** Defaults to the probe for this machine. */
   readonly hostProbe?: HostProbe | undefined;
   /** Options for process tasks, or `undefined` to disable them. */
@@ -121,6 +123,8 @@ export interface TaskRunner {
   readonly idle: boolean;
   /** The tasks whose resource usage is sampled. */
   readonly measured: LocalTaskLister;
+  /** Reports the node's inventory again. */
+  refreshInventory(): Promise<void>;
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
   /**
@@ -251,6 +255,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       return tasks.idle;
     },
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
+    refreshInventory: async () => inventory?.refresh(),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     serveStream(request, stream) {
       const find = (): TargetContainer => findContainer(tasks, request.taskId, request.container);
@@ -301,7 +306,7 @@ function createTaskFileStore(
 function connectEngine(
   scope: Scope,
   address: string,
-  { platform, logger, directory, port, nodeId }: TaskRunnerOptions,
+  { platform, logger, directory, port, nodeId, isVolumeHidden: isHidden }: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
   readonly inventory: VolumeInventoryReporter;
   readonly pulledImages: PulledImageStore;
@@ -315,7 +320,15 @@ function connectEngine(
     engine,
     monitor: new EngineMonitor(scope, { engine, clock, logger }),
     orphanCleaner: new OrphanedContainerCleaner({ engine, logger, nodeId, owner, platform }),
-    inventory: new VolumeInventoryReporter(scope, { engine, nodeId, port, files, clock, logger }),
+    inventory: new VolumeInventoryReporter(scope, {
+      engine,
+      nodeId,
+      port,
+      files,
+      clock,
+      logger,
+      isHidden,
+    }),
     pulledImages: new PulledImageStore({ engine, logger, files, directory, findUnused }),
   };
 }

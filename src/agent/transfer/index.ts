@@ -1,1 +1,3 @@
+export { PendingCopyStore } from "./pending-copies.ts";
+export { VolumeTransferRunner } from "./transfer-runner.ts";
 export { VolumeWorkerLauncher } from "./volume-workers.ts";

@@ -3,8 +3,20 @@ import { type ArchiveLink, dialLink } from "../../lib/archive/index.ts";
 import { type DockerClient, DockerFrameReader } from "../../lib/docker-client/index.ts";
 import type { RandomSource } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
-import { MAX_WORKER_STDERR_LENGTH, WORKER_CPU_SHARES } from "./limits.ts";
+import {
+  asJsonObject,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../lib/util/json.ts";
+import type { Labels, VolumeSpec } from "../../model/workload/index.ts";
+import { LABEL_TASK_ID } from "../tasks/index.ts";
+import {
+  MAX_WORKER_STDERR_LENGTH,
+  VOLUME_REMOVAL_TIMEOUT_MS,
+  WORKER_CPU_SHARES,
+} from "./limits.ts";
 import { ensureWorkerImage, type WorkerImage } from "./worker-image.ts";
 import {
   WORKER_VOLUME_PATH,
@@ -27,9 +39,11 @@ export interface VolumeWorkerOptions {
   readonly node: { readonly name: string; readonly address: string };
 }
 
-/** Reads and writes the volumes of the local engine, by their names in that engine. */
+/** Reads and writes local volumes. A volume is a name in the engine, or a directory's path. */
 export class VolumeWorkerLauncher {
   readonly #options: VolumeWorkerOptions;
+  /** The containers of the jobs in progress. */
+  readonly #running = new Set<string>();
   #imageCheck: Promise<WorkerImage> | undefined;
 
   constructor(options: VolumeWorkerOptions) {
@@ -44,23 +58,51 @@ export class VolumeWorkerLauncher {
     return this.#imageCheck;
   }
 
-  /** Returns the engine's description of a volume, or `undefined` if it does not exist. */
-  async inspect(volume: string): Promise<JsonObject | undefined> {
+  /** Returns a volume's labels, or `undefined` if it does not exist. A directory has none. */
+  async getLabels(volume: string): Promise<JsonObject | undefined> {
+    if (isDirectory(volume)) return {};
     const request = { method: "GET", path: `/volumes/${encodeURIComponent(volume)}` };
     const { engine } = this.#options;
-    return (await engine.call(request)).status === 404 ? undefined : engine.object(request);
+    if ((await engine.call(request)).status === 404) return undefined;
+    return asJsonObject((await engine.object(request))["Labels"]);
   }
 
-  /** Returns the containers that mount a volume, whether or not they run. Omits workers. */
-  async listUsers(volume: string): Promise<readonly JsonObject[]> {
-    const containers = await this.#listContainers({ volume: [volume] });
-    return containers.filter(({ Labels }) => !(isJsonObject(Labels) && LABEL_WORKER in Labels));
+  async create(volume: string, labels: Labels, driver: VolumeSpec["Driver"]): Promise<void> {
+    const { Name, Options = {} } = driver ?? {};
+    const body = { Name: volume, Labels: labels, Driver: Name || "local", DriverOpts: Options };
+    await this.#options.engine.request({ method: "POST", path: "/volumes/create", body });
+  }
+
+  /** Removes a volume and the ended tasks that refer to it. Rejects if another container does. */
+  async remove(volume: string): Promise<void> {
+    const ended = {
+      volume: [volume],
+      label: [LABEL_TASK_ID],
+      status: ["created", "exited", "dead"],
+    };
+    for (const { Id } of await this.#listContainers(ended)) await this.#removeContainer(String(Id));
+    await this.#options.engine.request({
+      method: "DELETE",
+      path: `/volumes/${encodeURIComponent(volume)}`,
+      timeoutMs: VOLUME_REMOVAL_TIMEOUT_MS,
+    });
+  }
+
+  /** Returns the name of a running container that can write to a volume, if there is one. */
+  async findRunningUser(volume: string): Promise<string | undefined> {
+    const writes = (mount: JsonValue): boolean => {
+      const { Name, Source, RW } = asJsonObject(mount);
+      return RW !== false && (Name === volume || Source === volume);
+    };
+    const running = await this.#listContainers({ status: ["running", "paused", "restarting"] });
+    const user = running.find(({ Mounts }) => isJsonArray(Mounts) && Mounts.some(writes));
+    return user && String(user["Names"]).replace(/^\//, "");
   }
 
   /** Removes the workers that an earlier run of the agent left on a volume. */
   async removeWorkers(volume: string): Promise<void> {
     for (const { Id } of await this.#listContainers({ label: [`${LABEL_WORKER}=${volume}`] }))
-      await this.#removeContainer(String(Id));
+      if (!this.#running.has(String(Id))) await this.#removeContainer(String(Id));
   }
 
   /** Runs a job in a new container, and returns its warnings. The worker has ended by then. */
@@ -73,13 +115,14 @@ export class VolumeWorkerLauncher {
     const { engine, random, node } = this.#options;
     const image = await this.prepare();
     // The engine would create a missing volume.
-    if ((await this.inspect(volume)) === undefined)
-      throw new KvorumError("not-found", `${node.name} has no volume named ${volume}`);
+    if ((await this.getLabels(volume)) === undefined)
+      throw new KvorumError("not-found", `the engine has no volume named ${volume}`);
     const idOffset = getIdOffset(await engine.object({ method: "GET", path: "/info", signal }));
     const body = buildContainer(image, volume, job.kind === "send");
     const id = String(
       (await engine.object({ method: "POST", path: "/containers/create", body }))["Id"],
     );
+    this.#running.add(id);
     try {
       const path = `/containers/${id}/attach?stream=1&stdin=1&stdout=1&stderr=1`;
       const { connection } = await engine.hijack({ method: "POST", path, signal });
@@ -91,6 +134,7 @@ export class VolumeWorkerLauncher {
       connection.write(`${JSON.stringify(request)}\n`);
       return await this.#readResult(connection, onProgress);
     } finally {
+      this.#running.delete(id);
       await this.#removeContainer(id);
     }
   }
@@ -196,6 +240,10 @@ export class WorkerJobError extends KvorumError {
   }
 }
 
+function isDirectory(volume: string): boolean {
+  return volume.startsWith("/");
+}
+
 function buildContainer(image: WorkerImage, volume: string, isReadOnly: boolean): JsonObject {
   return {
     ...image,
@@ -207,11 +255,12 @@ function buildContainer(image: WorkerImage, volume: string, isReadOnly: boolean)
     HostConfig: {
       Mounts: [
         {
-          Type: "volume",
+          ...(isDirectory(volume)
+            ? { Type: "bind" }
+            : { Type: "volume", VolumeOptions: { NoCopy: true } }),
           Source: volume,
           Target: WORKER_VOLUME_PATH,
           ReadOnly: isReadOnly,
-          VolumeOptions: { NoCopy: true },
         },
       ],
       NetworkMode: "host",

@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs";
 import {
   type ArchiveLink,
   acceptLink,
@@ -49,6 +50,8 @@ export interface WorkerProgress {
   readonly endpoint?: LinkEndpoint;
   readonly bytes?: number;
   readonly totalBytes?: number;
+  /** Whether `discard` left the volume without files. */
+  readonly isEmpty?: boolean;
 }
 
 /** A line of JSON on a worker's standard output. The last one has `warnings` or `error`. */
@@ -109,6 +112,7 @@ export class WorkerJobRunner {
         return [];
       case "discard":
         discardStagedContents(this.#context.tree);
+        this.#context.emit({ isEmpty: readdirSync(this.#context.tree.root).length === 0 });
         return [];
       default:
         return assertNever(job);

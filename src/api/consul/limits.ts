@@ -148,3 +148,5 @@ export const MAX_UI_LIST_ROWS = 1_000;
 export const IGNORED_OPTION_LOG_INTERVAL_MS = 60_000;
 /** Interval at which an open log stream checks that its ACL token still allows it. */
 export const STREAM_ACCESS_CHECK_INTERVAL_MS = 1_000;
+/** Interval at which a request that exports or imports a volume asks the leader for its state. */
+export const TRANSFER_POLL_INTERVAL_MS = 100;

@@ -1,5 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { EngineNode, NodeSpec } from "../../model/workload/index.ts";
+import { drainWithVolumes } from "../volumes/move.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { capitalize, compareNaturally } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
@@ -132,6 +133,11 @@ export const nodeUpdateCommand: DockerCommand = {
       kind: "string",
       help: 'Availability of the node ("active"|"pause"|"drain")',
     },
+    {
+      name: "move-volumes",
+      kind: "bool",
+      help: "With --availability drain, first move the node's volumes to other nodes. If a move fails, the node is not drained",
+    },
     { name: "label-add", kind: "strings", help: "Add or update a node label (key=value)" },
     { name: "label-rm", kind: "strings", help: "Remove a node label if exists" },
     { name: "role", kind: "string", help: 'Role of the node ("worker"|"manager")' },
@@ -141,6 +147,9 @@ export const nodeUpdateCommand: DockerCommand = {
   async run(call) {
     const { flags, terminal } = call;
     const [nameOrId = ""] = call.args;
+    const movesVolumes = flags.bool("move-volumes");
+    if (movesVolumes && flags.string("availability") !== "drain")
+      throw new BadRequestError("--move-volumes needs --availability drain");
     await changeNode(call, nameOrId, (spec) => {
       const labels: Record<string, string> = {
         ...spec.Labels,
@@ -155,9 +164,12 @@ export const nodeUpdateCommand: DockerCommand = {
         ...spec,
         Labels: labels,
         ...(flags.has("role") ? { Role: flags.string("role") } : {}),
-        ...(flags.has("availability") ? { Availability: flags.string("availability") } : {}),
+        ...(flags.has("availability") && !movesVolumes
+          ? { Availability: flags.string("availability") }
+          : {}),
       };
     });
+    if (movesVolumes && !(await drainWithVolumes(call, nameOrId))) return 1;
     terminal.print(nameOrId);
     return 0;
   },

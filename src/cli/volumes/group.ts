@@ -27,5 +27,21 @@ export const volumeCommandGroup: CommandGroup = {
     list: { ...list, alias: true },
     rm: remove,
     remove: { ...remove, alias: true },
+    cancel: createLeafCommand(
+      "Cancel a move, export or import",
+      async () => (await import("./move.ts")).volumeCancelCommand,
+    ),
+    export: createLeafCommand(
+      "Write a volume to a tar archive",
+      async () => (await import("./archive.ts")).volumeExportCommand,
+    ),
+    import: createLeafCommand(
+      "Replace a volume's contents with a tar archive",
+      async () => (await import("./archive.ts")).volumeImportCommand,
+    ),
+    move: createLeafCommand(
+      "Move a volume to another node",
+      async () => (await import("./move.ts")).volumeMoveCommand,
+    ),
   },
 };

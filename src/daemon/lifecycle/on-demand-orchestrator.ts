@@ -112,6 +112,12 @@ export function createOnDemandOrchestrator(
     detach: async (request) => (await get()).detach(request),
     traffic: async (request) => (await get()).traffic(request),
     retire: async (request) => (await get()).retire(request),
+    transfers: {
+      "Transfer.Start": async (request) => (await get()).transfers["Transfer.Start"](request),
+      "Transfer.Get": async (request) => (await get()).transfers["Transfer.Get"](request),
+      "Transfer.Cancel": async (request) => (await get()).transfers["Transfer.Cancel"](request),
+      "Transfer.Sync": async (request) => (await get()).transfers["Transfer.Sync"](request),
+    },
     streams: {
       open: async (request, hooks) => (await get()).streams.open(request, hooks),
       accept: async (nodeId) => (await get()).streams.accept(nodeId),

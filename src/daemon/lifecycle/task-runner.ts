@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
 import type { PortForwardingMode, TrafficRouter } from "../../agent/network/proxy/index.ts";
-import { startTaskRunner } from "../../agent/tasks/index.ts";
+import { startTaskRunner, type TaskRunner } from "../../agent/tasks/index.ts";
 import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
@@ -19,6 +19,7 @@ import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
 import { TaskServiceRegistrar } from "./registrations.ts";
 import { TaskStreamAcceptor } from "./stream-acceptor.ts";
 import { TaskDockerSocketServer } from "./task-socket.ts";
+import { startVolumeTransfers } from "./volume-transfers.ts";
 
 export interface RunTasksOptions {
   readonly agent: RunningServer | RunningClient;
@@ -118,13 +119,21 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     directory,
     engineApi: config.engine.api,
   });
+  const node = { name: agent.name, address: config.advertiseAddr };
+  // Docker may be installed or started later, so its default socket is probed even if it is absent.
+  const engineAddress = engine ?? (config.engine.host === "none" ? undefined : DEFAULT_DOCKER_HOST);
+  const transfers = await startVolumeTransfers(scope, {
+    ...{ nodeId, node, backend, directory, platform, logger },
+    engine: engineAddress,
+    refreshInventory: () => runner.refreshInventory(),
+  });
   let reconciled = false;
   let ending = false;
   let markDescribed = (): void => undefined;
   const described = new Promise<void>((resolve) => (markDescribed = resolve));
-  const runner = startTaskRunner(scope, {
+  const runner: TaskRunner = startTaskRunner(scope, {
     nodeId,
-    node: { name: agent.name, address: config.advertiseAddr },
+    node,
     platform,
     logger: logger.named("runner"),
     port: {
@@ -139,6 +148,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
         if (response.value.node === undefined) traffic.forget();
         else traffic.setLocalTasks(response.value.tasks);
         if (ending) return rejectOnAbort(signal);
+        await transfers?.setVolumes(response.value.volumes ?? []);
         const value = await socket.redirect(response.value);
         if ((value.delta ?? value).tasks.length > 0) options.usage.notifyTasksAssigned();
         return ending ? rejectOnAbort(signal) : { ...response, value };
@@ -157,9 +167,8 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     },
     registrations,
     tls: () => undefined,
-    // Docker may be installed or started later, so its default socket is probed even if it is
-    // absent.
-    engine: engine ?? (config.engine.host === "none" ? undefined : DEFAULT_DOCKER_HOST),
+    engine: engineAddress,
+    isVolumeHidden: (name) => transfers?.isPendingCopy(name) === true,
     missingCapabilities: () =>
       overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
     sharedNetworks: overlay && {

@@ -60,4 +60,5 @@ export {
   type VolumeStorage,
 } from "./view/storage.ts";
 export * from "./view/task.ts";
+export * from "./volume-transfers.ts";
 export * from "./volumes.ts";

@@ -552,6 +552,35 @@ export interface VolumeRow extends Row {
   readonly generation?: number;
   readonly hold?: VolumeHold;
   readonly staleCopies?: readonly StaleVolumeCopy[];
+  readonly transfer?: VolumeTransfer;
+}
+
+/** A volume's current or last move, export or import. See `orchestrator/transfers`. */
+export interface VolumeTransfer {
+  /** Volumes that move together share an ID. */
+  readonly id: string;
+  readonly kind: "move" | "export" | "import";
+  readonly phase:
+    | "queued"
+    | "preparing"
+    | "stopping"
+    | "copying"
+    | "replacing"
+    | "discarding"
+    | "done"
+    | "failed";
+  /** False for an export of a volume that stays in use. */
+  readonly stopsTasks: boolean;
+  /** The node to which the volume is bound once it has the data. */
+  readonly target?: VolumeNodeRef;
+  /** Whether imported files keep setuid, setgid and capabilities. */
+  readonly keepsSetuid?: boolean;
+  /** Shared by the moves after which their source node is drained. */
+  readonly drainId?: string;
+  /** The size of the files that were copied. */
+  readonly bytes?: number;
+  readonly error?: string;
+  readonly warnings?: readonly string[];
 }
 
 /** The machine that holds some data. */

@@ -5,7 +5,7 @@ import { writeJson } from "../../lib/util/json.ts";
 import type { RowInput } from "../../model/index.ts";
 import type { WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { WorkloadStateView } from "../../server/state/index.ts";
+import type { WorkloadStateView, WriteOrigin } from "../../server/state/index.ts";
 import { createBadRequestError, createOutOfSequenceError } from "./errors.ts";
 import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_SPEC_BYTES, MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
@@ -38,6 +38,8 @@ export class Transaction {
   #view: WorkloadStateView;
   /** If set, the changes are validated and authorized, but not written. */
   isDryRun = false;
+  /** Decides how the changes count toward the quota. */
+  origin: WriteOrigin = "client";
 
   constructor(context: OrchestratorContext) {
     this.context = context;
@@ -103,7 +105,7 @@ export class Transaction {
     if (this.isDryRun || this.#changes.size === 0) return true;
     const { conflicts } = await this.context.write([...this.#changes.values()], {
       atomic: true,
-      origin: "client",
+      origin: this.origin,
     });
     if (conflicts.length > 0) return false;
     for (const hook of this.#commitHooks) await hook();

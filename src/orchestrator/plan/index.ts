@@ -1,6 +1,6 @@
 export { allocateNetwork } from "./allocate-network.ts";
 export { parseConstraint } from "./constraint.ts";
-export { compileConstraints } from "./constraint-match.ts";
+export { compileConstraints, compilePlacement } from "./constraint-match.ts";
 export { findUnmetDependency } from "./dependencies.ts";
 export { evictTask } from "./eviction.ts";
 export * from "./labels.ts";

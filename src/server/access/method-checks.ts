@@ -19,6 +19,7 @@ import { authorizeDeregistration, authorizeRegistration } from "./registrations.
 import { RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkStreamAccess } from "./streams.ts";
 import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
+import { checkTransferAccess, checkTransferCancel, checkTransferStart } from "./transfers.ts";
 import { USAGE_ACL_CHECKS } from "./usage.ts";
 import {
   canReadNode,
@@ -268,6 +269,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Stream.Receive": OPEN,
   "Stream.KeepAlive": OPEN,
   "Stream.Close": OPEN,
+  "Transfer.Start": { authorize: checkTransferStart },
+  "Transfer.Get": { authorize: checkTransferAccess },
+  "Transfer.Cancel": { authorize: checkTransferCancel },
+  "Transfer.Sync": { authorize: checkKnownNode },
   "Swarm.Traffic": { authorize: checkKnownNode },
   "Swarm.Retire": { authorize: checkTaskOwner },
   "Swarm.Services": operatorRead,

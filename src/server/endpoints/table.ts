@@ -200,6 +200,12 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Stream.Receive": (deps, { key }) => requireOrchestrator(deps).streams.receive(key),
   "Stream.KeepAlive": (deps, { key }) => requireOrchestrator(deps).streams.keepAlive(key),
   "Stream.Close": (deps, { key }) => requireOrchestrator(deps).streams.close(key),
+  "Transfer.Start": (deps, request) =>
+    requireOrchestrator(deps).transfers["Transfer.Start"](request),
+  "Transfer.Get": (deps, request) => requireOrchestrator(deps).transfers["Transfer.Get"](request),
+  "Transfer.Cancel": (deps, request) =>
+    requireOrchestrator(deps).transfers["Transfer.Cancel"](request),
+  "Transfer.Sync": (deps, request) => requireOrchestrator(deps).transfers["Transfer.Sync"](request),
   "Usage.Report": ({ context }, request) => context.usage.record(request),
   "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),
   "Usage.Nodes": async ({ context, orchestrator }, { options }) => {

@@ -202,7 +202,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareRequired(
     4,
     ["volumes/"],
-    ["spec.HostPath", "service", "data", "generation", "hold", "staleCopies"],
+    ["spec.HostPath", "service", "data", "generation", "hold", "staleCopies", "transfer"],
   ),
 
   // Kubernetes objects

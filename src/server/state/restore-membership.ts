@@ -3,6 +3,9 @@ import { type AclTokenRow, MANAGEMENT_POLICY_ID, type ObjectRow } from "../../mo
 import {
   type ClusterRow,
   getVolumeLocalName,
+  hasTransferEnded,
+  interruptTransfer,
+  isTransferActive,
   type NodeRow,
   TASK_STATES,
   type VolumeRow,
@@ -39,6 +42,7 @@ export function* preserveMembershipOnRestore(transfer: PreserveMembershipOptions
   yield* detachAbsentNodes(transfer);
   yield* keepVolumeLocations(transfer);
   yield* dropFinishedRemovals(transfer);
+  yield* endVolumeTransfers(transfer);
 }
 
 /** Reports whether replacing the whole state would invalidate a node's certificate or token. */
@@ -210,6 +214,26 @@ function* dropFinishedRemovals({ current, restored }: PreserveMembershipOptions)
     yield 1;
     if (removing === true && data !== undefined && !current.objects.rows.volumes.get(id)?.removing)
       restored.objects.remove("volumes", id);
+  }
+}
+
+/**
+ * Forgets the transfers in the backup, which have ended since, and fails those in progress, because
+ * the restored tasks may write to their volumes. An import that has written keeps its hold until
+ * its node has finished.
+ */
+function* endVolumeTransfers(options: PreserveMembershipOptions): Steps {
+  for (const current of listRows(options.current, "volumes")) {
+    yield 1;
+    const backup = options.restored.objects.rows.volumes.get(current.id);
+    if (backup === undefined || current.transfer === undefined) continue;
+    const transfer = isTransferActive(current)
+      ? interruptTransfer(current.transfer, "the cluster was restored")
+      : current.transfer;
+    const { hold: backupHold, ...row } = backup;
+    const unrelatedHold = backupHold?.id === backup.transfer?.id ? undefined : backupHold;
+    const hold = hasTransferEnded(transfer) ? unrelatedHold : current.hold;
+    putRow(options, "volumes", { ...row, transfer, ...(hold && { hold }) });
   }
 }
 

@@ -23,6 +23,7 @@ import { uiListRoutes } from "./kvorum/lists.ts";
 import { overviewRoutes } from "./kvorum/overview.ts";
 import { streamRoutes } from "./kvorum/streams.ts";
 import { usageRoutes } from "./kvorum/usage.ts";
+import { volumeTransferRoutes } from "./kvorum/volume-transfers.ts";
 import { volumeRoutes } from "./kvorum/volumes.ts";
 import { workloadRoutes } from "./kvorum/workload.ts";
 import { meshRoutes } from "./mesh.ts";
@@ -69,6 +70,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...kubernetesRoutes,
   ...workloadRoutes,
   ...volumeRoutes,
+  ...volumeTransferRoutes,
   ...composeRoutes,
   ...streamRoutes,
   ...usageRoutes,

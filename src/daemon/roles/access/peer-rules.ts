@@ -165,6 +165,11 @@ export const PEER_AUTHORIZATION_RULES: {
   "Stream.KeepAlive": open,
   "Stream.Close": open,
 
+  "Transfer.Start": createAdminOnlyRule,
+  "Transfer.Get": createAdminOnlyRule,
+  "Transfer.Cancel": createAdminOnlyRule,
+  "Transfer.Sync": ownNode,
+
   "Usage.Report": ({ agentId }) => ({ kind: "agent", agentId }),
   "Usage.Backfill": ({ agentId }) => ({ kind: "agent", agentId }),
   "Usage.Nodes": open,

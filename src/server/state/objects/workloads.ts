@@ -1,14 +1,16 @@
 import { expectObject, type Schema, stringSchema } from "../../../lib/util/schema.ts";
-import type {
-  NetworkRow,
-  NodeRow,
-  TaskRow,
-  TaskState,
-  VolumeRow,
-  WorkloadRows,
-  WorkloadTable,
+import {
+  getSecretOrConfigKey,
+  isTransferActive,
+  listSecretAndConfigRefs,
+  type NetworkRow,
+  type NodeRow,
+  type TaskRow,
+  type TaskState,
+  type VolumeRow,
+  type WorkloadRows,
+  type WorkloadTable,
 } from "../../../model/workload/index.ts";
-import { getSecretOrConfigKey, listSecretAndConfigRefs } from "../../../model/workload/index.ts";
 import { WATCH_TOPICS } from "../topics.ts";
 import { listServiceEvents, listTaskEvents } from "./journal-events.ts";
 import { RESOURCE_TABLE } from "./resources.ts";
@@ -72,8 +74,10 @@ export const WORKLOAD_TABLE_DEFINITIONS: {
 };
 
 /** Returns the IDs of the nodes whose assignments include a volume. */
-export function listVolumeNodeIds({ binding, staleCopies = [] }: VolumeRow): readonly string[] {
-  return [...new Set([binding, ...staleCopies].flatMap((place) => place?.nodeId || []))];
+export function listVolumeNodeIds(row: VolumeRow): readonly string[] {
+  const { binding, staleCopies = [] } = row;
+  const target = isTransferActive(row) ? row.transfer?.target : undefined;
+  return [...new Set([binding, ...staleCopies, target].flatMap((place) => place?.nodeId || []))];
 }
 
 function validateTask(value: unknown, path: string): void {

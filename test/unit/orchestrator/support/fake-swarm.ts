@@ -284,6 +284,18 @@ export class FakeSwarm implements AsyncDisposable {
     );
   }
 
+  /** Restores a snapshot. With `forgetsAll`, nothing is kept, as on servers that were rebuilt. */
+  restore(bytes: Uint8Array, { forgetsAll = false } = {}): void {
+    const id = "restore";
+    this.#apply(encodeCommand({ type: "restore", body: { step: "begin", id } }));
+    this.#apply(encodeCommand({ type: "restore", body: { step: "chunk", id, number: 0, bytes } }));
+    const kept = forgetsAll ? {} : { keep: { tokenId: "" } };
+    this.#apply(
+      encodeCommand({ type: "restore", body: { step: "commit", id, chunks: 1, ...kept } }),
+    );
+    this.electLeader();
+  }
+
   #apply(command: Uint8Array): WorkloadWriteResult {
     this.#index += 1;
     const result = this.store.apply(this.#index, command);

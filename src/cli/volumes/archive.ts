@@ -1,0 +1,148 @@
+import { createWriteStream } from "node:fs";
+import { open, rename, rm, stat } from "node:fs/promises";
+import type { IncomingMessage } from "node:http";
+import type { Readable, Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { createGzip } from "node:zlib";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import { toFileError } from "../../lib/util/file-error.ts";
+import { hasTransferEnded, type TransferStatus } from "../../model/workload/index.ts";
+import type { DockerCommand } from "../docker/command.ts";
+import { formatBinaryBytes } from "../docker/pretty/values.ts";
+import { ProgressBar } from "./progress-bar.ts";
+import { openVolumeRequest, pollTransfer, printWarnings, readJson } from "./transfer-api.ts";
+
+const READ_BYTES = 256 * 1024;
+
+export const volumeExportCommand: DockerCommand = {
+  usage: "volume export [OPTIONS] VOLUME [FILE]",
+  help: `Write a volume's contents to a tar archive
+
+Without FILE, or with "-", the archive goes to standard output. A FILE that ends in .gz or .tgz is
+compressed. FILE is replaced only by a complete archive.
+
+Tasks keep running, so the archive of a database can be inconsistent unless you use --stop.`,
+  flags: [{ name: "stop", kind: "bool", help: "Stop the volume's tasks during the export" }],
+  minArgs: 1,
+  maxArgs: 2,
+  async run(call) {
+    const [volume = "", path = "-"] = call.args;
+    if (path === "-" && process.stdout.isTTY)
+      throw new BadRequestError("cannot write an archive to a terminal; specify a FILE");
+    using bar = new ProgressBar();
+    let bytes = 0;
+    let response: IncomingMessage | undefined;
+    let isBroken = false;
+    const download = async function* (): AsyncGenerator<Uint8Array> {
+      bar.show(`${volume}: preparing`);
+      const query = { stop: call.flags.bool("stop") };
+      response = await openVolumeRequest(call, ["POST", "export", volume], { query });
+      const totalBytes = Number(response.headers["x-kvorum-volume-bytes"]);
+      try {
+        for await (const chunk of response) {
+          bytes += chunk.length;
+          bar.show(volume, bytes, totalBytes);
+          yield chunk;
+        }
+      } catch (error) {
+        isBroken = error === response.errored;
+        throw error;
+      }
+    };
+    try {
+      await (path === "-" ? pipeline(download, process.stdout) : writeFile(path, download()));
+    } catch (error) {
+      const isFileError = error instanceof Error && "syscall" in error;
+      if (!isBroken)
+        throw isFileError
+          ? toFileError(error, "write", path === "-" ? "/dev/stdout" : path)
+          : error;
+    }
+    bar.clear();
+    let status = await pollTransfer(call, volume);
+    while (status.kind === "export" && !hasTransferEnded(status))
+      status = await pollTransfer(call, volume);
+    printWarnings(call, status.warnings);
+    if (isBroken)
+      call.terminal.error(`Error: the export is incomplete: ${status.error ?? "connection lost"}`);
+    else if (path !== "-")
+      call.terminal.print(`Exported ${volume} (${formatBinaryBytes(bytes)}) to ${path}`);
+    return isBroken ? 1 : 0;
+  },
+};
+
+export const volumeImportCommand: DockerCommand = {
+  usage: "volume import [OPTIONS] VOLUME [FILE]",
+  help: `Replace a volume's contents with a tar or tar.gz archive
+
+Without FILE, or with "-", the archive comes from standard input. The volume's tasks stop meanwhile.
+The current files are deleted only after the whole archive has been extracted, so the node needs
+room for both. An archive with devices, absolute paths or ".." is rejected.`,
+  flags: [
+    { name: "node", kind: "string", value: "node", help: "The node for a volume that has none" },
+    {
+      name: "keep-setuid",
+      kind: "bool",
+      help: "Keep setuid, setgid and capabilities on files. With ACLs, this needs the host rule",
+    },
+  ],
+  minArgs: 1,
+  maxArgs: 2,
+  async run(call) {
+    const { flags, terminal } = call;
+    const [volume = "", path = "-"] = call.args;
+    if (path === "-" && process.stdin.isTTY)
+      throw new BadRequestError("cannot read an archive from a terminal; specify a FILE");
+    const { source, totalBytes } =
+      path === "-" ? { source: process.stdin, totalBytes: 0 } : await openFile(path);
+    using bar = new ProgressBar();
+    let bytes = 0;
+    const upload = async function* (): AsyncGenerator<Uint8Array> {
+      for await (const chunk of source) {
+        bytes += chunk.length;
+        bar.show(volume, bytes, totalBytes);
+        yield chunk;
+      }
+    };
+    const query = {
+      node: flags.string("node") || undefined,
+      "keep-setuid": flags.bool("keep-setuid"),
+    };
+    const response = openVolumeRequest(call, ["PUT", "import", volume], { query, body: upload() });
+    const { warnings, node } = await readJson<TransferStatus>(response).finally(() =>
+      source.destroy(),
+    );
+    bar.clear();
+    printWarnings(call, warnings);
+    terminal.print(`Imported ${formatBinaryBytes(bytes)} into ${volume} on ${node}`);
+    return 0;
+  },
+};
+
+async function openFile(path: string): Promise<{ source: Readable; totalBytes: number }> {
+  try {
+    const file = await open(path);
+    const stats = await file.stat();
+    if (stats.isDirectory()) throw new BadRequestError(`${path} is a directory, not an archive`);
+    return { source: file.createReadStream({ highWaterMark: READ_BYTES }), totalBytes: stats.size };
+  } catch (error) {
+    throw toFileError(error, "open", path);
+  }
+}
+
+/** Writes to a temporary file and renames it, unless `path` is a device or a pipe. */
+async function writeFile(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  const write = (file: Writable): Promise<void> =>
+    /\.t?gz$/.test(path) ? pipeline(chunks, createGzip(), file) : pipeline(chunks, file);
+  const existing = await stat(path).catch(() => undefined);
+  if (existing?.isFile() === false) return write(createWriteStream(path));
+  const temporary = `${path}.partial${process.pid}`;
+  try {
+    // Open the file first, so that a wrong path stops no task.
+    const file = await open(temporary, "wx", 0o600);
+    await write(file.createWriteStream({ flush: true }));
+    await rename(temporary, path);
+  } finally {
+    await rm(temporary, { force: true });
+  }
+}

@@ -1,0 +1,47 @@
+import { join } from "node:path";
+import {
+  PendingCopyStore,
+  VolumeTransferRunner,
+  VolumeWorkerLauncher,
+} from "../../agent/transfer/index.ts";
+import {
+  DockerClient,
+  parseDockerHost,
+  validateDockerHost,
+} from "../../lib/docker-client/index.ts";
+import type { Logger, Platform } from "../../lib/platform/index.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import type { RpcBackend } from "../../model/index.ts";
+
+export interface VolumeTransferOptions {
+  readonly nodeId: string;
+  readonly node: { readonly name: string; readonly address: string };
+  readonly backend: RpcBackend;
+  readonly engine: string | undefined;
+  /** The agent's private directory for task state. */
+  readonly directory: string;
+  readonly platform: Pick<Platform, "clock" | "random" | "files">;
+  readonly logger: Logger;
+  readonly refreshInventory: () => Promise<void>;
+}
+
+/** Starts this node's part of volume transfers. Returns `undefined` if it has no engine. */
+export async function startVolumeTransfers(
+  scope: Scope,
+  options: VolumeTransferOptions,
+): Promise<VolumeTransferRunner | undefined> {
+  const { nodeId, node, backend, directory, platform } = options;
+  const { clock, random, files } = platform;
+  if (options.engine === undefined || validateDockerHost(options.engine) !== undefined)
+    return undefined;
+  const engine = scope.use(new DockerClient(parseDockerHost(options.engine), clock));
+  const request = { nodeId, options: { datacenter: "", token: "" } };
+  return new VolumeTransferRunner(scope, {
+    ...options,
+    nodeName: node.name,
+    clock,
+    volumes: new VolumeWorkerLauncher({ engine, random, node }),
+    copies: await PendingCopyStore.open(files, join(directory, "pending-copies.json")),
+    sync: async (reports, copies) => backend.call("Transfer.Sync", { ...request, reports, copies }),
+  });
+}

@@ -1,0 +1,167 @@
+import {
+  booleanSchema,
+  discriminatedUnion,
+  list,
+  nonNegativeIntSchema,
+  oneOf,
+  optional,
+  record,
+  stringSchema,
+} from "../../lib/util/schema.ts";
+import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
+import type { VolumeRow, VolumeTransfer } from "./rows.ts";
+
+/** `volume` is a user's reference. Without `node`, the leader chooses one if it needs one. */
+export type TransferRequest =
+  | { readonly kind: "move"; readonly volume: string; readonly node?: string | undefined }
+  /** Moves a node's volumes to other nodes, and then drains the node. */
+  | { readonly kind: "drain"; readonly node: string }
+  | { readonly kind: "export"; readonly volume: string; readonly stopsTasks: boolean }
+  | {
+      readonly kind: "import";
+      readonly volume: string;
+      readonly node?: string | undefined;
+      readonly keepsSetuid: boolean;
+    };
+
+/** Where a node waits for the other side of a transfer, and the secret for that connection. */
+export interface TransferEndpoint {
+  readonly host: string;
+  readonly port: number;
+  readonly key: string;
+}
+
+/** A volume's current or last transfer. */
+export interface TransferStatus extends Pick<VolumeTransfer, "id" | "kind" | "phase" | "error"> {
+  readonly volumeId: string;
+  readonly name: string;
+  /** The host names of the node that has the volume, and of the one that receives it. */
+  readonly node: string;
+  readonly target?: string | undefined;
+  readonly bytes?: number | undefined;
+  readonly totalBytes?: number | undefined;
+  readonly warnings: readonly string[];
+  /** Set while an export or import waits for its client. */
+  readonly endpoint?: TransferEndpoint | undefined;
+}
+
+export interface StartedTransfers {
+  readonly transfers: readonly TransferStatus[];
+  /** For a drain, why some volumes stay on the node. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * A node's part in one phase of a transfer. `prepare` checks the node before any task stops. `send`
+ * serves the volume, and `copy` fetches it. `stage` extracts an archive beside the volume's
+ * contents, and `commit` or `discard` follows.
+ */
+export type TransferAction = "prepare" | "send" | "copy" | "stage" | "commit" | "discard";
+
+export interface TransferJob {
+  readonly action: TransferAction;
+  readonly volume: VolumeRow;
+  readonly transfer: VolumeTransfer;
+  /** For `copy`, the node that sends the volume. */
+  readonly from?: TransferEndpoint | undefined;
+}
+
+/** The state of a job. A node repeats its report for as long as the leader lists the job. */
+export interface TransferReport {
+  /** See `getTransferJobId`. */
+  readonly jobId: string;
+  readonly endpoint?: TransferEndpoint | undefined;
+  /** Absent until the other side has connected. */
+  readonly bytes?: number | undefined;
+  readonly totalBytes?: number | undefined;
+  /** Set once the job has succeeded. */
+  readonly warnings?: readonly string[] | undefined;
+  readonly error?: string | undefined;
+}
+
+/** An engine volume that a node created for a move, before the cluster has switched to it. */
+export interface PendingCopy {
+  readonly transferId: string;
+  readonly volumeId: string;
+  readonly generation: number;
+}
+
+export interface TransferSync {
+  readonly jobs: readonly TransferJob[];
+  /** The volume IDs of the pending copies that the cluster now tracks, and of those to delete. */
+  readonly committed: readonly string[];
+  readonly abandoned: readonly string[];
+}
+
+export function isTransferActive({ transfer }: VolumeRow): boolean {
+  return transfer !== undefined && !hasTransferEnded(transfer);
+}
+
+export function hasTransferEnded({ phase }: Pick<VolumeTransfer, "phase">): boolean {
+  return phase === "done" || phase === "failed";
+}
+
+/**
+ * Returns a transfer after a failure. An import that has begun to write must first discard that, or
+ * finish replacing the contents.
+ */
+export function interruptTransfer(transfer: VolumeTransfer, error: string): VolumeTransfer {
+  const { kind, phase } = transfer;
+  if (phase === "replacing" || phase === "discarding") return transfer;
+  const hasWritten = kind === "import" && phase === "copying";
+  return { ...transfer, phase: hasWritten ? "discarding" : "failed", error };
+}
+
+export function getTransferJobId({ transfer, volume, action }: TransferJob): string {
+  return `${transfer.id}/${volume.id}/${action}`;
+}
+
+type Request<Kind> = Extract<TransferRequest, { readonly kind: Kind }>;
+
+const volume = stringSchema;
+const node = optional(stringSchema);
+const requestSchema = discriminatedUnion<TransferRequest>("kind", {
+  move: record<Request<"move">>({ kind: oneOf("move"), volume, node }),
+  drain: record<Request<"drain">>({ kind: oneOf("drain"), node: stringSchema }),
+  export: record<Request<"export">>({ kind: oneOf("export"), volume, stopsTasks: booleanSchema }),
+  import: record<Request<"import">>({
+    kind: oneOf("import"),
+    volume,
+    node,
+    keepsSetuid: booleanSchema,
+  }),
+});
+const reportSchema = record<TransferReport>({
+  jobId: stringSchema,
+  endpoint: optional(
+    record<TransferEndpoint>({ host: stringSchema, port: nonNegativeIntSchema, key: stringSchema }),
+  ),
+  bytes: optional(nonNegativeIntSchema),
+  totalBytes: optional(nonNegativeIntSchema),
+  warnings: optional(list(stringSchema)),
+  error: optional(stringSchema),
+});
+const pendingCopySchema = record<PendingCopy>({
+  transferId: stringSchema,
+  volumeId: stringSchema,
+  generation: nonNegativeIntSchema,
+});
+
+/** RPC methods that control moves, exports and imports. The data takes another path. */
+export const TRANSFER_METHODS = {
+  "Transfer.Start": defineWriteMethod(
+    { request: requestSchema },
+    declareResponseType<StartedTransfers>(),
+  ),
+  "Transfer.Get": defineLeaderQueryMethod({ volume }, declareResponseType<TransferStatus>()),
+  /** Fails a volume's transfer. With `id`, does nothing unless that transfer is in progress. */
+  "Transfer.Cancel": defineWriteMethod(
+    { volume, id: optional(stringSchema), reason: stringSchema },
+    declareResponseType<void>(),
+  ),
+  /** Reports a node's progress, and returns the jobs that the node must run. */
+  "Transfer.Sync": defineLeaderQueryMethod(
+    { nodeId: stringSchema, reports: list(reportSchema), copies: list(pendingCopySchema) },
+    declareResponseType<TransferSync>(),
+  ),
+};

@@ -1,0 +1,99 @@
+import {
+  formatVolumeReference,
+  getServiceView,
+  getVolumeLocalName,
+  isEngineManagedVolume,
+  isSameMachine,
+  listPersistentVolumes,
+  listSlotStorage,
+  type NodeRow,
+  type ServiceRow,
+  toVolumeNodeRef,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { listRows } from "../control/index.ts";
+import { isTaskTerminal } from "../plan/index.ts";
+
+/** Volumes on one node that must move together, because replicas mount several of them. */
+export interface VolumeGroup {
+  readonly rows: readonly VolumeRow[];
+  /** The service of each replica that mounts one of the volumes. */
+  readonly replicas: readonly ServiceRow[];
+  /** Why the group cannot leave its node. */
+  readonly obstacle: string | undefined;
+}
+
+export function listNodeVolumes(view: WorkloadStateView, node: NodeRow): readonly VolumeRow[] {
+  const machine = toVolumeNodeRef(node.id, node);
+  return listRows(view.volumes).filter(
+    ({ binding, removing }) => removing !== true && binding && isSameMachine(binding, machine),
+  );
+}
+
+/** Partitions a node's volumes into groups. */
+export function listVolumeGroups(view: WorkloadStateView, node: NodeRow): readonly VolumeGroup[] {
+  const rows = listNodeVolumes(view, node);
+  const groups = new Map(rows.map((row) => [row.id, toGroup(row)]));
+  for (const replica of listReplicaGroups(view, node, rows)) {
+    const parts = [replica, ...new Set(replica.rows.flatMap(({ id }) => groups.get(id) ?? []))];
+    const merged = {
+      rows: parts.slice(1).flatMap((part) => part.rows),
+      replicas: parts.flatMap((part) => part.replicas),
+      obstacle: parts.find((part) => part.obstacle !== undefined)?.obstacle,
+    };
+    for (const { id } of merged.rows) groups.set(id, merged);
+  }
+  return [...new Set(groups.values())];
+}
+
+function toGroup(row: VolumeRow): VolumeGroup {
+  const what =
+    row.spec.HostPath === undefined ? "is outside the engine's storage" : "is a bind mount";
+  const obstacle = isEngineManagedVolume(row) ? undefined : `${formatVolumeReference(row)} ${what}`;
+  return { rows: [row], replicas: [], obstacle };
+}
+
+/** Yields, for each replica that uses any of `rows`, the ones that it uses. */
+function* listReplicaGroups(
+  view: WorkloadStateView,
+  node: NodeRow,
+  rows: readonly VolumeRow[],
+): Generator<VolumeGroup> {
+  const machine = toVolumeNodeRef(node.id, node);
+  const byName = new Map(rows.map((row) => [row.spec.Name.toLowerCase(), row]));
+  const byLocalName = new Map(rows.map((row) => [getVolumeLocalName(row), row]));
+  // A claim's name ends with its replica's ordinal, and the replica may be scaled down.
+  const claimSlots = rows.map(({ spec }) => Number(/-(\d+)$/.exec(spec.Name)?.[1] ?? 0) + 1);
+  const liveTasks = view.tasksOfNode(node.id).filter((task) => !isTaskTerminal(task));
+  for (const service of listRows(view.services)) {
+    const { taskSpec: spec, task: taskView, isGlobal } = getServiceView(service.spec);
+    if (taskView.storage.length === 0 && service.imageVolumes === undefined) continue;
+    const localSlots = new Set([
+      ...Object.entries(service.volumeBindings ?? {})
+        .filter(([, binding]) => isSameMachine(binding, machine))
+        .map(([slot]) => Number(slot)),
+      ...liveTasks.filter(({ serviceId }) => serviceId === service.id).map(({ slot }) => slot),
+    ]);
+    const seen = new Set<string>();
+    for (const slot of new Set([...localSlots, ...claimSlots])) {
+      const task = { slot, spec, serviceId: service.id };
+      const storage = localSlots.has(slot) ? listSlotStorage(service, task, node) : [];
+      const used = [
+        ...storage.flatMap(({ localName }) => byLocalName.get(localName) ?? []),
+        ...listPersistentVolumes(task).flatMap(
+          ({ volumeName }) => byName.get(volumeName.toLowerCase()) ?? [],
+        ),
+      ];
+      const ids = used.map(({ id }) => id).join();
+      if (used.length === 0 || (seen.has(ids) && !localSlots.has(slot))) continue;
+      seen.add(ids);
+      const untracked = storage.find(({ localName }) => !byLocalName.has(localName));
+      const name = `service ${service.spec.Name}`;
+      const obstacle = isGlobal
+        ? `the global ${name} mounts it`
+        : untracked && `${name} also mounts ${untracked.localName}, which is not in use yet`;
+      yield { rows: used, replicas: [service], obstacle };
+    }
+  }
+}

@@ -1,0 +1,177 @@
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { diffTrees } from "../../lib/util/cow-diff.ts";
+import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import type { MethodRequest } from "../../model/index.ts";
+import {
+  formatVolumeReference,
+  getTransferJobId,
+  getVolumeDisplayName,
+  isTransferActive,
+  type PendingCopy,
+  type StartedTransfers,
+  type TransferJob,
+  type TransferRequest,
+  type TransferStatus,
+  type TransferSync,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import { createNotFoundError, createPreconditionError } from "../control/errors.ts";
+import { runTransaction } from "../control/transaction.ts";
+import { findVolume } from "../control/volumes/references.ts";
+import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
+import { PLANNER_RETRY_DELAY_MS } from "../limits.ts";
+import { JobTracker, listJobs } from "./jobs.ts";
+import { TRANSFER_CHECK_INTERVAL_MS } from "./limits.ts";
+import { startTransfers } from "./requests.ts";
+import {
+  type ActiveTransfer,
+  advanceTransfer,
+  failTransfer,
+  groupActiveTransfers,
+} from "./steps.ts";
+
+type Request<M extends "Transfer.Cancel" | "Transfer.Sync"> = Omit<MethodRequest<M>, "options">;
+
+/** Drives volume transfers on the leader. See `TRANSFER_METHODS`. */
+export class VolumeTransferManager {
+  readonly #context: OrchestratorContext;
+  readonly #tracker: JobTracker;
+  /** The volumes with a transfer in progress, as of `#volumes`. */
+  readonly #active = new Map<string, VolumeRow>();
+  #volumes: FrozenTree<VolumeRow> = new CowTree<VolumeRow>().freeze();
+  #wake = (): void => undefined;
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    this.#tracker = new JobTracker(context.platform.clock);
+  }
+
+  /** Advances the stored transfers until the leadership term ends. */
+  run(term: Scope): void {
+    const { platform, logger } = this.#context;
+    const sleeper = new InterruptibleSleeper(platform.clock);
+    this.#wake = sleeper.call;
+    this.#tracker.retain([]);
+    term.spawn("volume transfers", async (signal) => {
+      signal.addEventListener("abort", sleeper.call);
+      while (!signal.aborted) {
+        using _store = this.#context.onceChanged(sleeper.call, ["volumes"]);
+        try {
+          await this.#advanceAll(signal);
+        } catch (error) {
+          if (!(error instanceof KvorumError)) throw error;
+          logger.warn("Failed to advance a volume transfer; retrying", {
+            error: getErrorMessage(error),
+          });
+          await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
+        }
+        const isIdle = this.#active.size === 0;
+        await sleeper.sleep(isIdle ? Number.POSITIVE_INFINITY : TRANSFER_CHECK_INTERVAL_MS);
+      }
+    });
+  }
+
+  async start(request: TransferRequest): Promise<StartedTransfers> {
+    const { volumeIds, warnings } = await runTransaction(this.#context, undefined, (tx) =>
+      startTransfers(tx, request),
+    );
+    return { transfers: volumeIds.map((id) => this.get(id)), warnings };
+  }
+
+  get(volume: string): TransferStatus {
+    const row = findVolume(this.#context.view(), volume);
+    if (row.transfer === undefined)
+      throw createNotFoundError(`volume ${volume} has not been moved, exported or imported`);
+    const { id, kind, phase, error, warnings = [], target } = row.transfer;
+    const report = this.#tracker.getReport(listJobs(row).at(-1));
+    const { bytes = row.transfer.bytes, totalBytes } = report ?? {};
+    return {
+      ...{ id, kind, phase, warnings, bytes, totalBytes, volumeId: row.id },
+      ...(error !== undefined && { error }),
+      name: getVolumeDisplayName(row),
+      node: row.binding?.hostname ?? "",
+      target: target?.hostname,
+      endpoint: bytes === undefined ? report?.endpoint : undefined,
+    };
+  }
+
+  cancel({ volume, id, reason }: Request<"Transfer.Cancel">): Promise<void> {
+    return runTransaction(this.#context, undefined, (tx) => {
+      tx.origin = "leader";
+      const row = findVolume(tx.view, volume);
+      const name = formatVolumeReference(row);
+      const active = this.#listActive().find(({ rows }) => rows.includes(row));
+      const phase = active?.transfer.phase;
+      // A node that keeps failing to finish must not block the volume forever.
+      const isStuck = this.#tracker.getReport(listJobs(row).at(-1))?.error !== undefined;
+      const isFinishing = (phase === "replacing" || phase === "discarding") && !isStuck;
+      if (active !== undefined && !isFinishing && (id ?? active.transfer.id) === active.transfer.id)
+        return failTransfer(tx, active, reason);
+      if (id !== undefined) return;
+      throw createPreconditionError(
+        isFinishing
+          ? `the import into volume ${name} ends as soon as its node has finished`
+          : `volume ${name} is not being moved, exported or imported`,
+      );
+    });
+  }
+
+  sync({ nodeId, reports, copies }: Request<"Transfer.Sync">): TransferSync {
+    const jobs: TransferJob[] = [];
+    for (const row of this.#listActive().flatMap(({ rows }) => rows)) {
+      const all = listJobs(row);
+      for (const job of all.filter(({ node }) => node.nodeId === nodeId)) {
+        const report = reports.find(({ jobId }) => jobId === getTransferJobId(job));
+        this.#tracker.record(job, report);
+        if ((report?.warnings ?? report?.error) !== undefined) this.#wake();
+        const { action, volume, transfer } = job;
+        const from = action === "copy" ? this.#tracker.getReport(all[0])?.endpoint : undefined;
+        const awaitsSender = action === "copy" && from === undefined && report === undefined;
+        jobs.push({ action: awaitsSender ? "prepare" : action, volume, transfer, from });
+      }
+    }
+    const select = (wanted: CopyFate): string[] =>
+      copies
+        .filter((copy) => getFate(copy, this.#volumes.get(copy.volumeId), nodeId) === wanted)
+        .map(({ volumeId }) => volumeId);
+    return { jobs, committed: select("committed"), abandoned: select("abandoned") };
+  }
+
+  async #advanceAll(signal: AbortSignal): Promise<void> {
+    const before = this.#listActive();
+    this.#tracker.retain(before.flatMap(({ rows }) => rows.flatMap(listJobs)));
+    for (const { id } of before.map(({ transfer }) => transfer)) {
+      if (signal.aborted) return;
+      await runTransaction(this.#context, undefined, (tx) => {
+        // A full store must not keep a workload stopped.
+        tx.origin = "leader";
+        const all = this.#listActive();
+        const active = all.find(({ transfer }) => transfer.id === id);
+        if (active !== undefined) advanceTransfer(tx, active, { all, tracker: this.#tracker });
+      });
+    }
+  }
+
+  #listActive(): readonly ActiveTransfer[] {
+    const { volumes } = this.#context.view();
+    for (const { key, after } of diffTrees(this.#volumes, volumes))
+      if (after !== undefined && isTransferActive(after)) this.#active.set(key, after);
+      else this.#active.delete(key);
+    this.#volumes = volumes;
+    return groupActiveTransfers(this.#active.values());
+  }
+}
+
+type CopyFate = "pending" | "committed" | "abandoned";
+
+function getFate(copy: PendingCopy, row: VolumeRow | undefined, nodeId: string): CopyFate {
+  if (row === undefined) return "abandoned";
+  if (isTransferActive(row) && row.transfer?.id === copy.transferId) return "pending";
+  const isStaleCopy =
+    (row.generation ?? 0) > copy.generation &&
+    row.staleCopies?.some((stale) => stale.nodeId === nodeId) === true;
+  return row.binding?.nodeId === nodeId || isStaleCopy ? "committed" : "abandoned";
+}

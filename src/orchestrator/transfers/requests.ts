@@ -1,0 +1,162 @@
+import { assertNever } from "../../lib/util/assert.ts";
+import {
+  formatVolumeReference,
+  generateSwarmId,
+  getVolumeLocalName,
+  isEngineManagedVolume,
+  isTransferActive,
+  type NodeRow,
+  type TransferRequest,
+  toVolumeNodeRef,
+  VOLUME_TRACKING_LOG_VERSION,
+  type VolumeRow,
+  type VolumeTransfer,
+} from "../../model/workload/index.ts";
+import { createPreconditionError } from "../control/errors.ts";
+import { findNode, getNodeHostname, listRows } from "../control/index.ts";
+import type { Transaction } from "../control/transaction.ts";
+import { findVolume, listVolumeServices } from "../control/volumes/references.ts";
+import { omitStoreMetadata } from "../plan/index.ts";
+import { listVolumeGroups, type VolumeGroup } from "./groups.ts";
+import { drainNode } from "./steps.ts";
+import { chooseTarget, explainUnavailableNode } from "./targets.ts";
+
+/** Stores the transfers that a request asks for. Returns their volumes' IDs, and warnings. */
+export function startTransfers(
+  tx: Transaction,
+  request: TransferRequest,
+): { readonly volumeIds: readonly string[]; readonly warnings: readonly string[] } {
+  if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
+    throw createPreconditionError("upgrade all servers before you move, export or import a volume");
+  if (request.kind === "drain") return startDrain(tx, findNode(tx.view, request.node));
+  const row = findVolume(tx.view, request.volume);
+  switch (request.kind) {
+    case "move":
+      return { volumeIds: startMove(tx, row, request.node), warnings: [] };
+    case "export":
+      requireVolumeNode(tx, row);
+      enqueue(tx, [row], { kind: "export", stopsTasks: request.stopsTasks });
+      break;
+    case "import":
+      startImport(tx, row, request);
+      break;
+    default:
+      assertNever(request);
+  }
+  return { volumeIds: [row.id], warnings: [] };
+}
+
+function startMove(tx: Transaction, row: VolumeRow, nodeName: string | undefined): string[] {
+  const source = requireVolumeNode(tx, row);
+  const name = formatVolumeReference(row);
+  const group = listVolumeGroups(tx.view, source).find(({ rows }) => rows.includes(row));
+  if (group === undefined) throw createPreconditionError(`volume ${name} is being removed`);
+  if (group.obstacle !== undefined)
+    throw createPreconditionError(`cannot move volume ${name}: ${group.obstacle}`);
+  const candidates = listCandidates(tx, nodeName).filter(({ id }) => id !== source.id);
+  if (nodeName !== undefined && candidates.length === 0)
+    throw createPreconditionError(`volume ${name} is already on ${getNodeHostname(source)}`);
+  return enqueueMove(tx, group, candidates);
+}
+
+/**
+ * The node keeps its availability until every move has succeeded, so that a workload whose move
+ * fails can start on it again.
+ */
+function startDrain(tx: Transaction, node: NodeRow): ReturnType<typeof startTransfers> {
+  const drainId = generateSwarmId(tx.context.platform.random);
+  const candidates = listRows(tx.view.nodes).filter(({ id }) => id !== node.id);
+  const volumeIds: string[] = [];
+  const warnings: string[] = [];
+  for (const group of listVolumeGroups(tx.view, node)) {
+    const names = group.rows.map(formatVolumeReference).join(", ");
+    if (group.obstacle !== undefined) warnings.push(`not moving ${names}: ${group.obstacle}`);
+    else if (group.rows.every((row) => isKnownToBeMissing(row, node)))
+      warnings.push(`not moving ${names}: the node does not have it`);
+    else {
+      requireAvailable(node);
+      volumeIds.push(...enqueueMove(tx, group, candidates, { drainId }));
+    }
+  }
+  if (volumeIds.length === 0) drainNode(tx, node.id);
+  return { volumeIds, warnings };
+}
+
+function isKnownToBeMissing(row: VolumeRow, { inventory }: NodeRow): boolean {
+  const name = getVolumeLocalName(row);
+  const isComplete = inventory !== undefined && inventory.isPartial !== true;
+  const isListed = inventory?.volumes.some(({ localName }) => localName === name) === true;
+  // The inventory lags behind a volume that a task has just created.
+  return row.data === "removable" && isComplete && !isListed;
+}
+
+/** A volume that has no node, or whose node was removed, gets the node that receives the import. */
+function startImport(
+  tx: Transaction,
+  row: VolumeRow,
+  { node: nodeName, keepsSetuid }: Extract<TransferRequest, { readonly kind: "import" }>,
+): void {
+  const transfer = { kind: "import", stopsTasks: true, keepsSetuid } as const;
+  if (tx.view.nodes.get(row.binding?.nodeId ?? "") === undefined) {
+    const group = { rows: [row], replicas: listVolumeServices(tx.view, row), obstacle: undefined };
+    const target = chooseTarget(tx.view, group, listCandidates(tx, nodeName));
+    return enqueue(tx, [row], { ...transfer, target: toVolumeNodeRef(target.id, target) });
+  }
+  const node = requireVolumeNode(tx, row);
+  if (nodeName !== undefined && findNode(tx.view, nodeName).id !== node.id) {
+    const advice = isEngineManagedVolume(row) ? "; move it first" : "";
+    throw createPreconditionError(
+      `volume ${formatVolumeReference(row)} is on ${getNodeHostname(node)}${advice}`,
+    );
+  }
+  enqueue(tx, [row], transfer);
+}
+
+function listCandidates({ view }: Transaction, nodeName: string | undefined): readonly NodeRow[] {
+  return nodeName === undefined ? listRows(view.nodes) : [findNode(view, nodeName)];
+}
+
+function enqueueMove(
+  tx: Transaction,
+  group: VolumeGroup,
+  candidates: readonly NodeRow[],
+  more: Pick<VolumeTransfer, "drainId"> = {},
+): string[] {
+  const node = chooseTarget(tx.view, group, candidates);
+  const target = toVolumeNodeRef(node.id, node);
+  enqueue(tx, group.rows, { kind: "move", stopsTasks: true, target, ...more });
+  return group.rows.map(({ id }) => id);
+}
+
+function enqueue(
+  tx: Transaction,
+  rows: readonly VolumeRow[],
+  transfer: Omit<VolumeTransfer, "id" | "phase">,
+): void {
+  const id = generateSwarmId(tx.context.platform.random);
+  for (const row of rows) {
+    const name = formatVolumeReference(row);
+    if (row.removing === true) throw createPreconditionError(`volume ${name} is being removed`);
+    if (isTransferActive(row))
+      throw createPreconditionError(
+        `volume ${name} has an unfinished ${row.transfer?.kind}; wait for it, or end it with "kvorum volume cancel ${name}"`,
+      );
+    tx.put("volumes", {
+      ...omitStoreMetadata(row),
+      transfer: { ...transfer, id, phase: "queued" },
+    });
+  }
+}
+
+function requireVolumeNode({ view }: Transaction, row: VolumeRow): NodeRow {
+  const node = view.nodes.get(row.binding?.nodeId ?? "");
+  if (node === undefined)
+    throw createPreconditionError(`volume ${formatVolumeReference(row)} is not on any node`);
+  requireAvailable(node);
+  return node;
+}
+
+function requireAvailable(node: NodeRow): void {
+  const reason = explainUnavailableNode(node);
+  if (reason !== undefined) throw createPreconditionError(`${getNodeHostname(node)} ${reason}`);
+}

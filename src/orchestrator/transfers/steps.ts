@@ -1,0 +1,232 @@
+// The state machine of a transfer. See README.md.
+import { assertNever } from "../../lib/util/assert.ts";
+import {
+  interruptTransfer,
+  isTransferActive,
+  isVolumeHeld,
+  type NodeRow,
+  type TransferReport,
+  type VolumeRow,
+  type VolumeTransfer,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { listRows } from "../control/index.ts";
+import type { Transaction } from "../control/transaction.ts";
+import { rebindVolumes } from "../control/volumes/rebind.ts";
+import { listVolumeTasks } from "../control/volumes/references.ts";
+import { omitStoreMetadata } from "../plan/index.ts";
+import { listVolumeGroups } from "./groups.ts";
+import { type JobTracker, listJobs, type NodeJob } from "./jobs.ts";
+import {
+  MAX_MOVES_PER_NODE,
+  MAX_TRANSFER_MESSAGE_LENGTH,
+  MAX_TRANSFER_WARNINGS,
+} from "./limits.ts";
+import { explainUnsuitableTarget } from "./targets.ts";
+
+/** A transfer in progress, with all of its volumes. */
+export interface ActiveTransfer {
+  readonly transfer: VolumeTransfer;
+  readonly rows: readonly VolumeRow[];
+}
+
+const HOLD_REASONS = { move: "a move", export: "an export", import: "an import" } as const;
+
+export function groupActiveTransfers(rows: Iterable<VolumeRow>): readonly ActiveTransfer[] {
+  const byId = new Map<string, { transfer: VolumeTransfer; rows: VolumeRow[] }>();
+  for (const row of rows) {
+    if (row.transfer === undefined || !isTransferActive(row)) continue;
+    const active = byId.get(row.transfer.id) ?? { transfer: row.transfer, rows: [] };
+    active.rows.push(row);
+    byId.set(row.transfer.id, active);
+  }
+  return [...byId.values()];
+}
+
+/** Takes a transfer to its next phase, if it can go there. `all` includes the transfer itself. */
+export function advanceTransfer(
+  tx: Transaction,
+  active: ActiveTransfer,
+  { all, tracker }: { readonly all: readonly ActiveTransfer[]; readonly tracker: JobTracker },
+): void {
+  const { transfer, rows } = active;
+  const jobs = rows.flatMap(listJobs);
+  const hasSucceeded = (job: NodeJob | undefined): boolean =>
+    tracker.getReport(job)?.warnings !== undefined;
+  const enter = (phase: VolumeTransfer["phase"]): void => putPhase(tx, rows, { phase });
+  const failure = explainFailure(tx.view, active, tracker);
+  const isNodeGone = jobs.some(({ node }) => tx.view.nodes.get(node.nodeId) === undefined);
+  switch (transfer.phase) {
+    case "queued":
+      if (transfer.kind !== "move" || hasCapacity(active, all)) enter("preparing");
+      return;
+    case "preparing":
+      if (failure !== undefined) return failTransfer(tx, active, failure);
+      if (!jobs.every(hasSucceeded)) return;
+      if (!transfer.stopsTasks) return enter("copying");
+      if (!rows.some((row) => isVolumeHeld(row, tx.now))) enter("stopping");
+      return;
+    case "stopping":
+      if (failure !== undefined) return failTransfer(tx, active, failure);
+      if (rows.every((row) => isQuiet(tx.view, row))) enter("copying");
+      return;
+    case "copying": {
+      const lastJobs = rows.map((row) => listJobs(row).at(-1));
+      const reports = lastJobs.map((job) => tracker.getReport(job));
+      if (!isNodeGone && lastJobs.every(hasSucceeded)) return finishCopying(tx, active, reports);
+      if (failure !== undefined) failTransfer(tx, active, failure);
+      return;
+    }
+    // These phases have no timeout: the volume is unusable until its node has finished.
+    case "replacing":
+      if (isNodeGone) putPhase(tx, rows, { phase: "failed", error: "the node was removed" });
+      else if (jobs.every(hasSucceeded)) enter("done");
+      return;
+    case "discarding":
+      if (isNodeGone || jobs.every(hasSucceeded)) enter("failed");
+      return;
+    case "done":
+    case "failed":
+      return;
+    default:
+      assertNever(transfer.phase);
+  }
+}
+
+/** Ends a transfer and leaves its volumes as they were. An import first removes what it wrote. */
+export function failTransfer(
+  tx: Transaction,
+  { transfer, rows }: ActiveTransfer,
+  why: string,
+): void {
+  const error = why.slice(0, MAX_TRANSFER_MESSAGE_LENGTH);
+  const { phase } = interruptTransfer(transfer, error);
+  // If the phase stays the same, a user has given up on a node that cannot finish it.
+  putPhase(tx, rows, { phase: phase === transfer.phase ? "failed" : phase, error });
+  // The other moves continue, but the node must not be drained.
+  for (const row of listDrainMoves(tx.view, transfer)) {
+    if (row.transfer === undefined) continue;
+    const { drainId: _, ...rest } = row.transfer;
+    tx.put("volumes", { ...omitStoreMetadata(row), transfer: rest });
+  }
+}
+
+export function drainNode(tx: Transaction, nodeId: string): void {
+  const node = tx.view.nodes.get(nodeId);
+  if (node === undefined) return;
+  const spec: NodeRow["spec"] = { ...node.spec, Availability: "drain" };
+  tx.put("nodes", { ...omitStoreMetadata(node), spec, changedOn: node.modifyIndex });
+}
+
+function explainFailure(
+  view: WorkloadStateView,
+  { transfer, rows }: ActiveTransfer,
+  tracker: JobTracker,
+): string | undefined {
+  const targetId = transfer.target?.nodeId;
+  const isDisturbed = ({ removing, binding, staleCopies = [] }: VolumeRow): boolean =>
+    removing === true ||
+    binding?.nodeId !== rows[0]?.binding?.nodeId ||
+    (transfer.kind === "move" && binding?.nodeId === targetId) ||
+    staleCopies.some((copy) => copy.nodeId === targetId && copy.removing === true);
+  // The receiver comes first, because the sender sees its failure only as a broken connection.
+  const jobs = rows.flatMap(listJobs).toReversed();
+  if (rows.some(isDisturbed) || jobs.length < rows.length * (transfer.kind === "move" ? 2 : 1))
+    return "the volume was removed or adopted meanwhile";
+  const lost = jobs.find(
+    ({ node }) => (view.nodes.get(node.nodeId)?.status.state ?? "down") === "down",
+  );
+  if (lost !== undefined) return `${lost.node.hostname} is down`;
+  return jobs.map((job) => tracker.explainFailure(job)).find((reason) => reason !== undefined);
+}
+
+function hasCapacity(active: ActiveTransfer, all: readonly ActiveTransfer[]): boolean {
+  const listNodeIds = ({ transfer, rows }: ActiveTransfer): readonly (string | undefined)[] => [
+    rows[0]?.binding?.nodeId,
+    transfer.target?.nodeId,
+  ];
+  const busy = all
+    .filter(({ transfer }) => transfer.kind === "move" && transfer.phase !== "queued")
+    .flatMap(listNodeIds);
+  return listNodeIds(active).every(
+    (nodeId) => busy.filter((other) => other === nodeId).length < MAX_MOVES_PER_NODE,
+  );
+}
+
+/** Tasks on a removed node never report their end, and cannot reach a volume on another node. */
+function isQuiet(view: WorkloadStateView, row: VolumeRow): boolean {
+  const hasNode = view.nodes.get(row.binding?.nodeId ?? "") !== undefined;
+  return !hasNode || listVolumeTasks(view, row).length === 0;
+}
+
+/** `reports` has the final report for each row. */
+function finishCopying(
+  tx: Transaction,
+  active: ActiveTransfer,
+  reports: readonly (TransferReport | undefined)[],
+): void {
+  const { transfer } = active;
+  const source = tx.view.nodes.get(active.rows[0]?.binding?.nodeId ?? "");
+  const target = tx.view.nodes.get(transfer.target?.nodeId ?? "");
+  const obstacle = source && target && explainChangedMove(tx.view, active, source, target);
+  if (obstacle !== undefined) return failTransfer(tx, active, obstacle);
+  const phase = transfer.kind === "import" ? "replacing" : "done";
+  const rows = active.rows.map((row, at) => {
+    const { warnings = [], bytes = 0 } = reports[at] ?? {};
+    const listed = warnings.slice(0, MAX_TRANSFER_WARNINGS);
+    const short = listed.map((text) => text.slice(0, MAX_TRANSFER_MESSAGE_LENGTH));
+    return withPhase(row, { phase, bytes, warnings: short });
+  });
+  if (target !== undefined) rebindVolumes(tx, rows, target);
+  else
+    for (const row of rows)
+      tx.put("volumes", {
+        ...omitStoreMetadata(row),
+        ...(transfer.kind === "import" && { data: "required" }),
+      });
+  const isLastOfDrain =
+    transfer.drainId !== undefined && listDrainMoves(tx.view, transfer).length === 0;
+  if (isLastOfDrain && source !== undefined) drainNode(tx, source.id);
+}
+
+/** Checks that the reasons for choosing the volumes and the target still hold. */
+function explainChangedMove(
+  view: WorkloadStateView,
+  { rows }: ActiveTransfer,
+  source: NodeRow,
+  target: NodeRow,
+): string | undefined {
+  const isMoving = (row: VolumeRow): boolean => rows.some(({ id }) => id === row.id);
+  for (const group of listVolumeGroups(view, source)) {
+    if (!group.rows.some(isMoving)) continue;
+    if (!group.rows.every(isMoving)) return "a service began to use another volume meanwhile";
+    const unsuitable = explainUnsuitableTarget(view, group, target);
+    const reason = group.obstacle ?? (unsuitable && `${target.agentName} ${unsuitable}`);
+    if (reason !== undefined) return reason;
+  }
+  return rows.every((row) => isQuiet(view, row)) ? undefined : "a task used the volume meanwhile";
+}
+
+/** Returns the unfinished moves of the drain that a transfer belongs to. */
+function listDrainMoves(view: WorkloadStateView, { drainId }: VolumeTransfer): VolumeRow[] {
+  if (drainId === undefined) return [];
+  return listRows(view.volumes).filter(
+    (row) => isTransferActive(row) && row.transfer?.drainId === drainId,
+  );
+}
+
+type PhaseChange = Pick<VolumeTransfer, "phase" | "error" | "bytes" | "warnings">;
+
+function putPhase(tx: Transaction, rows: readonly VolumeRow[], change: PhaseChange): void {
+  for (const row of rows) tx.put("volumes", omitStoreMetadata(withPhase(row, change)));
+}
+
+/** Places the transfer's hold when it begins to stop tasks, and releases it at the end. */
+function withPhase(row: VolumeRow, change: PhaseChange): VolumeRow {
+  if (row.transfer === undefined) return row;
+  const { id, kind } = row.transfer;
+  const changed = { ...row, transfer: { ...row.transfer, ...change } };
+  if (change.phase === "stopping") return { ...changed, hold: { id, reason: HOLD_REASONS[kind] } };
+  const { hold, ...released } = changed;
+  return hold?.id === id && !isTransferActive(changed) ? released : changed;
+}

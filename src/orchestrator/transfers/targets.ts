@@ -1,0 +1,104 @@
+import {
+  getServiceView,
+  getTaskView,
+  getVolumeLocalName,
+  isSameMachine,
+  isTransferActive,
+  type NodeRow,
+  type TaskView,
+  toVolumeNodeRef,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { createPreconditionError } from "../control/errors.ts";
+import { getNodeHostname, listRows } from "../control/index.ts";
+import { compilePlacement, isTaskTerminal } from "../plan/index.ts";
+import { listNodeVolumes, type VolumeGroup } from "./groups.ts";
+
+/** Returns why a node cannot take part in a transfer, or `undefined` if it can. */
+export function explainUnavailableNode(node: NodeRow): string | undefined {
+  const { status, description } = node;
+  if (status.state !== "ready") return "is down";
+  if (description?.ReportsVolumes !== true) return "runs an older version of Kvorum; upgrade it";
+  return description.MissingCapabilities?.containers && "has no working Docker Engine";
+}
+
+/**
+ * Returns the node that should receive a group: the candidate with the fewest volumes among those
+ * that can run its replicas. Throws `ControlError` with the reasons if there is none.
+ */
+export function chooseTarget(
+  view: WorkloadStateView,
+  group: VolumeGroup,
+  candidates: readonly NodeRow[],
+): NodeRow {
+  const counts = new Map<string | undefined, number>();
+  for (const row of listRows(view.volumes)) {
+    const { nodeId } = (isTransferActive(row) ? row.transfer?.target : row.binding) ?? {};
+    counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1);
+  }
+  const byCount = candidates.toSorted((a, b) => (counts.get(a.id) ?? 0) - (counts.get(b.id) ?? 0));
+  const reasons: string[] = [];
+  for (const node of byCount) {
+    const reason = explainUnsuitableTarget(view, group, node);
+    if (reason === undefined) return node;
+    reasons.push(`${getNodeHostname(node)} ${reason}`);
+  }
+  const name = group.rows[0] && getVolumeLocalName(group.rows[0]);
+  throw createPreconditionError(
+    `no node can receive volume ${name}: ${reasons.slice(0, 5).join("; ") || "there is no other node"}`,
+  );
+}
+
+/** Returns why a node cannot hold a group and run its replicas, or `undefined` if it can. */
+export function explainUnsuitableTarget(
+  view: WorkloadStateView,
+  group: VolumeGroup,
+  node: NodeRow,
+): string | undefined {
+  const unavailable = explainUnavailableNode(node);
+  if (unavailable !== undefined) return unavailable;
+  if (node.spec.Availability !== "active") return `has the availability ${node.spec.Availability}`;
+  const excluding = group.replicas.find(
+    ({ spec }) => !compilePlacement(getServiceView(spec).task.placement)(node),
+  );
+  if (excluding !== undefined) return `does not meet the constraints of ${excluding.spec.Name}`;
+  if (!hasRoom(view, group, node)) return "lacks the CPUs or memory that the tasks reserve";
+  const taken = findTakenName(view, group, node);
+  return taken && `already has another volume named ${taken}`;
+}
+
+function hasRoom(view: WorkloadStateView, { replicas }: VolumeGroup, node: NodeRow): boolean {
+  const arriving = replicas.map(({ spec }) => getServiceView(spec).task);
+  const running = view.tasksOfNode(node.id).filter((task) => !isTaskTerminal(task));
+  const present = running.map(({ spec }) => getTaskView(spec));
+  return (["NanoCPUs", "MemoryBytes"] as const).every((resource) => {
+    const sum = (tasks: readonly TaskView[]): number =>
+      tasks.reduce((total, { reservations }) => total + Number(reservations?.[resource] ?? 0), 0);
+    const capacity = Number(node.description?.Resources?.[resource] ?? 0);
+    return sum(arriving) === 0 || sum(arriving) + sum(present) <= capacity;
+  });
+}
+
+/** A stale copy may be replaced, unless it is being deleted. The node checks its engine again. */
+function findTakenName(
+  view: WorkloadStateView,
+  { rows }: VolumeGroup,
+  node: NodeRow,
+): string | undefined {
+  const machine = toVolumeNodeRef(node.id, node);
+  const incoming = listRows(view.volumes).filter(
+    (row) => isTransferActive(row) && row.transfer?.target?.nodeId === node.id,
+  );
+  const others = [...listNodeVolumes(view, node), ...incoming].filter(
+    (other) => !rows.some(({ id }) => id === other.id),
+  );
+  const taken = rows.find((row) => {
+    const name = getVolumeLocalName(row);
+    if (others.some((other) => getVolumeLocalName(other) === name)) return true;
+    const found = node.inventory?.volumes.find(({ localName }) => localName === name);
+    const stale = row.staleCopies?.find((copy) => isSameMachine(copy, machine));
+    if (stale !== undefined) return stale.removing === true;
+    return found !== undefined && found.id !== row.id;
+  });
+  return taken && getVolumeLocalName(taken);
+}

@@ -1,0 +1,222 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isTransferActive, type TransferRequest } from "../../../../src/model/workload/index.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { seeded } from "../support/fake-swarm.ts";
+import { IMPORTED, TransferWorld } from "./world.ts";
+
+const MOVE = { kind: "move", volume: "data", node: "n2" } as const;
+const IMPORT = { kind: "import", volume: "data", keepsSetuid: false } as const;
+const EXPORT = { kind: "export", volume: "data", stopsTasks: true } as const;
+const SEEDS = 20;
+
+/** Starts `db` with the volumes `data` and `wal` on n1, and then adds n2 and n3. */
+async function startDatabase(
+  seed = 1,
+  addMore?: (world: TransferWorld) => void,
+): Promise<TransferWorld> {
+  const world = new TransferWorld(seed);
+  await world.addNode("n1");
+  world.addService("db", ["data", "wal"]);
+  addMore?.(world);
+  await world.run(700);
+  for (const name of ["n2", "n3"]) await world.addNode(name);
+  await world.run(100);
+  return world;
+}
+
+/** Waits until nothing is in progress, `db` runs, and only tracked copies exist. Returns its node. */
+async function settle(world: TransferWorld): Promise<string> {
+  const isSettled = (): boolean =>
+    ![...world.swarm.view.volumes.entries()].some(([, row]) => isTransferActive(row)) &&
+    world.swarm.running("db").length === 1 &&
+    ["data", "wal"].every((name) => {
+      const { binding, staleCopies = [], hold } = world.row(name);
+      const tracked = [binding, ...staleCopies].map((place) => place?.nodeId);
+      const isClean = [...world.machines].every(([nodeId, { volumes }]) => {
+        const volume = volumes.get(name);
+        return volume === undefined || (tracked.includes(nodeId) && volume.staged === undefined);
+      });
+      return isClean && hold === undefined;
+    });
+  await world.runUntil("the transfers have ended and db runs", isSettled);
+  await world.run(100);
+  const nodeId = world.row("data").binding?.nodeId ?? "";
+  assert.deepEqual(world.swarm.running("db"), [`1@${nodeId}`]);
+  return nodeId;
+}
+
+const reachPhase = (world: TransferWorld, phase: string): Promise<void> =>
+  world.runUntil(`the phase is ${phase}`, () => world.row("data").transfer?.phase === phase);
+const takeSnapshot = ({ swarm }: TransferWorld): Buffer =>
+  Buffer.concat([...swarm.store.snapshot().chunks()]);
+
+describe("a move", () => {
+  it("takes all volumes of a replica along, keeps the source, and can return", async () => {
+    await using world = await startDatabase();
+    assert.equal((await world.transfers.start(MOVE)).transfers.length, 2);
+    await assert.rejects(world.transfers.start(EXPORT), /has an unfinished move/);
+    assert.equal(await settle(world), "n2");
+    assert.deepEqual([...world.machine("n1").volumes.keys()], ["data", "wal"]);
+    await world.transfers.start({ ...MOVE, node: "n1" });
+    assert.equal(await settle(world), "n1");
+  });
+
+  it("is refused if the target cannot run the service or has a volume of that name", async () => {
+    await using world = await startDatabase();
+    world.machine("n2").volumes.set("wal", { labels: {}, writes: 7 });
+    world.swarm.setNode("n3", { Availability: "pause" });
+    await world.run(100);
+    await assert.rejects(
+      world.transfers.start({ kind: "move", volume: "data" }),
+      /n2 already has another volume named wal; n3 has the availability pause/,
+    );
+    await assert.rejects(world.transfers.start({ ...MOVE, node: "n1" }), /already on n1/);
+    const node = world.swarm.view.nodes.get("n2");
+    assert.ok(node?.description);
+    const description = { ...node.description, ReportsVolumes: false };
+    const put = { ...omitStoreMetadata(node), description };
+    world.swarm.write([{ table: "nodes", seen: undefined, put }]);
+    await assert.rejects(world.transfers.start(MOVE), /n2 runs an older version/);
+  });
+
+  it("stops no task if the target's engine has an unreported volume of that name", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    world.machine("n2").volumes.set("data", { labels: {}, writes: 7 });
+    await reachPhase(world, "failed");
+    assert.match(world.transfers.get("data").error ?? "", /^n2: the engine already has a volume/);
+    assert.equal(world.swarm.tasks("db").length, 1);
+    assert.equal(world.machine("n2").volumes.get("data")?.writes, 7);
+  });
+
+  it("restarts the workload on the source while the target stays silent", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    await reachPhase(world, "copying");
+    await world.killAgent("n2");
+    assert.equal(await settle(world), "n1");
+    assert.equal(world.transfers.get("data").error, "n2 does not respond");
+  });
+
+  it("does not copy again if the servers go back to a time during a finished move", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    await reachPhase(world, "copying");
+    const snapshot = takeSnapshot(world);
+    await settle(world);
+    world.swarm.restore(snapshot, { forgetsAll: true });
+    world.electLeader();
+    assert.equal(await settle(world), "n2");
+  });
+});
+
+describe("a drain with volumes", () => {
+  const addOthers = (world: TransferWorld): void => {
+    for (const name of ["a", "b", "c"]) world.addService(name, [name]);
+  };
+
+  it("spreads the volumes over the other nodes, and then drains the node", async () => {
+    await using world = await startDatabase(1, addOthers);
+    const { transfers } = await world.transfers.start({ kind: "drain", node: "n1" });
+    assert.deepEqual(new Set(transfers.map(({ target }) => target)), new Set(["n2", "n3"]));
+    await world.run(100);
+    assert.ok(transfers.some(({ volumeId }) => world.transfers.get(volumeId).phase === "queued"));
+    assert.notEqual(await settle(world), "n1");
+    assert.equal(world.swarm.view.nodes.get("n1")?.spec.Availability, "drain");
+  });
+
+  it("leaves the node active if a move fails, so that its workload runs again", async () => {
+    await using world = await startDatabase(1, addOthers);
+    world.machine("n2").isDiskFull = true;
+    await world.transfers.start({ kind: "drain", node: "n1" });
+    await settle(world);
+    await world.run(1000);
+    for (const name of ["a", "b", "c"]) assert.equal(world.swarm.running(name).length, 1);
+    assert.equal(world.swarm.view.nodes.get("n1")?.spec.Availability, "active");
+  });
+});
+
+describe("an import", () => {
+  it("brings back missing data, and leaves no empty volume if it fails", async () => {
+    await using world = await startDatabase();
+    const machine = world.machine("n1");
+    await world.transfers.start(EXPORT);
+    await reachPhase(world, "copying");
+    machine.volumes.delete("data");
+    await reachPhase(world, "failed");
+    world.hasClient = false;
+    await world.transfers.start(IMPORT);
+    await world.runUntil("the volume exists", () => machine.volumes.has("data"));
+    await world.transfers.cancel({ volume: "data", reason: "cancelled" });
+    await reachPhase(world, "failed");
+    await world.run(1000);
+    assert.deepEqual([machine.volumes.has("data"), world.swarm.running("db")], [false, []]);
+    world.hasClient = true;
+    await world.transfers.start(IMPORT);
+    await settle(world);
+    assert.ok((machine.volumes.get("data")?.writes ?? 0) > IMPORTED);
+  });
+
+  it("ends by itself if its client never connects", async () => {
+    await using world = await startDatabase();
+    world.hasClient = false;
+    await world.transfers.start(IMPORT);
+    await settle(world);
+    assert.equal(world.transfers.get("data").error, "the client did not connect");
+  });
+});
+
+describe("transfers with random failures", () => {
+  it("lose no write, leave one live copy, and restart the workload", async () => {
+    const outcomes = new Set<string>();
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const random = seeded(seed);
+      const pick = <T>(items: readonly T[]): T => items[random.int(items.length)] as T;
+      await using world = await startDatabase(seed);
+      const snapshots = [takeSnapshot(world)];
+      const faults: readonly ((nodeId: string) => unknown)[] = [
+        () => world.electLeader(),
+        (nodeId) => world.killAgent(nodeId),
+        (nodeId) => world.killAgent(nodeId).then(() => world.startAgent(nodeId)),
+        (nodeId) => Object.assign(world.machine(nodeId), { isDiskFull: true }),
+        () => {
+          const id = world.row("data").transfer?.id ?? "";
+          return world.transfers.cancel({ volume: "data", id, reason: "cancelled" });
+        },
+        () => snapshots.push(takeSnapshot(world)),
+        () => {
+          world.swarm.restore(pick(snapshots));
+          world.electLeader();
+        },
+      ];
+      try {
+        for (let round = 0; round < 2; round++) {
+          const node = world.row("data").binding?.nodeId === "n1" ? "n2" : "n1";
+          const request = pick<TransferRequest>([
+            { ...MOVE, node },
+            { ...MOVE, node },
+            IMPORT,
+            EXPORT,
+          ]);
+          await world.transfers.start(request);
+          for (let count = 1 + random.int(3); count > 0; count--) {
+            await world.run(50 * random.int(24));
+            await pick(faults)(pick(["n1", "n2"]));
+          }
+          await world.run(50 * random.int(10));
+          for (const [nodeId, machine] of world.machines) {
+            machine.isDiskFull = false;
+            await world.startAgent(nodeId);
+          }
+          await settle(world);
+          outcomes.add(`${request.kind} ${world.row("data").transfer?.phase}`);
+        }
+      } catch (error) {
+        throw new Error(`seed ${seed} failed`, { cause: error });
+      }
+    }
+    for (const outcome of ["move done", "move failed", "import done", "import failed"])
+      assert.ok(outcomes.has(outcome), outcome);
+  });
+});

@@ -198,6 +198,7 @@ function getExitCode(reason: StopReason): number {
     case "disk":
     case "hurried":
     case "not-joined":
+    case "restart-failed":
       return 1;
     default:
       return assertNever(reason);

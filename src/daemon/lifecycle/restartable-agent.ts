@@ -144,7 +144,13 @@ export class RestartableAgent implements AsyncDisposable {
         crashOnBug(failure);
         logger.error("Failed to revert the data directory", { error: getErrorMessage(failure) });
       });
-      await this.#startAgent(before);
+      await this.#startAgent(before).catch((failure: unknown) => {
+        crashOnBug(failure);
+        logger.error("Failed to start in the previous role; exiting", {
+          error: getErrorMessage(failure),
+        });
+        ended = "restart-failed";
+      });
       throw error;
     } finally {
       this.#changing = false;

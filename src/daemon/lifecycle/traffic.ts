@@ -17,7 +17,7 @@ export function getPublishedPortOptions({
   ports,
 }: RuntimeConfig): Pick<
   TrafficRouterOptions,
-  "file" | "hosts" | "firewall" | "ingress" | "agentPorts"
+  "file" | "hosts" | "firewall" | "ingress" | "agentPorts" | "optionalAgentPorts"
 > {
   const file = dataDir === "" ? "" : join(dataDir, "traffic");
   const ingress: TrafficRouterOptions["ingress"] = {
@@ -28,22 +28,16 @@ export function getPublishedPortOptions({
     },
   };
   const { server, http, https, dns, kubernetes, serfLan, serfWan } = ports;
-  const agentPorts = [
-    server,
-    http,
-    https,
-    dns,
-    kubernetes,
-    serfLan,
-    serfWan,
-    Number(DEFAULT_MANAGER_PORT),
-  ];
+  const reserved = {
+    agentPorts: [server, http, https, dns, serfLan, serfWan, Number(DEFAULT_MANAGER_PORT)],
+    optionalAgentPorts: [kubernetes],
+  };
   if (/^127\.|^::1$/.test(bindAddr))
-    return { file, ingress, agentPorts, hosts: [bindAddr], firewall: undefined };
+    return { file, ingress, ...reserved, hosts: [bindAddr], firewall: undefined };
   return {
     file,
     ingress,
-    agentPorts,
+    ...reserved,
     hosts: ["::", "0.0.0.0"],
     firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs },
   };

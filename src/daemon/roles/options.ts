@@ -131,7 +131,8 @@ export type StopReason =
   | "terminate"
   | "hurried"
   | "disk"
-  | "not-joined";
+  | "not-joined"
+  | "restart-failed";
 
 /** Authorizes access to containers on this host. */
 export interface HostAccessAuthorizer {

@@ -26,8 +26,10 @@ export interface PublishedPortManagerOptions {
   readonly relays: ProxiedConnectionTracker;
   /** Candidate listen addresses for published ports. The first one that can be bound is used. */
   readonly hosts: readonly string[];
-  /** Port numbers that the agent uses in any of its roles. Endpoints never get them. */
+  /** Port numbers that the agent uses in any of its roles. They are never published. */
   readonly agentPorts?: readonly number[];
+  /** Ports of features that may never be used. A service may publish them, but no endpoint. */
+  readonly optionalAgentPorts?: readonly number[];
   /** Called after a port is opened. */
   readonly onOpen: () => void;
 }
@@ -249,10 +251,14 @@ export class PublishedPortManager implements AsyncDisposable {
 
   async #listen({ route, config, isEndpoint }: Published): Promise<AsyncDisposable> {
     const { PublishedPort = 0, Protocol } = config;
-    // The agent's listeners are closed during a role change, and some open only on demand.
-    if (isEndpoint && this.#options.agentPorts?.includes(PublishedPort))
-      throw new KvorumError("conflict", `port ${PublishedPort} is reserved for the agent`);
     const only = getListenHost(config);
+    // The agent's listeners are closed during a role change, and some open only on demand.
+    const { agentPorts = [], optionalAgentPorts = [] } = this.#options;
+    const isReserved =
+      (only === undefined && agentPorts.includes(PublishedPort)) ||
+      (isEndpoint && optionalAgentPorts.includes(PublishedPort));
+    if (isReserved)
+      throw new KvorumError("conflict", `port ${PublishedPort} is reserved for the agent`);
     let firstError: unknown;
     for (const host of only === undefined ? this.#options.hosts : [only]) {
       try {

@@ -52,8 +52,10 @@ export interface TrafficRouterOptions {
   readonly file: string;
   /** Candidate listen addresses for published ports. The first one that can be bound is used. */
   readonly hosts: readonly string[];
-  /** Port numbers that the agent uses in any of its roles. Endpoints never get them. */
+  /** Port numbers that the agent uses in any of its roles. They are never published. */
   readonly agentPorts?: readonly number[];
+  /** Ports of features that may never be used. A service may publish them, but no endpoint. */
+  readonly optionalAgentPorts?: readonly number[];
   /**
    * If `undefined`, the agent never reads or changes the host's firewall and proxies every port
    * itself.

@@ -81,6 +81,16 @@ it("an endpoint does not get a port of the agent, even while it is free", async 
   assert(!node.log.some((line) => /Opened.*8500/.test(line)));
 });
 
+it("a service gets the port of an optional listener, but no other port of the agent", async () => {
+  await using scope = new Scope();
+  const reserved = { agentPorts: [8500], optionalAgentPorts: [6443] };
+  const node = new TestRouter(scope, `${await freeLoopback()}.1`, reserved);
+  const { endpoint: _endpoint, ...service } = buildEndpoint("web", [], { published: [8500, 6443] });
+  await node.set([service]);
+  await node.waitForLog("port 8500 is reserved for the agent");
+  await node.waitForLog("Opened a published port: port=6443/tcp");
+});
+
 it("a published port with a host address listens only on that address", async () => {
   const prefix = await freeLoopback();
   const port = { PublishedPort: 8080, TargetPort: 80, HostIp: `${prefix}.2` };

@@ -46,6 +46,7 @@ export async function openLocalOverlay(
       directory,
       socketDirectory,
       processId: environment.processId,
+      userId: environment.userId,
     });
     return { overlay, overlayError: undefined };
   } catch (error) {

@@ -111,7 +111,9 @@ inNamespace("endpoints work in the kernel", { file: import.meta.url, tools: ["bu
       const { virtualAddresses, hostLinks } = overlay;
       node = new TestRouter(scope, "127.0.0.1", { virtualAddresses, hostLinks });
       await set([]);
-      await until("the node has joined the network", () => shell("ip route").includes("10.96.0.0"));
+      await until("the node has joined the network", () =>
+        shell("ip route show table all").includes("10.96.0.0"),
+      );
       tasks = [startTask("a", "10.244.0.2", 8081), startTask("b", "10.244.0.3", 8082)];
     });
     after(() => scope[Symbol.asyncDispose]());
@@ -135,14 +137,14 @@ inNamespace("endpoints work in the kernel", { file: import.meta.url, tools: ["bu
 
     it("restores a deleted link, and detaches the node from the network when the last endpoint is removed", async () => {
       shell("ip link del kvh7");
-      await until("the link is back", () => shell("ip route").includes("10.96.0.0"));
+      await until("the link is back", () => shell("ip route show table all").includes("10.96.0.0"));
       assert.match(await collect("host", "127.0.0.1:30080"), /^(aaaa|bbbb)$/);
       assert.deepEqual(
         log.filter((line) => line.includes("virtual addresses")),
         [],
       );
       await node.set([]);
-      await until("the routes are gone", () => shell("ip route") === "");
+      await until("the routes are gone", () => !shell("ip route show table all").includes("kvh"));
     });
   });
 });

@@ -179,11 +179,19 @@ export class Host implements AsyncDisposable {
   }
 
   signalEngine(signal: "SIGSTOP" | "SIGCONT"): void {
-    const pid = getChildPid(this.#engine?.pid ?? 0);
-    if (pid === 0) throw new Error(`The engine of ${this.name} is not running`);
+    this.#signal(this.#engine, signal);
+  }
+
+  signalAgent(signal: "SIGSTOP" | "SIGCONT"): void {
+    this.#signal(this.#agent, signal);
+  }
+
+  #signal(program: RunningProgram | undefined, signal: "SIGSTOP" | "SIGCONT"): void {
+    const pid = getChildPid(program?.pid ?? 0);
+    if (pid === 0) throw new Error(`The program to signal on ${this.name} is not running`);
     process.kill(pid, signal);
     // nsenter suspends itself when its child is suspended, so resume nsenter too.
-    if (signal === "SIGCONT") this.#engine?.signal(signal);
+    if (signal === "SIGCONT") program?.signal(signal);
   }
 
   stopAgent(): Promise<void> {

@@ -93,6 +93,6 @@ it("serves routes defined by service labels on a node that runs no tasks", {
   );
   await until(
     "the node has left the network",
-    async () => !(await worker.command("ip", "route")).includes("kvh"),
+    async () => !(await worker.command("ip", "link")).includes("kvh"),
   );
 });

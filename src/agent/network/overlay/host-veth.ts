@@ -1,18 +1,23 @@
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
-import type { NetworkRow, NodeNetworks } from "../../../model/workload/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import {
+  ENDPOINT_NETWORK,
+  type NetworkRow,
+  type NodeNetworks,
+} from "../../../model/workload/index.ts";
 import { ignoreCommandFailure, Reconciler } from "../host/index.ts";
 import type { EngineNetwork } from "./engine-network.ts";
 import { deriveContainerMac } from "./forwarding-table.ts";
+import { HOST_LINK_TABLE, type HostLink, type HostLinkAccess } from "./host-access.ts";
 import type { KernelNetworkClient } from "./kernel.ts";
 import type { ClusterAddressAllocator } from "./local-addresses.ts";
-
-/** Name prefix of the host's end of a link. The network's VXLAN ID follows. */
-const HOST_LINK_PREFIX = "kvh";
+import { HOST_ENDPOINT_PREFIX, HOST_LINK_PREFIX } from "./names.ts";
 
 export interface HostVethManagerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly kernel: Pick<KernelNetworkClient, "hostVeths" | "run" | "runWithInput">;
+  readonly access: HostLinkAccess;
   /** Throws an error with code `unavailable` if the node is not part of a cluster. */
   cluster(): ClusterAddressAllocator;
   getLatestNetworks(): NodeNetworks | undefined;
@@ -23,6 +28,12 @@ export interface HostVethManagerOptions {
    */
   join(network: EngineNetwork, endpointId: string): Promise<string>;
   leave(endpointId: string): Promise<void>;
+}
+
+interface DesiredLink extends HostLink {
+  readonly network: EngineNetwork;
+  /** The node's address on the network, with its prefix length. */
+  readonly address: string;
 }
 
 /**
@@ -42,6 +53,8 @@ export class HostVethManager implements AsyncDisposable {
    * of the agent.
    */
   #isClean = false;
+  /** The links that the routing rules were last written for. */
+  #links: readonly HostLink[] = [];
 
   constructor(options: HostVethManagerOptions) {
     this.#options = options;
@@ -68,6 +81,9 @@ export class HostVethManager implements AsyncDisposable {
     await this.#reconciler[Symbol.asyncDispose]();
     for (const device of this.#configured.keys())
       await this.#remove(device).catch(ignoreCommandFailure);
+    if (this.#links.length === 0) return;
+    await this.#options.access.applyRoutingRules([]).catch(ignoreCommandFailure);
+    await this.#options.access.applyFirewallRules([]).catch(ignoreCommandFailure);
   }
 
   async #reconcile(verify: boolean): Promise<boolean> {
@@ -95,11 +111,17 @@ export class HostVethManager implements AsyncDisposable {
   ): Promise<boolean> {
     if (links.length === 0 && this.#isClean) return false;
     this.#isClean = false;
-    const desired = new Map<string, { network: EngineNetwork; address: string }>();
+    const desired = new Map<string, DesiredLink>();
     if (!verify && this.#isConfigured(links.map(({ address }) => address))) return false;
     for (const { row, address } of links) {
       const network = await this.#options.describe(row);
-      desired.set(`${HOST_LINK_PREFIX}${network.vxlanId}`, { network, address });
+      const device = `${HOST_LINK_PREFIX}${network.vxlanId}`;
+      const subnets = [...network.subnets, ...(network.routes ?? [])].filter(
+        (subnet) => !subnet.includes(":"),
+      );
+      // As in Kubernetes, every process on a node can reach pods and cluster IPs.
+      const isOpenToUsers = row.spec.Name === ENDPOINT_NETWORK;
+      desired.set(device, { device, subnets, isOpenToUsers, network, address });
     }
     const veths = await this.#options.kernel.hostVeths();
     const present = [...veths].filter((name) => name.startsWith(HOST_LINK_PREFIX));
@@ -110,11 +132,30 @@ export class HostVethManager implements AsyncDisposable {
     const stale = [...new Set([...present, ...this.#configured.keys()])].filter(
       (device) => !isCurrent(device),
     );
-    const missing = [...desired].filter(([device]) => !isCurrent(device));
+    const missing = [...desired.values()].filter(({ device }) => !isCurrent(device));
     for (const device of stale) await this.#remove(device);
-    for (const [device, { network, address }] of missing) await this.#add(device, network, address);
+    const repaired = await this.#restrictAccess([...desired.values()]);
+    for (const link of missing) await this.#add(link);
     this.#isClean = links.length === 0;
-    return stale.length + missing.length > 0;
+    return repaired || stale.length + missing.length > 0;
+  }
+
+  /** Writes the access rules. Without a firewall, the routing rules alone protect the links. */
+  async #restrictAccess(links: readonly HostLink[]): Promise<boolean> {
+    const { access, logger } = this.#options;
+    this.#links = links;
+    const rerouted = await access.applyRoutingRules(links);
+    try {
+      return (await access.applyFirewallRules(links)) || rerouted;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      if (rerouted && links.length > 0)
+        logger.warn(
+          "Failed to filter this node's links to overlay networks, so local users can reach their containers; install iptables",
+          { error: error.message },
+        );
+      return rerouted;
+    }
   }
 
   #isConfigured(addresses: readonly string[]): boolean {
@@ -126,18 +167,17 @@ export class HostVethManager implements AsyncDisposable {
     );
   }
 
-  async #add(device: string, network: EngineNetwork, address: string): Promise<void> {
+  async #add({ device, subnets, network, address }: DesiredLink): Promise<void> {
     const peer = await this.#options.join(network, getEndpointId(device));
     const mac = deriveContainerMac([address.split("/")[0] ?? ""]);
-    const subnets = [...network.subnets, ...(network.routes ?? [])];
-    // Append the routes, so that an existing host route to the same subnet takes precedence.
+    // The access rules cover only IPv4. The file is missing if the kernel has no IPv6.
+    const disableIpv6 = `/proc/sys/net/ipv6/conf/${peer}/disable_ipv6`;
+    await this.#options.kernel.run("sh", "-c", '[ ! -e "$0" ] || echo 1 > "$0"', disableIpv6);
     const lines = [
       `link set ${peer} name ${device} address ${mac}`,
       `addr add ${address} dev ${device} noprefixroute`,
       `link set ${device} up`,
-      ...subnets
-        .filter((subnet) => !subnet.includes(":"))
-        .map((subnet) => `route append ${subnet} dev ${device}`),
+      ...subnets.map((subnet) => `route append ${subnet} dev ${device} table ${HOST_LINK_TABLE}`),
     ];
     await this.#options.kernel.runWithInput(lines, "ip", "-batch", "-");
     this.#configured.set(device, address);
@@ -152,10 +192,6 @@ export class HostVethManager implements AsyncDisposable {
   }
 }
 
-/**
- * Returns the endpoint ID for a host device. The result cannot collide with Docker Engine's
- * endpoint IDs, which are hexadecimal.
- */
 function getEndpointId(device: string): string {
-  return `host${device.slice(HOST_LINK_PREFIX.length)}`;
+  return HOST_ENDPOINT_PREFIX + device.slice(HOST_LINK_PREFIX.length);
 }

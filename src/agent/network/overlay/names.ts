@@ -10,6 +10,11 @@ export const OVERLAY_NAMESPACE = "kvorum";
 export const TUNNEL_NAMESPACE = "kvorum-tunnel";
 export const TUNNEL_DEVICE = "kvwg";
 
+/** Name prefix of the host's end of the node's link to a network. The VXLAN ID follows. */
+export const HOST_LINK_PREFIX = "kvh";
+/** Prefix of the endpoint IDs of those links. Docker Engine's endpoint IDs are hexadecimal. */
+export const HOST_ENDPOINT_PREFIX = "host";
+
 const BRIDGE_PREFIX = "kvb";
 const VXLAN_PREFIX = "kvx";
 /**

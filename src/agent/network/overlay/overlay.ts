@@ -31,6 +31,7 @@ import {
   type EngineNetwork,
 } from "./engine-network.ts";
 import { buildForwardingTables, type ForwardingTable } from "./forwarding-table.ts";
+import { HostLinkAccess } from "./host-access.ts";
 import { HostVethManager } from "./host-veth.ts";
 import { getNetworkNamespacePath, KernelNetworkClient } from "./kernel.ts";
 import { readKernelNetworkState } from "./kernel-state.ts";
@@ -71,6 +72,8 @@ export interface OverlayNetworkManagerOptions {
   readonly socketDirectory?: string | undefined;
   /** This process's PID, as seen in its own PID namespace. */
   readonly processId: number;
+  /** The agent's user, whose processes may use the node's links to overlay networks. */
+  readonly userId: number;
 }
 
 /** The cluster operations that a node's overlay networks depend on. */
@@ -167,6 +170,7 @@ export class OverlayNetworkManager {
       clock,
       logger,
       kernel: this.#kernel,
+      access: new HostLinkAccess(options.platform.processes, options.userId),
       cluster: () => this.#cluster(),
       getLatestNetworks: () => this.#latest,
       describe: (row) => this.#describe(row),

@@ -12,6 +12,7 @@ import type {
   IptablesTables,
 } from "../host/index.ts";
 import { canonicalizeCidr } from "../host/index.ts";
+import { getBridgePortName, HOST_ENDPOINT_PREFIX } from "./names.ts";
 
 /** A network that has containers on this node. */
 export interface LocalOverlayNetwork {
@@ -44,6 +45,12 @@ const HOOKS: readonly IptablesHook[] = [
   // Load balancing requires IP forwarding, so this rule is needed to prevent routing between
   // networks.
   { table: "filter", chain: "FORWARD", rule: "-m physdev ! --physdev-is-bridged -j DROP" },
+  // The node's link serves its proxies. Containers must not reach the host's listeners through it.
+  {
+    table: "filter",
+    chain: "FORWARD",
+    rule: `-m physdev --physdev-out ${getBridgePortName(HOST_ENDPOINT_PREFIX)}+ --physdev-is-bridged -m conntrack --ctstate NEW -j DROP`,
+  },
   { table: "raw", chain: "PREROUTING", rule: `-p udp -j ${UDP}` },
   { table: "nat", chain: "PREROUTING", rule: `-j ${SERVICES}` },
   { table: "nat", chain: "POSTROUTING", rule: `-m conntrack --ctstate DNAT -j ${SELF}` },

@@ -1,0 +1,166 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { cannotRun } from "../../support/missing.ts";
+import { until } from "../../support/until.ts";
+import type { Host } from "./host.ts";
+import {
+  assertReaches,
+  buildPod,
+  buildService,
+  fetchFrom,
+  IsolationCluster,
+  missingForIsolation as missing,
+  type Source,
+} from "./isolation-cluster.ts";
+
+const CLUSTER_IP = "10.96.0.50";
+const AS_NOBODY = ["--reuid=65534", "--regid=65534", "--clear-groups", "sh", "-c"];
+const FLUSH = "for table in filter nat mangle raw; do iptables -w -t $table -F; done";
+
+describe("reachability across real hosts", { timeout: 400_000 }, () => {
+  let cluster: IsolationCluster;
+  let sources: Readonly<Record<string, Source>> = {};
+  /** The targets on overlay networks. */
+  let inner: Readonly<Record<string, string>> = {};
+  let keysAddress = "";
+
+  const clusterTest = (name: string, run: () => Promise<void>): void => {
+    it(name, async (t) =>
+      missing === undefined ? run() : cannotRun(t, `${missing} (reachability)`),
+    );
+  };
+
+  before(async () => {
+    if (missing !== undefined) return;
+    cluster = new IsolationCluster();
+    await cluster.start();
+    const { worker, manager, outside } = cluster;
+    const overlay = ["network", "create", "-d", "overlay", "--subnet"];
+    await manager.docker(...overlay, "10.10.1.0/24", "--internal", "vault");
+    await manager.docker(...overlay, "10.10.2.0/24", "front");
+    await cluster.createService("keys", manager, "--network", "vault");
+    await cluster.createService("db", worker, "--network", "vault");
+    await cluster.createService("web", worker, "--network", "front");
+    await cluster.apply(
+      buildPod("default/app", manager),
+      buildService("default/app", { clusterIP: CLUSTER_IP }),
+    );
+    const plain = await manager.engine("run", "-d", "busybox:1", "sleep", "1000");
+    const keys = await cluster.findTask(manager, "keys", "vault");
+    const db = await cluster.findTask(worker, "db", "vault");
+    const web = await cluster.findTask(worker, "web", "front");
+    const pod = await cluster.findTask(manager, "app", "kubernetes");
+    const format = "{{(index .Endpoint.VirtualIPs 0).Addr}}";
+    const [virtualIp = ""] = (await manager.docker("service", "inspect", "-f", format, "db")).split(
+      "/",
+    );
+    for (const subnet of ["10.10.0.0/16", "10.244.0.0/16", "10.96.0.0/16"])
+      await outside.command("ip", "route", "add", subnet, "via", manager.address);
+    keysAddress = keys.address;
+    sources = {
+      member: db.run,
+      task: web.run,
+      pod: pod.run,
+      container: (script) => manager.engine("exec", plain, "sh", "-c", script),
+      user: (script) => manager.command("setpriv", ...AS_NOBODY, script),
+      outsider: (script) => outside.command("sh", "-c", script),
+    };
+    inner = {
+      keys: fetchFrom(keys.address),
+      keysOtherPort: fetchFrom(`${keys.address}:81`),
+      db: fetchFrom(db.address),
+      dbVirtualIp: fetchFrom(virtualIp),
+      pod: fetchFrom(pod.address),
+      clusterIp: fetchFrom(CLUSTER_IP),
+    };
+  });
+  after(() => cluster?.[Symbol.asyncDispose]());
+
+  /** Checks every source against every target. All but the internal network reach `open`. */
+  async function checkMatrix(open: Readonly<Record<string, string>>): Promise<void> {
+    const own: Readonly<Record<string, string>> = {
+      member: "keys keysOtherPort db dbVirtualIp",
+      pod: "pod clusterIp",
+      user: "pod clusterIp",
+    };
+    const checks = Object.entries(sources).map(([from, source]) => {
+      const shared = from === "member" ? [] : Object.keys(open);
+      const expected = [own[from] ?? "", ...shared].join(" ");
+      return assertReaches(source, { ...inner, ...open }, { from, expected });
+    });
+    await Promise.all(checks);
+  }
+
+  /** Waits for the node's link to the internal network. */
+  async function findLink(host: Host): Promise<{ device: string; address: string }> {
+    const [, device = "", address = ""] = await until("the node has joined", async () => {
+      const addresses = await host.command("ip", "-br", "addr");
+      return /^(kvh\d+)@.* (10\.10\.1\.\d+)\//m.exec(addresses) ?? undefined;
+    });
+    return { device, address };
+  }
+
+  async function checkDeclaredMatrix(): Promise<void> {
+    const { worker, manager } = cluster;
+    const link = await findLink(manager);
+    const open = {
+      route1: fetchFrom(worker.address, "keys.test"),
+      route2: fetchFrom(manager.address, "keys.test"),
+      agentPath: fetchFrom(`${worker.address}:8080`),
+      kernelPath: fetchFrom(`${manager.address}:8080`),
+    };
+    await checkMatrix(open);
+    const viaLink = {
+      hostListener: fetchFrom(`${link.address}:8080`),
+      boundSocket: `curl -sf --noproxy '*' --interface ${link.device} http://${keysAddress}/`,
+    };
+    await Promise.all([
+      assertReaches(getSource("member"), viaLink, { from: "member", expected: "" }),
+      assertReaches(getSource("user"), viaLink, { from: "user", expected: "hostListener" }),
+    ]);
+  }
+
+  const getSource = (name: string): Source => sources[name] ?? assert.fail(name);
+
+  clusterTest("is limited to a network's members without routes and ports", () => checkMatrix({}));
+
+  clusterTest("gains only the declared route and port, on both data paths", async () => {
+    await cluster.createService("shop", cluster.worker, "--network", "front", "-p", "8080:80");
+    const route = "kvorum.route=keys.test:80";
+    await cluster.manager.docker("service", "update", "-d", "--label-add", route, "keys");
+    await until("the kernel forwards the port", async () =>
+      (await cluster.manager.command("iptables-save")).includes("KVORUM-PORT-tcp-8080"),
+    );
+    await checkDeclaredMatrix();
+  });
+
+  clusterTest("stays the same after a restart of the engine", async () => {
+    await cluster.manager.stopEngine();
+    await cluster.manager.startEngine();
+    await checkDeclaredMatrix();
+  });
+
+  clusterTest("does not grow after a firewall flush that the agent cannot repair", async () => {
+    const { manager } = cluster;
+    const link = await findLink(manager);
+    manager.signalAgent("SIGSTOP");
+    try {
+      // Masquerade, as the engine does, so that responses would find their way back.
+      const permissive = "iptables -P FORWARD ACCEPT; iptables -t nat -A POSTROUTING -j MASQUERADE";
+      await manager.command("sh", "-c", `${FLUSH}; ${permissive}`);
+      await Promise.all([
+        checkMatrix({}),
+        assertReaches(
+          getSource("member"),
+          { host: `ping -c 1 ${link.address}` },
+          { from: "member", expected: "" },
+        ),
+      ]);
+    } finally {
+      manager.signalAgent("SIGCONT");
+    }
+    await until("the agent has repaired its rules", async () =>
+      (await manager.command("iptables-save")).includes("-j KVORUM-LINK-OUT"),
+    );
+  });
+});

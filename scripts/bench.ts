@@ -13,7 +13,7 @@
 // gossip, million, pressure, migration,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
-// kubernetes, usage, usage-queries.
+// kubernetes, volumes, usage, usage-queries.
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
@@ -46,6 +46,7 @@ import { benchScheduling } from "./bench/scheduling.ts";
 import { benchStart } from "./bench/start.ts";
 import { benchTraffic } from "./bench/traffic.ts";
 import { benchUsage, benchUsageQueries } from "./bench/usage.ts";
+import { benchVolumes } from "./bench/volumes.ts";
 import { benchWaiting } from "./bench/waiting.ts";
 
 const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
@@ -70,6 +71,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   traffic: benchTraffic,
   "lost-requests": benchLostRequests,
   encryption: benchEncryption,
+  volumes: benchVolumes,
   policies: benchPolicies,
   usage: benchUsage,
   "usage-queries": benchUsageQueries,

@@ -13,6 +13,7 @@ export interface BenchResult {
 export const SECTION_PEERS: Readonly<Record<string, string>> = {
   ingress: "Traefik",
   kubernetes: "Kubernetes",
+  volumes: "tar",
 };
 
 /** Collects the measurements of each program by name, over all rounds. */

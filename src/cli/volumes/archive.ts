@@ -1,6 +1,5 @@
 import { createWriteStream } from "node:fs";
 import { open, rename, rm, stat } from "node:fs/promises";
-import type { IncomingMessage } from "node:http";
 import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
@@ -13,6 +12,8 @@ import { ProgressBar } from "./progress-bar.ts";
 import { openVolumeRequest, pollTransfer, printWarnings, readJson } from "./transfer-api.ts";
 
 const READ_BYTES = 256 * 1024;
+/** The exit code of a shell command that SIGINT ended. */
+const INTERRUPTED = 130;
 
 export const volumeExportCommand: DockerCommand = {
   usage: "volume export [OPTIONS] VOLUME [FILE]",
@@ -31,12 +32,15 @@ Tasks keep running, so the archive of a database can be inconsistent unless you 
       throw new BadRequestError("cannot write an archive to a terminal; specify a FILE");
     using bar = new ProgressBar();
     let bytes = 0;
-    let response: IncomingMessage | undefined;
+    const interrupted = new AbortController();
+    // An interrupt must remove the temporary file.
+    using _ = path === "-" ? undefined : call.terminal.onInterrupt(() => interrupted.abort());
     let isBroken = false;
     const download = async function* (): AsyncGenerator<Uint8Array> {
       bar.show(`${volume}: preparing`);
       const query = { stop: call.flags.bool("stop") };
-      response = await openVolumeRequest(call, ["POST", "export", volume], { query });
+      const options = { query, signal: interrupted.signal };
+      const response = await openVolumeRequest(call, ["POST", "export", volume], options);
       const totalBytes = Number(response.headers["x-kvorum-volume-bytes"]);
       try {
         for await (const chunk of response) {
@@ -52,6 +56,7 @@ Tasks keep running, so the archive of a database can be inconsistent unless you 
     try {
       await (path === "-" ? pipeline(download, process.stdout) : writeFile(path, download()));
     } catch (error) {
+      if (interrupted.signal.aborted) return INTERRUPTED;
       const isFileError = error instanceof Error && "syscall" in error;
       if (!isBroken)
         throw isFileError

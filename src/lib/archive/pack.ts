@@ -1,6 +1,5 @@
 import { type BigIntStats, closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { crc32 } from "node:zlib";
-import { getSystemErrorCode } from "../platform/index.ts";
 import {
   BLOCK_BYTES,
   countStoredBytes,
@@ -13,7 +12,7 @@ import {
 import type { FileCalls } from "./file-calls.ts";
 import { CHUNK_BYTES, HOLE_BYTES, MAX_EXTENTS } from "./limits.ts";
 import { encodeHeader } from "./tar-header.ts";
-import { listEntries, type Tree } from "./tree.ts";
+import { listEntries, type Tree, unlessGone } from "./tree.ts";
 
 const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 const ZEROS = Buffer.alloc(HOLE_BYTES);
@@ -55,17 +54,12 @@ export class TreePacker {
   }
 
   *#packFile(entry: Entry, stats: BigIntStats): Generator<Buffer> {
-    let fd: number;
-    try {
-      fd = openSync(resolvePath(this.#tree.root, entry.path), OPEN_FLAGS);
-    } catch (error) {
-      if (getSystemErrorCode(error) !== "ENOENT") throw error;
-      return this.#reportChange(entry);
-    }
+    const fd = unlessGone(() => openSync(resolvePath(this.#tree.root, entry.path), OPEN_FLAGS));
+    if (fd === undefined) return yield* this.#omitFile(entry, stats);
     try {
       // A running workload could have replaced a parent directory with a symbolic link.
       const opened = fstatSync(fd, { bigint: true });
-      if (opened.dev !== stats.dev || !opened.isFile()) return this.#reportChange(entry);
+      if (opened.dev !== stats.dev || !opened.isFile()) return yield* this.#omitFile(entry, stats);
       const mayHaveHoles = stats.blocks * 512n < stats.size;
       const extents = mayHaveHoles
         ? findExtents(fd, entry.size, this.#tree.calls)
@@ -81,6 +75,12 @@ export class TreePacker {
     } finally {
       closeSync(fd);
     }
+  }
+
+  /** A file with other hard links is stored as empty, because their entries refer to it. */
+  *#omitFile(entry: Entry, { nlink }: BigIntStats): Generator<Buffer> {
+    this.#reportChange(entry);
+    if (nlink > 1n) yield encodeHeader({ ...entry, size: 0 });
   }
 
   #reportChange({ path }: Entry): void {

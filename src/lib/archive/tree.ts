@@ -11,6 +11,7 @@ import {
   readdirSync,
   readlinkSync,
 } from "node:fs";
+import { getSystemErrorCode } from "../platform/index.ts";
 import { type Attributes, type Entry, resolvePath } from "./entry.ts";
 import type { FileCalls } from "./file-calls.ts";
 import { formatSeconds, NS_PER_SECOND } from "./tar-header.ts";
@@ -19,6 +20,8 @@ import { formatSeconds, NS_PER_SECOND } from "./tar-header.ts";
 export const STAGING_PREFIX = ".kvorum-import-";
 /** Grants capabilities to a program, much like setuid. */
 export const CAPABILITY_XATTR = "security.capability";
+
+const GONE_CODES = ["ENOENT", "ENOTDIR", "ELOOP", "EINVAL"];
 
 /** A directory and everything below it. */
 export interface Tree {
@@ -36,13 +39,25 @@ export interface TreeNode {
 
 /** Yields the files in sorted order, each directory before its contents. Omits staged imports. */
 export function* walkTree(root: string, path = ""): Generator<TreeNode> {
-  const stats = lstatSync(resolvePath(root, path), { bigint: true, throwIfNoEntry: path === "" });
+  const file = resolvePath(root, path);
+  const readStats = (): BigIntStats => lstatSync(file, { bigint: true });
+  const stats = path === "" ? readStats() : unlessGone(readStats);
   if (stats === undefined) return;
   yield { path, stats };
   if (!stats.isDirectory()) return;
-  for (const name of listNames(resolvePath(root, path)))
+  for (const name of unlessGone(() => listNames(file)) ?? [])
     if (path !== "") yield* walkTree(root, `${path}/${name}`);
     else if (!name.startsWith(STAGING_PREFIX)) yield* walkTree(root, name);
+}
+
+/** Returns `undefined` if a running workload has removed the file, or replaced it with another kind. */
+export function unlessGone<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (GONE_CODES.includes(getSystemErrorCode(error) ?? "")) return undefined;
+    throw error;
+  }
 }
 
 export function listNames(directory: Buffer | string): readonly string[] {
@@ -65,8 +80,11 @@ export function* listEntries(
       if (!stats.isSocket()) onSkip(path);
       continue;
     }
-    const attributes = readAttributes(tree, { path, stats });
-    const entry: Entry = { ...attributes, path, type, target: "", size: 0, extents: [] };
+    const entry = unlessGone((): Entry => {
+      const target = type === "symlink" ? readlinkSync(resolvePath(tree.root, path), "latin1") : "";
+      return { ...readAttributes(tree, { path, stats }), path, type, target, size: 0, extents: [] };
+    });
+    if (entry === undefined) continue;
     const inode = `${stats.dev}:${stats.ino}`;
     const first = linked.get(inode);
     if (first !== undefined) {
@@ -76,8 +94,7 @@ export function* listEntries(
     }
     if (type !== "directory" && stats.nlink > 1n)
       linked.set(inode, { path, remaining: stats.nlink - 1n });
-    const target = type === "symlink" ? readlinkSync(resolvePath(tree.root, path), "latin1") : "";
-    yield { entry: { ...entry, target, size: type === "file" ? Number(stats.size) : 0 }, stats };
+    yield { entry: { ...entry, size: type === "file" ? Number(stats.size) : 0 }, stats };
   }
 }
 

@@ -4,7 +4,6 @@ import {
   generateSwarmId,
   getVolumeLocalName,
   isEngineManagedVolume,
-  isTransferActive,
   type NodeRow,
   type TransferRequest,
   toVolumeNodeRef,
@@ -15,7 +14,11 @@ import {
 import { createPreconditionError } from "../control/errors.ts";
 import { findNode, getNodeHostname, listRows } from "../control/index.ts";
 import type { Transaction } from "../control/transaction.ts";
-import { findVolume, listVolumeServices } from "../control/volumes/references.ts";
+import {
+  checkVolumeIsIdle,
+  findVolume,
+  listVolumeServices,
+} from "../control/volumes/references.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { listVolumeGroups, type VolumeGroup } from "./groups.ts";
 import { drainNode } from "./steps.ts";
@@ -135,12 +138,9 @@ function enqueue(
 ): void {
   const id = generateSwarmId(tx.context.platform.random);
   for (const row of rows) {
-    const name = formatVolumeReference(row);
-    if (row.removing === true) throw createPreconditionError(`volume ${name} is being removed`);
-    if (isTransferActive(row))
-      throw createPreconditionError(
-        `volume ${name} has an unfinished ${row.transfer?.kind}; wait for it, or end it with "kvorum volume cancel ${name}"`,
-      );
+    // A transfer waits for the hold of another operation, such as a backup.
+    const { hold: _, ...unheld } = row;
+    checkVolumeIsIdle(unheld, tx.now);
     tx.put("volumes", {
       ...omitStoreMetadata(row),
       transfer: { ...transfer, id, phase: "queued" },

@@ -4,6 +4,7 @@ import {
   getServiceView,
   getVolumeLocalName,
   isSameMachine,
+  isTransferActive,
   isVolumeHeld,
   listSlotStorage,
   type NodeRow,
@@ -125,10 +126,14 @@ export function findVolumeOnNode(
   );
 }
 
-/** Throws if a volume is being removed, or is held by another operation. */
+/** Throws if a volume is being removed or transferred, or is held by another operation. */
 export function checkVolumeIsIdle(row: VolumeRow, now: number): void {
   const subject = `volume ${formatVolumeReference(row)}`;
   if (row.removing === true) throw createPreconditionError(`${subject} is being removed`);
+  if (isTransferActive(row))
+    throw createPreconditionError(
+      `${subject} has an unfinished ${row.transfer?.kind}; wait for it, or end it with: kvorum volume cancel ${formatVolumeReference(row)}`,
+    );
   if (isVolumeHeld(row, now))
     throw createPreconditionError(
       `${subject} is held for ${row.hold?.reason}; try again afterwards`,

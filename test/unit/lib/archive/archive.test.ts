@@ -80,12 +80,13 @@ describe("an archive of a tree", () => {
     assert.equal(statSync(tree.root).uid, uid);
   });
 
-  it("reports a file that changes while it is read, and stays valid", async () => {
+  it("reports a file that changes while it is read, and omits removed ones", async () => {
     using scratch = new Scratch();
-    const source = scratch.createTree("source", "seq 200000 > file");
+    const source = scratch.createTree("source", "seq 200000 > file; mkdir later; touch z");
     const packer = new TreePacker(source);
     const chunks: Buffer[] = [];
-    for (const chunk of packer.pack()) if (chunks.push(chunk) === 1) runIn(source, ": > file");
+    for (const chunk of packer.pack())
+      if (chunks.push(chunk) === 1) runIn(source, ": > file; rm -r later z");
     assert.deepEqual(packer.warnings.list(), ['"file" changed while it was read']);
     await extract(scratch.createTree("copy"), Buffer.concat(chunks));
   });

@@ -86,8 +86,7 @@ export const volumeTransferRoutes: readonly Route[] = [
         keepsSetuid: call.query.has("keep-setuid"),
       });
       using link = await session.connect();
-      await session.guard(link.sendArchive(session.pace(call.stream)));
-      return jsonResponse(JSON.stringify(await session.waitFor(({ phase }) => phase === "done")));
+      return jsonResponse(JSON.stringify(await session.upload(link, call.stream)));
     },
   },
   {
@@ -161,7 +160,7 @@ class TransferSession {
   /** Connects to the volume's node. The link closes if the HTTP client leaves. */
   async connect(): Promise<ArchiveLink> {
     const { dialLink } = await import("../../../../lib/archive/index.ts");
-    const { endpoint } = await this.guard(this.waitFor((status) => status.endpoint !== undefined));
+    const { endpoint } = await this.guard(this.#waitFor((status) => status.endpoint !== undefined));
     assert(endpoint !== undefined, "the status has an endpoint");
     const link = await this.guard(dialLink(endpoint));
     void waitForAbort(this.#gone.signal).then(() => link[Symbol.dispose]());
@@ -171,7 +170,7 @@ class TransferSession {
   async *download(source: ArchiveLink): AsyncGenerator<Uint8Array> {
     using link = source;
     try {
-      yield* this.pace(link.receiveData());
+      yield* this.#pace(link.receiveData());
       await link.sendMessage({});
     } catch (error) {
       await this.#cancel(error);
@@ -179,8 +178,14 @@ class TransferSession {
     }
   }
 
+  /** Returns the finished transfer. The leader decides the outcome, even if the link breaks. */
+  async upload(link: ArchiveLink, archive: AsyncIterable<Uint8Array>): Promise<TransferStatus> {
+    await link.sendArchive(this.#pace(archive)).catch((error: unknown) => this.#cancel(error));
+    return this.#waitFor(({ phase }) => phase === "done");
+  }
+
   /** Lets Raft and other requests run between chunks. */
-  async *pace(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  async *#pace(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const slices = new TimeSlicer(this.#context.platform.clock);
     for await (const chunk of chunks) {
       yield chunk;
@@ -189,7 +194,7 @@ class TransferSession {
   }
 
   /** Polls until the status meets a condition. Rejects if the transfer fails. */
-  async waitFor(isMet: (status: TransferStatus) => boolean): Promise<TransferStatus> {
+  async #waitFor(isMet: (status: TransferStatus) => boolean): Promise<TransferStatus> {
     const { backend, platform } = this.#context;
     while (!this.#gone.signal.aborted) {
       const status = await backend.call("Transfer.Get", this.#request);
@@ -201,19 +206,20 @@ class TransferSession {
     throw new CancelledError();
   }
 
+  /** Cancels the transfer if `work` fails. */
   async guard<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
     } catch (error) {
-      crashOnBug(error);
       await this.#cancel(error);
       // A transfer that the leader has ended looks like a broken link from here.
-      await this.waitFor(() => true);
+      await this.#waitFor(() => true);
       throw new KvorumError("conflict", getErrorMessage(error), { cause: error });
     }
   }
 
   async #cancel(error: unknown): Promise<void> {
+    crashOnBug(error);
     const reason = this.#gone.signal.aborted ? "the client disconnected" : getErrorMessage(error);
     try {
       await this.#context.backend.call("Transfer.Cancel", {

@@ -24,6 +24,7 @@ export type {
 export type { EventApi, FireOptions, UserEvent } from "./daemon/embed/apis/events.ts";
 export type { ReadOptions, RequestOptions } from "./daemon/embed/apis/request.ts";
 export type { Session, SessionApi, SessionDefinition } from "./daemon/embed/apis/sessions.ts";
+export type { StatusApi } from "./daemon/embed/apis/status.ts";
 export type { KvOperation, TransactionResult } from "./daemon/embed/apis/transactions.ts";
 export type * from "./daemon/embed/apis/types.ts";
 export type {
@@ -45,6 +46,7 @@ export type {
   ConfigRequest,
   Settings,
 } from "./daemon/embed/types.ts";
+export type { KeyUpdate } from "./daemon/embed/update.ts";
 export type { WatchRequest } from "./daemon/embed/watch.ts";
 export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
 export type { JsonValue } from "./lib/util/json.ts";

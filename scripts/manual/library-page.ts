@@ -12,6 +12,7 @@ const CLASSES = [
   ["client.health", "HealthApi", "daemon/embed/apis/catalog.ts"],
   ["client.sessions", "SessionApi", "daemon/embed/apis/sessions.ts"],
   ["client.events", "EventApi", "daemon/embed/apis/events.ts"],
+  ["client.status", "StatusApi", "daemon/embed/apis/status.ts"],
   ["client.workloads", "WorkloadApi", "daemon/embed/apis/workloads.ts"],
 ] as const;
 

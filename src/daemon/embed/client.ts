@@ -10,6 +10,7 @@ import { CatalogApi, HealthApi } from "./apis/catalog.ts";
 import { EventApi } from "./apis/events.ts";
 import type { RequestOptions } from "./apis/request.ts";
 import { SessionApi } from "./apis/sessions.ts";
+import { StatusApi } from "./apis/status.ts";
 import { type KvOperation, runTransaction, type TransactionResult } from "./apis/transactions.ts";
 import type { ServiceDefinition } from "./apis/types.ts";
 import { WorkloadApi } from "./apis/workloads.ts";
@@ -21,6 +22,7 @@ import {
   registerWithHeartbeat,
 } from "./registration.ts";
 import { type Resolver, type ResolverOptions, resolveService } from "./resolver.ts";
+import { type KeyUpdate, updateKeys } from "./update.ts";
 import { type WatchRequest, watchQuery } from "./watch.ts";
 
 /**
@@ -34,6 +36,7 @@ export class Client extends HttpClient {
   readonly health: HealthApi = new HealthApi(this);
   readonly sessions: SessionApi = new SessionApi(this);
   readonly events: EventApi = new EventApi(this);
+  readonly status: StatusApi = new StatusApi(this);
   readonly workloads: WorkloadApi = new WorkloadApi(this);
 
   /** Returns a new client for the same agent that uses the given ACL token. */
@@ -69,6 +72,34 @@ export class Client extends HttpClient {
    */
   elect(key: string, options: ElectionOptions = {}): Promise<Lock> {
     return campaign(this, key, options);
+  }
+
+  /**
+   * Yields the `value` of an election's leader whenever it changes, or `undefined` while there is
+   * no leader.
+   *
+   * Example: `for await (const address of client.watchLeader("jobs/leader")) …`
+   */
+  async *watchLeader(
+    key: string,
+    options: { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<string | undefined, void, undefined> {
+    let previous: { readonly leader: string | undefined } | undefined;
+    for await (const pair of this.watchKey(key, options)) {
+      const leader = pair?.session ? pair.value.toString() : undefined;
+      if (previous === undefined || previous.leader !== leader) yield leader;
+      previous = { leader };
+    }
+  }
+
+  /**
+   * Reads and writes keys atomically, and returns the result of `change`. Runs `change` again if a
+   * key that it read has changed before the commit.
+   *
+   * Example: `await client.update(async (keys) => keys.put("b", (await keys.get("a")) ?? ""));`
+   */
+  update<T>(change: (keys: KeyUpdate) => T | Promise<T>, options: RequestOptions = {}): Promise<T> {
+    return updateKeys(this, change, options);
   }
 
   /** Applies all operations on keys, or none. A failed condition is a result, not an error. */

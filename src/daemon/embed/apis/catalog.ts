@@ -6,6 +6,7 @@ import type {
   CheckStatus,
   HealthCheck,
   Metadata,
+  NodeServices,
   Service,
   ServiceHealth,
 } from "./types.ts";
@@ -42,6 +43,11 @@ export class CatalogApi {
   /** Lists all nodes. */
   nodes(options: ReadOptions = {}): Promise<Indexed<readonly CatalogNode[]>> {
     return read(this.#client, "/v1/catalog/nodes", options);
+  }
+
+  /** Returns a node with its services by ID. The value is `null` if the node does not exist. */
+  node(name: string, options: ReadOptions = {}): Promise<Indexed<NodeServices | null>> {
+    return read(this.#client, `/v1/catalog/node/${encodeURIComponent(name)}`, options);
   }
 
   /** Returns the tags of each service by its name. */
@@ -92,6 +98,22 @@ export class HealthApi {
     const { tags, near, passing } = options;
     const path = `/v1/health/service/${encodeURIComponent(name)}`;
     return read(this.#client, path, options, { tag: tags, near, passing });
+  }
+
+  /** Lists the checks of a service's instances. */
+  checks(service: string, options: ReadOptions = {}): Promise<Indexed<readonly HealthCheck[]>> {
+    return read(this.#client, `/v1/health/checks/${encodeURIComponent(service)}`, options);
+  }
+
+  /** Runs a prepared query, given by name or ID, and lists the instances that it selects. */
+  async query(
+    name: string,
+    options: ReadOptions & { readonly near?: string; readonly limit?: number } = {},
+  ): Promise<readonly ServiceHealth[]> {
+    type Result = { readonly Nodes: readonly ServiceHealth[] | null };
+    const path = `/v1/query/${encodeURIComponent(name)}/execute`;
+    const query = { near: options.near, limit: options.limit?.toString() };
+    return (await read<Result>(this.#client, path, options, query)).value.Nodes ?? [];
   }
 
   /** Lists the checks of a node and of its services. */

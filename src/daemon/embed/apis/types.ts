@@ -70,6 +70,11 @@ export interface CatalogNode extends RaftIndexes {
   readonly Meta: Metadata | null;
 }
 
+export interface NodeServices {
+  readonly Node: CatalogNode;
+  readonly Services: Readonly<Record<string, Service>>;
+}
+
 /** An instance of a service, with the fields of its node. */
 export interface CatalogService extends Omit<CatalogNode, "Meta"> {
   readonly NodeMeta: Metadata | null;

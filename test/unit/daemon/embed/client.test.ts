@@ -73,6 +73,49 @@ describe("the typed client", () => {
     assert.equal((await client.kv.get("u")).value, undefined);
   });
 
+  it("loses no update when concurrent callers move a value between two keys", async () => {
+    const transfer = () =>
+      client.update(async (keys) => {
+        keys.put("from", String(Number((await keys.get("from")) ?? 0) - 1));
+        keys.put("to", String(Number((await keys.get("to")) ?? 0) + 1));
+        return Number(await keys.get("to"));
+      });
+    const totals = await Promise.all(Array.from({ length: 8 }, transfer));
+    assert.deepEqual(totals.sort(), [1, 2, 3, 4, 5, 6, 7, 8]);
+    assert.equal(String((await client.kv.get("from")).value?.value), "-8");
+  });
+
+  it("writes nothing if an update throws", async () => {
+    const failing = client.update((keys) => {
+      keys.put("unwritten", "x");
+      throw new Error("no funds");
+    });
+    await assert.rejects(failing, /no funds/);
+    assert.equal((await client.kv.get("unwritten")).value, undefined);
+  });
+
+  it("reports each leader of an election, and its absence", async () => {
+    const leaders = client.watchLeader("observed");
+    assert.deepEqual(await leaders.next(), { value: undefined, done: false });
+    const leadership = await client.elect("observed", { value: "a:80" });
+    assert.equal((await leaders.next()).value, "a:80");
+    await leadership[Symbol.asyncDispose]();
+    assert.deepEqual(await leaders.next(), { value: undefined, done: false });
+    await leaders.return();
+  });
+
+  it("reads the Raft status, a node, a service's checks and a prepared query", async () => {
+    assert.deepEqual(await client.status.peers(), [await client.status.leader()]);
+    const Checks = [{ CheckID: "up", Name: "up", ServiceID: "q", Status: "passing" }] as const;
+    const Service = { Service: "q" };
+    await client.catalog.register({ Node: "n", Address: "192.0.2.2", Service, Checks });
+    assert.equal((await client.catalog.node("n")).value?.Services["q"]?.Service, "q");
+    assert.equal((await client.catalog.node("absent")).value, null);
+    assert.equal((await client.health.checks("q")).value[0]?.CheckID, "up");
+    await client.ask("POST", "/v1/query", { body: JSON.stringify({ Name: "q", Service }) });
+    assert.equal((await client.health.query("q", { limit: 1 }))[0]?.Node.Node, "n");
+  });
+
   it("fires an event with a binary payload", async () => {
     const id = await client.events.fire("deploy", Buffer.of(0, 255));
     const event = await until("the event arrives", async () =>

@@ -1,6 +1,5 @@
-import type { Socket } from "node:net";
 import { createSecureContext, type SecureVersion, type Server, type TlsOptions } from "node:tls";
-import { type Clock, withSecurityLevelZero } from "../../lib/platform/index.ts";
+import { withSecurityLevelZero } from "../../lib/platform/index.ts";
 
 /** TLS settings of an HTTPS listener. Certificates and keys are in PEM format. */
 export interface HttpsCredentials {
@@ -59,32 +58,4 @@ export function toHttpsTlsOptions({
 export function applyTlsOptions(server: Server, options: TlsOptions): void {
   server.setSecureContext(options);
   if ("_sharedCreds" in server) server._sharedCreds = createSecureContext(options);
-}
-
-/** Matches Go's response. */
-const PLAIN_HTTP_RESPONSE =
-  "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
-
-/**
- * Inspects the first bytes of each connection before TLS does, and responds with 400 to plain HTTP.
- * Closes a connection that has not begun a handshake within `timeoutMs`.
- */
-export function rejectPlainHttp(server: Server, clock: Clock, timeoutMs: number): void {
-  const tlsListeners = server.listeners("connection");
-  server.removeAllListeners("connection");
-  server.on("connection", (socket: Socket) => {
-    const timeout = clock.after(timeoutMs, () => socket.destroy());
-    socket.once("close", () => timeout[Symbol.dispose]());
-    socket.on("error", () => socket.destroy());
-    socket.once("data", (first: Buffer) => {
-      // An HTTP method begins with a capital letter; a TLS record never does.
-      if (/[A-Z]/.test(first.toString("latin1", 0, 1))) {
-        socket.end(PLAIN_HTTP_RESPONSE);
-        return;
-      }
-      timeout[Symbol.dispose]();
-      socket.pause().unshift(first);
-      for (const listener of tlsListeners) listener.call(server, socket);
-    });
-  });
 }

@@ -6,6 +6,7 @@ import {
   formatAddress,
   type HostPort,
   listenOnUnixSocket,
+  paceHttpsHandshakes,
   parseAddress,
   type UnixSocketPermissions,
 } from "../../lib/platform/index.ts";
@@ -23,7 +24,7 @@ import { createHttpContext, type HttpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { HttpFastPathServer } from "./fast-path.ts";
 import { formatHeaderLines } from "./header-value.ts";
-import { applyTlsOptions, type HttpsOptions, rejectPlainHttp, toHttpsTlsOptions } from "./https.ts";
+import { applyTlsOptions, type HttpsOptions, toHttpsTlsOptions } from "./https.ts";
 import type { HttpOptions, HttpServer } from "./interfaces.ts";
 import { DEFAULT_HANDSHAKE_TIMEOUT_MS, SHUTDOWN_GRACE_PERIOD_MS } from "./limits.ts";
 import { OpenConnections } from "./open-connections.ts";
@@ -171,7 +172,7 @@ function createHttpsServer(
       }),
   );
   applyTlsOptions(server, options);
-  rejectPlainHttp(server, context.routeContext.platform.clock, handshakeTimeout);
+  paceHttpsHandshakes(server, context.routeContext.platform.clock, handshakeTimeout);
   server.on("tlsClientError", (error, socket) => {
     context.routeContext.log.debug("TLS handshake failed", {
       from: formatAddress(socket.remoteAddress, socket.remotePort),

@@ -3,6 +3,7 @@ import { type IncomingMessage, STATUS_CODES } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
+import { paceHttpsHandshakes } from "../../lib/platform/index.ts";
 import { createApp } from "./app.ts";
 import { authenticate } from "./authenticate.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
@@ -26,6 +27,7 @@ export class KubernetesApiServer implements AsyncDisposable {
       requestTimeout: REQUEST_TIMEOUT_MS,
     };
     this.#server = createServer(settings, createApp(options).callback());
+    paceHttpsHandshakes(this.#server, options.clock, HANDSHAKE_TIMEOUT_MS);
     this.#server.maxConnections = MAX_CONNECTIONS;
     this.#server.on(
       "upgrade",

@@ -34,6 +34,7 @@ export {
 } from "./go-time.ts";
 export type * from "./host-interfaces.ts";
 export { formatHttpDate } from "./http-date.ts";
+export { paceHttpsHandshakes } from "./https-handshakes.ts";
 export { InputQueue, inputQueue } from "./input-queue.ts";
 export type * from "./interfaces.ts";
 export {

@@ -312,7 +312,9 @@ export class StoreQuota implements Disposable {
   /** Updates the alarm and the reserve after the size or the quota has changed. */
   #check(): void {
     this.#checkedIndex = this.#options.state.lastIndex;
-    const { sizeBytes, quotaBytes } = this.getStatus();
+    const usage = this.#getUsage();
+    this.#alarm.update(usage);
+    const { sizeBytes, quotaBytes } = usage;
     this.#reserveStartBytes = Math.max(quotaBytes, Math.min(this.#reserveStartBytes, sizeBytes));
     if (sizeBytes > quotaBytes) this.#recordReserveStart();
     if (this.#alarm.level !== "ok") this.#reapTombstonesEarly();

@@ -29,6 +29,16 @@ export function compilePlacement(placement: PlacementRules): NodePredicate {
 const NODE_LABEL = "node.labels.";
 const ENGINE_LABEL = "engine.labels.";
 
+/** Returns the node labels that the constraints and the node selectors read. */
+export function listConstrainedLabels({ Constraints, NodeSelectors }: PlacementRules): string[] {
+  const constrained = Constraints.map((text) => parseConstraint(text)).flatMap((constraint) =>
+    "error" in constraint || !constraint.key.toLowerCase().startsWith(NODE_LABEL)
+      ? []
+      : constraint.key.slice(NODE_LABEL.length),
+  );
+  return [...constrained, ...NodeSelectors.flat().map(({ Key }) => Key)];
+}
+
 function compileConstraint({ key, equal, value }: PlacementConstraint): NodePredicate {
   // Values are case-insensitive; label names are case-sensitive.
   const expected = value.toLowerCase();

@@ -108,9 +108,18 @@ const NODE_PROPERTY_FILTERS: ReadonlySet<string> = new Set<SchedulerFilterName>(
   "platform",
 ]);
 
+const FILTER_NAMES = FILTERS.map(({ name }) => name);
+const FILTERS_BEFORE_AFFINITY: ReadonlySet<string> = new Set(
+  FILTER_NAMES.slice(0, FILTER_NAMES.indexOf("affinity")),
+);
+
 /** Reports whether a filter's result is independent of the tasks that run in the cluster. */
 export function isNodePropertyFilter(name: string): boolean {
   return NODE_PROPERTY_FILTERS.has(name);
+}
+
+export function precedesAffinityFilter(name: string): boolean {
+  return FILTERS_BEFORE_AFFINITY.has(name);
 }
 
 /** Reports whether the state and availability of a node allow a new task. */

@@ -13,6 +13,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { allocateNetwork } from "./allocate-network.ts";
+import { listAwaitedLabels, listChangedLabels } from "./awaited-labels.ts";
 import { findUnmetDependency } from "./dependencies.ts";
 import { type PlanContext, ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
@@ -58,6 +59,8 @@ export class Planner {
   readonly #awaitingCapacity = new Set<string>();
   /** The services in `#waiting` whose tasks use volume objects. */
   readonly #awaitingVolume = new Set<string>();
+  /** The only node labels that matter to a service in `#waiting`, if they are known. */
+  readonly #awaitedLabels = new Map<string, ReadonlySet<string>>();
   /** Services with an unmet dependency. */
   readonly #dependents = new Set<string>();
   /** Global services and global jobs. */
@@ -123,7 +126,8 @@ export class Planner {
       woken.add(this.#waiting);
       yield;
     }
-    for (const { key, after } of diffTrees(
+    const changedLabels = new Set<string>();
+    for (const { key, before: old, after } of diffTrees(
       before?.nodes ?? new CowTree<NodeRow>().freeze(),
       view.nodes,
     )) {
@@ -135,7 +139,10 @@ export class Planner {
         this.#tasks.get(task.serviceId)?.markDirty(task);
         this.#queue.add(task.serviceId);
       }
-      woken.add(this.#waiting).add(this.#global).add(this.#balanced).add(this.#dependents);
+      const labels = listChangedLabels(old, after);
+      if (labels === undefined) woken.add(this.#waiting);
+      for (const label of labels ?? []) changedLabels.add(label);
+      woken.add(this.#global).add(this.#balanced).add(this.#dependents);
       yield;
     }
     for (const { key, before: old, after } of diffTrees(
@@ -186,6 +193,15 @@ export class Planner {
     }
     for (const group of woken) for (const id of group) this.#queue.add(id);
     if (changed.size > 0) this.#queueDependents(view, changed);
+    if (changedLabels.size > 0) this.#queueAwaitingLabels(changedLabels);
+  }
+
+  #queueAwaitingLabels(changed: ReadonlySet<string>): void {
+    for (const id of this.#waiting) {
+      const awaited = this.#awaitedLabels.get(id);
+      if (awaited === undefined || [...awaited].some((label) => changed.has(label)))
+        this.#queue.add(id);
+    }
   }
 
   /** Replans the services on a node, because a volume that their tasks may use has changed. */
@@ -312,6 +328,7 @@ export class Planner {
     if (service === undefined) {
       this.#queue.addAt(id, Number.POSITIVE_INFINITY);
       this.#waiting.delete(id);
+      this.#awaitedLabels.delete(id);
       this.#awaitingNeighbor.delete(id);
       this.#awaitingCapacity.delete(id);
       this.#awaitingVolume.delete(id);
@@ -350,6 +367,9 @@ export class Planner {
     const isChanging = isUpdating(service) || isBalanced(service) || followsTasks(draft.view);
     const pending = slots.flatMap((slot) => slot.filter(needsScheduling));
     setMembership(this.#waiting, service.id, pending.length > 0);
+    const labels = pending.length > 0 ? listAwaitedLabels(pending) : undefined;
+    if (labels === undefined) this.#awaitedLabels.delete(service.id);
+    else this.#awaitedLabels.set(service.id, labels);
     setMembership(this.#awaitingCapacity, service.id, pending.some(mayFitWhenTaskEnds));
     const awaitsVolume = pending.some((task) => usesVolumes(service, task));
     setMembership(this.#awaitingVolume, service.id, awaitsVolume);

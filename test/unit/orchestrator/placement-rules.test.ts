@@ -113,6 +113,28 @@ describe("node selectors", () => {
     await swarm.run(500);
     assert.deepEqual([listNodes(swarm, "app"), listNodes(swarm, "agent")], [["n2"], []]);
   });
+
+  it("and constraints are evaluated again only when a label that they read changes", async (t) => {
+    await using swarm = createSwarm(1);
+    const Placement = {
+      Constraints: ["node.labels.rack==a"],
+      NodeSelectors: [select("disk", "ssd")],
+    };
+    swarm.addService("app", { TaskTemplate: template({ Placement }) });
+    await swarm.run(200);
+    // Each attempt to place a task lists the silent agents.
+    const attempts = t.mock.method(swarm.silent, Symbol.iterator).mock;
+    swarm.setNode("n1", { Labels: { other: "yes" } });
+    await swarm.run(200);
+    assert.equal(attempts.callCount(), 0);
+    swarm.setNode("n1", { Labels: { rack: "a" } });
+    await swarm.run(200);
+    assert.notEqual(attempts.callCount(), 0);
+    assert.match(explain(swarm, "app"), /node selector not matched/);
+    swarm.setNode("n1", { Labels: { rack: "a", disk: "ssd" } });
+    await swarm.run(500);
+    assert.deepEqual(listNodes(swarm, "app"), ["n1"]);
+  });
 });
 
 describe("affinity rules", () => {

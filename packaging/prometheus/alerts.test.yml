@@ -131,6 +131,20 @@ tests:
         exp_samples:
           - { value: 1, labels: 'ALERTS{alertname="KvorumBackupTooOld",alertstate="firing",severity="warning",job="stale"}' }
 
+  # A repository that the leader cannot write, a missed volume backup, and one that a retry repairs.
+  - interval: 1m
+    input_series:
+      - { series: 'consul_backup_repository_age_seconds{job="stale",instance="a"}', values: 7300+60x6 }
+      - { series: 'consul_backup_interval_seconds{job="stale",instance="a"}', values: 3600+0x6 }
+      - { series: 'consul_volume_backup_missed{volume="db"}', values: 1+0x6 }
+      - { series: 'consul_volume_backup_missed{volume="retried"}', values: 1 1 0 0 0 0 0 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - { value: 1, labels: 'ALERTS{alertname="KvorumRepositoryBackupTooOld",alertstate="firing",severity="warning",job="stale"}' }
+          - { value: 1, labels: 'ALERTS{alertname="KvorumVolumeBackupMissed",alertstate="firing",severity="warning",volume="db"}' }
+
   # A crash loop that outlasts a change of leader, a short one, and an OOM kill.
   - interval: 1m
     input_series:

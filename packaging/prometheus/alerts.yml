@@ -133,6 +133,24 @@ groups:
   # Only the leader exports these series. Aggregating keeps an alert active across a change of leader.
   - name: kvorum-services
     rules:
+      - alert: KvorumRepositoryBackupTooOld
+        expr: min by (job) (consul_backup_repository_age_seconds) > 2 * max by (job) (consul_backup_interval_seconds)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The newest snapshot of {{ $labels.job }} in its repository is {{ $value | humanizeDuration }} old"
+          description: "The leader's log shows why scheduled backups fail."
+
+      - alert: KvorumVolumeBackupMissed
+        expr: max by (job, volume) (consul_volume_backup_missed) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup of volume {{ $labels.volume }} has failed or is late"
+          description: "The overview shows why. To try again: kvorum volume backup {{ $labels.volume }}"
+
       - alert: KvorumServiceCrashLooping
         expr: max by (job, service) (consul_service_problem{code="crash-loop"}) > 0
         for: 5m

@@ -1,3 +1,4 @@
+import { backupCommandGroup } from "./backups/group.ts";
 import { aclCommandGroup } from "./consul/acl/commands.ts";
 import { composeCommandGroup } from "./docker/compose/group.ts";
 import {
@@ -251,6 +252,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       "Runs an agent",
       async () => (await import("./consul/agent.ts")).agentCommand,
     ),
+    backup: backupCommandGroup,
     catalog,
     compose: composeCommandGroup,
     config,

@@ -45,6 +45,7 @@ import { JOURNAL_EVENT_KINDS, type JournalPage, type JournalPayload } from "./jo
 import type { KeyRange, KvEntry } from "./kv.ts";
 import {
   declareResponseType,
+  defineLeaderQueryMethod,
   defineLeaderReadMethod,
   defineLocalMethod,
   defineReadMethod,
@@ -468,6 +469,8 @@ export const RPC_METHODS = {
 
   ...CONTROL_METHODS,
   ...QUERY_METHODS,
+  /** Succeeds if the caller may read the whole backup repository, which the agent then opens. */
+  "Backup.Authorize": defineLeaderQueryMethod({}, declareResponseType<void>()),
   /** Older servers reject this method with `not-found`. */
   "Network.List": defineReadMethod(
     {},

@@ -51,6 +51,7 @@ export type ProblemCode =
   | "node-draining"
   | "engine-down"
   | "disk-pressure"
+  | "backup-missed"
   | "check-failing"
   | "unschedulable"
   | "dependency-unmet"

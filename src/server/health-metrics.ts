@@ -14,7 +14,7 @@ export function registerHealthMetrics(
     ...listQuorumGauges(context),
     // Only the leader exports the problem gauges. Otherwise every server would raise an alert for
     // the same problem.
-    ...(context.leadership.isLeader ? await listProblemGauges(orchestrator) : []),
+    ...(context.leadership.isLeader ? await listProblemGauges(context, orchestrator) : []),
   ]);
   return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };
 }
@@ -38,10 +38,11 @@ function listQuorumGauges({ raft }: ServerContext): readonly GaugeReading[] {
 }
 
 async function listProblemGauges(
+  { platform }: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly GaugeReading[]> {
-  const { problems = [] } = (await orchestrator?.summarize()) ?? {};
-  return problems
+  const { problems = [], backups = [] } = (await orchestrator?.summarize()) ?? {};
+  const services = problems
     .filter(({ Service }) => Service !== "")
     .map(({ Service, Code }) => ({
       name: "service.problem",
@@ -49,4 +50,19 @@ async function listProblemGauges(
       labels: { service: Service, code: Code },
       value: 1,
     }));
+  const volumes = backups.flatMap(({ volume, savedAt, isMissed }) => [
+    {
+      name: "volume.backup.missed",
+      help: "1 if a volume's scheduled backup has failed or is late, else 0",
+      labels: { volume },
+      value: Number(isMissed),
+    },
+    {
+      name: "volume.backup.age_seconds",
+      help: "Age of a volume's last backup, or of the volume if it has none",
+      labels: { volume },
+      value: Math.max(0, Math.floor((platform.clock.wall() - savedAt) / 1000)),
+    },
+  ]);
+  return [...services, ...volumes];
 }

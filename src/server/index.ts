@@ -17,6 +17,7 @@ export type {
   OrchestratorContext,
   OrchestratorFactory,
   OrchestratorService,
+  VolumeBackupSummary,
   WorkloadSummary,
 } from "./orchestrator-service.ts";
 export { createServer, type Server } from "./server.ts";

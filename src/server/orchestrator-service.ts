@@ -145,6 +145,15 @@ export interface WorkloadSummary {
   readonly nodes: readonly OverviewNode[];
   readonly services: number;
   readonly runningTasks: number;
+  readonly backups: readonly VolumeBackupSummary[];
+}
+
+/** A volume that has backup labels. */
+export interface VolumeBackupSummary {
+  readonly volume: string;
+  /** Unix time of the last backup, or of the volume's creation if there is none. */
+  readonly savedAt: number;
+  readonly isMissed: boolean;
 }
 
 /** Moves, exports and imports volumes. */

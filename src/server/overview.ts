@@ -26,6 +26,7 @@ const NO_WORKLOADS: WorkloadSummary = {
   nodes: [],
   services: 0,
   runningTasks: 0,
+  backups: [],
 };
 const NO_RESOURCES = { NanoCPUs: 0, MemoryBytes: 0 };
 const NODE_HEALTH_CHECK_ID = "serfHealth";

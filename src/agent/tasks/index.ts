@@ -1,3 +1,4 @@
+export { ContainerCommandRunner } from "./docker/exec.ts";
 export type {
   TaskDispatcherClient,
   TaskInstance,

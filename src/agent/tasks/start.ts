@@ -125,6 +125,8 @@ export interface TaskRunner {
   readonly measured: LocalTaskLister;
   /** Reports the node's inventory again. */
   refreshInventory(): Promise<void>;
+  /** Absent on a node without a Docker Engine. */
+  readonly engine: DockerClient | undefined;
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
   /**
@@ -254,6 +256,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     get idle() {
       return tasks.idle;
     },
+    engine,
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
     refreshInventory: async () => inventory?.refresh(),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),

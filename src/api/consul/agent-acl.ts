@@ -15,10 +15,11 @@ export function withAclEnforcement(
   return {
     get metrics() {
       requireAgentAccess("read");
-      const isVisible = ({ service }: MetricLabels): boolean =>
-        service === undefined ||
+      const isVisible = ({ service, volume }: MetricLabels): boolean =>
         authorizer.allowsGlobal("operator", "read") ||
-        authorizer.allows("service", service, "read");
+        (service === undefined
+          ? volume === undefined
+          : authorizer.allows("service", service, "read"));
       const { metrics } = agent;
       return { report: () => metrics.report(), prometheus: () => metrics.prometheus(isVisible) };
     },

@@ -18,7 +18,7 @@ import type {
   RpcBackend,
   ServiceDefinition,
 } from "../../model/index.ts";
-import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
+import type { EngineRequest, EngineResponse, StoredBackup } from "../../model/workload/index.ts";
 import type { CallerAuthorizationPolicy } from "../callers/index.ts";
 import type { ConnectionLimits } from "./connection-limits.ts";
 import type { HttpsCredentials, HttpsOptions } from "./https.ts";
@@ -209,6 +209,8 @@ export interface AgentApi {
   readonly local: LocalServiceRegistry;
   /** Absent if the agent cannot change its swarm membership. */
   readonly swarm?: SwarmMember | undefined;
+  /** Absent unless `backup.repository` is set. The caller must authorize each use. */
+  readonly backups?: BackupStore | undefined;
   /** Returns the `agent/host` response, which describes the host machine. */
   host(): Promise<JsonValue>;
   /** Absent if `enable_debug` is off. */
@@ -227,6 +229,15 @@ export interface AgentApi {
   leave(): Promise<void>;
   /** Read-only access to the metrics. */
   readonly metrics: MetricsReader;
+}
+
+/** The repository of backups. */
+export interface BackupStore {
+  create(): Promise<void>;
+  /** Returns the backups, oldest first. */
+  list(): Promise<readonly StoredBackup[]>;
+  /** Returns the archive of the backup with an ID or ID prefix. */
+  read(id: string): Promise<AsyncIterable<Uint8Array>>;
 }
 
 /** Limits per client address. 0 means unlimited. */

@@ -43,5 +43,13 @@ export const volumeCommandGroup: CommandGroup = {
       "Move a volume to another node",
       async () => (await import("./move.ts")).volumeMoveCommand,
     ),
+    backup: createLeafCommand(
+      "Back up volumes to the repository",
+      async () => (await import("../backups/volume-jobs.ts")).volumeBackupCommand,
+    ),
+    restore: createLeafCommand(
+      "Restore volumes from the repository",
+      async () => (await import("../backups/volume-jobs.ts")).volumeRestoreCommand,
+    ),
   },
 };

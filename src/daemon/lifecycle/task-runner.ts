@@ -129,6 +129,8 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   });
   let reconciled = false;
   let ending = false;
+  const backupModule =
+    config.backup.repository === "" ? undefined : await import("./volume-backups.ts");
   let markDescribed = (): void => undefined;
   const described = new Promise<void>((resolve) => (markDescribed = resolve));
   const runner: TaskRunner = startTaskRunner(scope, {
@@ -148,7 +150,8 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
         if (response.value.node === undefined) traffic.forget();
         else traffic.setLocalTasks(response.value.tasks);
         if (ending) return rejectOnAbort(signal);
-        await transfers?.setVolumes(response.value.volumes ?? []);
+        await transfers?.runner.setVolumes(response.value.volumes ?? []);
+        backups?.update(response.value.volumes ?? []);
         const value = await socket.redirect(response.value);
         if ((value.delta ?? value).tasks.length > 0) options.usage.notifyTasksAssigned();
         return ending ? rejectOnAbort(signal) : { ...response, value };
@@ -159,6 +162,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
         const fullDescription = description && {
           ...withDataPaths(description, await traffic.path(), overlay),
           Hostname: agent.name,
+          ...(backupModule && { HasBackupRepository: true }),
         };
         const outcome = await sendNodeReport(backend, { ...fields, description: fullDescription });
         if (outcome.known && fullDescription !== undefined) markDescribed();
@@ -168,7 +172,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     registrations,
     tls: () => undefined,
     engine: engineAddress,
-    isVolumeHidden: (name) => transfers?.isPendingCopy(name) === true,
+    isVolumeHidden: (name) => transfers?.runner.isPendingCopy(name) === true,
     missingCapabilities: () =>
       overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
     sharedNetworks: overlay && {
@@ -186,6 +190,9 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     processes: config.engine.processes ? environment : undefined,
   });
   scope.use(options.usage.track(runner.measured));
+  const backups =
+    transfers &&
+    backupModule?.startVolumeBackups(scope, { ...options, runner, volumes: transfers.launcher });
   const logSender = new LogSender({
     nodeId,
     backend,

@@ -29,19 +29,23 @@ export interface VolumeTransferOptions {
 export async function startVolumeTransfers(
   scope: Scope,
   options: VolumeTransferOptions,
-): Promise<VolumeTransferRunner | undefined> {
+): Promise<
+  { readonly runner: VolumeTransferRunner; readonly launcher: VolumeWorkerLauncher } | undefined
+> {
   const { nodeId, node, backend, directory, platform } = options;
   const { clock, random, files } = platform;
   if (options.engine === undefined || validateDockerHost(options.engine) !== undefined)
     return undefined;
   const engine = scope.use(new DockerClient(parseDockerHost(options.engine), clock));
   const request = { nodeId, options: { datacenter: "", token: "" } };
-  return new VolumeTransferRunner(scope, {
+  const launcher = new VolumeWorkerLauncher({ engine, random, node });
+  const runner = new VolumeTransferRunner(scope, {
     ...options,
     nodeName: node.name,
     clock,
-    volumes: new VolumeWorkerLauncher({ engine, random, node }),
+    volumes: launcher,
     copies: await PendingCopyStore.open(files, join(directory, "pending-copies.json")),
     sync: async (reports, copies) => backend.call("Transfer.Sync", { ...request, reports, copies }),
   });
+  return { runner, launcher };
 }

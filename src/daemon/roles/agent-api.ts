@@ -33,7 +33,11 @@ export function createAgentApi(
   {
     local,
     remoteExec,
-  }: { readonly local: LocalAgent; readonly remoteExec: RemoteExec | undefined },
+    backups,
+  }: Pick<AgentApi, "backups"> & {
+    readonly local: LocalAgent;
+    readonly remoteExec: RemoteExec | undefined;
+  },
 ): AgentApi & Pick<UserEventManager, "receive"> {
   const { name: nodeName, backend, pools } = agent;
   const events = new UserEventManager({
@@ -72,6 +76,7 @@ export function createAgentApi(
     events,
     local,
     swarm,
+    backups,
     host: async () => (await platform.machine?.report()) ?? {},
     profiler: config.http.debug ? platform.profiler : undefined,
     receive: (event) => events.receive(event),

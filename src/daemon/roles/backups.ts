@@ -19,7 +19,7 @@ import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
 const PARTIAL_SUFFIX = ".partial";
 
 export interface BackupOptions {
-  readonly settings: BackupSettings;
+  readonly settings: Pick<BackupSettings, "directory" | "intervalMs" | "retain">;
   readonly datacenter: string;
   readonly platform: Pick<Platform, "clock" | "files" | "log" | "metrics">;
   /** The server's data directory, whose disk space backups must not use up. Empty in dev mode. */

@@ -51,8 +51,11 @@ export async function startAgentComponents(
   const backends = await createAclBackends({ backend: agent.backend, tokens, config, platform });
   const backend = backends.api;
   const local = await startLocalAgent(agent, backends.own, options, scope);
+  const backups = config.backup.repository === "" ? undefined : await import("./repository.ts");
+  const store = backups?.createBackupStore(backups.openRepository(config, platform), scope.signal);
   const agentApi = createAgentApi(agent, options, {
     local,
+    backups: store,
     remoteExec: config.agent.remoteExec ? scope.use(remoteExec(backends.own, options)) : undefined,
   });
   if (pools !== undefined) {

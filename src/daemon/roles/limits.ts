@@ -86,3 +86,9 @@ export const HOST_METRICS_INTERVAL_MS = 10_000;
  */
 export const REQUEST_LIMIT_BURST_SECONDS = 10;
 export const REQUEST_LIMIT_LOG_INTERVAL_MS = 10_000;
+/** Pruning reads the repository's whole index and blocks backups, so it runs once a day. */
+export const BACKUP_PRUNE_INTERVAL_MS = 86_400_000;
+/** Bounds the length of restic's command line. */
+export const MAX_EXPIRED_BACKUPS_PER_RUN = 1_000;
+/** Maximum number of HTTP requests that wait for a listing of the repository. */
+export const MAX_QUEUED_BACKUP_LISTINGS = 16;

@@ -166,7 +166,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       requestLimiter,
     });
     own.tokens = node.tokens;
-    if (config.backup.directory !== "") await startBackups(options, { server, raft, scope });
+    await startBackups(options, { server, raft, hub, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
     node.opened(await startAgentComponents(node, options, scope, server.local));
     stopping.checkpoint();
@@ -369,20 +369,33 @@ async function foundExistingServers(
 
 async function startBackups(
   { config, platform, encryption }: NodeOptions,
-  { server, raft, scope }: Pick<ServerComponents, "server" | "raft"> & { readonly scope: Scope },
+  components: Pick<ServerComponents, "server" | "raft" | "hub"> & { readonly scope: Scope },
 ): Promise<void> {
-  const { BackupScheduler } = await import("./backups.ts");
-  const scheduler = new BackupScheduler({
+  const { server, raft, hub, scope } = components;
+  const common = {
     settings: config.backup,
-    dataDir: config.dataDir,
-    getSnapshotBytes: () => raft.estimateSnapshotBytes(),
     datacenter: config.datacenter,
     platform,
     isLeader: () => raft.status().role === "leader",
     saveSnapshot: () => server.saveBackup(),
     getMasterKey: () => encryption?.masterKey,
-  });
-  scope.spawn("scheduled backups", (signal) => scheduler.run(signal));
+  };
+  if (config.backup.directory !== "") {
+    const { BackupScheduler } = await import("./backups.ts");
+    const getSnapshotBytes = (): number => raft.estimateSnapshotBytes();
+    const scheduler = new BackupScheduler({ ...common, dataDir: config.dataDir, getSnapshotBytes });
+    scope.spawn("scheduled backups", (signal) => scheduler.run(signal));
+  }
+  if (config.backup.repository !== "") {
+    const { openRepository, RepositoryScheduler } = await import("./repository.ts");
+    const scheduler = new RepositoryScheduler({
+      ...common,
+      nodeName: config.nodeName,
+      repository: openRepository(config, platform),
+      getClusterId: () => hub.state.workloads.cluster().value?.id,
+    });
+    scope.spawn("repository backups", (signal) => scheduler.run(signal));
+  }
 }
 
 /** Bootstraps a new cluster if the server is configured to and has no Raft state. */

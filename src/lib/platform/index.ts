@@ -22,6 +22,7 @@ export {
 } from "./dial/index.ts";
 export { runAsDirectoryOwner } from "./directory-owner.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./disk-space.ts";
+export { requireInPath } from "./executable.ts";
 export { measureDiskSpace } from "./files.ts";
 export { parseGoAddress } from "./go-address.ts";
 export {
@@ -59,7 +60,7 @@ export { getDelayUntilNextPeriodMs } from "./period-delay.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { readBootId } from "./process-identity.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
-export { startProcess } from "./processes.ts";
+export { signalGroup, startProcess } from "./processes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { RecurringTask } from "./recurring.ts";
 export { isLargeBody, readBoundedBody } from "./request-bodies.ts";
@@ -70,6 +71,7 @@ export {
   startStandbyServer,
   stopStandbyServer,
 } from "./standby-server.ts";
+export { TailBuffer } from "./tail-buffer.ts";
 export { getSharedBudget, TickBudget, TimeSlicer, waitForTimeSlice } from "./time-slicer.ts";
 export {
   getCertificateValidity,

@@ -188,7 +188,7 @@ function describeSpawnError(error: unknown): string {
   return code === "EACCES" ? "permission denied" : getErrorMessage(error);
 }
 
-function signalGroup(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
+export function signalGroup(pid: number, signal: "SIGINT" | "SIGTERM" | "SIGKILL"): void {
   try {
     process.kill(-pid, signal);
   } catch {

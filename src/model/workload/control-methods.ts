@@ -11,6 +11,7 @@ import {
 } from "../../lib/util/schema.ts";
 import { declareResponseType, defineWriteMethod } from "../method.ts";
 import type { ApplyResult } from "./apply.ts";
+import { BACKUP_CONTROL_METHODS } from "./backup-methods.ts";
 import type { ControlResult } from "./control.ts";
 import type { RebalancePlan, VolumeReleaseResponse } from "./explanation.ts";
 import { nodeSpecSchema, swarmSpecSchema } from "./schemas/cluster.ts";
@@ -153,6 +154,7 @@ export const CONTROL_METHODS = {
    * manager.
    */
   "Cluster.Restrict": defineWriteMethod({ enabled: booleanSchema }, yields<void>()),
+  ...BACKUP_CONTROL_METHODS,
 } as const;
 
 type Methods = typeof CONTROL_METHODS;

@@ -8,6 +8,8 @@ export {
   getTaskDependencyIds,
 } from "./assignment-changes.ts";
 export * from "./autoscaling.ts";
+export * from "./backup-methods.ts";
+export * from "./backups.ts";
 export * from "./calls.ts";
 export * from "./capabilities.ts";
 export type * from "./container.ts";

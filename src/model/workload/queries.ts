@@ -6,6 +6,7 @@ import {
   stringSchema,
 } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
+import { BACKUP_QUERY_METHODS } from "./backup-methods.ts";
 import type { ControlResult } from "./control.ts";
 import type { ServiceTaskCounts } from "./engine-json.ts";
 import type { WorkloadExplainResponse } from "./explanation.ts";
@@ -146,6 +147,7 @@ export const QUERY_METHODS = {
     { target: stringSchema, withSubnets: booleanSchema, withServices: booleanSchema },
     yields<NetworkDetails>(),
   ),
+  ...BACKUP_QUERY_METHODS,
 } as const;
 
 type Methods = typeof QUERY_METHODS;

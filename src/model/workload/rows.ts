@@ -190,6 +190,8 @@ export interface NodeDescription {
   readonly FeatureLevel?: number;
   /** True if the agent reports `NodeRow.inventory`. This field is not part of Docker's API. */
   readonly ReportsVolumes?: boolean;
+  /** True if the agent can back up and restore volumes. This field is not part of Docker's API. */
+  readonly HasBackupRepository?: boolean;
 }
 
 export interface ServiceRow extends Row {
@@ -552,6 +554,7 @@ export interface VolumeRow extends Row {
   readonly generation?: number;
   readonly hold?: VolumeHold;
   readonly staleCopies?: readonly StaleVolumeCopy[];
+  readonly backup?: VolumeBackupState;
   readonly transfer?: VolumeTransfer;
 }
 
@@ -581,6 +584,47 @@ export interface VolumeTransfer {
   readonly bytes?: number;
   readonly error?: string;
   readonly warnings?: readonly string[];
+}
+
+export interface VolumeBackupState {
+  readonly job?: BackupJob;
+  /** How the last job ended. */
+  readonly outcome?: BackupOutcome;
+  /** When the last successful backup ended. */
+  readonly savedAt?: number;
+  /** The number of backups that have failed in a row. */
+  readonly failures?: number;
+  /**
+   * Identifies the backups of this data, and the machine that last had it. A volume that starts over
+   * gets a new series, so that its backups never expire those of the earlier data.
+   */
+  readonly series?: { readonly id: string; readonly agentId: string };
+}
+
+/** A backup or restore that a volume's node is to run, or is running. */
+export interface BackupJob {
+  readonly id: string;
+  readonly kind: "backup" | "restore";
+  readonly nodeId: string;
+  /** The end of the lease, which the node renews. */
+  readonly expiresAt: number;
+  readonly hasBegun?: boolean;
+  /** Set once the job has held the volume. */
+  readonly holds?: boolean;
+  /** The ID or ID prefix of the backup to restore. Defaults to the volume's newest backup. */
+  readonly backupId?: string;
+  /** Allows a restore into a volume that exists. */
+  readonly replaces?: boolean;
+}
+
+export interface BackupOutcome {
+  readonly jobId: string;
+  readonly kind: BackupJob["kind"];
+  readonly at: number;
+  /** The backup that was saved or restored. */
+  readonly backupId?: string | undefined;
+  readonly error?: string | undefined;
+  readonly warnings?: readonly string[] | undefined;
 }
 
 /** The machine that holds some data. */

@@ -31,6 +31,8 @@ import { type HostPermissionCheck, runTransaction, type Transaction } from "./tr
 import { adoptVolumes } from "./volumes/adopt.ts";
 import { removeVolume } from "./volumes/remove.ts";
 
+const loadBackups = () => import("./backups/jobs.ts");
+
 const HANDLERS: {
   readonly [M in ControlMethod]: (
     tx: Transaction,
@@ -67,6 +69,10 @@ const HANDLERS: {
   "Network.Prune": pruneNetworks,
   "Cluster.Update": updateCluster,
   "Cluster.Restrict": setClusterRestrictedMode,
+  "Backup.Request": async (tx, request) => (await loadBackups()).requestBackupJob(tx, request),
+  "Backup.Begin": async (tx, request) => (await loadBackups()).beginBackupJob(tx, request),
+  "Backup.Renew": async (tx, request) => (await loadBackups()).renewBackupJob(tx, request),
+  "Backup.Finish": async (tx, request) => (await loadBackups()).finishBackupJob(tx, request),
 };
 
 /**

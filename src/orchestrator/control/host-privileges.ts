@@ -7,6 +7,7 @@ import {
   type Mount,
   type Privileges,
   type ServiceSpec,
+  type TaskRow,
   type VolumeSpec,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
@@ -65,6 +66,24 @@ export function requiresHostPrivileges(
     task.IpcMode === "host" ||
     listContainers(task).some(isPrivilegedContainer)
   );
+}
+
+/**
+ * Like `requiresHostPrivileges`, for a task's own spec, because the service may have dropped
+ * its host privileges after the task was created.
+ */
+export function hasTaskHostAccess(
+  view: WorkloadStateView,
+  { spec, serviceName, networks }: TaskRow,
+): boolean {
+  const Networks = networks.map(({ networkId }) => ({ Target: networkId }));
+  return requiresHostPrivileges(view, {
+    Name: serviceName,
+    Labels: {},
+    Mode: {},
+    TaskTemplate: spec,
+    Networks,
+  });
 }
 
 function isPrivilegedContainer(container: ContainerSpec): boolean {

@@ -42,3 +42,7 @@ export const MAX_DIFF_VALUE_LENGTH = 300;
  * requiring their data.
  */
 export const MAX_VOLUMES_RELEASED_WITH_SERVICE = 300;
+
+/** Bounds on what a volume's row stores about its last backup or restore. */
+export const MAX_BACKUP_MESSAGE_LENGTH = 1_000;
+export const MAX_BACKUP_WARNINGS = 5;

@@ -21,3 +21,5 @@ export const SUMMARY_CACHE_TTL_MULTIPLIER = 10;
  * appear promptly.
  */
 export const MAX_SUMMARY_STALENESS_MS = 1_000;
+/** A backup counts as missed this long after its time, or when the next one is due. */
+export const MAX_BACKUP_DELAY_MS = 3_600_000;

@@ -9,6 +9,7 @@ import { isTaskReady, type NodeRow, type TaskRow } from "../../model/workload/in
 import type { WorkloadSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster, isTaskScheduled, isTaskTerminal } from "../plan/index.ts";
+import { summarizeBackups } from "./backups.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
 import { getRollout, listServiceProblems } from "./service.ts";
 import { getNodeName, getServiceState } from "./service-state.ts";
@@ -45,7 +46,9 @@ export function* summarizeWorkloads(
     problems.push(...listNodeProblems(row, node));
     yield;
   }
-  return { problems, rollouts, nodes, services: view.services.size, runningTasks };
+  const { backups, problems: missed } = yield* summarizeBackups(view, now);
+  problems.push(...missed);
+  return { problems, rollouts, nodes, backups, services: view.services.size, runningTasks };
 }
 
 function summarizeNode(row: NodeRow, tasks: readonly TaskRow[]): OverviewNode {

@@ -9,6 +9,7 @@ import {
   type WorkloadQueryValue,
 } from "../../model/workload/index.ts";
 import { getNodeHostname } from "../control/index.ts";
+import { listBackupStatuses } from "./backup-status.ts";
 import type { LeaderQuerySources, QueryContext } from "./context.ts";
 import { explainPort, explainWorkload } from "./explain.ts";
 import { describeNetwork } from "./network-details.ts";
@@ -29,6 +30,7 @@ const HANDLERS: {
   "Workload.ExplainPort": explainPort,
   "Volume.List": listVolumes,
   "Network.Describe": describeNetwork,
+  "Backup.Status": listBackupStatuses,
   "Cluster.Inventory": listInventory,
 };
 

@@ -1,7 +1,7 @@
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { getInstanceName, type StreamRequest, type TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { requiresHostPrivileges } from "../control/host-privileges.ts";
+import { hasTaskHostAccess } from "../control/host-privileges.ts";
 import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";
 
 const MAX_PORT = 65_535;
@@ -20,7 +20,7 @@ export function resolveStreamTarget(
   const task = view.tasks.get(taskId);
   if (task === undefined || (instance !== undefined && !isInstance(task, instance)))
     throw new KvorumError("not-found", `Task ${taskId} not found`);
-  const needsHostAccess = action.kind !== "logs" && hasHostAccess(view, task);
+  const needsHostAccess = action.kind !== "logs" && hasTaskHostAccess(view, task);
   if (needsHostAccess) checkHost();
   const node = view.nodes.get(task.nodeId);
   if (node === undefined) throw new BadRequestError(`Task ${taskId} is not assigned to a node`);
@@ -41,19 +41,4 @@ function validateRequest(request: StreamRequest): void {
 
 function isInstance(task: TaskRow, instance: NonNullable<StreamRequest["instance"]>): boolean {
   return task.spec.Namespace === instance.namespace && getInstanceName(task) === instance.name;
-}
-
-/**
- * Check the task's own spec, because the service may have dropped its host privileges after the
- * task was created.
- */
-function hasHostAccess(view: WorkloadStateView, { spec, serviceName, networks }: TaskRow): boolean {
-  const Networks = networks.map(({ networkId }) => ({ Target: networkId }));
-  return requiresHostPrivileges(view, {
-    Name: serviceName,
-    Labels: {},
-    Mode: {},
-    TaskTemplate: spec,
-    Networks,
-  });
 }

@@ -15,6 +15,7 @@ import {
   requirePermission,
   throwPermissionDenied,
 } from "./authorization.ts";
+import { BACKUP_ACL_CHECKS } from "./backups.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
 import { RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkStreamAccess } from "./streams.ts";
@@ -222,6 +223,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   // The orchestrator performs an additional check: it applies the `host` ACL rule to the objects
   // that it is about to write.
   ...buildControlMethodTable(() => operatorWrite),
+  ...BACKUP_ACL_CHECKS,
+  "Backup.Begin": { authorize: checkKnownNode },
+  "Backup.Renew": { authorize: checkKnownNode },
+  "Backup.Finish": { authorize: checkKnownNode },
   "Workload.List": operatorRead,
   "Service.Describe": operatorRead,
   "Service.CountReplicas": operatorRead,

@@ -148,6 +148,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),
   ...CONTROL_HANDLERS,
+  "Backup.Authorize": ({ context }, { options }) => context.access.checkSnapshots(options.token),
+  "Backup.Status": (deps, request) => requireOrchestrator(deps).query("Backup.Status", request),
   "Service.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Service.Describe", request),
   "Service.CountReplicas": (deps, request) =>

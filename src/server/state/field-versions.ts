@@ -99,6 +99,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/description.DiskPressure": [4, "keep"],
   "nodes/description.FeatureLevel": [3, "keep"],
   "nodes/description.ReportsVolumes": [4, "keep"],
+  "nodes/description.HasBackupRepository": [4, "keep"],
   "nodes/inventory": [4, "keep"],
 
   // Services
@@ -204,6 +205,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["volumes/"],
     ["spec.HostPath", "service", "data", "generation", "hold", "staleCopies", "transfer"],
   ),
+  "volumes/backup": [4, "reject"],
 
   // Kubernetes objects
   "clusters/kubernetes": [3, "reject"],

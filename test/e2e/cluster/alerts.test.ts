@@ -48,7 +48,11 @@ describe("the Prometheus alert rules", { timeout: 180_000 }, () => {
         cert_file: write("cert.pem", SERVER_CERT),
         key_file: write("key.pem", SERVER_KEY),
         ports: { https: 8501 },
-        backup: { directory: join(directory, "backups") },
+        backup: {
+          directory: join(directory, "backups"),
+          repository: join(directory, "repository"),
+          password_file: write("password", "example"),
+        },
         engine: "none",
         enable_process_tasks: true,
       },
@@ -68,6 +72,8 @@ describe("the Prometheus alert rules", { timeout: 180_000 }, () => {
     });
 
     const used = new Set(RULES.flatMap(({ expr }) => expr.match(/\bconsul_\w+/g) ?? []));
+    // This series needs a volume, so the test of disaster recovery checks it.
+    used.delete("consul_volume_backup_missed");
     await until("all series are exported", async () => {
       const text = String((await api.request("GET", "/v1/agent/metrics?format=prometheus")).body);
       const exported = new Set(text.match(/^\w+/gm));

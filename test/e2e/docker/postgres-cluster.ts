@@ -48,15 +48,21 @@ export class PostgresCluster implements AsyncDisposable {
     return this.host("h1");
   }
 
+  /** A fourth network namespace, for a server outside the cluster. */
+  get spare(): Network["hosts"][number] {
+    return this.#network?.hosts[3] ?? assert.fail("the hosts have not started");
+  }
+
   host(name: string): Host {
     return this.hosts.find((host) => host.name === name) ?? assert.fail(`no host ${name}`);
   }
 
   /** Starts the hosts and loads the image, without forming a swarm. */
-  async startHosts(agentFlags?: readonly string[]): Promise<void> {
-    this.#network = new Network(3);
+  async startHosts(getAgentFlags?: () => readonly string[]): Promise<void> {
+    this.#network = new Network(4);
+    const agentFlags = getAgentFlags?.();
     const archive = await buildPostgresArchive(this.directory);
-    this.hosts = this.#network.hosts.map((host, at) => {
+    this.hosts = this.#network.hosts.slice(0, 3).map((host, at) => {
       const directory = join(this.directory, `${at + 1}`);
       return new Host({
         ...host,

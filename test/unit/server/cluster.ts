@@ -52,7 +52,14 @@ export function createServerConfig(
     bootstrap: false,
     bootstrapExpect: 0,
     bootstrapConfigEntries: [],
-    backup: { directory: "", intervalMs: 0, retain: 0 },
+    backup: {
+      directory: "",
+      repository: "",
+      passwordFile: "",
+      environmentFile: "",
+      intervalMs: 0,
+      retain: 0,
+    },
     engine: {
       host: "",
       api: "",

@@ -15,6 +15,7 @@ import { instanceRoutes } from "./instances.ts";
 import { internalRoutes } from "./internal.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
+import { backupRoutes } from "./kvorum/backups.ts";
 import { composeRoutes } from "./kvorum/compose.ts";
 import { dockerEngineRoutes } from "./kvorum/engine.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
@@ -71,6 +72,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...workloadRoutes,
   ...volumeRoutes,
   ...volumeTransferRoutes,
+  ...backupRoutes,
   ...composeRoutes,
   ...streamRoutes,
   ...usageRoutes,

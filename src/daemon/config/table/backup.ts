@@ -6,6 +6,19 @@ export const BACKUP_SETTINGS = {
     "Directory to which the leader saves verified snapshots. Set it on every server. See [backups](backup.md#scheduled-backups).",
     { own: true },
   ),
+  repository: stringSetting(
+    "backup.repository",
+    "Restic repository for volumes and cluster snapshots: an absolute path that all nodes share, or an address such as `s3:https://HOST/BUCKET`. Set it on every node. See [backups](backup.md).",
+    { own: true },
+  ),
+  passwordFile: stringSetting("backup.password_file", "File with the repository's password.", {
+    own: true,
+  }),
+  environmentFile: stringSetting(
+    "backup.environment_file",
+    "File of `NAME=VALUE` lines for restic, such as `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.",
+    { own: true },
+  ),
   intervalMs: durationSetting("backup.interval", "Time between scheduled backups, at least 1s.", {
     default: "1h",
     own: true,

@@ -63,7 +63,12 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
     const binding = row.binding?.nodeId ? row.binding : { ...toRef(node), index: tx.view.index };
     tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
   }
-  const { data: _data, ...bound } = omitStoreMetadata(tx.view.volumes.get(row.id) ?? adopted);
+  // The backups were made of other data, so new ones must not expire them.
+  const {
+    data: _data,
+    backup: _backup,
+    ...bound
+  } = omitStoreMetadata(tx.view.volumes.get(row.id) ?? adopted);
   // Docker may delete a volume that no workload has claimed yet.
   const data = row.service === "" && !isChoice ? "removable" : "required";
   tx.put("volumes", request.empty === true ? bound : { ...bound, data });

@@ -198,6 +198,8 @@ const DEFAULTS: Required<Script> = {
     },
     meta: META,
   }),
+  "Backup.Authorize": () => undefined,
+  "Backup.Status": () => ({ value: [] }),
   "Service.Describe": rejectAsNotFound,
   "Service.CountReplicas": () => ({ value: [] }),
   "Volume.List": () => ({ value: { volumes: [], incompleteNodes: [] } }),

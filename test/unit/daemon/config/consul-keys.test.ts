@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  buildDebugConfig,
   ConfigError,
   KVORUM_AGENT_FLAGS,
   parseConfigSource,
@@ -95,6 +96,19 @@ describe("the configuration keys of current Consul", () => {
     await assert.rejects(load({ flags: { "config-file": ["d"] }, files }), {
       message: /data_dir cannot be empty\nskipping file d\/agent.JSON/,
     });
+  });
+
+  it("refuses a backup repository that it cannot use, without showing its address", async () => {
+    const load = (repository: string, password_file = "/p") =>
+      loadServerConfig({ backup: { repository, password_file } });
+    await assert.rejects(load("/d/b"), /backup.repository cannot be inside data_dir/);
+    await assert.rejects(load("/b", ""), /needs backup.password_file/);
+    await assert.rejects(load("relative/path"), /must be an absolute path/);
+    const config = await load("rest:https://user:hunter2@example.com/");
+    assert.doesNotMatch(
+      JSON.stringify(buildDebugConfig(config, { nodeId: "", version: "" })),
+      /hunter2/,
+    );
   });
 
   it("refuses a backup directory inside the data directory", async () => {

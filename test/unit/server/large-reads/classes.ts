@@ -153,6 +153,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.AutopilotGetConfig",
     "Status.Leader",
     "Status.Server",
+    "Backup.Authorize",
     "Kubernetes.Allowed",
     "Swarm.Authorities",
     "Swarm.Active",
@@ -173,6 +174,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   "describes the work of one node": ["Swarm.Assignments", "Swarm.Networks"],
   "is computed in time slices, and has short rows": [
     "Internal.Overview",
+    "Backup.Status",
     "Service.Describe",
     "Service.CountReplicas",
     "Workload.Explain",

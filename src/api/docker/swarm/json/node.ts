@@ -43,6 +43,7 @@ function dockerDescription({
   DiskPressure: _pressure,
   FeatureLevel: _featureLevel,
   ReportsVolumes: _reportsVolumes,
+  HasBackupRepository: _hasRepository,
   ...description
 }: NodeDescription): NodeDescription {
   return description;

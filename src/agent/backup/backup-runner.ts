@@ -1,0 +1,165 @@
+import {
+  getNextCronTime,
+  type Logger,
+  type Platform,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import { SerialQueue } from "../../lib/util/serial-queue.ts";
+import type { RpcBackend } from "../../model/index.ts";
+import {
+  type BackupGrant,
+  type BackupJob,
+  type BackupResult,
+  generateSwarmId,
+  getActiveBackupJob,
+  getNextBackupAttemptTime,
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  hasBackupLabels,
+  isVolumeHeld,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import { JobLease } from "./job-lease.ts";
+import { JOB_RETRY_DELAY_MS, MAX_QUEUED_JOBS, SCHEDULE_CHECK_INTERVAL_MS } from "./limits.ts";
+import { backUpVolume, cleanUpRestore, type JobContext, restoreVolume } from "./volume-jobs.ts";
+
+export interface BackupRunnerOptions extends Omit<JobContext, "queue"> {
+  readonly nodeId: string;
+  readonly backend: RpcBackend;
+  readonly platform: Pick<Platform, "clock" | "random">;
+  readonly logger: Logger;
+  /** Tells the leader which volumes the engine has. */
+  readonly refreshInventory: () => Promise<void>;
+}
+
+/** Runs the scheduled backups and the requested jobs of this node's volumes. */
+export class VolumeBackupRunner {
+  readonly #scope: Scope;
+  readonly #options: BackupRunnerOptions & JobContext;
+  /** The running jobs by volume ID. */
+  readonly #leases = new Map<string, JobLease>();
+  /** The Unix time before which a row needs no attention. A changed row is a new object. */
+  readonly #idleUntil = new WeakMap<VolumeRow, number>();
+  #rows: readonly VolumeRow[] = [];
+
+  constructor(scope: Scope, options: BackupRunnerOptions) {
+    this.#scope = scope;
+    this.#options = { ...options, queue: new SerialQueue(MAX_QUEUED_JOBS) };
+    scope.spawn("backup schedule", async (signal) => {
+      while (!signal.aborted) {
+        this.#check();
+        await sleepUnlessAborted(options.platform.clock, SCHEDULE_CHECK_INTERVAL_MS, signal);
+      }
+      for (const lease of this.#leases.values())
+        lease.abort(new KvorumError("unavailable", "the agent was stopped"));
+    });
+  }
+
+  /** Takes the volumes of the node's latest assignments. */
+  update(volumes: readonly VolumeRow[]): void {
+    this.#rows = volumes.filter(
+      (row) =>
+        row.binding?.nodeId === this.#options.nodeId &&
+        (row.backup?.job !== undefined || hasBackupLabels(row)),
+    );
+    this.#check();
+  }
+
+  #check(): void {
+    const { platform, nodeId } = this.#options;
+    const now = platform.clock.wall();
+    for (const row of this.#scope.closed ? [] : this.#rows) {
+      const running = this.#leases.get(row.id);
+      if (running !== undefined) {
+        // An import can replace the files between two renewals.
+        if (row.backup?.job?.id === running.jobId && isHeldByOther(row, running.jobId, now))
+          running.abort(new KvorumError("conflict", `the volume is held for ${row.hold?.reason}`));
+        continue;
+      }
+      if (now < (this.#idleUntil.get(row) ?? 0)) continue;
+      const job = getActiveBackupJob(row, now);
+      const startAt = job === undefined ? getStartTime(row) : now;
+      this.#idleUntil.set(row, startAt > now ? startAt : now + JOB_RETRY_DELAY_MS);
+      if (startAt > now) continue;
+      const jobId = job?.id ?? generateSwarmId(platform.random);
+      const context = { ...this.#options, clock: platform.clock, signal: this.#scope.signal };
+      const lease = new JobLease(context, { nodeId, volumeId: row.id, jobId });
+      this.#leases.set(row.id, lease);
+      this.#scope.spawn("backup job", () => this.#attend(row, job, lease));
+    }
+  }
+
+  async #attend(row: VolumeRow, job: BackupJob | undefined, lease: JobLease): Promise<void> {
+    const { logger, volumes } = this.#options;
+    try {
+      if (job?.hasBegun === true) return await this.#recover(row, job, lease);
+      // After a restore onto new machines, the volume waits for its data.
+      if (job === undefined && (await volumes.getLabels(getVolumeLocalName(row))) === undefined)
+        return;
+      await this.#run(await lease.begin(), lease);
+    } catch (error) {
+      crashOnBug(error);
+      const fields = { volume: getVolumeDisplayName(row), error: getErrorMessage(error) };
+      const isRefused = error instanceof KvorumError && error.code === "conflict";
+      if (!this.#scope.closed)
+        logger[isRefused ? "debug" : "warn"]("Cannot run a backup job; retrying", fields);
+    } finally {
+      lease.abort(new KvorumError("unavailable", "the job has ended"));
+      this.#leases.delete(row.id);
+    }
+  }
+
+  async #run(grant: BackupGrant, lease: JobLease): Promise<void> {
+    const { logger, repository } = this.#options;
+    const { volume, job } = grant;
+    const { signal } = this.#scope;
+    const fields = { volume: getVolumeDisplayName(volume), kind: job.kind };
+    this.#scope.spawn("backup lease", () => lease.keepAlive());
+    const perform = job.kind === "backup" ? backUpVolume : restoreVolume;
+    let result: BackupResult;
+    try {
+      result = await perform(this.#options, grant, lease);
+      logger.info("Finished a backup job", { ...fields, backup: result.backupId ?? "" });
+    } catch (cause) {
+      crashOnBug(cause);
+      const error = getErrorMessage(lease.signal.aborted ? lease.signal.reason : cause);
+      logger.error("Backup job failed", { ...fields, error });
+      // If this fails too, the volume stays held, and `#recover` tries again.
+      if (job.kind === "restore" && lease.hasStoppedTasks)
+        await cleanUpRestore(this.#options, volume, job.id, signal);
+      result = { error };
+    }
+    if (job.kind === "restore") await this.#options.refreshInventory().catch(crashOnBug);
+    await lease.finish(result);
+    // A killed restic leaves a lock, which other machines would honor for half an hour.
+    if (result.error !== undefined && job.kind === "backup")
+      this.#scope.spawn("backup locks", () => repository.removeStaleLocks(signal));
+  }
+
+  /** Ends a job that an earlier run of the agent began, or that a restored snapshot shows. */
+  async #recover(row: VolumeRow, job: BackupJob, lease: JobLease): Promise<void> {
+    if (job.kind === "restore" && job.holds === true) {
+      // The assignments may be older than the end of the job.
+      await lease.renew();
+      await cleanUpRestore(this.#options, row, job.id, lease.signal);
+    }
+    await lease.finish({ error: `the ${job.kind} was interrupted` });
+  }
+}
+
+/** Returns the Unix time of a volume's next scheduled backup. The overview shows invalid labels. */
+function getStartTime(row: VolumeRow): number {
+  try {
+    return getNextBackupAttemptTime(row, getNextCronTime);
+  } catch (error) {
+    if (error instanceof BadRequestError) return Number.POSITIVE_INFINITY;
+    throw error;
+  }
+}
+
+function isHeldByOther(row: VolumeRow, jobId: string, now: number): boolean {
+  return isVolumeHeld(row, now) && row.hold?.id !== jobId;
+}

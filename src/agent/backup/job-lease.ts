@@ -1,0 +1,109 @@
+import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { RpcBackend } from "../../model/index.ts";
+import {
+  BACKUP_LEASE_MS,
+  type BackupGrant,
+  type BackupResult,
+  ControlError,
+  type ControlRequest,
+  unwrapControlResult,
+} from "../../model/workload/index.ts";
+import { LEASE_RENEWAL_INTERVAL_MS, QUIET_POLL_INTERVAL_MS, QUIET_TIMEOUT_MS } from "./limits.ts";
+
+const options = { datacenter: "", token: "" } as const;
+
+export interface LeaseContext {
+  readonly backend: RpcBackend;
+  readonly clock: Clock;
+  /** Aborts when the agent stops. */
+  readonly signal: AbortSignal;
+}
+
+/** A node's claim on one job. Its calls are idempotent, and are retried across a leader change. */
+export class JobLease {
+  /** Aborts when the agent stops or the job is lost. */
+  readonly signal: AbortSignal;
+  readonly #context: LeaseContext;
+  readonly #job: ControlRequest<"Backup.Begin">;
+  readonly #ended = new AbortController();
+  #hasStoppedTasks = false;
+
+  constructor(context: LeaseContext, job: ControlRequest<"Backup.Begin">) {
+    this.#context = context;
+    this.#job = job;
+    this.signal = this.#ended.signal;
+  }
+
+  get jobId(): string {
+    return this.#job.jobId;
+  }
+
+  /** True once no task uses the volume. A restore changes nothing before that. */
+  get hasStoppedTasks(): boolean {
+    return this.#hasStoppedTasks;
+  }
+
+  async begin(): Promise<BackupGrant> {
+    const { backend } = this.#context;
+    return unwrapControlResult(await backend.call("Backup.Begin", { ...this.#job, options }));
+  }
+
+  /** Renews the lease until the job ends. Aborts the job if that fails. */
+  async keepAlive(): Promise<void> {
+    for (;;) {
+      await sleepUnlessAborted(this.#context.clock, LEASE_RENEWAL_INTERVAL_MS, this.signal);
+      if (this.signal.aborted) return;
+      await this.renew().catch((error: unknown) => this.abort(error));
+    }
+  }
+
+  /** Throws unless the job, and its hold if it has one, have been valid without a gap. */
+  renew(holds = false): Promise<{ readonly isQuiet: boolean }> {
+    const { backend } = this.#context;
+    return this.#retry(BACKUP_LEASE_MS, async () =>
+      unwrapControlResult(await backend.call("Backup.Renew", { ...this.#job, holds, options })),
+    );
+  }
+
+  /** Holds the volume, and waits until its tasks have stopped. */
+  async stopTasks(): Promise<void> {
+    const { clock } = this.#context;
+    const deadline = clock.now() + QUIET_TIMEOUT_MS;
+    for (;;) {
+      this.signal.throwIfAborted();
+      this.#hasStoppedTasks = (await this.renew(true)).isQuiet;
+      if (this.#hasStoppedTasks) return;
+      if (clock.now() > deadline) throw new KvorumError("timeout", "the tasks did not stop");
+      await sleepUnlessAborted(clock, QUIET_POLL_INTERVAL_MS, this.signal);
+    }
+  }
+
+  /** Records the result and releases the hold. Retries until the agent stops. */
+  async finish(result: BackupResult): Promise<void> {
+    const { backend } = this.#context;
+    await this.#retry(Number.POSITIVE_INFINITY, async () =>
+      backend.call("Backup.Finish", { ...this.#job, result, options }),
+    );
+  }
+
+  abort(reason: unknown): void {
+    this.#ended.abort(reason);
+  }
+
+  async #retry<T>(timeoutMs: number, call: () => Promise<T>): Promise<T> {
+    const { clock, signal } = this.#context;
+    const deadline = clock.now() + timeoutMs;
+    for (;;) {
+      try {
+        return await call();
+      } catch (error) {
+        crashOnBug(error);
+        const isRefused = error instanceof ControlError && error.failure.code !== "out-of-sequence";
+        if (isRefused || signal.aborted || clock.now() > deadline) throw error;
+      }
+      await sleepUnlessAborted(clock, 4 * QUIET_POLL_INTERVAL_MS, signal);
+    }
+  }
+}

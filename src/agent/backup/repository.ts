@@ -1,0 +1,173 @@
+import { join } from "node:path";
+import { env } from "node:process";
+import { parseJsonTime, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { asJsonObject, isJsonArray, type JsonValue } from "../../lib/util/json.ts";
+import type { StoredBackup } from "../../model/workload/index.ts";
+import {
+  LOCK_RETRY_DELAY_MS,
+  LONG_LOCK_WAIT_MS,
+  RESTIC_PRUNE_TIMEOUT_MS,
+  RESTIC_QUERY_TIMEOUT_MS,
+  SHORT_LOCK_WAIT_MS,
+} from "./limits.ts";
+import { type ArchiveProducer, ResticClient, ResticError, type ResticOptions } from "./restic.ts";
+
+/** Marks Kvorum's snapshots. Others in the same repository are never listed or deleted. */
+const OWN_TAG = "kvorum";
+const FILE_NAMES = { cluster: "cluster.snap", volume: "volume.tar" } as const;
+
+/** The fields of a backup that its tags and host name record. */
+export type BackupDescription = Omit<StoredBackup, "id" | "time" | "bytes">;
+
+/** The backups in a restic repository. Each is a restic snapshot with one file. */
+export class BackupRepository {
+  readonly #restic: ResticClient;
+  readonly #options: ResticOptions;
+
+  constructor(options: ResticOptions) {
+    this.#restic = new ResticClient(options);
+    this.#options = options;
+  }
+
+  get isDirectory(): boolean {
+    return this.#options.repository.startsWith("/");
+  }
+
+  /**
+   * Creates the repository. Agents never do so by themselves: on a file system that is not mounted
+   * or not shared, each would create its own, which would be lost with its machine.
+   */
+  async create(signal: AbortSignal): Promise<void> {
+    await this.#restic.run(["init"], RESTIC_QUERY_TIMEOUT_MS, signal);
+  }
+
+  /** Lists the backups, oldest first. With `waitsForPrune`, returns only when no prune runs. */
+  async list(signal: AbortSignal, { waitsForPrune = false } = {}): Promise<StoredBackup[]> {
+    const args = ["snapshots", "--json", "--tag", OWN_TAG, ...(waitsForPrune ? [] : ["--no-lock"])];
+    const run = (): Promise<string> => this.#restic.run(args, RESTIC_QUERY_TIMEOUT_MS, signal);
+    const output = await this.#retryWhileLocked(LONG_LOCK_WAIT_MS, signal, run).catch(
+      (error: unknown) => Promise.reject(this.#explainMissingRepository(error)),
+    );
+    const snapshots: JsonValue = JSON.parse(output);
+    return (isJsonArray(snapshots) ? snapshots : [])
+      .flatMap((snapshot) => decodeSnapshot(snapshot) ?? [])
+      .sort((a, b) => a.time - b.time);
+  }
+
+  /** Saves an archive, and returns the backup's ID. `produce` runs again after a lock conflict. */
+  async save(
+    { node, ...fields }: BackupDescription,
+    produce: ArchiveProducer,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const tags = Object.entries(fields)
+      .filter(([, value]) => value !== "")
+      .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+    const args = [
+      ...["backup", "--json", "--force", "--stdin", `--stdin-filename=${FILE_NAMES[fields.kind]}`],
+      ...[`--host=${node}`, `--tag=${[OWN_TAG, ...tags].join(",")}`],
+    ];
+    const output = await this.#retryWhileLocked(SHORT_LOCK_WAIT_MS, signal, () =>
+      this.#restic.feed(args, produce, signal),
+    );
+    const [, id] = /"snapshot_id":"([0-9a-f]+)"/.exec(output) ?? [];
+    if (id === undefined) throw new ResticError("unavailable", "restic saved no snapshot");
+    return id;
+  }
+
+  /** Yields a backup's archive. Restic verifies each part before it is yielded. */
+  read({ id, kind }: StoredBackup, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    // A prune can only make the read fail, and read-only credentials cannot write a lock.
+    return this.#restic.stream(["dump", "--no-lock", id, `/${FILE_NAMES[kind]}`], signal);
+  }
+
+  /**
+   * Deletes backups, and with `prunes`, all data that no backup needs. Restic's exclusive lock makes
+   * this fail with code `conflict` while a backup or another prune runs.
+   */
+  async remove(ids: readonly string[], prunes: boolean, signal: AbortSignal): Promise<void> {
+    const args = ["forget", "--quiet", "--cleanup-cache", ...(prunes ? ["--prune"] : []), ...ids];
+    await this.#retryWhileLocked(0, signal, () =>
+      this.#restic.run(args, RESTIC_PRUNE_TIMEOUT_MS, signal),
+    );
+  }
+
+  /** Removes the locks of this machine's dead processes, and any that is 30 minutes old. */
+  async removeStaleLocks(signal: AbortSignal): Promise<void> {
+    await this.#restic.run(["unlock"], RESTIC_QUERY_TIMEOUT_MS, signal).catch(crashOnBug);
+  }
+
+  async #retryWhileLocked<T>(
+    waitMs: number,
+    signal: AbortSignal,
+    run: () => Promise<T>,
+  ): Promise<T> {
+    const { clock } = this.#options.platform;
+    const deadline = clock.now() + waitMs;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await run();
+      } catch (error) {
+        const isLocked = error instanceof ResticError && error.code === "conflict";
+        if (!isLocked || (attempt > 0 && clock.now() >= deadline)) throw error;
+      }
+      if (attempt > 0) await sleepUnlessAborted(clock, LOCK_RETRY_DELAY_MS, signal);
+      await this.removeStaleLocks(signal);
+    }
+  }
+
+  #explainMissingRepository(error: unknown): unknown {
+    if (!(error instanceof ResticError && error.message.includes("Is there a repository")))
+      return error;
+    const sharing = this.isDirectory ? "Every node must mount the same directory. " : "";
+    return new KvorumError(
+      "unavailable",
+      `cannot open the repository. ${sharing}If it is new, run "kvorum backup init" once. ${error.message}`,
+    );
+  }
+}
+
+/** Returns the repository that an agent's configuration names. */
+export function openRepository(
+  config: {
+    readonly backup: Pick<ResticOptions, "repository" | "passwordFile" | "environmentFile">;
+    readonly dataDir: string;
+  },
+  platform: ResticOptions["platform"],
+): BackupRepository {
+  const cacheDirectory = config.dataDir === "" ? "" : join(config.dataDir, "restic-cache");
+  return new BackupRepository({ ...config.backup, cacheDirectory, env, platform });
+}
+
+/** Returns the backup with an ID or ID prefix. Throws unless exactly one matches. */
+export function findBackup(backups: readonly StoredBackup[], id: string): StoredBackup {
+  const [found, ...others] = backups.filter((backup) => backup.id.startsWith(id));
+  if (found === undefined || id === "")
+    throw new KvorumError("not-found", `backup ${id} not found; see kvorum backup ls`);
+  if (others.length > 0) throw new KvorumError("bad-request", `backup ID ${id} is ambiguous`);
+  return found;
+}
+
+function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
+  const { id, time, hostname, tags, summary } = asJsonObject(snapshot);
+  const fields = new URLSearchParams(isJsonArray(tags) ? tags.join("&") : "");
+  const read = (name: keyof BackupDescription): string => fields.get(name) ?? "";
+  const kind = read("kind");
+  if (kind !== "cluster" && kind !== "volume") return undefined;
+  const bytes = asJsonObject(summary)["total_bytes_processed"];
+  return {
+    id: String(id),
+    time: parseJsonTime(String(time)),
+    kind,
+    name: read("name"),
+    node: String(hostname),
+    clusterId: read("clusterId"),
+    volumeId: read("volumeId"),
+    tenant: read("tenant"),
+    series: read("series"),
+    retain: Number(read("retain")) || 0,
+    bytes: typeof bytes === "number" ? bytes : undefined,
+  };
+}

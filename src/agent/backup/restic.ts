@@ -1,0 +1,267 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { PassThrough, type Readable, Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { type Platform, requireInPath, signalGroup, TailBuffer } from "../../lib/platform/index.ts";
+import { BugError } from "../../lib/util/assert.ts";
+import { collectBytes } from "../../lib/util/byte-collector.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import {
+  MAX_RESTIC_OUTPUT_BYTES,
+  MAX_RESTIC_STDERR_BYTES,
+  RESTIC_IDLE_TIMEOUT_MS,
+  RESTIC_STOP_GRACE_MS,
+} from "./limits.ts";
+
+/** Restic compresses and encrypts on all cores, so it yields to the agent and to tasks. */
+const RUN = 'exec nice restic "$@"';
+/**
+ * Restic saves a snapshot when its input ends, even if the agent has crashed. This script therefore
+ * ends the input only after a line on descriptor 3, and otherwise kills restic. Status 141 means
+ * that restic has already exited.
+ */
+const RUN_WITH_CONFIRMATION = `{ trap '' HUP INT TERM; cat; case $? in 0) read -r _ <&3 && exit;; 141) exit;; esac; kill -KILL 0; } | ${RUN}`;
+const SECRET_VARIABLE = /KEY|SECRET|PASS|TOKEN|SAS/;
+
+export interface ResticOptions {
+  readonly repository: string;
+  readonly passwordFile: string;
+  /** A file of `NAME=VALUE` lines, or an empty string. */
+  readonly environmentFile: string;
+  /** An empty string disables the cache. */
+  readonly cacheDirectory: string;
+  /** The agent's environment. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly platform: Pick<Platform, "clock" | "files">;
+}
+
+/** Passes an archive to `consume`. If it rejects, even afterwards, no backup is saved. */
+export type ArchiveProducer = (
+  consume: (archive: AsyncIterable<Uint8Array>) => Promise<void>,
+) => Promise<void>;
+
+/** Restic failed. The code is `conflict` if the repository is locked. */
+export class ResticError extends KvorumError {
+  override readonly name = "ResticError";
+}
+
+/** Runs restic. The repository and its credentials are passed only in the environment. */
+export class ResticClient {
+  readonly #options: ResticOptions;
+
+  constructor(options: ResticOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the output of a command. */
+  async run(args: readonly string[], timeoutMs: number, signal: AbortSignal): Promise<string> {
+    await using restic = await this.#start(RUN, args, timeoutMs, signal);
+    return await restic.collectOutput();
+  }
+
+  /** Yields the output of a command, and throws at its end if the command has failed. */
+  async *stream(args: readonly string[], signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    await using restic = await this.#start(RUN, args, RESTIC_IDLE_TIMEOUT_MS, signal);
+    restic.stdin.end();
+    yield* restic.watchProgress(restic.stdout);
+    await restic.checkExit();
+  }
+
+  /** Returns the output of a command that reads an archive. It sees all of it, or is killed. */
+  async feed(
+    args: readonly string[],
+    produce: ArchiveProducer,
+    signal: AbortSignal,
+  ): Promise<string> {
+    await using restic = await this.#start(
+      RUN_WITH_CONFIRMATION,
+      args,
+      RESTIC_IDLE_TIMEOUT_MS,
+      signal,
+    );
+    const output = restic.collectOutput();
+    output.catch(() => undefined); // awaited below
+    try {
+      await produce((archive) => pipeline(restic.watchProgress(archive), restic.stdin));
+    } catch (error) {
+      // If restic has exited, the producer saw only a closed pipe.
+      if (await restic.stopUnlessEnded()) await output;
+      throw error;
+    }
+    restic.confirmation.end("\n");
+    return await output;
+  }
+
+  async #start(
+    script: string,
+    args: readonly string[],
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<ResticProcess> {
+    const { platform, cacheDirectory } = this.#options;
+    const env = await this.#buildEnvironment();
+    await requireInPath("restic", env["PATH"] ?? "").catch(() => {
+      throw new KvorumError(
+        "config",
+        'restic is not in the agent\'s PATH: install it with "apt install restic", or from conda-forge',
+      );
+    });
+    signal.throwIfAborted();
+    const cache = cacheDirectory === "" ? ["--no-cache"] : ["--cache-dir", cacheDirectory];
+    const child = spawn("/bin/sh", ["-c", script, "restic", ...cache, ...args], {
+      env,
+      detached: true,
+      stdio: ["pipe", "pipe", "pipe", "pipe"],
+    });
+    await once(child, "spawn");
+    const secrets = Object.entries(env).flatMap(([name, value]) =>
+      value && SECRET_VARIABLE.test(name) && name !== "RESTIC_PASSWORD_FILE" ? [value] : [],
+    );
+    // After an interrupt, restic could still see its input end and save a truncated archive.
+    const stopSignal = script === RUN ? "SIGINT" : "SIGKILL";
+    return new ResticProcess(child, { ...platform, timeoutMs, signal, secrets, stopSignal });
+  }
+
+  /** Reads the environment file for every command, so that credentials can be rotated. */
+  async #buildEnvironment(): Promise<ResticOptions["env"]> {
+    const { platform, env, repository, passwordFile, environmentFile } = this.#options;
+    const content = environmentFile === "" ? "" : await platform.files.read(environmentFile);
+    if (content === undefined)
+      throw new KvorumError("config", `backup.environment_file ${environmentFile} does not exist`);
+    const lines = content.toString().split("\n");
+    const variables = lines.flatMap((line, at) => {
+      if (/^\s*(#|$)/.test(line)) return [];
+      const [, name, , value] = /^(?:export )?(\w+)=(["']?)(.*)\2$/.exec(line.trim()) ?? [];
+      if (name !== undefined) return [[name, value] as const];
+      throw new KvorumError("config", `line ${at + 1} of ${environmentFile} is not NAME=VALUE`);
+    });
+    return {
+      ...Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("RESTIC_"))),
+      ...Object.fromEntries(variables),
+      RESTIC_REPOSITORY: repository,
+      RESTIC_PASSWORD_FILE: passwordFile,
+      // Progress reports would make the output grow with the duration of a backup.
+      RESTIC_PROGRESS_FPS: "0.001",
+    };
+  }
+}
+
+interface ProcessOptions extends Pick<Platform, "clock"> {
+  /** Time allowed without progress. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+  /** The values to remove from messages. */
+  readonly secrets: readonly string[];
+  readonly stopSignal: "SIGINT" | "SIGKILL";
+}
+
+/** One run of restic, in a process group of its own. Disposing of it stops the group. */
+class ResticProcess implements AsyncDisposable {
+  readonly stdin: Writable;
+  readonly stdout: Readable;
+  readonly confirmation: Writable;
+  readonly #child: ChildProcess;
+  readonly #options: ProcessOptions;
+  readonly #stderr = new TailBuffer(MAX_RESTIC_STDERR_BYTES);
+  readonly #closed: Promise<unknown>;
+  #timer: Disposable;
+  #isClosed = false;
+  #hasTimedOut = false;
+
+  constructor(child: ChildProcess, options: ProcessOptions) {
+    const [stdin, stdout, stderr, confirmation] = child.stdio;
+    if (!(stdin && stdout && stderr && confirmation instanceof Writable))
+      throw new BugError("restic was started without pipes");
+    // Node discards the output of an exited child unless something is already reading it.
+    this.stdout = stdout.pipe(new PassThrough());
+    this.stdin = stdin.on("error", () => undefined); // the exit status has the cause
+    this.confirmation = confirmation.on("error", () => undefined);
+    this.#child = child;
+    this.#options = options;
+    stderr.on("data", (chunk: Buffer) => this.#stderr.add(chunk));
+    this.#closed = once(child, "close").then(() => (this.#isClosed = true));
+    this.#timer = this.#startTimer();
+    options.signal.addEventListener("abort", this.#stop);
+  }
+
+  /** Yields the chunks of a stream, each of which restarts the timeout. */
+  async *watchProgress(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      this.#timer[Symbol.dispose]();
+      this.#timer = this.#startTimer();
+      yield chunk;
+    }
+  }
+
+  async collectOutput(): Promise<string> {
+    const tooLarge = (): Error => new ResticError("too-large", "restic's output is too large");
+    const output = await collectBytes(this.stdout, MAX_RESTIC_OUTPUT_BYTES, tooLarge);
+    await this.checkExit();
+    return output.toString();
+  }
+
+  /** Waits for the exit, and throws unless restic has succeeded. */
+  async checkExit(): Promise<void> {
+    await this.#closed;
+    const { exitCode, signalCode } = this.#child;
+    if (exitCode === 0) return;
+    const { signal, secrets, timeoutMs } = this.#options;
+    signal.throwIfAborted();
+    const output = describeOutput(Buffer.from(this.#stderr.take().retained).toString(), secrets);
+    if (this.#hasTimedOut)
+      throw new ResticError(
+        "timeout",
+        `restic made no progress for ${timeoutMs / 1000}s; is the repository reachable? ${output}`,
+      );
+    const code = output.includes("repository is already locked") ? "conflict" : "unavailable";
+    throw new ResticError(code, `restic: ${output || `ended with ${exitCode ?? signalCode}`}`);
+  }
+
+  /** Stops restic, and returns whether it had ended for a reason of its own. */
+  async stopUnlessEnded(): Promise<boolean> {
+    this.#stop();
+    await this.#closed;
+    const hasComplained = /Fatal|already locked/.test(
+      Buffer.from(this.#stderr.take().retained).toString(),
+    );
+    return this.#hasTimedOut || hasComplained || this.#child.exitCode !== null;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#options.signal.removeEventListener("abort", this.#stop);
+    this.#stop();
+    this.#child.stdout?.destroy();
+    await this.#closed;
+    this.#timer[Symbol.dispose]();
+  }
+
+  #startTimer(): Disposable {
+    return this.#options.clock.after(this.#options.timeoutMs, () => {
+      this.#hasTimedOut = true;
+      this.#stop();
+    });
+  }
+
+  readonly #stop = (): void => {
+    const { pid } = this.#child;
+    if (this.#isClosed || pid === undefined) return;
+    const { clock, stopSignal } = this.#options;
+    signalGroup(pid, stopSignal);
+    const timer = clock.after(RESTIC_STOP_GRACE_MS, () => signalGroup(pid, "SIGKILL"));
+    void this.#closed.then(() => timer[Symbol.dispose]());
+  };
+}
+
+/** Returns restic's last messages on one line, without credentials. */
+function describeOutput(stderr: string, secrets: readonly string[]): string {
+  const lines = stderr.split("\n").map((line) => {
+    const [, json] = /^\{.*"message":("(?:[^"\\]|\\.)*")/.exec(line) ?? [];
+    return json === undefined ? line : String(JSON.parse(json));
+  });
+  const text = [...new Set(lines)].slice(-8).join(" ");
+  return secrets
+    .reduce((redacted, secret) => redacted.replaceAll(secret, "***"), text)
+    .replace(/:\/\/\S*@/g, "://***@")
+    .replace(/\s+/g, " ")
+    .trim();
+}

@@ -1,0 +1,191 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { SerialQueue } from "../../lib/util/serial-queue.ts";
+import {
+  type BackupGrant,
+  type BackupResult,
+  buildEngineVolumeLabels,
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  getVolumeTenant,
+  listVolumeBackups,
+  parseBackupPolicy,
+  type StoredBackup,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import type { VolumeWorkerLauncher } from "../transfer/index.ts";
+import type { JobLease } from "./job-lease.ts";
+import { type BackupRepository, findBackup } from "./repository.ts";
+
+/** Holds the ID of the restore that created an engine volume. */
+const LABEL_RESTORE = "io.kvorum.volume.restore";
+
+export interface JobContext {
+  readonly nodeName: string;
+  /** The number of backups to keep of a volume without a label for it. */
+  readonly retain: number;
+  readonly repository: Pick<
+    BackupRepository,
+    "isDirectory" | "list" | "save" | "read" | "removeStaleLocks"
+  >;
+  readonly volumes: Pick<
+    VolumeWorkerLauncher,
+    | "prepare"
+    | "getLabels"
+    | "create"
+    | "remove"
+    | "findRunningUser"
+    | "removeWorkers"
+    | "readArchive"
+    | "stageArchive"
+    | "run"
+  >;
+  /** Runs a shell command in a task's container, and returns why it failed, if it did. */
+  readonly runHook: (
+    target: { readonly taskId: string; readonly container: string },
+    command: string,
+    signal: AbortSignal,
+  ) => Promise<string | undefined>;
+  /** Lets one job at a time use the disk and the repository. */
+  readonly queue: SerialQueue;
+}
+
+/** Saves a volume to the repository. Everything that can fail early does so before tasks stop. */
+export async function backUpVolume(
+  context: JobContext,
+  { volume, hook, clusterId, series }: BackupGrant,
+  lease: JobLease,
+): Promise<BackupResult> {
+  const { repository, volumes } = context;
+  const { signal } = lease;
+  const localName = getVolumeLocalName(volume);
+  const policy = parseBackupPolicy(volume);
+  if ((await volumes.getLabels(localName)) === undefined)
+    throw new KvorumError("not-found", `${context.nodeName} has no data for the volume`);
+  if (hook !== undefined && "error" in hook) throw new KvorumError("conflict", hook.error);
+  // The hook runs outside the queue, so that a slow one delays no other volume.
+  const failure = hook && (await context.runHook(hook, policy.hook ?? "", signal));
+  if (failure !== undefined) throw new KvorumError("unavailable", `the hook failed: ${failure}`);
+  return context.queue.run(async () => {
+    const stored = await repository.list(signal, { waitsForPrune: true });
+    await volumes.prepare();
+    if (policy.stopsTasks) await stopUsers(context, localName, lease);
+    const description = {
+      kind: "volume" as const,
+      name: getVolumeDisplayName(volume),
+      node: context.nodeName,
+      volumeId: volume.id,
+      tenant: getVolumeTenant(volume),
+      retain: policy.retain ?? context.retain,
+      clusterId,
+      series,
+    };
+    let warnings: readonly string[] = [];
+    const backupId = await repository.save(
+      description,
+      async (consume) => {
+        warnings = await volumes.readArchive(localName, consume, signal);
+        // If the hold has lapsed, a task may have written to the volume.
+        await lease.renew();
+      },
+      signal,
+    );
+    const hasCluster = stored.some((one) => one.kind === "cluster" && one.clusterId === clusterId);
+    const sharing = repository.isDirectory ? " Do all nodes mount the same directory?" : "";
+    const warning = `The repository has no snapshot of this cluster yet.${sharing}`;
+    return { backupId, warnings: hasCluster ? warnings : [warning, ...warnings] };
+  });
+}
+
+/**
+ * Replaces a volume's contents with a backup. The current contents stay until the whole backup is
+ * on disk. After a failure, call `cleanUpRestore` before the hold is released.
+ */
+export function restoreVolume(
+  context: JobContext,
+  { volume, job }: BackupGrant,
+  lease: JobLease,
+): Promise<BackupResult> {
+  const { repository, volumes } = context;
+  const { signal } = lease;
+  const localName = getVolumeLocalName(volume);
+  const checkExists = async (): Promise<boolean> => {
+    const exists = (await volumes.getLabels(localName)) !== undefined;
+    if (exists && job.replaces !== true)
+      throw new KvorumError("conflict", "the volume exists; to replace its data, use --force");
+    return exists;
+  };
+  return context.queue.run(async () => {
+    await checkExists();
+    const backup = chooseBackup(await repository.list(signal), volume, job.backupId);
+    await volumes.prepare();
+    // Hold first, because waiting tasks start as soon as the engine has the volume.
+    await stopUsers(context, localName, lease);
+    if (!(await checkExists())) {
+      const labels = { ...buildEngineVolumeLabels(volume), [LABEL_RESTORE]: job.id };
+      await volumes.create(localName, labels, volume.spec.Driver);
+    }
+    const staging = { id: job.id, keepsSetuid: true, signal };
+    const warnings = await volumes.stageArchive(
+      localName,
+      repository.read(backup, signal),
+      staging,
+    );
+    await lease.renew();
+    await volumes.run(localName, { kind: "commit", id: job.id }, signal);
+    return { backupId: backup.id, warnings };
+  });
+}
+
+/**
+ * Leaves a volume with either its earlier contents or the whole backup. Removes a volume that the
+ * restore created and did not fill, so that no task starts on it.
+ */
+export async function cleanUpRestore(
+  { volumes }: Pick<JobContext, "volumes">,
+  volume: VolumeRow,
+  jobId: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const localName = getVolumeLocalName(volume);
+  const labels = await volumes.getLabels(localName);
+  if (labels === undefined) return;
+  await volumes.removeWorkers(localName);
+  let isEmpty = false;
+  await volumes.run(localName, { kind: "discard" }, signal, (progress) => {
+    isEmpty ||= progress.isEmpty === true;
+  });
+  if (isEmpty && labels[LABEL_RESTORE] === jobId) await volumes.remove(localName);
+}
+
+/** Returns the backup with an ID, or else the volume's newest. */
+function chooseBackup(
+  stored: readonly StoredBackup[],
+  volume: VolumeRow,
+  id: string | undefined,
+): StoredBackup {
+  const tenant = getVolumeTenant(volume);
+  // Access to a claim gives access only to the backups of its namespace.
+  const allowed = stored.filter(
+    (backup) => backup.kind === "volume" && (tenant === "" || backup.tenant === tenant),
+  );
+  if (id !== undefined) return findBackup(allowed, id);
+  const name = getVolumeDisplayName(volume);
+  const related = listVolumeBackups(allowed, { volumeId: volume.id, name, tenant });
+  const own = related.filter(({ volumeId }) => volumeId === volume.id);
+  const candidates = own.length > 0 ? own : related;
+  const newest = candidates.at(-1);
+  if (newest === undefined)
+    throw new KvorumError("not-found", "the repository has no backup of the volume");
+  if (candidates.every(({ series }) => series === newest.series)) return newest;
+  throw new KvorumError(
+    "conflict",
+    "the volume has started over, or others had its name; choose from kvorum backup ls with --backup",
+  );
+}
+
+async function stopUsers(context: JobContext, localName: string, lease: JobLease): Promise<void> {
+  await lease.stopTasks();
+  const user = await context.volumes.findRunningUser(localName);
+  if (user !== undefined)
+    throw new KvorumError("conflict", `container ${user} is using the volume; stop it first`);
+}

@@ -1,0 +1,142 @@
+import { KvorumError } from "../../../../lib/util/errors.ts";
+import type { WriteOptions } from "../../../../model/index.ts";
+import {
+  type ControlRequest,
+  listVolumeBackups,
+  unwrapControlResult,
+  type VolumeBackupStatus,
+} from "../../../../model/workload/index.ts";
+import type { BackupStore } from "../../interfaces.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import {
+  bytesResponse,
+  emptyResponse,
+  jsonResponse,
+  type RouteResponse,
+} from "../../route-response.ts";
+
+const VOLUME = queryParam("volume", "text", "A volume's name or ID");
+const VOLUME_ID = pathParam("id", "The volume's full ID");
+const JOB = { 200: "The `jobId`, which `GET /v1/backup/volumes` reports on" };
+
+/** Routes for the restic repository, which the agent reads itself, and for the jobs of volumes. */
+export const backupRoutes: readonly Route[] = [
+  {
+    method: "POST",
+    path: "/v1/backup/init",
+    description: "Create the backup repository",
+    parameters: [],
+    body: NO_BODY,
+    responses: { 200: "The repository was created" },
+    async handle(call, context) {
+      await (await openWholeRepository(call, context)).create();
+      return emptyResponse(200);
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/backups",
+    description: "List the backups in the repository, or those of one volume",
+    parameters: [VOLUME],
+    body: NO_BODY,
+    responses: { 200: "The backups, oldest first" },
+    async handle(call, context) {
+      if (call.query.get("volume") === "")
+        return toResponse(await (await openWholeRepository(call, context)).list());
+      const [volume] = await readStatuses(call, context);
+      const backups = await requireRepository(context).list();
+      return toResponse(volume === undefined ? [] : listVolumeBackups(backups, volume));
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/backup/archive/*id",
+    description: "Download a backup",
+    parameters: [pathParam("id", "The backup's ID, or a prefix")],
+    body: NO_BODY,
+    responses: { 200: "A cluster snapshot, or a tar archive of a volume" },
+    async handle(call, context) {
+      const chunks = await (await openWholeRepository(call, context)).read(call.name);
+      return bytesResponse("application/octet-stream", { chunks });
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/backup/volumes",
+    description: "Read the backup state of one volume, or of all that are backed up",
+    parameters: [VOLUME],
+    body: NO_BODY,
+    responses: { 200: "Each volume's last backup, running job and last outcome" },
+    handle: async (call, context) => toResponse(await readStatuses(call, context)),
+  },
+  {
+    method: "POST",
+    path: "/v1/volume/backup/*id",
+    description: "Start a backup of a volume",
+    parameters: [VOLUME_ID],
+    body: NO_BODY,
+    responses: JOB,
+    handle: (call, context) => requestJob(call, context, { kind: "backup" }),
+  },
+  {
+    method: "POST",
+    path: "/v1/volume/restore/*id",
+    description: "Start a restore of a volume",
+    parameters: [
+      VOLUME_ID,
+      queryParam("backup", "text", "The backup's ID. Defaults to the volume's newest backup"),
+      queryParam("node", "text", "The new node of a volume whose data is unavailable"),
+      queryParam("force", "presence", "Replace the volume's current data"),
+    ],
+    body: NO_BODY,
+    responses: JOB,
+    handle: (call, context) =>
+      requestJob(call, context, {
+        kind: "restore",
+        backupId: call.query.get("backup"),
+        node: call.query.get("node"),
+        replaces: call.query.has("force"),
+      }),
+  },
+];
+
+/** The repository is this datacenter's, so no other may authorize a call. */
+function getOptions({ token }: HttpApiRequest): WriteOptions {
+  return { datacenter: "", token };
+}
+
+async function readStatuses(
+  call: HttpApiRequest,
+  { backend }: RouteContext,
+): Promise<readonly VolumeBackupStatus[]> {
+  const request = { target: call.query.get("volume"), options: getOptions(call) };
+  return unwrapControlResult(await backend.call("Backup.Status", request));
+}
+
+async function requestJob(
+  call: HttpApiRequest,
+  { backend }: RouteContext,
+  job: Omit<ControlRequest<"Backup.Request">, "volumeId">,
+): Promise<RouteResponse> {
+  const request = { ...job, volumeId: call.name, options: getOptions(call) };
+  return toResponse({ jobId: unwrapControlResult(await backend.call("Backup.Request", request)) });
+}
+
+/** The repository holds the cluster's snapshots, so it needs the same permission as they do. */
+async function openWholeRepository(
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<BackupStore> {
+  await context.backend.call("Backup.Authorize", { options: getOptions(call) });
+  return requireRepository(context);
+}
+
+function requireRepository({ agent }: RouteContext): BackupStore {
+  if (agent.backups !== undefined) return agent.backups;
+  throw new KvorumError("bad-request", "backup.repository is not set on this agent");
+}
+
+function toResponse(value: object): RouteResponse {
+  return jsonResponse(JSON.stringify(value));
+}

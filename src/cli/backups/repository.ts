@@ -1,0 +1,81 @@
+import { createWriteStream } from "node:fs";
+import { rename, rm } from "node:fs/promises";
+import { pipeline } from "node:stream/promises";
+import { formatGoJsonTime } from "../../lib/platform/index.ts";
+import { toFileError } from "../../lib/util/file-error.ts";
+import type { StoredBackup } from "../../model/workload/index.ts";
+import type { DockerCommand } from "../docker/command.ts";
+import { formatBinaryBytes } from "../docker/pretty/values.ts";
+import { formatDockerTable } from "../docker/table.ts";
+import { callAgent, shortenBackupId, toResponseError } from "./api.ts";
+
+export const backupInitCommand: DockerCommand = {
+  usage: "backup init",
+  help: `Create the restic repository that the agent's backup.repository names
+
+Run it once, on one node. All nodes must reach the same repository, so a directory has to be on a
+shared file system.`,
+  flags: [],
+  minArgs: 0,
+  maxArgs: 0,
+  async run({ api, terminal }) {
+    await callAgent(api, "POST", "/v1/backup/init");
+    terminal.print("Created the repository. Keep a copy of its password outside the cluster.");
+    return 0;
+  },
+};
+
+export const backupListCommand: DockerCommand = {
+  usage: "backup ls [OPTIONS] [VOLUME]",
+  help: `List the backups in the repository, oldest first
+
+Without VOLUME, this needs a management token. A new cluster saves snapshots too: tell them from
+those of a lost cluster by the CLUSTER column.`,
+  flags: [{ name: "json", kind: "bool", help: "Print JSON" }],
+  minArgs: 0,
+  maxArgs: 1,
+  async run({ args: [volume], api, flags, terminal }) {
+    const backups = await callAgent<StoredBackup[]>(api, "GET", "/v1/backups", { volume });
+    const rows = backups.map(({ id, time, kind, name, node, clusterId, bytes }) => [
+      shortenBackupId(id),
+      formatGoJsonTime(Math.floor(time / 1000) * 1000),
+      kind,
+      name,
+      node,
+      clusterId.slice(0, 12),
+      bytes === undefined ? "" : formatBinaryBytes(bytes),
+    ]);
+    const header = ["ID", "TIME", "KIND", "NAME", "NODE", "CLUSTER", "SIZE"];
+    if (flags.bool("json")) terminal.print(JSON.stringify(backups));
+    else terminal.write(formatDockerTable([header, ...rows]));
+    return 0;
+  },
+};
+
+export const backupGetCommand: DockerCommand = {
+  usage: "backup get ID FILE",
+  help: `Download a backup
+
+A cluster's backup is a file for "kvorum snapshot restore". A volume's backup is a tar archive.`,
+  flags: [],
+  minArgs: 2,
+  maxArgs: 2,
+  async run({ args: [id = "", path = ""], api, terminal }) {
+    const response = await api.client.open("GET", `/v1/backup/archive/${encodeURIComponent(id)}`);
+    const { statusCode: status = 0, headers } = response;
+    if (status !== 200)
+      throw toResponseError({ status, headers, body: Buffer.concat(await response.toArray()) });
+    const partial = `${path}.partial${process.pid}`;
+    try {
+      await pipeline(response, createWriteStream(partial, { mode: 0o600, flush: true }));
+      await rename(partial, path);
+    } catch (error) {
+      await rm(partial, { force: true });
+      throw error instanceof Error && "syscall" in error
+        ? toFileError(error, "write", path)
+        : error;
+    }
+    terminal.print(`Saved ${path}`);
+    return 0;
+  },
+};

@@ -1,0 +1,131 @@
+import { type Query, sleepUnlessAborted } from "../../api/client/index.ts";
+import type {
+  BackupOutcome,
+  BackupResult,
+  VolumeBackupStatus,
+} from "../../model/workload/index.ts";
+import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
+import { type EngineApiClient, EngineResponseError } from "../docker/engine-api.ts";
+import { FlagError } from "../flags.ts";
+import { callAgent, shortenBackupId } from "./api.ts";
+
+const POLL_INTERVAL_MS = 300;
+/** Consecutive failed polls after which the command gives up. An election takes a few. */
+const MAX_FAILED_POLLS = 20;
+
+export const volumeBackupCommand: DockerCommand = {
+  usage: "volume backup VOLUME [VOLUME...]",
+  help: `Back up volumes to the repository now
+
+These labels of a volume, or annotations of a claim, control its backups:
+
+    kvorum.backup          An interval ("6h") or a cron schedule in UTC ("0 3 * * *")
+    kvorum.backup.retain   Backups to keep, or 0 for all. Default: the node's backup.retain
+    kvorum.backup.stop     "true" stops the volume's tasks while it is read
+    kvorum.backup.hook     A shell command that must first succeed in the volume's container,
+                           within an hour. If the container has host privileges, such as a bind
+                           mount, it must carry the same label
+
+Interrupting this command does not cancel the backup.`,
+  flags: [],
+  minArgs: 1,
+  run: async (context) => runJobs(context, "backup", await findVolumes(context), {}),
+};
+
+export const volumeRestoreCommand: DockerCommand = {
+  usage: "volume restore [OPTIONS] [VOLUME...]",
+  help: `Restore volumes from the repository
+
+The volume's tasks stop meanwhile. Its current data stays until the whole backup is on the node's
+disk, so the node needs room for both. A claim accepts only backups from its own namespace.
+Interrupting this command does not cancel the restore.
+
+    $ kvorum volume restore --missing                        after a restore onto new machines
+    $ kvorum volume restore --node node-3 shop_data          after the loss of its node
+    $ kvorum volume restore --force --backup 4f2a shop_data  back to an earlier state`,
+  flags: [
+    { name: "backup", kind: "string", value: "id", help: "Backup to use instead of the newest" },
+    { name: "force", short: "f", kind: "bool", help: "Replace the volume's current data" },
+    { name: "missing", kind: "bool", help: "Restore all backed-up volumes whose data is missing" },
+    {
+      name: "node",
+      kind: "string",
+      value: "node",
+      help: "Node to restore to, if the volume's own is gone, down or lacks the data",
+    },
+  ],
+  minArgs: 0,
+  async run(context) {
+    const { args, api, flags, terminal } = context;
+    if (flags.bool("missing") === args.length > 0)
+      throw new FlagError("name the volumes to restore, or use --missing");
+    if (flags.has("backup") && args.length !== 1)
+      throw new FlagError("--backup needs exactly one volume");
+    const volumes = flags.bool("missing")
+      ? (await readStatuses(api, "")).filter(({ isMissing }) => isMissing)
+      : await findVolumes(context);
+    if (volumes.length === 0) terminal.print("No backed-up volume is missing its data");
+    return runJobs(context, "restore", volumes, {
+      backup: flags.string("backup") || undefined,
+      node: flags.string("node") || undefined,
+      force: flags.bool("force"),
+    });
+  },
+};
+
+function readStatuses(api: EngineApiClient, volume: string): Promise<VolumeBackupStatus[]> {
+  return callAgent(api, "GET", "/v1/backup/volumes", { volume });
+}
+
+async function findVolumes({ api, args }: DockerCommandContext): Promise<VolumeBackupStatus[]> {
+  if (args.includes("")) throw new FlagError("a volume's name cannot be empty");
+  return (await Promise.all(args.map((name) => readStatuses(api, name)))).flat();
+}
+
+/** Runs a job for each volume, and returns the exit code. A failure does not stop the others. */
+async function runJobs(
+  { api, terminal }: DockerCommandContext,
+  kind: BackupOutcome["kind"],
+  volumes: readonly VolumeBackupStatus[],
+  query: Query,
+): Promise<number> {
+  let exitCode = 0;
+  for (const { volumeId, reference } of volumes) {
+    const path = `/v1/volume/${kind}/${volumeId}`;
+    const result = await callAgent<{ readonly jobId: string }>(api, "POST", path, query).then(
+      ({ jobId }) => waitForJob(api, volumeId, jobId),
+      (error: unknown): BackupResult => {
+        if (error instanceof EngineResponseError) return { error: error.message };
+        throw error;
+      },
+    );
+    const { error, backupId = "", warnings = [] } = result;
+    for (const warning of warnings) terminal.error(`Warning: ${reference}: ${warning}`);
+    if (error === undefined) {
+      const verb = kind === "backup" ? "saved as" : "restored from";
+      terminal.print(`${reference}: ${verb} backup ${shortenBackupId(backupId)}`);
+    } else {
+      terminal.error(`Error: the ${kind} of ${reference} failed: ${error}`);
+      exitCode = 1;
+    }
+  }
+  return exitCode;
+}
+
+async function waitForJob(
+  api: EngineApiClient,
+  volumeId: string,
+  jobId: string,
+): Promise<BackupResult> {
+  for (let failures = 0; ; await sleepUnlessAborted(POLL_INTERVAL_MS)) {
+    try {
+      const [status] = await readStatuses(api, volumeId);
+      if (status?.outcome?.jobId === jobId) return status.outcome;
+      if (status?.job?.id !== jobId) return { error: `node ${status?.node} stopped responding` };
+      failures = 0;
+    } catch (error) {
+      const isTransient = error instanceof EngineResponseError && error.status >= 500;
+      if (!isTransient || ++failures > MAX_FAILED_POLLS) throw error;
+    }
+  }
+}

@@ -1,0 +1,144 @@
+// The agent's access to `backup.repository`. Loaded only if that setting is present.
+import { type BackupRepository, findBackup, listExpiredBackups } from "../../agent/backup/index.ts";
+import type { BackupStore } from "../../api/consul/index.ts";
+import { encryptBackup } from "../../cluster/storage/index.ts";
+import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { SerialQueue } from "../../lib/util/serial-queue.ts";
+import type { StoredBackup } from "../../model/workload/index.ts";
+import type { BackupOptions } from "./backups.ts";
+import {
+  BACKUP_CHECK_INTERVAL_MS,
+  BACKUP_PRUNE_INTERVAL_MS,
+  BACKUP_RETRY_MS,
+  MAX_EXPIRED_BACKUPS_PER_RUN,
+  MAX_QUEUED_BACKUP_LISTINGS,
+} from "./limits.ts";
+
+export { openRepository } from "../../agent/backup/index.ts";
+
+/** Adapts a repository to the HTTP API. Callers take turns, because each listing starts restic. */
+export function createBackupStore(repository: BackupRepository, signal: AbortSignal): BackupStore {
+  const queue = new SerialQueue(MAX_QUEUED_BACKUP_LISTINGS);
+  const list = (): Promise<StoredBackup[]> => queue.run(() => repository.list(signal));
+  return {
+    create: () => repository.create(signal),
+    list,
+    read: async (id) => repository.read(findBackup(await list(), id), signal),
+  };
+}
+
+export interface RepositorySchedulerOptions
+  extends Omit<BackupOptions, "dataDir" | "getSnapshotBytes"> {
+  readonly nodeName: string;
+  readonly repository: Pick<BackupRepository, "list" | "save" | "remove">;
+  /** Returns `undefined` until the first leader has created the cluster. */
+  readonly getClusterId: () => string | undefined;
+}
+
+/**
+ * Saves the cluster's snapshots to the repository while this server is the leader, and deletes the
+ * expired backups of the cluster and of all volumes. The schedule is read from the repository, so
+ * it survives a leader change.
+ */
+export class RepositoryScheduler {
+  readonly #options: RepositorySchedulerOptions;
+  readonly #logger: Logger;
+  /** Unix time of the newest snapshot, or the start of leadership. Unset on a follower. */
+  #newestAt: number | undefined;
+  /** Monotonic times. */
+  #nextRunAt = 0;
+  #nextPruneAt = 0;
+
+  constructor(options: RepositorySchedulerOptions) {
+    this.#options = options;
+    this.#logger = options.platform.log.logger.named("backup");
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { platform, settings } = this.#options;
+    const { clock, metrics } = platform;
+    using _gauge = metrics.collect?.(() => {
+      if (this.#newestAt === undefined) return [];
+      const name = "backup.repository.age_seconds";
+      const help = "Age of the cluster's newest snapshot in the repository";
+      return [{ name, help, labels: {}, value: Math.max(0, clock.wall() - this.#newestAt) / 1000 }];
+    });
+    metrics
+      .gauge("backup.interval_seconds", "Configured interval between backups")
+      .set(settings.intervalMs / 1000);
+    while (!signal.aborted) {
+      await this.check(signal);
+      const pauseMs = Math.min(settings.intervalMs, BACKUP_CHECK_INTERVAL_MS);
+      await sleepUnlessAborted(clock, pauseMs, signal);
+    }
+  }
+
+  /** Does the work that is due. Logs and counts failures. */
+  async check(signal: AbortSignal): Promise<void> {
+    const { platform, settings, isLeader, getClusterId } = this.#options;
+    const { clock, metrics } = platform;
+    const clusterId = getClusterId();
+    if (!isLeader() || clusterId === undefined) {
+      this.#newestAt = undefined;
+      this.#nextRunAt = 0;
+      return;
+    }
+    this.#newestAt ??= clock.wall();
+    if (clock.now() < this.#nextRunAt) return;
+    try {
+      const savedAt = await this.#saveIfDue(clusterId, signal);
+      this.#newestAt = savedAt;
+      await this.#removeExpired(signal);
+      this.#nextRunAt = clock.now() + savedAt + settings.intervalMs - clock.wall();
+    } catch (error) {
+      crashOnBug(error);
+      if (signal.aborted) return;
+      this.#nextRunAt = clock.now() + Math.min(settings.intervalMs, BACKUP_RETRY_MS);
+      const fields = { error: getErrorMessage(error) };
+      if (error instanceof KvorumError && error.code === "conflict")
+        return this.#logger.info("The backup repository is in use; retrying", fields);
+      metrics.counter("backup.failures", "Scheduled backups that failed").add(1);
+      this.#logger.error("Scheduled backup to the repository failed", fields);
+    }
+  }
+
+  /** Returns the Unix time of the newest snapshot. */
+  async #saveIfDue(clusterId: string, signal: AbortSignal): Promise<number> {
+    const { platform, settings, repository, datacenter, nodeName } = this.#options;
+    const now = platform.clock.wall();
+    // A snapshot from a clock that ran ahead would delay the next one until that date.
+    const newest = (await repository.list(signal)).findLast(
+      ({ kind, series, time }) =>
+        kind === "cluster" && series === clusterId && time < now + settings.intervalMs,
+    );
+    this.#newestAt = newest?.time ?? this.#newestAt;
+    if (newest !== undefined && now - newest.time < settings.intervalMs) return newest.time;
+    // A new cluster has its own series, so it never expires the snapshots that it is to restore.
+    const owner = { name: datacenter, node: nodeName, clusterId, series: clusterId };
+    const id = await repository.save(
+      { ...owner, kind: "cluster", volumeId: "", tenant: "", retain: settings.retain },
+      async (consume) => {
+        const master = this.#options.getMasterKey();
+        const archive = await this.#options.saveSnapshot();
+        await consume(master === undefined ? archive : encryptBackup(archive, master));
+      },
+      signal,
+    );
+    this.#logger.info("Saved a snapshot to the repository", { backup: id });
+    return platform.clock.wall();
+  }
+
+  async #removeExpired(signal: AbortSignal): Promise<void> {
+    const { platform, repository, isLeader } = this.#options;
+    const { clock } = platform;
+    const expired = listExpiredBackups(await repository.list(signal), clock.wall());
+    const ids = expired.slice(0, MAX_EXPIRED_BACKUPS_PER_RUN).map(({ id }) => id);
+    if (ids.length === 0 || !isLeader()) return;
+    const prunes = clock.now() >= this.#nextPruneAt;
+    await repository.remove(ids, prunes, signal);
+    if (prunes) this.#nextPruneAt = clock.now() + BACKUP_PRUNE_INTERVAL_MS;
+    this.#logger.info("Deleted expired backups", { count: ids.length, pruned: prunes });
+  }
+}

@@ -1,0 +1,131 @@
+import {
+  booleanSchema,
+  list,
+  oneOf,
+  optional,
+  record,
+  stringSchema,
+} from "../../lib/util/schema.ts";
+import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
+import type { ControlResult } from "./control.ts";
+import type { BackupJob, BackupOutcome, VolumeRow } from "./rows.ts";
+
+/** A job, and the hold of a backup, lapse this long after their node's last renewal. */
+export const BACKUP_LEASE_MS = 60_000;
+
+/** A backup in the repository. It is also the JSON of `GET /v1/backups`. */
+export interface StoredBackup {
+  /** The ID of the restic snapshot. */
+  readonly id: string;
+  /** Unix time in milliseconds. */
+  readonly time: number;
+  readonly kind: "cluster" | "volume";
+  /** The volume's name, or the cluster's datacenter. */
+  readonly name: string;
+  /** The node that saved the backup. */
+  readonly node: string;
+  readonly clusterId: string;
+  readonly volumeId: string;
+  /** See `getVolumeTenant`. */
+  readonly tenant: string;
+  /** Backups replace only older ones of the same series. */
+  readonly series: string;
+  /** How many backups of the series to keep, or 0 for all. */
+  readonly retain: number;
+  /** Known from restic 0.17. */
+  readonly bytes?: number | undefined;
+}
+
+/** The backup state of a volume. It is also the JSON of `GET /v1/backup/volumes`. */
+export interface VolumeBackupStatus {
+  readonly volumeId: string;
+  readonly name: string;
+  /** The name to use in commands. */
+  readonly reference: string;
+  readonly tenant: string;
+  readonly node: string;
+  /** True if the volume has been used, but its node is gone or lacks the data. */
+  readonly isMissing: boolean;
+  readonly savedAt?: number | undefined;
+  readonly job?: Pick<BackupJob, "id" | "kind"> | undefined;
+  readonly outcome?: BackupOutcome | undefined;
+}
+
+/** The leader's instructions for a job that a node has begun. */
+export interface BackupGrant {
+  readonly volume: VolumeRow;
+  readonly job: BackupJob;
+  readonly clusterId: string;
+  readonly series: string;
+  /** Where a backup's hook must run, or why it cannot. */
+  readonly hook?:
+    | { readonly taskId: string; readonly container: string }
+    | { readonly error: string }
+    | undefined;
+}
+
+export type BackupResult = Pick<BackupOutcome, "backupId" | "error" | "warnings">;
+
+const yields = <T>() => declareResponseType<ControlResult<T>>();
+const nodeJob = { nodeId: stringSchema, volumeId: stringSchema, jobId: stringSchema };
+
+/** The control methods for backups. A job's whole state is in its volume's row. */
+export const BACKUP_CONTROL_METHODS = {
+  /**
+   * Asks a volume's node for a backup or a restore, and returns the job's ID. The other fields are
+   * for a restore: see `BackupJob`. `node` gives a new node to a volume that has no usable one.
+   */
+  "Backup.Request": defineWriteMethod(
+    {
+      volumeId: stringSchema,
+      kind: oneOf("backup", "restore"),
+      backupId: optional(stringSchema),
+      replaces: optional(booleanSchema),
+      node: optional(stringSchema),
+    },
+    yields<string>(),
+  ),
+  /** Begins a requested job, or a scheduled backup if `jobId` is new and one is due. */
+  "Backup.Begin": defineWriteMethod(nodeJob, yields<BackupGrant>()),
+  /**
+   * Extends a job's lease. With `holds`, also holds the volume. Fails if the job has been replaced
+   * or its hold has lapsed. `isQuiet` is true if no task uses the volume.
+   */
+  "Backup.Renew": defineWriteMethod(
+    { ...nodeJob, holds: booleanSchema },
+    yields<{ readonly isQuiet: boolean }>(),
+  ),
+  /** Records a job's result and releases its hold. Does nothing if the job has been replaced. */
+  "Backup.Finish": defineWriteMethod(
+    {
+      ...nodeJob,
+      result: record<BackupResult>({
+        backupId: optional(stringSchema),
+        error: optional(stringSchema),
+        warnings: optional(list(stringSchema)),
+      }),
+    },
+    yields<void>(),
+  ),
+} as const;
+
+export const BACKUP_QUERY_METHODS = {
+  /** Describes one volume, or with an empty `target`, all that have backup labels or a backup. */
+  "Backup.Status": defineLeaderQueryMethod(
+    { target: stringSchema },
+    yields<readonly VolumeBackupStatus[]>(),
+  ),
+} as const;
+
+/** Returns the backups of a volume, and of earlier volumes of its tenant that had its name. */
+export function listVolumeBackups(
+  backups: readonly StoredBackup[],
+  { volumeId, name, tenant }: Pick<StoredBackup, "volumeId" | "name" | "tenant">,
+): readonly StoredBackup[] {
+  return backups.filter(
+    (backup) =>
+      backup.kind === "volume" &&
+      (backup.tenant === tenant || (tenant === "" && backup.volumeId === volumeId)) &&
+      (backup.volumeId === volumeId || backup.name === name),
+  );
+}

@@ -1,0 +1,118 @@
+// The backup labels of a volume, and the schedule that follows from them.
+
+import { getBackoffMs } from "../../lib/util/backoff.ts";
+import { parseDurationMs } from "../../lib/util/duration.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import type { BackupJob, VolumeRow } from "./rows.ts";
+import type { Labels } from "./spec.ts";
+import { isEngineManagedVolume } from "./volumes.ts";
+
+export const BACKUP_LABELS = {
+  schedule: "kvorum.backup",
+  retain: "kvorum.backup.retain",
+  hook: "kvorum.backup.hook",
+  stop: "kvorum.backup.stop",
+} as const;
+
+/** Each backup starts a container and two restic processes, so a label cannot ask for more. */
+const MIN_INTERVAL_MS = 10_000;
+/** A failed backup may have stopped tasks, so the delay before a retry doubles up to an hour. */
+const MIN_RETRY_DELAY_MS = 60_000;
+const MAX_RETRY_DELAY_MS = 3_600_000;
+
+export interface BackupPolicy {
+  /** An interval in milliseconds or a cron expression in UTC. Absent for backups on request only. */
+  readonly schedule: number | string | undefined;
+  /** The number of backups to keep, or 0 for all. Defaults to the node's `backup.retain`. */
+  readonly retain: number | undefined;
+  /** A shell command that must succeed in the volume's container before the volume is read. */
+  readonly hook: string | undefined;
+  readonly stopsTasks: boolean;
+}
+
+/** Returns the first time of a cron schedule after `after`. Throws if the schedule is invalid. */
+export type CronEvaluator = (
+  schedule: { readonly expression: string; readonly timeZone: string },
+  after: number,
+) => number | undefined;
+
+export function hasBackupLabels({ spec }: VolumeRow): boolean {
+  return Object.keys(spec.Labels).some(isBackupLabel);
+}
+
+/** Returns a volume's backup policy. Throws `BadRequestError` if it cannot be followed. */
+export function parseBackupPolicy(row: VolumeRow): BackupPolicy {
+  if (!isEngineManagedVolume(row))
+    throw new BadRequestError("only local Docker volumes can be backed up or restored");
+  const labels = row.spec.Labels;
+  const known: readonly string[] = Object.values(BACKUP_LABELS);
+  const unknown = Object.keys(labels).find((key) => isBackupLabel(key) && !known.includes(key));
+  if (unknown !== undefined)
+    throw new BadRequestError(`unknown label ${unknown}: use ${known.join(", ")}`);
+  const retain = readLabel(labels, BACKUP_LABELS.retain, /^\d{1,6}$/, "a number");
+  return {
+    schedule: parseSchedule(labels[BACKUP_LABELS.schedule]),
+    retain: retain === undefined ? undefined : Number(retain),
+    hook: labels[BACKUP_LABELS.hook] || undefined,
+    stopsTasks: readLabel(labels, BACKUP_LABELS.stop, /^(true|false)$/, "true or false") === "true",
+  };
+}
+
+/**
+ * Returns the first scheduled time after `after`, which defaults to the volume's last backup or its
+ * creation. Returns infinity without a schedule. Throws `BadRequestError` for invalid labels.
+ */
+export function getBackupDueTime(
+  row: VolumeRow,
+  getNextCronTime: CronEvaluator,
+  after: number = row.backup?.savedAt ?? row.createdAt,
+): number {
+  const { schedule = Number.POSITIVE_INFINITY } = parseBackupPolicy(row);
+  if (typeof schedule === "number") return after + schedule;
+  return getNextCronTime({ expression: schedule, timeZone: "" }, after) ?? Number.POSITIVE_INFINITY;
+}
+
+/** Like `getBackupDueTime`, but also waits after a failed backup and after a restore. */
+export function getNextBackupAttemptTime(row: VolumeRow, getNextCronTime: CronEvaluator): number {
+  const dueAt = getBackupDueTime(row, getNextCronTime);
+  const { outcome, failures = 0 } = row.backup ?? {};
+  if (outcome === undefined) return dueAt;
+  const delayMs = getBackoffMs(Math.max(0, failures - 1), MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS);
+  const scheduledAt = getBackupDueTime(row, getNextCronTime, outcome.at);
+  return Math.max(dueAt, Math.min(outcome.at + delayMs, scheduledAt));
+}
+
+/**
+ * Returns a volume's job, unless its node has stopped renewing it or no longer has the volume. A
+ * restore that holds the volume does not expire, because only its node can clean up after it.
+ */
+export function getActiveBackupJob(row: VolumeRow, now: number): BackupJob | undefined {
+  const job = row.backup?.job;
+  if (job === undefined || job.nodeId !== row.binding?.nodeId) return undefined;
+  const isRestoring = job.kind === "restore" && row.hold?.id === job.id;
+  return isRestoring || job.expiresAt > now ? job : undefined;
+}
+
+/** Returns the Kubernetes namespace that owns a volume, or an empty string. */
+export function getVolumeTenant({ spec }: Pick<VolumeRow, "spec">): string {
+  return spec.Owner?.FrontEnd === "kubernetes" ? (spec.Namespace ?? "") : "";
+}
+
+function isBackupLabel(key: string): boolean {
+  return key === BACKUP_LABELS.schedule || key.startsWith(`${BACKUP_LABELS.schedule}.`);
+}
+
+function readLabel(labels: Labels, key: string, form: RegExp, wanted: string): string | undefined {
+  const value = labels[key];
+  if (value === undefined || form.test(value)) return value;
+  throw new BadRequestError(`label ${key} must be ${wanted}, not "${value}"`);
+}
+
+function parseSchedule(text: string | undefined): BackupPolicy["schedule"] {
+  if (text === undefined || /^(@\w+|\S+( +\S+){4})$/.test(text)) return text;
+  const intervalMs = /^(\d{1,5}[hms]){1,3}$/.test(text) ? parseDurationMs(text) : 0;
+  if (intervalMs >= MIN_INTERVAL_MS) return intervalMs;
+  throw new BadRequestError(
+    `label ${BACKUP_LABELS.schedule} must be an interval of at least 10s, such as "6h", or a cron schedule, such as "0 3 * * *", not "${text}"`,
+  );
+}

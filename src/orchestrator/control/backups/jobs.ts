@@ -1,0 +1,158 @@
+// The steps that a node reports while it runs a backup or a restore. The leader keeps nothing in
+// memory, so a job continues after a leader change.
+import { getNextCronTime } from "../../../lib/platform/index.ts";
+import {
+  BACKUP_LABELS,
+  BACKUP_LEASE_MS,
+  type BackupGrant,
+  type BackupJob,
+  type ControlRequest,
+  getContainerName,
+  getNextBackupAttemptTime,
+  getVolumeTenant,
+  isVolumeHeld,
+  type TaskRow,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { omitStoreMetadata } from "../../plan/index.ts";
+import { createPreconditionError } from "../errors.ts";
+import { hasTaskHostAccess } from "../host-privileges.ts";
+import { MAX_BACKUP_MESSAGE_LENGTH, MAX_BACKUP_WARNINGS } from "../limits.ts";
+import type { Transaction } from "../transaction.ts";
+import { listVolumeTasks } from "../volumes/references.ts";
+import { checkCanStartJob, requireVolume } from "./requests.ts";
+
+export { requestBackupJob } from "./requests.ts";
+
+type NodeJob = ControlRequest<"Backup.Begin">;
+
+export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
+  const { view, now } = tx;
+  const row = requireVolume(view, request.volumeId);
+  const { nodeId, jobId } = request;
+  if (row.binding?.nodeId !== nodeId) throw createLostJobError();
+  const requested = findJob(row, request);
+  if (requested === undefined) {
+    checkCanStartJob(row, now);
+    if (getNextBackupAttemptTime(row, getNextCronTime) > now)
+      throw createPreconditionError("no backup is due");
+  } else if (requested.expiresAt <= now) throw createLostJobError();
+  const job: BackupJob = {
+    ...(requested ?? { id: jobId, kind: "backup", nodeId }),
+    hasBegun: true,
+    expiresAt: now + BACKUP_LEASE_MS,
+  };
+  // A volume whose data is not required starts empty on a machine that replaces its own.
+  const { agentId } = row.binding;
+  const previous = row.backup?.series;
+  const isSameData = previous && (previous.agentId === agentId || row.data === "required");
+  const series = { id: isSameData ? previous.id : job.id, agentId };
+  tx.put("volumes", { ...omitStoreMetadata(row), backup: { ...row.backup, job, series } });
+  const hook = job.kind === "backup" ? locateHook(view, row) : undefined;
+  return { volume: row, job, clusterId: view.cluster?.id ?? "", series: series.id, hook };
+}
+
+export function renewBackupJob(
+  tx: Transaction,
+  request: ControlRequest<"Backup.Renew">,
+): { readonly isQuiet: boolean } {
+  const { view, now } = tx;
+  const row = requireVolume(view, request.volumeId);
+  const job = findJob(row, request);
+  if (job === undefined || row.binding?.nodeId !== job.nodeId) throw createLostJobError();
+  const isOwnHold = row.hold?.id === job.id;
+  if (isVolumeHeld(row, now) && !isOwnHold)
+    throw createPreconditionError(`the volume is now held for ${row.hold?.reason}`);
+  if (job.holds === true && !(isOwnHold && isVolumeHeld(row, now)))
+    throw createPreconditionError("the node lost contact with the leader, so the tasks resumed");
+  const isNewHold = request.holds && job.holds !== true;
+  // A node polls while the tasks stop, so write only when the lease needs it.
+  if (isNewHold || job.expiresAt - now < 0.9 * BACKUP_LEASE_MS) {
+    const expiresAt = now + BACKUP_LEASE_MS;
+    const holds = isNewHold || job.holds === true;
+    // No task may start on a half-restored volume, so the hold of a restore never lapses.
+    const until = job.kind === "backup" ? { until: expiresAt } : {};
+    tx.put("volumes", {
+      ...omitStoreMetadata(row),
+      ...(holds && { hold: { id: job.id, reason: `a ${job.kind}`, ...until } }),
+      backup: { ...row.backup, job: { ...job, expiresAt, ...(holds && { holds }) } },
+    });
+  }
+  return { isQuiet: job.holds === true && listVolumeTasks(view, row).length === 0 };
+}
+
+export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup.Finish">): void {
+  const row = tx.view.volumes.get(request.volumeId);
+  const job = row && findJob(row, request);
+  if (row === undefined || job === undefined) return;
+  const { backupId, error, warnings = [] } = request.result;
+  const shorten = (text: string): string => text.slice(0, MAX_BACKUP_MESSAGE_LENGTH);
+  const outcome = {
+    jobId: job.id,
+    kind: job.kind,
+    at: tx.now,
+    ...(backupId && { backupId: shorten(backupId) }),
+    ...(error !== undefined && { error: shorten(error) }),
+    ...(warnings.length > 0 && { warnings: warnings.slice(0, MAX_BACKUP_WARNINGS).map(shorten) }),
+  };
+  const { job: _job, failures = 0, ...state } = row.backup ?? {};
+  const { hold, ...released } = omitStoreMetadata(row);
+  const hasFailed = error !== undefined;
+  const isBackup = job.kind === "backup";
+  tx.put("volumes", {
+    ...released,
+    ...(hold !== undefined && hold.id !== job.id && { hold }),
+    ...(!isBackup && !hasFailed && { data: "required" }),
+    backup: {
+      ...state,
+      outcome,
+      ...(isBackup && (hasFailed ? { failures: failures + 1 } : { savedAt: tx.now })),
+    },
+  });
+}
+
+function findJob({ backup }: VolumeRow, { nodeId, jobId }: NodeJob): BackupJob | undefined {
+  return backup?.job?.id === jobId && backup.job.nodeId === nodeId ? backup.job : undefined;
+}
+
+function createLostJobError(): Error {
+  return createPreconditionError("the job has expired, or the volume has changed nodes");
+}
+
+/**
+ * Chooses the container for a volume's hook. The author of a label needs only access to the volume,
+ * so the hook must not reach another tenant's task, or gain host privileges.
+ */
+function locateHook(view: WorkloadStateView, row: VolumeRow): BackupGrant["hook"] {
+  const command = row.spec.Labels[BACKUP_LABELS.hook];
+  if (!command) return undefined;
+  const tenant = getVolumeTenant(row);
+  const tasks = listVolumeTasks(view, row).filter(({ status, desiredState, serviceId }) => {
+    const service = view.services.get(serviceId);
+    const isOwn = tenant === "" || (service !== undefined && getVolumeTenant(service) === tenant);
+    return isOwn && status.state === "running" && desiredState === "running";
+  });
+  const task = tasks.find(
+    (one) =>
+      !hasTaskHostAccess(view, one) ||
+      one.spec.ContainerSpec?.Labels?.[BACKUP_LABELS.hook] === command,
+  );
+  if (task !== undefined) return { taskId: task.id, container: findMountingContainer(task, row) };
+  return {
+    error:
+      tasks[0] === undefined
+        ? "the hook cannot run, because no running task uses the volume"
+        : `service ${tasks[0].serviceName} has host privileges, such as a bind mount, so the hook runs only if its container has the same ${BACKUP_LABELS.hook} label`,
+  };
+}
+
+/** Returns the name of the first container that mounts a volume. */
+function findMountingContainer({ spec, volumes }: TaskRow, row: VolumeRow): string {
+  const name = volumes?.find(({ volumeId }) => volumeId === row.id)?.name;
+  const { ContainerSpec: main = {}, Sidecars = [] } = spec;
+  const container = [main, ...Sidecars].find(({ Mounts = [] }) =>
+    Mounts.some(({ Type, Source }) => Type === "task" && Source === name),
+  );
+  return getContainerName(container ?? main);
+}

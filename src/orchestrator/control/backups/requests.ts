@@ -1,0 +1,102 @@
+// Users' requests for backups and restores. The volume's node finds them in its assignments.
+import {
+  BACKUP_LEASE_MS,
+  type BackupJob,
+  type ControlRequest,
+  formatVolumeReference,
+  generateSwarmId,
+  getActiveBackupJob,
+  getVolumeLocalName,
+  isEngineManagedVolume,
+  type NodeRow,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { omitStoreMetadata } from "../../plan/index.ts";
+import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
+import { findNode, getNodeHostname } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
+import { rebindVolumes } from "../volumes/rebind.ts";
+import { checkVolumeIsIdle } from "../volumes/references.ts";
+import { holdsLocalName, isDataMissing } from "./presence.ts";
+
+export function requestBackupJob(
+  tx: Transaction,
+  { volumeId, kind, backupId, replaces, node: nodeName }: ControlRequest<"Backup.Request">,
+): string {
+  const stored = requireVolume(tx.view, volumeId);
+  if (!isEngineManagedVolume(stored))
+    throw createBadRequestError("only local Docker volumes can be backed up or restored");
+  const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
+  const node = target ?? requireVolumeNode(tx.view, stored);
+  checkNode(node);
+  if (node.id !== stored.binding?.nodeId) moveForRestore(tx, stored, node);
+  const row = requireVolume(tx.view, volumeId);
+  checkCanStartJob(row, tx.now);
+  const job: BackupJob = {
+    id: generateSwarmId(tx.context.platform.random),
+    kind,
+    nodeId: node.id,
+    expiresAt: tx.now + BACKUP_LEASE_MS,
+    ...(backupId && { backupId: checkBackupId(backupId) }),
+    ...(replaces && { replaces }),
+  };
+  tx.put("volumes", { ...omitStoreMetadata(row), backup: { ...row.backup, job } });
+  return job.id;
+}
+
+export function requireVolume(view: WorkloadStateView, id: string): VolumeRow {
+  const row = view.volumes.get(id);
+  if (row === undefined) throw createNotFoundError(`volume ${id} not found`);
+  return row;
+}
+
+/** Throws unless a job can start on a volume. */
+export function checkCanStartJob(row: VolumeRow, now: number): void {
+  const job = getActiveBackupJob(row, now);
+  if (job !== undefined)
+    throw createPreconditionError(
+      `a ${job.kind} of volume ${formatVolumeReference(row)} is in progress`,
+    );
+  checkVolumeIsIdle(row, now);
+}
+
+function requireVolumeNode(view: WorkloadStateView, row: VolumeRow): NodeRow {
+  const node = view.nodes.get(row.binding?.nodeId ?? "");
+  if (node !== undefined) return node;
+  throw createPreconditionError(
+    `volume ${formatVolumeReference(row)} is on no node of this cluster; to restore it, choose one with --node`,
+  );
+}
+
+function checkNode(node: NodeRow): void {
+  const name = getNodeHostname(node);
+  if (node.status.state !== "ready") throw createPreconditionError(`node ${name} is not ready`);
+  if (node.description?.HasBackupRepository !== true)
+    throw createPreconditionError(`set backup.repository on node ${name}, and restart its agent`);
+}
+
+function checkBackupId(id: string): string {
+  if (/^[0-9a-f]{4,64}$/.test(id)) return id;
+  throw createBadRequestError("a backup ID has 4 to 64 hexadecimal digits; see kvorum backup ls");
+}
+
+/** Binds a volume to another node, unless that would abandon data that is still usable. */
+function moveForRestore(tx: Transaction, row: VolumeRow, node: NodeRow): void {
+  const name = formatVolumeReference(row);
+  const current = tx.view.nodes.get(row.binding?.nodeId ?? "");
+  const isReachable = current !== undefined && current.status.state !== "down";
+  if (isReachable && !isDataMissing(tx.view, row))
+    throw createPreconditionError(
+      `volume ${name} has its data on node ${getNodeHostname(current)}; use kvorum volume move`,
+    );
+  if (holdsLocalName(node, row))
+    throw createPreconditionError(
+      `node ${getNodeHostname(node)} already has a volume named ${getVolumeLocalName(row)}; adopt or remove it`,
+    );
+  // A lost node cannot finish its job, so the job's hold goes with it.
+  const { hold, ...released } = row;
+  const isAbandoned = !isReachable && hold?.id === row.backup?.job?.id;
+  if (isReachable) checkCanStartJob(row, tx.now);
+  rebindVolumes(tx, [isAbandoned ? released : row], node);
+}

@@ -1,0 +1,71 @@
+import { getNextCronTime } from "../../lib/platform/index.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import type { ClusterProblem } from "../../model/index.ts";
+import {
+  formatVolumeReference,
+  getActiveBackupJob,
+  getBackupDueTime,
+  hasBackupLabels,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import type { VolumeBackupSummary } from "../../server/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { MAX_BACKUP_DELAY_MS } from "./limits.ts";
+
+/** Describes the volumes that have backup labels. Yields after each volume. */
+export function* summarizeBackups(
+  view: WorkloadStateView,
+  now: number,
+): Generator<void, { backups: VolumeBackupSummary[]; problems: ClusterProblem[] }> {
+  const backups: VolumeBackupSummary[] = [];
+  const problems: ClusterProblem[] = [];
+  for (const [, row] of view.volumes.entries()) {
+    yield;
+    // A volume that has never had a node has no data.
+    if (!hasBackupLabels(row) || row.binding === undefined || row.removing === true) continue;
+    const volume = formatVolumeReference(row);
+    const reason = explainMissedBackup(view, row, now);
+    const { savedAt = row.createdAt } = row.backup ?? {};
+    backups.push({ volume, savedAt, isMissed: reason !== undefined });
+    if (reason === undefined) continue;
+    problems.push({
+      Code: "backup-missed",
+      Severity: "warning",
+      Service: "",
+      Node: row.binding.hostname,
+      Message: `Volume ${volume}: ${reason}`,
+      Count: 1,
+    });
+  }
+  return { backups, problems };
+}
+
+/** Returns why a volume's scheduled backup has failed, is late or cannot run, if that is so. */
+function explainMissedBackup(
+  view: WorkloadStateView,
+  row: VolumeRow,
+  now: number,
+): string | undefined {
+  let dueAt: number;
+  try {
+    dueAt = getBackupDueTime(row, getNextCronTime);
+  } catch (error) {
+    if (error instanceof BadRequestError) return error.message;
+    throw error;
+  }
+  if (dueAt === Number.POSITIVE_INFINITY) return undefined;
+  const node = view.nodes.get(row.binding?.nodeId ?? "");
+  if (node?.description !== undefined && node.description.HasBackupRepository !== true)
+    return "backup.repository is not set on its node";
+  const { outcome, savedAt } = row.backup ?? {};
+  if (outcome?.kind === "backup" && outcome.error !== undefined) return outcome.error;
+  const isRunning = getActiveBackupJob(row, now) !== undefined;
+  // The first backup of an old volume is late from the moment that it gets its label.
+  if (dueAt > now || (isRunning && savedAt === undefined)) return undefined;
+  const nextDueAt = getBackupDueTime(row, getNextCronTime, dueAt);
+  if (now < Math.min(nextDueAt, dueAt + MAX_BACKUP_DELAY_MS)) return undefined;
+  if (isRunning) return "its backup is late, and still running";
+  return node?.status.state === "ready"
+    ? "its backup is late; check that the node has the data, and see the node's log"
+    : "its backup is late, because its node is unavailable";
+}

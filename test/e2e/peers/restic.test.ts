@@ -1,0 +1,160 @@
+// The repository and the leader's schedule, with the real restic and a directory.
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { createSecretKey, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { after, before, describe, it } from "node:test";
+import { type BackupDescription, BackupRepository } from "../../../src/agent/backup/repository.ts";
+import type { ResticOptions } from "../../../src/agent/backup/restic.ts";
+import { decryptBackup } from "../../../src/cluster/storage/index.ts";
+import { RepositoryScheduler } from "../../../src/daemon/roles/repository.ts";
+import { createRealPlatform } from "../../../src/lib/platform/index.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import { cannotRun } from "../../support/missing.ts";
+import { createTempDirectory } from "../../support/processes.ts";
+import { findCurrentProgram } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
+
+/** `KVORUM_TEST_RESTIC` selects another version. */
+const RESTIC = process.env["KVORUM_TEST_RESTIC"] ?? findCurrentProgram("restic");
+const VOLUME: BackupDescription = {
+  ...{ kind: "volume", name: "team/a,b=c", node: "n1", clusterId: "old", volumeId: "v1" },
+  ...{ tenant: "team", series: "s1", retain: 1 },
+};
+
+describe("a restic repository", { timeout: 240_000 }, () => {
+  const scope = new Scope();
+  const { signal } = scope;
+  const platform = createRealPlatform(scope, { log: { level: "error", write: () => {} } });
+  const directory = createTempDirectory("restic");
+  const settings = {
+    repository: join(directory, "repository"),
+    passwordFile: join(directory, "password"),
+    environmentFile: "",
+    cacheDirectory: join(directory, "cache"),
+    env: { PATH: `${dirname(RESTIC ?? "")}:/usr/bin:/bin` },
+  };
+  const open = (changes: Partial<ResticOptions> = {}): BackupRepository =>
+    new BackupRepository({ ...settings, platform, ...changes });
+  const repository = open();
+  const save = (data: Buffer): Promise<string> =>
+    repository.save(VOLUME, (consume) => consume(Readable.from([data])), signal);
+  const countFiles = (name: string): number => readdirSync(join(settings.repository, name)).length;
+
+  before(() => writeFileSync(settings.passwordFile, "example-password"));
+  after(() => scope[Symbol.asyncDispose]());
+
+  it("says how to install restic", async () => {
+    await assert.rejects(open({ env: { PATH: directory } }).list(signal), /apt install restic/);
+  });
+
+  it("is created only on request, and errors show no credentials", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    const environmentFile = join(directory, "env");
+    writeFileSync(environmentFile, '# S3\nAWS_SECRET_ACCESS_KEY="hunter2"\n');
+    const missing = open({ repository: join(directory, "hunter2"), environmentFile });
+    await assert.rejects(missing.list(signal), ({ message }: Error) => {
+      assert.match(message, /Every node must mount the same directory.*kvorum backup init/);
+      assert.doesNotMatch(message, /hunter2/);
+      return true;
+    });
+    await assert.rejects(save(randomBytes(4_000_000)), /Is there a repository/);
+    await repository.create(signal);
+  });
+
+  it("returns a backup as it was saved", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    const data = randomBytes(3_000_000);
+    const saved = await save(data);
+    const [backup = assert.fail()] = await repository.list(signal);
+    const { id, time: _time, bytes: _bytes, ...description } = backup;
+    assert.ok(id.startsWith(saved));
+    assert.deepEqual(description, VOLUME);
+    assert.ok(data.equals(await buffer(repository.read(backup, signal))));
+  });
+
+  it("saves nothing if the producer fails after the last byte", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    const failed = repository.save(
+      VOLUME,
+      async (consume) => {
+        await consume(Readable.from([randomBytes(1_000_000)]));
+        throw new Error("the hold has lapsed");
+      },
+      signal,
+    );
+    await assert.rejects(failed, /the hold has lapsed/);
+    assert.equal(countFiles("snapshots"), 1);
+  });
+
+  it("saves nothing if the agent is killed, and the lock blocks deletion only until then", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    await save(Buffer.from("second"));
+    const [oldest = assert.fail()] = await repository.list(signal);
+    const toUrl = (path: string): string => new URL(`../../../src/${path}`, import.meta.url).href;
+    const script = `
+      const { BackupRepository } = await import("${toUrl("agent/backup/repository.ts")}");
+      const { realClock: clock } = await import("${toUrl("lib/platform/index.ts")}");
+      async function* stall() {
+        yield Buffer.alloc(1_000_000);
+        yield Buffer.alloc(1_000_000);
+        console.log("restic is reading");
+        await new Promise(() => {});
+      }
+      await new BackupRepository({ ...${JSON.stringify(settings)}, platform: { clock } })
+        .save(${JSON.stringify(VOLUME)}, (consume) => consume(stall()), new AbortController().signal);`;
+    const path = join(directory, "agent.mjs");
+    writeFileSync(path, script);
+    const agent = spawn(process.execPath, [...process.execArgv, path], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    t.after(() => agent.kill("SIGKILL"));
+    await once(agent.stdout, "data");
+    const commands = execFileSync("ps", ["-eww", "-o", "args"], { encoding: "utf8" });
+    assert.ok(!commands.includes(settings.repository));
+    await assert.rejects(repository.remove([oldest.id], true, signal), { code: "conflict" });
+
+    agent.kill("SIGKILL");
+    await until("the stale lock is removed", async () => {
+      await repository.remove([oldest.id], true, signal);
+      return true;
+    });
+    assert.equal(countFiles("snapshots"), 1);
+    assert.equal(countFiles("locks"), 0);
+  });
+
+  it("takes encrypted snapshots of a new cluster without expiring the old one's", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    const archive = readFileSync(
+      new URL("../../fixtures/consul-snapshots/keys-and-sessions.snap", import.meta.url),
+    );
+    const master = createSecretKey(randomBytes(32));
+    const lead = (clusterId: string, intervalMs: number): Promise<void> =>
+      new RepositoryScheduler({
+        ...{ repository, platform, datacenter: "dc1", nodeName: "n1" },
+        settings: { directory: "", intervalMs, retain: 1 },
+        isLeader: () => true,
+        getClusterId: () => clusterId,
+        saveSnapshot: async () => Readable.from([archive]),
+        getMasterKey: () => master,
+      }).check(signal);
+    await lead("old", 1);
+    await lead("new", 1);
+    await lead("new", 1);
+    const backups = await repository.list(signal);
+    assert.deepEqual(
+      backups.map(({ series }) => series),
+      ["s1", "old", "new"],
+    );
+    // The next leader finds that no snapshot is due.
+    await lead("new", 3_600_000);
+    assert.deepEqual(await repository.list(signal), backups);
+    const stored = await buffer(repository.read(backups[1] ?? assert.fail(), signal));
+    assert.ok(!stored.equals(archive));
+    assert.ok(archive.equals(await buffer(decryptBackup(Readable.from([stored]), [master]))));
+  });
+});

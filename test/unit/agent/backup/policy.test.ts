@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { listExpiredBackups } from "../../../../src/agent/backup/index.ts";
+import { getNextCronTime } from "../../../../src/lib/platform/index.ts";
+import {
+  getNextBackupAttemptTime,
+  type Labels,
+  listVolumeBackups,
+  type StoredBackup,
+  type VolumeRow,
+} from "../../../../src/model/workload/index.ts";
+
+const HOUR_MS = 3_600_000;
+
+function getAttemptTime(labels: Labels, backup: VolumeRow["backup"] = {}): number {
+  const metadata = { id: "v", createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };
+  const row = { ...metadata, spec: { Name: "v", Labels: labels }, backup };
+  return getNextBackupAttemptTime(row, getNextCronTime);
+}
+
+function createBackup(time: number, fields: Partial<StoredBackup> = {}): StoredBackup {
+  const origin = { name: "data", node: "n", clusterId: "c", volumeId: "v", tenant: "" };
+  return { id: `${time}`, time, kind: "volume", series: "s", retain: 2, ...origin, ...fields };
+}
+
+const listIds = (backups: readonly StoredBackup[]): string => backups.map(({ id }) => id).join();
+
+describe("a backup schedule", () => {
+  it("counts from the last backup, or from the volume's creation", () => {
+    assert.equal(getAttemptTime({ "kvorum.backup": "1h30m" }), 1.5 * HOUR_MS);
+    assert.equal(getAttemptTime({ "kvorum.backup": "0 3 * * *" }), 3 * HOUR_MS);
+    assert.equal(
+      getAttemptTime({ "kvorum.backup": "@daily" }, { savedAt: 25 * HOUR_MS }),
+      48 * HOUR_MS,
+    );
+    assert.equal(getAttemptTime({ "kvorum.backup.stop": "true" }), Number.POSITIVE_INFINITY);
+  });
+
+  it("retries after a delay that doubles up to an hour", () => {
+    const outcome = { jobId: "j", kind: "backup", at: 24 * HOUR_MS, error: "failed" } as const;
+    const delays = [1, 2, 30].map(
+      (failures) => getAttemptTime({ "kvorum.backup": "24h" }, { outcome, failures }) - outcome.at,
+    );
+    assert.deepEqual(delays, [60_000, 120_000, HOUR_MS]);
+  });
+
+  it("rejects labels that it cannot follow", () => {
+    for (const schedule of ["true", "", "1s", "1d", "-1h", "* * * * * *", "61 * * * *", "@never"])
+      assert.throws(() => getAttemptTime({ "kvorum.backup": schedule }), { code: "bad-request" });
+    for (const key of ["stop", "retain", "keep"])
+      assert.throws(() => getAttemptTime({ [`kvorum.backup.${key}`]: "yes" }), new RegExp(key));
+  });
+});
+
+describe("backup retention", () => {
+  const expire = (backups: StoredBackup[]): string => listIds(listExpiredBackups(backups, 100));
+
+  it("follows the newest backup of each series", () => {
+    const old = [1, 2, 3].map((time) => createBackup(time));
+    assert.equal(expire(old), "1");
+    assert.equal(expire([...old, createBackup(4, { retain: 1 })]), "1,2,3");
+    assert.equal(expire([...old, createBackup(4, { retain: 0 })]), "");
+    assert.equal(expire([...old, createBackup(4, { retain: 1, series: "empty" })]), "1");
+  });
+
+  it("does not count a backup from a clock that ran ahead", () => {
+    assert.equal(expire([1, HOUR_MS].map((time) => createBackup(time, { retain: 1 }))), "");
+  });
+});
+
+describe("the backups of a claim", () => {
+  it("include those of its name, but none from outside its namespace", () => {
+    const claim = { volumeId: "v", name: "a/data", tenant: "a" };
+    const backups = [
+      createBackup(1, claim),
+      createBackup(2, { ...claim, volumeId: "earlier" }),
+      createBackup(3, { ...claim, tenant: "b" }),
+      createBackup(4, { ...claim, tenant: "" }),
+      createBackup(5, { ...claim, kind: "cluster" }),
+    ];
+    assert.equal(listIds(listVolumeBackups(backups, claim)), "1,2");
+  });
+});

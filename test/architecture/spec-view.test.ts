@@ -27,7 +27,6 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "src/agent/tasks/docker/mounts.ts": VOLUME_FIELDS,
   "src/agent/tasks/docker/volumes.ts": VOLUME_FIELDS,
   "src/agent/tasks/file-volumes.ts": ["Volumes"],
-  "src/orchestrator/plan/volumes.ts": STORED_NAMES,
   // Passes the check to Docker Engine, which merges it with the image's.
   "src/agent/tasks/docker/container.ts": ["Healthcheck"],
   // Builds the spec of an exec session.

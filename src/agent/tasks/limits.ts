@@ -160,6 +160,8 @@ export const VOLUME_SCAN_DEBOUNCE_MS = 100;
 /** How often volumes are listed and measured if no event arrives. */
 export const VOLUME_SCAN_INTERVAL_MS = 60_000;
 export const VOLUME_SCAN_RETRY_MS = 3_000;
+/** The time that a new volume has to fill before it is first measured. */
+export const VOLUME_SIZE_DELAY_MS = 3_000;
 /** Measuring volumes takes at most one part in this many of the engine's time. */
 export const VOLUME_SIZE_PAUSE_FACTOR = 50;
 /** Enough for the engine to visit tens of millions of files. */

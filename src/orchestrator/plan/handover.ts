@@ -1,5 +1,5 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
-import { isTaskReady, type TaskRow } from "../../model/workload/index.ts";
+import { isTaskReady, listSlotStorageTemplates, type TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { findFailingFilter } from "./filters.ts";
@@ -127,12 +127,16 @@ function holdBack(draft: ServiceDraft, task: TaskRow): TaskRow {
   return held;
 }
 
-function isStopFirst({ view }: ServiceDraft, task: TaskRow): boolean {
+function isStopFirst({ view, service }: ServiceDraft, task: TaskRow): boolean {
   const strategy = task.reason?.by === "rollback" ? view.rollback : view.update;
   // If the service has an update budget, stop-first applies only to a global service whose
   // `maxSurge` is 0. See also identity.ts.
   if (strategy.kind === "budget") return task.slot === 0 && strategy.maxSurge === 0;
-  return strategy.order !== "start-first";
+  // A user who chose start-first may not know that the image has a volume, which both would write.
+  const keepsAnonymousVolume = listSlotStorageTemplates(service, task).some(
+    ({ kind }) => kind === "anonymous",
+  );
+  return strategy.order !== "start-first" || keepsAnonymousVolume;
 }
 
 /**

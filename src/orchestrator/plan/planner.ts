@@ -137,6 +137,7 @@ export class Planner {
       this.#needsUpkeep = true;
       for (const task of view.tasksOfNode(key)) {
         this.#tasks.get(task.serviceId)?.markDirty(task);
+        this.#planState.volumes.checkedTasks.delete(task);
         this.#queue.add(task.serviceId);
       }
       const labels = listChangedLabels(old, after);

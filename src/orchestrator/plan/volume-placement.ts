@@ -11,6 +11,7 @@ import {
   listPersistentVolumes,
   listSlotStorage,
   type NodeRow,
+  SERVICE_OPTION_LABELS,
   type ServiceRow,
   type TaskRow,
   toVolumeNodeRef,
@@ -109,13 +110,18 @@ function findSlotNode(context: VolumeContext, task: TaskRow): VolumeNodeRef | un
   const bound = findSlotVolumeNode(service, task.slot, slot, { findNode, now });
   if (bound === undefined || !volumes.isTracking) return bound;
   const node = resolveVolumeNode(bound, nodeLoads)?.node;
-  const places = listSlotStorage(service, task, node).flatMap(
-    ({ localName }) => volumes.findPlace(localName, bound) ?? [],
-  );
-  if (places.some(({ isStale }) => !isStale)) return bound;
-  if (places[0] !== undefined) return places[0].row.binding ?? bound;
-  const heir = node ? undefined : findHeir(context, task, bound.hostname);
-  return heir === undefined ? bound : toVolumeNodeRef(heir.id, heir);
+  const follow = (ref: VolumeNodeRef, at: NodeRow | undefined): VolumeNodeRef | undefined => {
+    const places = listSlotStorage(service, task, at).flatMap(
+      ({ localName }) => volumes.findPlace(localName, ref) ?? [],
+    );
+    return places.some(({ isStale }) => !isStale) ? ref : places[0]?.row.binding;
+  };
+  const followed = follow(bound, node);
+  if (followed !== undefined || node !== undefined) return followed ?? bound;
+  const heir = findHeir(context, task, bound.hostname);
+  if (heir === undefined) return bound;
+  const inherited = toVolumeNodeRef(heir.id, heir);
+  return follow(inherited, heir) ?? inherited;
 }
 
 /** Returns the node that has the name of a slot's removed node, if it also has the slot's volumes. */
@@ -212,6 +218,7 @@ function chooseHolder(
   return block(
     `several nodes have data for ${name}: ${listHostnames(candidates)}`,
     `Choose one with a placement constraint, or with: kvorum volume adopt --node NODE ${name}`,
+    `If it is the same data on a shared file system, list it in the service label ${SERVICE_OPTION_LABELS.sharedMounts}`,
   );
 }
 

@@ -7,6 +7,7 @@ import {
   getVolumeDisplayName,
   getVolumeLocalName,
   hasComposeStorage,
+  isEngineManagedVolume,
   isSameMachine,
   isSharedVolume,
   isVolumeHeld,
@@ -44,11 +45,16 @@ export function attachVolumes(
   if (!isTracking) return declared.length === 0 ? {} : { volumes: declared };
   const isCompose = hasComposeStorage(service);
   const ref = toVolumeNodeRef(node.id, node);
+  const keepsAnonymousVolumes = isCompose && node.description?.ReportsVolumes === true;
   const mounted = listSlotStorage(service, task, node).flatMap((storage) => {
+    const isExpected =
+      storage.kind === "anonymous"
+        ? keepsAnonymousVolumes && storage.mount !== undefined
+        : isCompose;
     // Compose services share data, so the next one must find this volume before it exists.
     const row =
       planState.volumes.findPlace(storage.localName, ref)?.row ??
-      (isCompose ? buildSlotVolume(draft, storage, node) : undefined);
+      (isExpected ? buildSlotVolume(draft, storage, node) : undefined);
     if (row === undefined) return [];
     planState.volumes.write(markInUse(row));
     return [{ name: "", volumeId: row.id }];
@@ -56,7 +62,7 @@ export function attachVolumes(
   const volumes = [...declared, ...mounted];
   return {
     ...(volumes.length > 0 && { volumes }),
-    ...(isCompose && { keepsAnonymousVolumes: true }),
+    ...(keepsAnonymousVolumes && { keepsAnonymousVolumes }),
   };
 }
 
@@ -172,14 +178,21 @@ function recordTaskVolumes(draft: ServiceDraft, task: TaskRow, node: NodeRow): b
     // A row is a record and no more, so it can wait while the store is above its quota.
     if (isNew && context.now < context.growthPausedUntil) continue;
     const row = isNew ? buildSlotVolume(draft, storage, node) : stored;
-    // A finished task says nothing about data that a user has since given up.
-    if (row && isTaskTerminal(task) && isAbsentFromNode(row, node)) continue;
-    const updated = row && describeUse(draft, task, row, storage);
-    if (updated === undefined || updated === stored) continue;
+    if (row === undefined || !isKnownToExist(row, node, task)) continue;
+    const updated = describeUse(draft, task, row, storage);
+    if (updated === stored) continue;
     hasChanges = true;
     if (!volumes.write(updated)) draft.scheduleReplan(context.now);
   }
   return hasChanges;
+}
+
+/** A task can start without creating a volume, for example if its init container fails. */
+function isKnownToExist(row: VolumeRow, node: NodeRow, { status }: TaskRow): boolean {
+  const isReported = node.inventory !== undefined && node.inventory.isPartial !== true;
+  if (isReported && isEngineManagedVolume(row)) return !isAbsentFromNode(row, node);
+  // A pod can have a claim that none of its containers mounts.
+  return row.service !== undefined && status.startedAt !== undefined;
 }
 
 function findStopReason(row: VolumeRow, node: VolumeNodeRef, now: number): string | undefined {

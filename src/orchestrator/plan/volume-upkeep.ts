@@ -1,6 +1,7 @@
 // Updates the volume rows whose nodes have been replaced, or whose data a user has deleted.
 import {
   getVolumeLocalName,
+  isVolumeHeld,
   type NodeRow,
   type StaleVolumeCopy,
   toVolumeNodeRef,
@@ -23,7 +24,7 @@ export function* planVolumeUpkeep(
   for (const row of [...volumes.rows()]) {
     if (volumes.isFull) return false;
     const { binding, staleCopies = [] } = row;
-    if (!binding?.nodeId || row.removing === true || row.hold !== undefined) continue;
+    if (!binding?.nodeId || row.removing === true) continue;
     const node = nodeLoads.host(binding.nodeId)?.node;
     if (node === undefined || staleCopies.some(({ nodeId }) => !nodeLoads.host(nodeId))) {
       successors ??= new SuccessorFinder(state);
@@ -31,6 +32,7 @@ export function* planVolumeUpkeep(
       if (moved !== row) volumes.write(moved);
     } else if (
       row.data === "removable" &&
+      !isVolumeHeld(row, clock.now) &&
       staleCopies.length === 0 &&
       isAbsentFromNode(row, node)
     ) {
@@ -98,10 +100,11 @@ class SuccessorFinder {
       const hasCopy = node && volumes.inventories.get(node.id, getVolumeLocalName(row));
       return hasCopy && node.id !== row.binding?.nodeId ? { ...copy, ...toRef(node) } : copy;
     };
-    const staleCopies = row.staleCopies?.map(follow) ?? [];
-    return staleCopies.every((copy, at) => copy === row.staleCopies?.[at])
-      ? row
-      : { ...row, staleCopies };
+    const followed = row.staleCopies?.map(follow) ?? [];
+    if (followed.every((copy, at) => copy === row.staleCopies?.[at])) return row;
+    // A restore can bring back an entry for the node that a host was before.
+    const byNode = new Map(followed.map((copy) => [copy.nodeId, copy]));
+    return { ...row, staleCopies: [...byNode.values()] };
   }
 
   #findHolder(row: VolumeRow, old: VolumeNodeRef): NodeRow | undefined {

@@ -1,10 +1,5 @@
 import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
-import {
-  type Clock,
-  type FileSystem,
-  type Logger,
-  sleepUnlessAborted,
-} from "../../../lib/platform/index.ts";
+import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
@@ -27,6 +22,7 @@ import {
   VOLUME_SCAN_DEBOUNCE_MS,
   VOLUME_SCAN_INTERVAL_MS,
   VOLUME_SCAN_RETRY_MS,
+  VOLUME_SIZE_DELAY_MS,
   VOLUME_SIZE_PAUSE_FACTOR,
   VOLUME_SIZE_TIMEOUT_MS,
 } from "../limits.ts";
@@ -65,7 +61,9 @@ export class VolumeInventoryReporter {
   #queued: Promise<void> | undefined;
   #timer: Disposable | undefined;
   #timerDueAt = Number.POSITIVE_INFINITY;
-  #measureAt = 0;
+  /** The monotonic times at which sizes are wanted, and before which the engine is left alone. */
+  #measureAt = Number.POSITIVE_INFINITY;
+  #restUntil = 0;
 
   constructor(scope: Scope, options: VolumeInventoryOptions) {
     const { engine, clock } = options;
@@ -82,7 +80,6 @@ export class VolumeInventoryReporter {
         onLost: () => undefined,
       }),
     );
-    scope.spawn("volume sizes", (signal) => this.#measureSizes(signal));
     this.#refreshWithin(0);
   }
 
@@ -125,7 +122,7 @@ export class VolumeInventoryReporter {
   }
 
   async #report(): Promise<void> {
-    const { port, nodeId } = this.#options;
+    const { port, nodeId, clock } = this.#options;
     if (this.#signal.aborted) return;
     // While the engine is unavailable, its volumes stay as they were.
     const isScanned = await this.#attempt(async () => {
@@ -136,7 +133,8 @@ export class VolumeInventoryReporter {
       if (scanned === undefined) return;
       const inventory = { ...scanned, ...(await this.#searchPaths()) };
       if (deepEqual(inventory, this.#stored)) return;
-      if (!deepEqual(inventory.volumes, this.#stored?.volumes)) this.#measureAt = 0;
+      if (!deepEqual(inventory.volumes, this.#stored?.volumes))
+        this.#measureAt = Math.min(this.#measureAt, clock.now() + VOLUME_SIZE_DELAY_MS);
       this.#stored = undefined;
       const { hasInventory } = await port.report({ nodeId, statuses: [], inventory });
       if (hasInventory === true) this.#stored = inventory;
@@ -144,6 +142,7 @@ export class VolumeInventoryReporter {
     // A node without an engine learns of one through the event stream.
     const mustRetry = scanned !== undefined && !(isScanned && isSent && this.#stored);
     this.#refreshWithin(mustRetry ? VOLUME_SCAN_RETRY_MS : VOLUME_SCAN_INTERVAL_MS);
+    this.#measureWhenDue();
   }
 
   async #attempt(step: () => Promise<void>): Promise<boolean> {
@@ -221,28 +220,33 @@ export class VolumeInventoryReporter {
     }
   }
 
+  /** Measures the volumes if that is due, and otherwise makes sure of a refresh when it is. */
+  #measureWhenDue(): void {
+    if (!this.#stored?.volumes.length) return;
+    const waitMs = Math.max(this.#measureAt, this.#restUntil) - this.#options.clock.now();
+    if (waitMs > 0) this.#refreshWithin(waitMs);
+    else void this.#measure();
+  }
+
   /** The engine visits every file to measure a volume, so the pauses grow with the time it takes. */
-  async #measureSizes(signal: AbortSignal): Promise<void> {
+  async #measure(): Promise<void> {
     const { clock, port, nodeId } = this.#options;
-    for (let pauseMs = 0; !signal.aborted; ) {
-      await sleepUnlessAborted(clock, Math.max(VOLUME_SCAN_RETRY_MS, pauseMs), signal);
-      pauseMs = 0;
+    const startedAt = clock.now();
+    this.#measureAt = startedAt + VOLUME_SCAN_INTERVAL_MS;
+    this.#restUntil = Number.POSITIVE_INFINITY;
+    await this.#attempt(async () => {
+      const measured = await this.#listVolumes("/system/df?type=volume", VOLUME_SIZE_TIMEOUT_MS);
       const names = new Set(this.#stored?.volumes.map(({ localName }) => localName));
-      const startedAt = clock.now();
-      if (signal.aborted || names.size === 0 || startedAt < this.#measureAt) continue;
-      this.#measureAt = startedAt + VOLUME_SCAN_INTERVAL_MS;
-      await this.#attempt(async () => {
-        const measured = await this.#listVolumes("/system/df?type=volume", VOLUME_SIZE_TIMEOUT_MS);
-        const volumeSizes = (measured ?? [])
-          .map((one) => ({
-            localName: getName(one),
-            bytes: Number(getObjectField(one, "UsageData")["Size"]),
-          }))
-          .filter(({ localName, bytes }) => names.has(localName) && bytes >= 0);
-        await port.report({ nodeId, statuses: [], volumeSizes });
-      });
-      pauseMs = (clock.now() - startedAt) * VOLUME_SIZE_PAUSE_FACTOR;
-    }
+      const volumeSizes = (measured ?? [])
+        .map((one) => ({
+          localName: getName(one),
+          bytes: Number(getObjectField(one, "UsageData")["Size"]),
+        }))
+        .filter(({ localName, bytes }) => names.has(localName) && bytes >= 0);
+      await port.report({ nodeId, statuses: [], volumeSizes });
+    });
+    this.#restUntil = clock.now() + (clock.now() - startedAt) * VOLUME_SIZE_PAUSE_FACTOR;
+    this.#measureWhenDue();
   }
 }
 

@@ -13,6 +13,7 @@ import {
   toVolumeNodeRef,
   VOLUME_TRACKING_LOG_VERSION,
   type VolumeChange,
+  type VolumeNodeRef,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
@@ -36,6 +37,10 @@ export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly V
 
 function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): VolumeChange {
   const matches = findVolumes(tx.view.volumes, target);
+  // `NAME@NODE` can also refer to a stale or unmanaged copy.
+  const [, name, hostname] = /^(.+)@([^@/]+)$/.exec(target) ?? [];
+  if (matches.length === 0 && name !== undefined && request.node === undefined)
+    return adoptVolume(tx, name, { ...request, node: hostname });
   const node = chooseNode(tx.view, target, matches, request);
   const onNode = matches.find(({ binding }) => binding?.nodeId === node.id);
   const isDeclared = matches.some(({ service }) => service === undefined);
@@ -176,6 +181,6 @@ function checkCopy(row: VolumeRow, node: NodeRow, isEmpty: boolean): void {
     );
 }
 
-function toRef(node: NodeRow) {
+function toRef(node: NodeRow): VolumeNodeRef {
   return toVolumeNodeRef(node.id, node);
 }

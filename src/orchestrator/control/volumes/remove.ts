@@ -4,6 +4,7 @@ import {
   findVolumes,
   formatVolumeReference,
   getVolumeDisplayName,
+  isVolumeHeld,
   type ServiceRow,
   toVolumeNodeRef,
   VOLUME_TRACKING_LOG_VERSION,
@@ -75,8 +76,8 @@ function rejectUnmanaged(view: WorkloadStateView, target: string): void {
   for (const node of listRows(view.nodes)) {
     const hostname = getNodeHostname(node);
     const { localName } =
-      node.inventory?.volumes.find(({ localName }) =>
-        [localName, `${localName}@${hostname}`].includes(target),
+      node.inventory?.volumes.find(({ localName, name }) =>
+        [name, localName, `${name}@${hostname}`, `${localName}@${hostname}`].includes(target),
       ) ?? {};
     if (localName !== undefined)
       throw createPreconditionError(
@@ -121,7 +122,7 @@ export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): voi
   const released = listRows(tx.view.volumes).filter((row) => {
     const services = users.get(row.id) ?? [];
     const isOwn = services.length > 0 || row.service === service.spec.Name;
-    const isIdle = row.binding !== undefined && row.removing !== true && row.hold === undefined;
+    const isIdle = row.binding !== undefined && row.removing !== true && !isVolumeHeld(row, tx.now);
     return isOwn && isIdle && services.every(({ id }) => id === service.id);
   });
   for (const row of released.slice(0, MAX_VOLUMES_RELEASED_WITH_SERVICE)) {
